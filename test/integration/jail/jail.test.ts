@@ -31,6 +31,7 @@ let bench: Bench;
 
 const attempt = async ({ address }: Started, code: string): Promise<string> =>
   (await call(address, { method: 'POST' }, JSON.stringify({ code }))).body;
+const listeningOn = (host: string): Record<string, string> => nodeProgram(`process.env.HOST = '${host}';`);
 const exitOf = ({ id }: Started) => vi.waitUntil(() => bench.exitsOf(id)[0], WAIT);
 
 function withJails(runtime: string, stemCells: number): void {
@@ -59,6 +60,14 @@ describe.runIf(canIsolate).each(runtimes)('code in a jail of %s', (runtime) => {
     const greedy = await bench.start(MODULE, { memoryLimitMiB: 200 });
     await expect(attempt(greedy, 'Buffer.alloc(600 << 20, 1)')).rejects.toThrow('socket hang up');
     expect((await exitOf(greedy)).reason).toMatch(/memory.* memoryLimitMiB is 200$/);
+  });
+
+  test('whose files take it just over its limit ends, with the reason', async () => {
+    const hoarder = await bench.start(MODULE, { memoryLimitMiB: 400 });
+    const write = `const block = Buffer.alloc(1 << 20, 1);
+      for (let i = 0; i < 400; i++) fs.appendFileSync('/tmp/kept', block)`;
+    await attempt(hoarder, write).catch(() => 'it has ended already');
+    expect((await exitOf(hoarder)).reason).toMatch(/memory.* memoryLimitMiB is 400$/);
   });
 
   test('that ignores SIGTERM is killed after the grace', async () => {
@@ -91,6 +100,21 @@ describe.runIf(canIsolate)('a jail', () => {
   test('lets a server go on that begins as root and changes its user', async () => {
     const change = `fs.chownSync('/tmp', 101, 101); process.setgid(101); process.setuid(101); return 'goes on'`;
     expect(await attempt(await bench.start(MODULE), change)).toBe('goes on');
+  });
+
+  test('serves a program that listens on `localhost`', async () => {
+    const { address } = await bench.start(listeningOn('localhost'), RUN_NODE_PROGRAM);
+    expect((await call(address)).status).toBe(200);
+  });
+
+  test('tells a program that listens on [::1] alone where it has to listen', async () => {
+    const options = { stemCells: 0, ports: await freeRange(10), startTimeoutMs: 3_000 };
+    const impatient = await makeBench({ ...options, jail: { runtime: 'crun' } });
+    onTestFinished(() => impatient.remove());
+    await impatient.driver.prepare();
+    await expect(impatient.start(listeningOn('::1'), RUN_NODE_PROGRAM)).rejects.toThrow(
+      /listens on \[::1\]:(\d+), and did not listen on \$HOST:\$PORT \(0\.0\.0\.0:\1\)/,
+    );
   });
 
   test('has the CPU weight of its function, and all jails together have less memory than the host', async () => {

@@ -80,11 +80,16 @@ export class JailCgroups {
     this.#setIfThere(jail, this.#isUnified ? 'cpu.weight' : 'cpu.shares', weight);
   }
 
-  /** Whether the kernel has killed one of its processes for want of memory. */
-  wasShortOfMemory(jail: string): boolean {
-    return /^oom_kill [1-9]/m.test(
-      textOf(this.#file(jail, this.#isUnified ? 'memory.events' : 'memory.oom_control')),
-    );
+  /**
+   * What its processes have allocated or written to files. Cached files do not count, because the kernel takes their pages back
+   * (https://docs.kernel.org/admin-guide/cgroup-v2.html#memory-interface-files, and cgroup-v1/memory.html#stat-file).
+   * @returns infinity if the kernel has killed one of its processes for want of memory
+   */
+  usedMiB(jail: string): number {
+    const events = textOf(this.#file(jail, this.#isUnified ? 'memory.events' : 'memory.oom_control'));
+    if (/^oom_kill [1-9]/m.test(events)) return Number.POSITIVE_INFINITY;
+    const counts = textOf(this.#file(jail, 'memory.stat')).matchAll(/^(?:anon|rss|shmem) (\d+)$/gm);
+    return [...counts].reduce((sum, [, bytes]) => sum + Number(bytes), 0) / MIB;
   }
 
   /** Commands for the keeper that kill its processes, and remove it when they have ended. */

@@ -259,8 +259,8 @@ export class Jail implements Place {
     else if (!this.#isOver) setTimeout(() => this.#endIfDeaf(first, signal), LOOK_AGAIN_MS).unref();
   }
 
-  isShortOfMemory(): boolean {
-    return this.#site.cgroups.wasShortOfMemory(this.#id);
+  usedMiB(): number {
+    return this.#site.cgroups.usedMiB(this.#id);
   }
 
   explain(code: number | null, signal: NodeJS.Signals | null): string {

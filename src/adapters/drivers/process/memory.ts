@@ -15,7 +15,7 @@ interface Process {
   readonly residentKiB: number;
 }
 
-export interface Usage {
+interface Usage {
   /** Pages that several processes share count for each of them. */
   readonly residentMiB: number;
   readonly pids: readonly number[];
@@ -23,7 +23,7 @@ export interface Usage {
 
 /** By the given processes. */
 export async function usageOf(roots: ReadonlySet<number>): Promise<ReadonlyMap<number, Usage>> {
-  const all = await processes();
+  const all = roots.size === 0 ? [] : await processes();
   const byPid = new Map(all.map((each) => [each.pid, each]));
   const rootOf = (found: Process): number | undefined => {
     const seen = new Set<Process>();
@@ -35,15 +35,14 @@ export async function usageOf(roots: ReadonlySet<number>): Promise<ReadonlyMap<n
     }
     return undefined;
   };
-  const usage = new Map<number, Usage>();
+  const usage = new Map<number, { residentMiB: number; pids: number[] }>();
   for (const each of all) {
     const root = rootOf(each);
     if (root === undefined) continue;
-    const { residentMiB, pids } = usage.get(root) ?? { residentMiB: 0, pids: [] };
-    usage.set(root, {
-      residentMiB: residentMiB + each.residentKiB / KIB_PER_MIB,
-      pids: [...pids, each.pid],
-    });
+    const sum = usage.get(root) ?? { residentMiB: 0, pids: [] };
+    sum.residentMiB += each.residentKiB / KIB_PER_MIB;
+    sum.pids.push(each.pid);
+    usage.set(root, sum);
   }
   return usage;
 }

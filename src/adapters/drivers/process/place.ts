@@ -74,8 +74,8 @@ export interface Place {
   isConnected(port: number): Promise<boolean>;
   /** Signals the process and its children. */
   signal(signal: NodeJS.Signals): void;
-  /** Whether the kernel has killed a process in it for want of memory. */
-  isShortOfMemory(): boolean;
+  /** Its memory, if the kernel counts it. Infinite once the kernel has killed a process in it for want of memory. */
+  usedMiB?(): number;
   /** Why the process ended. */
   explain(code: number | null, signal: NodeJS.Signals | null): string;
   /** After the process has ended: kills what is left of the sandbox, and frees what it had. */

@@ -130,10 +130,6 @@ class PlainPlace implements Place {
     }
   }
 
-  isShortOfMemory(): boolean {
-    return false;
-  }
-
   explain(code: number | null, signal: NodeJS.Signals | null): string {
     return signal ?? `exit ${code ?? '?'}`;
   }

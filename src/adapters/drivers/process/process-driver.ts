@@ -278,10 +278,11 @@ export class ProcessDriver implements SandboxDriver {
   #limitMemory({ lifecycle, place }: Running, { pid }: ChildProcess, spec: SandboxSpec): void {
     if (pid === undefined) return;
     const limitMiB = spec.memoryLimitMiB ?? MEMORY_LIMIT_MIB;
-    const onOver = (usedMiB: number): void =>
-      lifecycle.punish(`it used ${Math.round(usedMiB)} MiB of memory, and memoryLimitMiB is ${limitMiB}`);
-    const isShort = (): boolean => place?.isShortOfMemory() === true;
-    void lifecycle.over.then(this.#memory.add({ pid, limitMiB, isShort, onOver }));
+    const onOver = (usedMiB: number): void => {
+      const amount = Number.isFinite(usedMiB) ? `${Math.ceil(usedMiB)} MiB of` : 'too much';
+      lifecycle.punish(`it used ${amount} memory, and memoryLimitMiB is ${limitMiB}`);
+    };
+    void lifecycle.over.then(this.#memory.add({ pid, limitMiB, count: place?.usedMiB?.bind(place), onOver }));
   }
 
   /** For a program that is late. */
