@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { examineHost } from '../../src/adapters/drivers/jail/host.ts';
 import { ATTEMPTS, LIMIT_MIB } from '../jails/attempts.ts';
-import { Scene } from '../jails/scene.ts';
+import { GRACE_MS, Scene } from '../jails/scene.ts';
 
 const { canIsolate } = await examineHost({ runtime: 'crun' });
 
@@ -20,6 +20,12 @@ describe.runIf(canIsolate)('a function in a jail', () => {
     const attempt = scene.attempt(code);
     await scene.neighbourDuring(attempt);
     expect(await attempt).toMatch(outcome);
+  });
+
+  it('that ignores SIGTERM is killed after its grace, and its neighbour answers meanwhile', async () => {
+    const ending = (await scene.deployStubborn())();
+    await scene.neighbourDuring(ending);
+    expect(await ending).toBeGreaterThanOrEqual(GRACE_MS);
   });
 
   it('that has ended for its memory leaves an event that says so', async () => {

@@ -28,15 +28,22 @@ async function repeat(scene: Scene, { what, code, outcome }: Attempt): Promise<v
   }
 }
 
-async function measure(scene: Scene, attempt: Attempt, rounds: number): Promise<Row> {
+/** @param prepare gives the work of one round */
+async function measure(
+  scene: Scene,
+  what: string,
+  rounds: number,
+  prepare: () => Promise<() => Promise<unknown>>,
+): Promise<Row> {
   const before: Distribution[] = [];
   const meanwhile: Distribution[] = [];
   while (before.length < rounds) {
+    const work = await prepare();
     before.push(distribution(await scene.neighbourDuring(delay(WINDOW_MS))));
-    meanwhile.push(distribution(await scene.neighbourDuring(repeat(scene, attempt))));
+    meanwhile.push(distribution(await scene.neighbourDuring(work())));
   }
   const [beforeMs, meanwhileMs] = [overRounds(before), overRounds(meanwhile)];
-  return { what: attempt.what, beforeMs, meanwhileMs, p99Ratio: round(meanwhileMs.p99 / beforeMs.p99) };
+  return { what, beforeMs, meanwhileMs, p99Ratio: round(meanwhileMs.p99 / beforeMs.p99) };
 }
 
 await runBench('test:neighbours', async ({ say, atEnd }) => {
@@ -51,8 +58,12 @@ await runBench('test:neighbours', async ({ say, atEnd }) => {
   const rows: Row[] = [];
   for (const attempt of ATTEMPTS) {
     say(attempt.what);
-    rows.push(await measure(scene, attempt, rounds));
+    rows.push(
+      await measure(scene, attempt.what, rounds, () => Promise.resolve(() => repeat(scene, attempt))),
+    );
   }
+  say('ignore SIGTERM');
+  rows.push(await measure(scene, 'ignore SIGTERM', rounds, () => scene.deployStubborn()));
   const lines = rows.map((row) =>
     [row.what, row.beforeMs.p99, row.meanwhileMs.p99, row.p99Ratio].map(String),
   );

@@ -5,11 +5,15 @@ import { Agent } from 'node:http';
 import { createServer, type AddressInfo, type Server } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { baton, http, TestCluster } from '../e2e/harness.ts';
+import { baton, http, TestCluster, until } from '../e2e/harness.ts';
+import { isAlive } from '../integration/drivers/harness.ts';
 import { LIMIT_MIB, OBEDIENT, type Aims } from './attempts.ts';
 
 const NEIGHBOUR = `require('node:http').createServer((_, response) => response.end('here')).listen(process.env.PORT);`;
+const STUBBORN = `${NEIGHBOUR} process.on('SIGTERM', () => {});`;
 const BETWEEN_CALLS_MS = 2;
+/** From SIGTERM to SIGKILL. */
+export const GRACE_MS = 1_000;
 
 interface Sandbox {
   readonly function: string;
@@ -30,19 +34,15 @@ export class Scene {
     const { nats, replicas, workers } = await cluster.up(
       ...'--replicas 1 --workers 1 --data-planes 1 --isolation jail'.split(' '),
     );
-    const [obedient, neighbour] = [join(cluster.dir, 'obedient.mjs'), join(cluster.dir, 'neighbour')];
-    mkdirSync(neighbour);
+    const obedient = join(cluster.dir, 'obedient.mjs');
     writeFileSync(obedient, OBEDIENT);
-    writeFileSync(join(neighbour, 'own.cjs'), NEIGHBOUR);
-    await Promise.all([
+    const [sandbox] = await Promise.all([
+      this.#deployProgram('neighbour', NEIGHBOUR),
       this.#deploy(obedient, '--set', `memoryLimitMiB=${LIMIT_MIB}`),
-      this.#deploy(neighbour, '--', process.execPath, 'own.cjs'),
       once(this.#service.listen(0, '0.0.0.0'), 'listening'),
     ]);
-    const rows = await cluster.json<Sandbox[]>('get', 'sandboxes');
-    const sandbox = rows.find((row) => row.function === 'neighbour');
     const [worker] = workers;
-    if (sandbox === undefined || worker === undefined) throw new Error('the neighbour does not run');
+    if (worker === undefined) throw new Error('the cluster has no worker');
     const folder = join(cluster.dir, worker.id);
     const files = readdirSync(folder, { recursive: true, encoding: 'utf8' });
     this.#aims = {
@@ -57,6 +57,17 @@ export class Scene {
       busPort: portOf(nats[0]?.url),
       apiPort: portOf(replicas[0]?.http),
     };
+  }
+
+  async #deployProgram(name: string, source: string, ...flags: readonly string[]): Promise<Sandbox> {
+    const folder = join(this.cluster.dir, name);
+    mkdirSync(folder, { recursive: true });
+    writeFileSync(join(folder, 'own.cjs'), source);
+    await this.#deploy(folder, ...flags, '--', process.execPath, 'own.cjs');
+    const rows = await this.cluster.json<Sandbox[]>('get', 'sandboxes');
+    const sandbox = rows.find((row) => row.function === name);
+    if (sandbox === undefined) throw new Error(`${name} does not run`);
+    return sandbox;
   }
 
   async #deploy(...words: readonly string[]): Promise<void> {
@@ -80,6 +91,17 @@ export class Scene {
   async attempt(code: string): Promise<string> {
     const body = JSON.stringify({ code, aims: this.#aims });
     return (await http(this.#urlOf('obedient'), { method: 'POST', body, agent: this.#agent })).body;
+  }
+
+  /** Deploys a program that ignores SIGTERM. @returns deletes it, and gives the milliseconds until its sandbox had ended */
+  async deployStubborn(): Promise<() => Promise<number>> {
+    const { pid } = await this.#deployProgram('stubborn', STUBBORN, '--set', `timeoutMs=${GRACE_MS}`);
+    return async () => {
+      const beganMs = performance.now();
+      await http(`${this.cluster.view.replicas[0]?.http}/v1/functions/stubborn`, { method: 'DELETE' });
+      await until('the stubborn sandbox has ended', () => !isAlive(pid));
+      return performance.now() - beganMs;
+    };
   }
 
   /** Calls the neighbour until the work is done. @returns milliseconds of each call @throws if one fails */
