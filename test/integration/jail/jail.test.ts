@@ -1,16 +1,18 @@
 /** Jails of each OCI runtime that works on this host. What code cannot do in them is in test/e2e/isolation.test.ts. */
 import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { statSync } from 'node:fs';
+import { mkdirSync, statSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { totalmem } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { examineHost } from '../../../src/adapters/drivers/jail/host.ts';
 import { textOf } from '../../../src/adapters/drivers/process/proc.ts';
+import { sandboxId } from '../../../src/lib/ids.ts';
 import { freeRange } from '../../fixtures/free-range.ts';
 import { OBEDIENT } from '../../jails/attempts.ts';
 import { atRest, endAll, holdingsOf, NOTHING, startMany } from '../../jails/holdings.ts';
+import { startRequest } from '../../unit/drivers/fixtures.ts';
 import {
   call,
   makeBench,
@@ -95,6 +97,16 @@ describe.runIf(canIsolate)('a jail', () => {
     const own = await bench.start(MODULE);
     await attempt(own, `fs.rmSync('/run/http'); fs.symlinkSync(${JSON.stringify(path)}, '/run/http')`);
     await expect(call(own.address)).rejects.toThrow('ELOOP');
+  });
+
+  test('cannot open a device file that came with its function', async () => {
+    const artifact = join(bench.directory, 'with-device');
+    mkdirSync(artifact);
+    writeFileSync(join(artifact, 'main.mjs'), OBEDIENT);
+    expect(spawnSync('mknod', ['-m', '666', join(artifact, 'null'), 'c', '1', '3']).status).toBe(0);
+    const id = sandboxId('with-device');
+    const own = { ...(await bench.driver.start(startRequest(id, {}, artifact))), id };
+    expect(await attempt(own, `fs.readFileSync('null'); return 'opened'`)).toBe('EACCES');
   });
 
   test('lets a server go on that begins as root and changes its user', async () => {

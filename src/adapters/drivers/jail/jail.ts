@@ -125,9 +125,11 @@ export class Jail implements Place {
     if (spec.runtime !== 'image') await this.#site.own(files);
     // A relative path, since colons and commas mean something among these options.
     const layers = `lowerdir=.,upperdir=${this.#folder}/upper,workdir=${this.#folder}/work`;
+    // An image may have a device file for any device of the host.
+    const options = `nodev,${layers}`;
     await Promise.all([
       keeper.run(
-        `cd ${quoted(files)} && mount -cin -t overlay -o ${quoted(layers)} baton ${quoted(this.#files)} && cd /`,
+        `cd ${quoted(files)} && mount -cin -t overlay -o ${quoted(options)} baton ${quoted(this.#files)} && cd /`,
       ),
       this.#limit(spec),
       spec.egress === 'none' ? networks.shut(this.#network) : undefined,
