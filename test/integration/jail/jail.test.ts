@@ -58,6 +58,12 @@ describe.runIf(canIsolate).each(runtimes)('code in a jail of %s', (runtime) => {
     expect(statSync('/dev/null').uid).toBe(ownerOfNull);
   });
 
+  test('has sockets only of the families that its network confines', async () => {
+    const [unix, inet, vsock] = [1, 2, 40];
+    const make = `print socket(S, $_, 1, 0) ? 1 : 0 for ${unix}, ${inet}, ${vsock}`;
+    expect(await attempt(await bench.start(MODULE), `return sh("perl -e '${make}'")`)).toBe('110');
+  });
+
   test('that uses too much memory ends, with the reason', async () => {
     const greedy = await bench.start(MODULE, { memoryLimitMiB: 200 });
     await expect(attempt(greedy, 'Buffer.alloc(600 << 20, 1)')).rejects.toThrow('socket hang up');

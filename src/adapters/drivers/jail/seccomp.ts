@@ -33,7 +33,7 @@ const ALLOWED = `
   semop semtimedop semtimedop_time64 send sendfile sendfile64 sendmmsg sendmsg sendto set_mempolicy
   set_mempolicy_home_node set_robust_list set_thread_area set_tid_address set_tls setfsgid setfsgid32 setfsuid
   setfsuid32 setitimer setpgid setpriority setrlimit setsid setsockopt setxattr shmat shmctl shmdt shmget
-  shutdown sigaction sigaltstack signal signalfd signalfd4 sigpending sigprocmask sigreturn sigsuspend socket
+  shutdown sigaction sigaltstack signal signalfd signalfd4 sigpending sigprocmask sigreturn sigsuspend
   socketcall socketpair splice stat stat64 statfs statfs64 statx symlink symlinkat sync sync_file_range
   sync_file_range2 syncfs syscall sysinfo tee tgkill time timer_create timer_delete timer_getoverrun
   timer_gettime timer_gettime64 timer_settime timer_settime64 timerfd timerfd_create timerfd_gettime
@@ -53,6 +53,9 @@ const IGNORED = `
 /** Flags of clone(2) that make a namespace (CLONE_NEW…). */
 const NEW_NAMESPACES = 0x7e_02_00_00;
 
+/** AF_UNIX, AF_INET, AF_INET6 and AF_NETLINK. A network namespace does not confine all others: AF_VSOCK leads to a virtual machine's host. */
+const SOCKET_FAMILIES = [1, 2, 10, 16];
+
 /** linux.seccomp of a bundle (https://github.com/opencontainers/runtime-spec/blob/main/config-linux.md#seccomp). */
 export const seccomp: Readonly<Record<string, unknown>> = {
   defaultAction: 'SCMP_ACT_ERRNO',
@@ -65,5 +68,10 @@ export const seccomp: Readonly<Record<string, unknown>> = {
       names: ['clone'],
       args: [{ index: 0, value: NEW_NAMESPACES, valueTwo: 0, op: 'SCMP_CMP_MASKED_EQ' }],
     },
+    ...SOCKET_FAMILIES.map((value) => ({
+      action: 'SCMP_ACT_ALLOW',
+      names: ['socket'],
+      args: [{ index: 0, value, op: 'SCMP_CMP_EQ' }],
+    })),
   ],
 };
