@@ -22,7 +22,7 @@ export class FileArtifactStore implements ArtifactStore {
   constructor(directory: string, maxBytes: number = limits.artifactBytes) {
     this.#directory = directory;
     this.#maxBytes = maxBytes;
-    mkdirSync(directory, { recursive: true });
+    mkdirSync(directory, { recursive: true, mode: 0o700 });
     for (const name of readdirSync(directory)) if (name.endsWith('.tmp')) rmSync(join(directory, name));
   }
 

@@ -71,7 +71,7 @@ export const nodeFiles: Files = {
   exists: existsSync,
   list: (folder) => readdirSync(folder),
   read: readIfThere,
-  makeFolder: (path) => void mkdirSync(path, { recursive: true }),
+  makeFolder: (path) => void mkdirSync(path, { recursive: true, mode: 0o700 }),
   open: openFile,
   truncate,
   rename,

@@ -24,6 +24,8 @@ import { JAIL_USERS } from './users.ts';
 const SPARE_NETWORKS = 2;
 /** The worker's programs, inside. */
 const PROGRAMS = '/baton';
+/** Bits of a file's mode. */
+const OTHER_USERS = 0o007;
 
 export interface JailOptions extends PlaceOptions {
   /** The OCI runtime: a name on the PATH, or a file. */
@@ -56,6 +58,8 @@ export class JailedPlaces implements Places, JailSite {
     this.keeper = new Keeper();
     this.isolation = `jail (${options.runtime})`;
     mkdirSync(options.directory, { recursive: true });
+    // It has the code of all functions, and may lie in a directory that jails share, such as /usr/src/app.
+    chmodSync(options.directory, statSync(options.directory).mode & ~OTHER_USERS);
     this.#guardian = new Guardian(options);
     this.mark = { [MARK]: this.#guardian.mark };
     this.mounts = join(this.#guardian.sockets, 'mounts');
