@@ -148,6 +148,20 @@ describe.runIf(canIsolate)('a jail', () => {
   });
 });
 
+describe.runIf(canIsolate)('a jail of a worker with a TMPDIR', () => {
+  beforeAll(() => {
+    vi.stubEnv('TMPDIR', '/var/tmp');
+    return () => void vi.unstubAllEnvs();
+  });
+  withJails('crun', 1);
+
+  test('has its own directory for temporary files', async () => {
+    expect(await attempt(await bench.start(MODULE), `return sh('mktemp')`)).toMatch(/^\/tmp\/tmp/);
+    const { address } = await bench.start(nodeProgram(), RUN_NODE_PROGRAM);
+    expect(JSON.parse((await call(address)).body)).toMatchObject({ TMPDIR: '/tmp' });
+  });
+});
+
 describe.runIf(canIsolate)('jails that have ended', () => {
   withJails('crun', 0);
 

@@ -26,7 +26,7 @@ import { MemoryWatch } from './memory-watch.ts';
 import { listenersOf } from './listeners.ts';
 import type { Place, PlaceOptions, Places } from './place.ts';
 import { PlainPlaces } from './plain-places.ts';
-import { callerVariable, environmentOf, programOf } from './program-command.ts';
+import { callerVariable, environmentOf, programOf, tmpVariable } from './program-command.ts';
 import { isReady, statusAt } from './readiness.ts';
 import { SandboxLifecycle } from './sandbox-lifecycle.ts';
 import { SHIM, StemCells, type Cell } from './stem-cells.ts';
@@ -89,7 +89,7 @@ export class ProcessDriver implements SandboxDriver {
     this.#cells = new StemCells({
       keep: options.stemCells,
       clock: options.clock,
-      env: { ...commonEnvironment(), ...this.#places.mark },
+      env: { ...commonEnvironment(), ...tmpVariable(places), ...this.#places.mark },
       shim: this.#places.programAt(SHIM),
       open: () => this.#places.open(),
     });

@@ -26,11 +26,21 @@ export function environmentOf(
   defaults: Command['env'] = {},
 ): Command['env'] {
   const inside = { ...request, artifactDir: places.directoryOf(request.artifactDir) };
-  return fullEnvironment(inside, { ...callerVariable(places), ...defaults, ...places.mark });
+  return fullEnvironment(inside, {
+    ...callerVariable(places),
+    ...tmpVariable(places),
+    ...defaults,
+    ...places.mark,
+  });
 }
 
 export function callerVariable({ callerUrl }: Places): Command['env'] {
   return callerUrl === undefined ? {} : { BATON_URL: callerUrl };
+}
+
+/** The worker's own TMPDIR does not exist in a jail. */
+export function tmpVariable({ isolates }: Places): Command['env'] {
+  return isolates ? { TMPDIR: '/tmp' } : {};
 }
 
 function inArtifact(request: StartRequest, places: Places, port: number): Program {
