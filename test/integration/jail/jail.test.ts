@@ -95,6 +95,17 @@ describe.runIf(canIsolate).each(runtimes)('code in a jail of %s', (runtime) => {
 describe.runIf(canIsolate)('a jail', () => {
   withJails('crun', 1);
 
+  test.runIf(spawnSync('systemd-tmpfiles', ['--version']).status === 0)(
+    'starts after the host has cleaned its temporary files',
+    async () => {
+      const mark = await attempt(await bench.start(MODULE), 'return process.env.BATON_WORKER_LIFE');
+      const rule = join(bench.directory, 'clean.conf');
+      writeFileSync(rule, `d /tmp/baton-${mark} - - - 0\n`);
+      expect(spawnSync('systemd-tmpfiles', ['--clean', rule]).status).toBe(0);
+      expect(await attempt(await bench.start(MODULE), `return 'here'`)).toBe('here');
+    },
+  );
+
   test('does not lead data planes to another socket by a link in the place of its own', async () => {
     const path = join(bench.directory, 'service');
     const service = createServer((_request, response) => response.end('from the host'));

@@ -95,6 +95,8 @@ export class JailedPlaces implements Places, JailSite {
     chmodSync(this.#guardian.sockets, 0o711);
     mkdirSync(this.mounts, { mode: 0o711 });
     const mounts = quoted(this.mounts);
+    // systemd-tmpfiles removes old directories in /tmp unless they are locked (tmpfiles.d(5)). The host sees this one as empty.
+    await this.keeper.run(`command exec 7<${mounts} && flock -s 7`);
     await this.keeper.run(
       `umask 022 && mount -t tmpfs -o mode=711 baton ${mounts} && mount --make-shared ${mounts} && mkdir ${quoted(this.root)}`,
     );
