@@ -1,9 +1,9 @@
 /**
  * The root file system of jails that run the host's own programs: what programs need of the host, read-only, and nothing else of it.
  */
-import { existsSync, lstatSync, readdirSync, readlinkSync } from 'node:fs';
+import { existsSync, lstatSync, readdirSync, readlinkSync, statSync } from 'node:fs';
 import { homedir } from 'node:os';
-import { delimiter, dirname, isAbsolute, join } from 'node:path';
+import { delimiter, dirname, isAbsolute, join, resolve } from 'node:path';
 import { quoted } from './keeper.ts';
 import { JAIL_USERS } from './users.ts';
 
@@ -26,7 +26,11 @@ export interface RootOptions {
 
 /** Shell commands that make the tree in `root`, an empty directory. */
 export function makeRoot(root: string, { path, resolvConf, callerHosts }: RootOptions): string {
-  const own = path.split(delimiter).filter((folder) => isAbsolute(folder) && !isOfSystem(folder));
+  const own = path
+    .split(delimiter)
+    .filter(isAbsolute)
+    .map((folder) => resolve(folder))
+    .filter((folder) => !isOfSystem(folder));
   const places = [...SYSTEM, ...own.flatMap(programsAt)];
   const etc = readdirSync('/etc').filter((name) => CONFIGURATION.test(name));
   const { first } = JAIL_USERS;
@@ -70,8 +74,10 @@ function withoutNested(places: readonly string[]): readonly string[] {
 function share(root: string, place: string): string {
   const inside = quoted(join(root, place));
   const make = `mkdir -p ${quoted(join(root, dirname(place)))}`;
-  const found = lstatSync(place);
-  if (found.isSymbolicLink()) return `${make} && ln -sfn ${quoted(readlinkSync(place))} ${inside}`;
-  const target = found.isDirectory() ? `mkdir -p ${inside}` : `touch ${inside}`;
+  // Links of the system lead to other shared places. One on the PATH may lead anywhere, so its target is mounted in its place.
+  const isKept = isOfSystem(place) || dirname(place) === '/etc';
+  if (isKept && lstatSync(place).isSymbolicLink())
+    return `${make} && ln -sfn ${quoted(readlinkSync(place))} ${inside}`;
+  const target = statSync(place).isDirectory() ? `mkdir -p ${inside}` : `touch ${inside}`;
   return `${make} && ${target} && mount -o rbind,ro ${quoted(place)} ${inside}`;
 }

@@ -1,0 +1,28 @@
+import { spawnSync } from 'node:child_process';
+import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { Keeper, quoted } from '../../../src/adapters/drivers/jail/keeper.ts';
+import { makeRoot } from '../../../src/adapters/drivers/jail/root.ts';
+import { temporaryDirectory } from '../../unit/drivers/fixtures.ts';
+
+const isAllowed = spawnSync('unshare', ['--mount', 'true']).status === 0;
+
+test.runIf(isAllowed).each([
+  ['is a link', 'link', 'link/program'],
+  ['ends in a slash', 'tool/bin/', 'tool/lib/library'],
+])('the root has the files of a directory on the PATH that %s', async (_how, entry, file) => {
+  const host = temporaryDirectory();
+  for (const folder of ['tool/bin', 'tool/lib', 'root']) mkdirSync(join(host, folder), { recursive: true });
+  for (const name of ['tool/bin/program', 'tool/lib/library']) writeFileSync(join(host, name), 'here');
+  symlinkSync('tool/bin', join(host, 'link'));
+  const root = join(host, 'root');
+  const keeper = new Keeper();
+  try {
+    await keeper.run(`mount -t tmpfs none ${quoted(root)}`);
+    await keeper.run(makeRoot(root, { path: join(host, entry), resolvConf: '', callerHosts: '' }));
+    expect(await keeper.run(`cat ${quoted(join(root, host, file))}`)).toBe('here');
+  } finally {
+    await keeper.close();
+  }
+});
