@@ -26,3 +26,18 @@ test.runIf(isAllowed).each([
     await keeper.close();
   }
 });
+
+test.runIf(isAllowed)('a file system that is mounted below a shared directory is read-only too', async () => {
+  const host = temporaryDirectory();
+  const [root, volume] = [join(host, 'root'), join(host, 'tools/a volume')];
+  for (const folder of [root, volume]) mkdirSync(folder, { recursive: true });
+  const keeper = new Keeper();
+  try {
+    await keeper.run(`mount -t tmpfs none ${quoted(root)} && mount -t tmpfs none ${quoted(volume)}`);
+    await keeper.run(makeRoot(root, { path: join(host, 'tools'), resolvConf: '', callerHosts: '' }));
+    await expect(keeper.run(`touch ${quoted(join(root, volume, 'new'))}`)).rejects.toThrow('Read-only');
+    await keeper.run(`touch ${quoted(join(volume, 'new'))}`);
+  } finally {
+    await keeper.close();
+  }
+});

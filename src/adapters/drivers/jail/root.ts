@@ -48,8 +48,21 @@ export function makeRoot(root: string, { path, resolvConf, callerHosts }: RootOp
     ...withoutNested([...places, ...etc.map((name) => join('/etc', name))]).map((place) =>
       share(root, place),
     ),
+    readOnlyBelow(root),
     'cd /',
   ].join(' && ');
+}
+
+/**
+ * `rbind,ro` leaves the mounts below a directory writable. mountinfo has a space in a path as `\040`, for which printf wants `\0040`. The
+ * remount fails for a mount that another one covers.
+ */
+function readOnlyBelow(root: string): string {
+  return String.raw`below=$(cd ${quoted(root)} && pwd -P) && sed 's/\\/\\0/g' /proc/self/mountinfo | while read -r _ _ _ _ point options _; do
+  case $options in ro*) continue ;; esac
+  point=$(printf %b "$point")
+  case $point in "$below"/*) mount -o remount,bind,ro "$point" || true ;; esac
+done`;
 }
 
 function isOfSystem(folder: string): boolean {
