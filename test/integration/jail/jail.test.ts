@@ -53,7 +53,7 @@ describe.runIf(canIsolate).each(runtimes)('code in a jail of %s', (runtime) => {
     expect(await attempt(own, write)).toBe('main.mjs,new');
     expect(() => statSync(join(bench.directory, 'artifacts', own.id, 'new'))).toThrow('ENOENT');
     expect(await attempt(own, `fs.statSync(${JSON.stringify(bench.directory)})`)).toBe('ENOENT');
-    expect(await attempt(own, `return fs.readdirSync('/proc').filter(Number)`)).toBe('1');
+    expect(await attempt(own, `return fs.readdirSync('/proc').filter(Number).length`)).toBe('2');
     expect(await attempt(own, `return fs.readFileSync('/proc/1/status')`)).toMatch(/^CapEff:\s0+$/m);
     expect(statSync('/dev/null').uid).toBe(ownerOfNull);
   });
@@ -62,6 +62,26 @@ describe.runIf(canIsolate).each(runtimes)('code in a jail of %s', (runtime) => {
     const [unix, inet, vsock] = [1, 2, 40];
     const make = `print socket(S, $_, 1, 0) ? 1 : 0 for ${unix}, ${inet}, ${vsock}`;
     expect(await attempt(await bench.start(MODULE), `return sh("perl -e '${make}'")`)).toBe('110');
+  });
+
+  test('leaves no zombies of the processes that it has put in the background', async () => {
+    const own = await bench.start(MODULE);
+    await attempt(own, `for (let i = 0; i < 5; i++) sh('true & true')`);
+    const processes = `return fs.readdirSync('/proc').filter(Number).length`;
+    await vi.waitFor(async () => expect(await attempt(own, processes)).toBe('2'), WAIT);
+  });
+
+  test('reaches a unix socket of its own, in /var/tmp too', async () => {
+    const code = `const server = process.getBuiltinModule('net').createServer().listen('/var/tmp/own');
+      return connect('/var/tmp/own').finally(() => server.close())`;
+    expect(await attempt(await bench.start(MODULE), code)).toBe('connected');
+  });
+
+  test('may finish its work at SIGTERM', async () => {
+    const finish = `process.on('SIGTERM', () => setTimeout(() => process.exit(console.error('finished')), 100));`;
+    const orderly = await bench.start(nodeProgram(finish), RUN_NODE_PROGRAM);
+    bench.driver.drain(orderly.id, 10_000);
+    expect(await exitOf(orderly)).toMatchObject({ reason: 'drained', log: 'finished' });
   });
 
   test('that uses too much memory ends, with the reason', async () => {

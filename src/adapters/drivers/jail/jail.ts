@@ -31,6 +31,11 @@ const UNUSED = { memoryLimitMiB: MEMORY_LIMIT_MIB, cpuMillis: 50 };
 /** The status of a shell or a runtime whose process was ended by a signal is that signal's number and this. */
 const ENDED_BY_SIGNAL = 128;
 const LOOK_AGAIN_MS = 50;
+/**
+ * The first process of a jail inherits orphans (pid_namespaces(7)). A shell reaps them while it waits for its command; under most programs
+ * they would stay zombies, until no process could start. It outlasts SIGTERM, and does not write how the command ended.
+ */
+const INIT = ['/bin/sh', '-c', 'trap : TERM; exec 4>&2 2>/dev/null; (exec "$@" 2>&4 4>&-); exit', 'init'];
 
 /** What the jails of a worker have in common. */
 export interface JailSite {
@@ -69,6 +74,8 @@ export class Jail implements Place {
   /** The one of them on which it does. */
   #redirectedTo: number | undefined;
   #stopSignal: NodeJS.Signals = 'SIGTERM';
+  /** An image has its own first process, as under a container engine. */
+  #hasInit = false;
   #isAnnounced = false;
   #wasKilled = false;
   #isOver = false;
@@ -170,7 +177,8 @@ export class Jail implements Place {
     this.#exposed = image?.ports ?? [];
     this.#stopSignal = signalNamed(image?.stopSignal);
     const options = ['--pid-file', join(this.#folder, 'pid'), '--bundle', this.#folder, this.#id];
-    const { outside, inside } = runtime.run(options, argv, hasChannel);
+    this.#hasInit = image === undefined;
+    const { outside, inside } = runtime.run(options, this.#hasInit ? [...INIT, ...argv] : argv, hasChannel);
     const first = { args: inside, env, cwd, ...(image && { user: image.user }) };
     writeFileSync(this.#own('config.json'), JSON.stringify(bundleOf(first, this.#surroundings(image))));
     // An empty file, and not the host's /dev/null: crun gives stdin to the user inside.
@@ -237,19 +245,22 @@ export class Jail implements Place {
     if (signal === 'SIGKILL') this.#wasKilled = true;
     if (this.#isOver) return;
     const { runtime, keeper } = this.#site;
-    if (runtime.isGvisor && signal !== 'SIGKILL')
+    const isForGroup = this.#hasInit && signal !== 'SIGKILL';
+    if (runtime.isGvisor && signal !== 'SIGKILL') {
+      const kill = runtime.command('kill', ...(isForGroup ? ['--all'] : []), this.#id, signal);
       // It fails if the sandbox has ended.
-      return void keeper.runBeside(runtime.command('kill', this.#id, signal)).catch(() => undefined);
+      return void keeper.runBeside(kill).catch(() => undefined);
+    }
     const first = this.#first;
     // Before there is one, the runtime's process group is all there is.
-    const target = first ?? -(this.#runtime?.pid ?? 0);
+    const target = first === undefined ? -(this.#runtime?.pid ?? 0) : isForGroup ? -first : first;
     if (target === 0) return;
     try {
       process.kill(target, signal);
     } catch {
       // It has ended.
     }
-    if (first !== undefined && signal !== 'SIGKILL') this.#endIfDeaf(first, signal);
+    if (target > 0 && signal !== 'SIGKILL') this.#endIfDeaf(target, signal);
   }
 
   /**
@@ -268,7 +279,7 @@ export class Jail implements Place {
   explain(code: number | null, signal: NodeJS.Signals | null): string {
     const number = (code ?? 0) - ENDED_BY_SIGNAL;
     const inside = Object.entries(system.signals).find(([, value]) => value === number)?.[0];
-    // Nothing inside can do that to the first process, and its control group has gone with the kernel's count.
+    // Its cgroup has gone, with the kernel's count.
     if (inside === 'SIGKILL' && !this.#wasKilled)
       return `SIGKILL, most likely for want of memory: memoryLimitMiB is ${this.#memoryLimitMiB}`;
     return signal ?? inside ?? `exit ${code ?? '?'}`;

@@ -3,10 +3,10 @@ import { basename } from 'node:path';
 import { quoted } from './keeper.ts';
 
 /**
- * The "host's" network is the jail's own namespace, with the worker's rules around it; sockets made inside can be reached from outside
+ * The "host's" network is the jail's own namespace, with the worker's rules around it; unix sockets in its directories work from both sides
  * (https://gvisor.dev/docs/user_guide/networking/#network-passthrough). The worker has an overlay of its own.
  */
-const GVISOR_FLAGS = ['--network=host', '--host-uds=create', '--overlay2=none'];
+const GVISOR_FLAGS = ['--network=host', '--host-uds=all', '--overlay2=none'];
 
 export class OciRuntime {
   readonly isGvisor: boolean;

@@ -43,7 +43,8 @@ export function makeRoot(root: string, { path, resolvConf, callerHosts }: RootOp
   };
   return [
     `cd ${quoted(root)}`,
-    'mkdir -p app baton dev/shm etc proc run sys tmp var/tmp',
+    'mkdir -p app baton dev/shm etc proc run sys tmp var',
+    'ln -s /tmp var/tmp',
     ...Object.entries(texts).map(([name, text]) => `printf %s ${quoted(text)} > etc/${name}`),
     ...withoutNested([...places, ...etc.map((name) => join('/etc', name))]).map((place) =>
       share(root, place),
