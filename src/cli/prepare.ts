@@ -23,12 +23,15 @@ export async function prepare(
   return prepared;
 }
 
-async function packagedOf({ document, path }: Described, platform: Platform): Promise<Packaged | undefined> {
+async function packagedOf(
+  { document, path, base }: Described,
+  platform: Platform,
+): Promise<Packaged | undefined> {
   const command = (document['command'] ?? []) as readonly string[];
   const { image } = document;
   if (typeof image === 'string') {
     const { packageImage } = await import('./images/package-image.ts');
-    return packageImage(image, command, platform);
+    return packageImage(image, command, platform, base);
   }
   if (path === undefined) return undefined;
   const { packageFunction } = await import('./package-function.ts');

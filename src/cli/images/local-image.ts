@@ -11,7 +11,7 @@ import {
   statSync,
 } from 'node:fs';
 import { hostname, tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { join, relative, resolve } from 'node:path';
 import { Transform } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { create } from 'tar';
@@ -28,20 +28,26 @@ const LOOK_MS = 100;
 
 /**
  * @param written as skopeo names it: `oci:DIRECTORY`
+ * @param base the directory that its path is relative to
  * @throws BatonError as skopeoError; `too-large`; `unsupported` for another processor
  */
 export async function localImage(
   written: string,
   command: readonly string[],
   platform: Platform,
+  base: string,
 ): Promise<Packaged> {
-  await demandSmall(written);
+  const [, kind = '', given = '', tag = ''] = /^([a-z-]+:)([^:]*)(.*)/s.exec(written) ?? [];
+  const path = resolve(base, given);
+  // A relative path, since a colon in a directory above would begin the tag.
+  const source = `${kind}${relative('.', path) || '.'}${tag}`;
+  await demandSmall(written, source);
   const directory = mkdtempSync(join(tmpdir(), 'baton-image-'));
   let made: { readonly artifact: string; readonly content: Uploaded };
   try {
     const layout = join(directory, 'layout');
     const target = `oci:${layout}:image`;
-    await copy(written, layout, [...platform.flags, ...COPY_AS_GZIP, written, target]);
+    await copy(written, layout, [...platform.flags, ...COPY_AS_GZIP, source, target]);
     platform.demand(written, (JSON.parse(await inspect(written, target)) as Inspected).Architecture);
     const file = join(directory, 'image.tar');
     made = { artifact: await pack(layout, file), content: fileContent(file) };
@@ -49,14 +55,13 @@ export async function localImage(
     rmSync(directory, { recursive: true, force: true });
   }
   const { artifact, content } = made;
-  const [, kind = '', path = ''] = /^([a-z-]+:)([^:]*)/.exec(written) ?? [];
   return {
     keys: {
       ...{ runtime: 'image', entry: '', command, artifact, artifactBytes: content.length },
       image: undefined,
     },
     content,
-    origin: `${hostname()}:${kind}${resolve(path)}`,
+    origin: `${hostname()}:${kind}${path}`,
     notices: [],
   };
 }
@@ -72,8 +77,8 @@ async function inspect(written: string, ...words: readonly string[]): Promise<st
 }
 
 /** Before anything is copied, as far as the image tells: a Docker archive has the sizes of layers before they are compressed. */
-async function demandSmall(written: string): Promise<void> {
-  const { layers = [] } = JSON.parse(await inspect(written, '--raw', written)) as {
+async function demandSmall(written: string, source: string): Promise<void> {
+  const { layers = [] } = JSON.parse(await inspect(written, '--raw', source)) as {
     readonly layers?: readonly { readonly size: number }[];
   };
   const bytes = layers.reduce((sum, { size }) => sum + size, 0);

@@ -10,12 +10,14 @@ const LOCAL = /^(?:oci|oci-archive|docker-archive):/;
 /**
  * @param written NAME[:TAG][@DIGEST], or `oci:DIRECTORY`, `oci-archive:FILE` or `docker-archive:FILE`
  * @param command argv instead of the image's own
+ * @param base the directory that DIRECTORY and FILE are relative to
  */
 export function packageImage(
   written: string,
   command: readonly string[],
   platform: Platform,
+  base = '.',
 ): Promise<Packaged> {
-  if (LOCAL.test(written)) return localImage(written, command, platform);
+  if (LOCAL.test(written)) return localImage(written, command, platform, base);
   return registryImage(written.replace(/^docker:\/\//, ''), command, platform);
 }
