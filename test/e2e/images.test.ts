@@ -102,7 +102,7 @@ describe.skipIf(missing !== '')(`an image${missing && `: ${missing}`}`, () => {
     expect((await deploy()).stdout).toContain('local, generation 1');
     expect((await deploy()).stdout).toContain('local, unchanged');
     expect(await refusal(`docker-archive:${layout}/index.json`)).toMatch(
-      /: there is no such image — skopeo inspect /,
+      /: it cannot be read: .* — write oci:DIRECTORY/,
     );
   });
 

@@ -110,9 +110,16 @@ function tooLarge(written: string): BatonError {
 function unreadable(written: string, output: string): BatonError {
   const error = skopeoError(output, written, '');
   if (error.code === 'unsupported') return error;
-  return new BatonError('invalid-argument', `${written}: there is no such image`, {
-    fields: { path: 'image' },
-    hint: `skopeo inspect ${written} says why`,
+  const fields = { path: 'image' };
+  if (error.code === 'not-found')
+    return new BatonError('invalid-argument', `${written}: there is no such image`, {
+      fields,
+      hint: 'mend its path or its tag',
+    });
+  return new BatonError('invalid-argument', `${written}: it cannot be read`, {
+    fields,
+    hint: 'write oci:DIRECTORY[:TAG], oci-archive:FILE[:TAG] or docker-archive:FILE[:NAME:TAG]',
+    cause: error.cause,
   });
 }
 

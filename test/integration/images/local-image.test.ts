@@ -1,9 +1,13 @@
 /** Images in directories and archives, as the command line packages them. */
+import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { packageImage } from '../../../src/cli/images/package-image.ts';
+import { platformOf } from '../../../src/cli/images/platform.ts';
 import { prepare } from '../../../src/cli/prepare.ts';
+import { explain } from '../../../src/lib/errors.ts';
 import { writeImage } from '../../fixtures/container-image.ts';
 import { missingForImages } from './registry.ts';
 
@@ -20,9 +24,21 @@ describe.skipIf(missing !== '')(`an image on the disk${missing && `: ${missing}`
   });
   afterAll(() => rmSync(directory, { recursive: true }));
 
+  const packed = (written: string): ReturnType<typeof packageImage> =>
+    packageImage(written, [], platformOf(undefined));
+  const copyTo = (target: string): void =>
+    void execFileSync('skopeo', ['copy', '--quiet', `oci:${layout}`, target]);
+
   it('is found relative to the file that names it', async () => {
     const document = { name: 'app', image: 'oci:layout:latest' };
     const { packaged } = await prepare({ document, path: undefined, base: directory, where: '' });
     expect(packaged?.origin).toContain(`:oci:${layout}`);
+  });
+
+  it('that is there and cannot be read is refused with the reason', async () => {
+    const two = `oci:${directory}/two`;
+    for (const tag of ['a', 'b']) copyTo(`${two}:${tag}`);
+    expect(await packed(two).catch(explain)).toContain('it cannot be read: more than one image');
+    expect(await packed(`${two}:c`).catch(explain)).toContain('there is no such image');
   });
 });
