@@ -23,7 +23,7 @@ export function imageFunctionName(image: string): string {
   const [last = ''] = basename(image.replace(/^(?:docker|oci|oci-archive|docker-archive):/, '')).split(
     /[:@]/,
   );
-  return nameFrom(image, last.replace(/\.tar$/, ''));
+  return nameFrom(image, last.replace(/\.(?:tar|tar\.gz|tgz)$/, ''));
 }
 
 function nameFrom(shown: string, text: string): string {

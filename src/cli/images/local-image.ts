@@ -1,7 +1,9 @@
 /** Packages an image that lies here, so that a cluster runs it without a registry: replicas keep it as they keep code. */
 import { createHash } from 'node:crypto';
 import {
+  createReadStream,
   createWriteStream,
+  existsSync,
   fstatSync,
   mkdtempSync,
   openSync,
@@ -14,6 +16,7 @@ import { hostname, tmpdir } from 'node:os';
 import { join, relative, resolve } from 'node:path';
 import { Transform } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
+import { createGunzip } from 'node:zlib';
 import { create } from 'tar';
 import type { Uploaded } from '../../api/client.ts';
 import { BatonError } from '../../lib/errors.ts';
@@ -39,12 +42,13 @@ export async function localImage(
 ): Promise<Packaged> {
   const [, kind = '', given = '', tag = ''] = /^([a-z-]+:)([^:]*)(.*)/s.exec(written) ?? [];
   const path = resolve(base, given);
-  // A relative path, since a colon in a directory above would begin the tag.
-  const source = `${kind}${relative('.', path) || '.'}${tag}`;
-  await demandSmall(written, source);
   const directory = mkdtempSync(join(tmpdir(), 'baton-image-'));
   let made: { readonly artifact: string; readonly content: Uploaded };
   try {
+    const plain = kind === 'docker-archive:' ? await uncompressed(written, path, directory) : path;
+    // A relative path, since a colon in a directory above would begin the tag.
+    const source = `${kind}${relative('.', plain) || '.'}${tag}`;
+    await demandSmall(written, source);
     const layout = join(directory, 'layout');
     const target = `oci:${layout}:image`;
     await copy(written, layout, [...platform.flags, ...COPY_AS_GZIP, source, target]);
@@ -64,6 +68,21 @@ export async function localImage(
     origin: `${hostname()}:${kind}${path}`,
     notices: [],
   };
+}
+
+/** skopeo 1.9, which Debian 12 has, fails on what `docker save | gzip` writes. @returns the path of the archive without gzip */
+async function uncompressed(written: string, path: string, directory: string): Promise<string> {
+  if (!/\.t?gz$/.test(path) || !existsSync(path)) return path;
+  const plain = join(directory, 'plain.tar');
+  try {
+    await pipeline(createReadStream(path), createGunzip(), createWriteStream(plain));
+  } catch (cause) {
+    throw new BatonError('invalid-argument', `${written}: it cannot be read`, {
+      fields: { path: 'image' },
+      cause,
+    });
+  }
+  return plain;
 }
 
 interface Inspected {

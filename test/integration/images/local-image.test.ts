@@ -4,6 +4,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { imageFunctionName } from '../../../src/cli/default-name.ts';
 import { packageImage } from '../../../src/cli/images/package-image.ts';
 import { platformOf } from '../../../src/cli/images/platform.ts';
 import { prepare } from '../../../src/cli/prepare.ts';
@@ -40,5 +41,14 @@ describe.skipIf(missing !== '')(`an image on the disk${missing && `: ${missing}`
     for (const tag of ['a', 'b']) copyTo(`${two}:${tag}`);
     expect(await packed(two).catch(explain)).toContain('it cannot be read: more than one image');
     expect(await packed(`${two}:c`).catch(explain)).toContain('there is no such image');
+  });
+
+  it('is the same in a Docker archive with and without gzip', async () => {
+    const file = join(directory, 'shop.tar');
+    copyTo(`docker-archive:${file}`);
+    execFileSync('gzip', ['--keep', '--fast', file]);
+    const { keys } = await packed(`docker-archive:${file}`);
+    expect((await packed(`docker-archive:${file}.gz`)).keys).toEqual(keys);
+    expect(imageFunctionName(`docker-archive:${file}.gz`)).toBe('shop');
   });
 });
