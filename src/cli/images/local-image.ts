@@ -28,6 +28,7 @@ import { runSkopeo } from './run-skopeo.ts';
 
 const MIB = 1_048_576;
 const LOOK_MS = 100;
+const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
 /**
  * @param written as skopeo names it: `oci:DIRECTORY`
@@ -42,6 +43,12 @@ export async function localImage(
 ): Promise<Packaged> {
   const [, kind = '', given = '', tag = ''] = /^([a-z-]+:)([^:]*)(.*)/s.exec(written) ?? [];
   const path = resolve(base, given);
+  const onSignal = (signal: NodeJS.Signals): void => {
+    // skopeo may still be writing there.
+    rmSync(directory, { recursive: true, force: true, maxRetries: 3 });
+    process.kill(process.pid, signal);
+  };
+  for (const signal of SIGNALS) process.once(signal, onSignal);
   const directory = mkdtempSync(join(tmpdir(), 'baton-image-'));
   let made: { readonly artifact: string; readonly content: Uploaded };
   try {
@@ -57,6 +64,7 @@ export async function localImage(
     made = { artifact: await pack(layout, file), content: fileContent(file) };
   } finally {
     rmSync(directory, { recursive: true, force: true });
+    for (const signal of SIGNALS) process.off(signal, onSignal);
   }
   const { artifact, content } = made;
   return {

@@ -1,9 +1,10 @@
 /** Images in directories and archives, as the command line packages them. */
-import { execFileSync } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { execFileSync, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { imageFunctionName } from '../../../src/cli/default-name.ts';
 import { packageImage } from '../../../src/cli/images/package-image.ts';
 import { platformOf } from '../../../src/cli/images/platform.ts';
@@ -51,4 +52,23 @@ describe.skipIf(missing !== '')(`an image on the disk${missing && `: ${missing}`
     expect((await packed(`docker-archive:${file}.gz`)).keys).toEqual(keys);
     expect(imageFunctionName(`docker-archive:${file}.gz`)).toBe('shop');
   });
+
+  it('leaves no copy behind when the deployment is interrupted', async () => {
+    const temporary = mkdtempSync(join(directory, 'tmp-'));
+    const copies = (): string[] => readdirSync(temporary).filter((name) => name.startsWith('baton-image-'));
+    // Nothing writes to it, so skopeo waits.
+    const pipe = join(directory, 'pipe.tar');
+    execFileSync('mkfifo', [pipe]);
+    const words = ['--import', 'tsx', 'src/bin/baton.ts', 'deploy', '--image', `docker-archive:${pipe}`];
+    const env = { ...process.env, TMPDIR: temporary };
+    const deploy = spawn(process.execPath, words, { env, stdio: 'ignore', detached: true });
+    const ended = once(deploy, 'exit');
+    try {
+      await vi.waitUntil(() => copies().length > 0, 20_000);
+    } finally {
+      process.kill(-Number(deploy.pid), 'SIGINT');
+    }
+    expect(await ended).toEqual([null, 'SIGINT']);
+    expect(copies()).toEqual([]);
+  }, 30_000);
 });
