@@ -3,6 +3,7 @@
  * (https://github.com/opencontainers/image-spec/blob/main/config.md, "User").
  */
 import { BatonError } from '../../lib/errors.ts';
+import { JAIL_USERS } from '../drivers/jail/users.ts';
 import { readImageFile } from './image-files.ts';
 
 export interface ImageUser {
@@ -42,8 +43,10 @@ const hasMember = (members: string | undefined, name: string): boolean =>
   (members ?? '').split(',').includes(name);
 
 function idOf(text: string, what: string, written: string): number {
-  if (/^\d{1,5}$/.test(text) && Number(text) < 65_536) return Number(text);
-  throw new BatonError('not-found', `the image runs as ${written}, and has no such ${what}`, {
+  const isNumber = /^\d+$/.test(text);
+  if (isNumber && Number(text) < JAIL_USERS.count) return Number(text);
+  const why = isNumber ? `a jail has no ${what} above ${JAIL_USERS.count - 1}` : `has no such ${what}`;
+  throw new BatonError('not-found', `the image runs as ${written}, and ${why}`, {
     hint: 'give USER in its Dockerfile a number below 65536, or a name in its /etc/passwd',
   });
 }

@@ -77,10 +77,13 @@ async function unpackLayout(
   if (hash.digest('hex') !== digest) throw new BatonError('damaged', 'the archive fails its checksum');
 }
 
-/** Users of the image become those of jails. */
+/** The highest number of a user that Linux has. */
+const LAST_USER = 4_294_967_294;
+
+/** Users of the image become those of jails. Files of higher users, as archives of npm packages bring them, are nobody's in a jail. */
 export async function unpackImage(options: ToolOptions): Promise<void> {
-  const { first, count } = JAIL_USERS;
-  const map = `0:${first}:${count}`;
+  const { first } = JAIL_USERS;
+  const map = `0:${first}:${LAST_USER - first}`;
   const words = ['raw', 'unpack', '--uid-map', map, '--gid-map', map, '--image', TAGGED, ROOTFS];
   const { ok, stderr } = await runTool('umoci', words, options);
   const { cwd } = options;

@@ -150,4 +150,12 @@ describe.skipIf(missing !== '')(`a worker's images${missing && `: ${missing}`}`,
       'no replica gave image',
     );
   });
+
+  it('may have files of users above 65535, but not run as one', async () => {
+    const image = await push('app:1', { owner: 1_516_583_083 });
+    const place = await store.ensure(image, [], wanted(image));
+    expect(statSync(join(place, 'rootfs/srv/says')).uid).toBe(JAIL_USERS.first + 1_516_583_083);
+    const high = await push('app:1', { config: { User: '1000680000' } });
+    await expect(store.ensure(high, [], wanted(high))).rejects.toThrow('a jail has no user above 65535');
+  });
 });
