@@ -61,10 +61,12 @@ export function recordProgram(directory: string, layout: string): void {
 function programOf(rootfs: string, { config }: z.infer<typeof imageConfig>): ImageProgram {
   const { User, ExposedPorts, Env, Entrypoint, Cmd, WorkingDir, StopSignal } = config ?? {};
   const user = imageUser(rootfs, User ?? '');
+  // Dockerfiles write ENTRYPOINT [""] to drop that of their base image.
+  const entrypoint = Entrypoint?.join(' ') ? Entrypoint : [];
   const env = Env ?? [];
   const lacks = (name: string): boolean => !env.some((variable) => variable.startsWith(`${name}=`));
   return {
-    argv: [...(Entrypoint ?? []), ...(Cmd ?? [])],
+    argv: [...entrypoint, ...(Cmd ?? [])],
     env: [...(lacks('PATH') ? [PATH] : []), ...(lacks('HOME') ? [`HOME=${user.home}`] : []), ...env],
     workingDirectory: WorkingDir || '/',
     user,

@@ -158,4 +158,9 @@ describe.skipIf(missing !== '')(`a worker's images${missing && `: ${missing}`}`,
     const high = await push('app:1', { config: { User: '1000680000' } });
     await expect(store.ensure(high, [], wanted(high))).rejects.toThrow('a jail has no user above 65535');
   });
+
+  it('run their Cmd alone if their Entrypoint is one empty word', async () => {
+    const image = await push('app:1', { config: { Entrypoint: [''], Cmd: ['perl'] } });
+    expect(imageProgram(await store.ensure(image, [], wanted(image)), []).argv).toEqual(['perl']);
+  });
 });
