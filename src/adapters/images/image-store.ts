@@ -198,6 +198,8 @@ export class ImageStore {
       if (bytes <= maxBytes && freeBytes(directory) >= 2 * limits.diskReserveBytes) return;
       if (this.#users.has(digest)) continue;
       bytes -= own;
+      // Another pull may have removed it meanwhile.
+      if (!this.#has(digest)) continue;
       for (const { onRemoved } of listeners) onRemoved(digest);
       await this.#remove(digest);
       logger.info({ digest }, 'image removed, to make room');

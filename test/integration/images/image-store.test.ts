@@ -1,5 +1,5 @@
 /** Images on a worker, from a registry that the test starts. */
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
@@ -162,5 +162,17 @@ describe.skipIf(missing !== '')(`a worker's images${missing && `: ${missing}`}`,
   it('run their Cmd alone if their Entrypoint is one empty word', async () => {
     const image = await push('app:1', { config: { Entrypoint: [''], Cmd: ['perl'] } });
     expect(imageProgram(await store.ensure(image, [], wanted(image)), []).argv).toEqual(['perl']);
+  });
+
+  it('are removed once when two pulls make room at the same time', async () => {
+    const old = ['a', 'b', 'c'].map((letter) => digest(letter.repeat(64)));
+    for (const image of old) {
+      mkdirSync(join(directory, image));
+      writeFileSync(join(directory, image, 'bytes'), '100');
+    }
+    const images = [await push('app:1', { says: 'one' }), await push('app:2', { says: 'two' })];
+    store = open(1);
+    await Promise.all(images.map((image) => store.ensure(image, [], wanted(image))));
+    expect(removed.toSorted()).toEqual(old);
   });
 });
