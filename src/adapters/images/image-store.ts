@@ -209,10 +209,16 @@ export class ImageStore {
 
 /** IM1: after a power failure the directory could otherwise be there, and its files empty. @returns its size */
 async function settle(tool: ToolOptions): Promise<number> {
-  const { stdout } = await runTool('du', ['--summarize', '--block-size=1', '.'], tool);
-  const bytes = Number.parseInt(stdout, 10);
+  const run = async (program: string, ...words: readonly string[]): Promise<string> => {
+    const { ok, stdout, stderr } = await runTool(program, words, tool);
+    if (ok) return stdout;
+    throw new BatonError('io', 'the image cannot be stored', {
+      cause: new Error(stderr.trim().split('\n')[0]),
+    });
+  };
+  const bytes = Number.parseInt(await run('du', '--summarize', '--block-size=1', '.'), 10);
   await writeFile(join(tool.cwd, SIZE), String(bytes));
-  await runTool('sync', ['--file-system', '.'], tool);
+  await run('sync', '--file-system', '.');
   return bytes;
 }
 

@@ -35,6 +35,7 @@ describe.skipIf(missing !== '')(`a worker's images${missing && `: ${missing}`}`,
     removed.length = 0;
   });
   afterEach(() => {
+    vi.unstubAllEnvs();
     store.close();
     rmSync(directory, { recursive: true });
   });
@@ -174,5 +175,13 @@ describe.skipIf(missing !== '')(`a worker's images${missing && `: ${missing}`}`,
     store = open(1);
     await Promise.all(images.map((image) => store.ensure(image, [], wanted(image))));
     expect(removed.toSorted()).toEqual(old);
+  });
+
+  it.each(['du', 'sync'])('are not kept if %s fails', async (program) => {
+    const image = await push('app:1', {});
+    writeFileSync(join(directory, program), '#!/bin/sh\nexit 1\n', { mode: 0o755 });
+    vi.stubEnv('PATH', `${directory}:${process.env['PATH']}`);
+    await expect(store.ensure(image, [], wanted(image))).rejects.toThrow('the image cannot be stored');
+    expect(readdirSync(directory)).toEqual([program]);
   });
 });
