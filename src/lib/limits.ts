@@ -32,6 +32,8 @@ export const limits = {
   diskReserveBytes: 536_870_912,
   /** A deployment may take this long, if a worker has to pull its image first. */
   imageDeploymentMs: 900_000,
+  /** A pull fails when nothing has arrived for this long, as in containerd (image_pull_progress_timeout). */
+  imageStallMs: 300_000,
   /** Images that one worker gets at the same time. */
   imagePulls: 3,
   /** Unpacked size of one artifact. */

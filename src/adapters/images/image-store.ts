@@ -37,6 +37,7 @@ export interface ImageStoreOptions {
   readonly source: ArtifactSource;
   readonly logger: Logger;
   readonly maxBytes?: number;
+  readonly stallMs?: number;
 }
 
 export class ImageStore {
@@ -139,7 +140,7 @@ export class ImageStore {
   }
 
   async #make(digest: Digest, sources: readonly string[], listeners: readonly WantedImage[]): Promise<void> {
-    const { directory, source, logger } = this.#options;
+    const { directory, source, logger, stallMs = limits.imageStallMs } = this.#options;
     const name = listeners[0]?.name;
     const shown = name?.split('@')[0] ?? digest.slice(0, 12);
     const beganMs = performance.now();
@@ -149,7 +150,9 @@ export class ImageStore {
     const tool = { cwd, signal: watch.signal };
     try {
       const bytes = await this.#inTurn(async () => {
-        await (name === undefined ? fetchImage(digest, source, sources, tool) : pullImage(name, tool));
+        await (name === undefined
+          ? fetchImage(digest, source, sources, tool)
+          : pullImage(name, tool, stallMs));
         await unpackImage(tool);
         return settle(tool);
       });

@@ -20,12 +20,29 @@ import { runTool, type ToolOptions } from './tools.ts';
 const LAYOUT = 'layout';
 const TAGGED = `${LAYOUT}:image`;
 
-/** @throws BatonError as {@link skopeoError} */
-export async function pullImage(name: string, options: ToolOptions): Promise<void> {
+/**
+ * @param stallMs skopeo itself waits for ever for a registry that has stopped sending
+ * @throws BatonError as {@link skopeoError}; `timeout`
+ */
+export async function pullImage(name: string, options: ToolOptions, stallMs: number): Promise<void> {
   const { registry = '', repository = name } = parseImageName(name) ?? {};
   const plain = isLoopbackRegistry(registry) ? ['--src-tls-verify=false'] : [];
   const words = [...COPY_AS_GZIP, ...plain, `docker://${name}`, `oci:${TAGGED}`];
-  const { ok, stderr } = await runTool('skopeo', words, options);
+  const stalled = new AbortController();
+  const deadline = setTimeout(() => stalled.abort(), stallMs);
+  let bytes = 0;
+  const look = setInterval(() => {
+    const before = bytes;
+    bytes = pulledBytes(options.cwd);
+    if (bytes !== before) deadline.refresh();
+  }, stallMs / 10);
+  const signal = AbortSignal.any([options.signal, stalled.signal]);
+  const { ok, stderr } = await runTool('skopeo', words, { ...options, signal }).finally(() => {
+    clearTimeout(deadline);
+    clearInterval(look);
+  });
+  if (stalled.signal.aborted)
+    throw new BatonError('timeout', `${name}: the registry has sent nothing for ${stallMs / 1_000} s`);
   if (!ok) throw skopeoError(stderr, name, repository);
 }
 

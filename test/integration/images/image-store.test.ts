@@ -1,8 +1,11 @@
 /** Images on a worker, from a registry that the test starts. */
+import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { createServer, type Server } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { JAIL_USERS } from '../../../src/adapters/drivers/jail/users.ts';
 import { imageProgram } from '../../../src/adapters/images/image-program.ts';
 import { ImageStore } from '../../../src/adapters/images/image-store.ts';
@@ -16,6 +19,17 @@ import { quiet } from '../../unit/system/quiet-logger.ts';
 import { missingForImages, startRegistry, type Registry } from './registry.ts';
 
 const missing = missingForImages();
+
+/** A registry that answers the first greeting, and no request for an image. It emits `asked` with each such request. */
+async function silentRegistry(): Promise<{ readonly server: Server; readonly address: string }> {
+  const server = createServer((request, response) => {
+    if (request.url === '/v2/') response.end();
+    else server.emit('asked', request);
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => server.close().closeAllConnections());
+  return { server, address: `127.0.0.1:${(server.address() as AddressInfo).port}` };
+}
 
 describe.skipIf(missing !== '')(`a worker's images${missing && `: ${missing}`}`, () => {
   let registry: Registry;
@@ -40,7 +54,7 @@ describe.skipIf(missing !== '')(`a worker's images${missing && `: ${missing}`}`,
     rmSync(directory, { recursive: true });
   });
 
-  const open = (maxBytes?: number): ImageStore =>
+  const open = (maxBytes?: number, stallMs = 60_000): ImageStore =>
     new ImageStore({
       directory,
       source: {
@@ -49,6 +63,7 @@ describe.skipIf(missing !== '')(`a worker's images${missing && `: ${missing}`}`,
         },
       },
       logger: quiet,
+      stallMs,
       ...(maxBytes === undefined ? {} : { maxBytes }),
     });
   const wanted = (image: Digest, name = 'app'): WantedImage => ({
@@ -183,5 +198,16 @@ describe.skipIf(missing !== '')(`a worker's images${missing && `: ${missing}`}`,
     vi.stubEnv('PATH', `${directory}:${process.env['PATH']}`);
     await expect(store.ensure(image, [], wanted(image))).rejects.toThrow('the image cannot be stored');
     expect(readdirSync(directory)).toEqual([program]);
+  });
+
+  it('are given up when their registry has stopped sending', async () => {
+    const { address } = await silentRegistry();
+    const image = digest('a'.repeat(64));
+    store = open(undefined, 500);
+    const name = pinnedImage(`${address}/app`, image);
+    await expect(store.ensure(image, [], { ...wanted(image), name })).rejects.toThrow(
+      'the registry has sent nothing for 0.5 s',
+    );
+    expect(readdirSync(directory)).toEqual([]);
   });
 });
