@@ -1,8 +1,11 @@
 /** Runs skopeo and umoci, which pull images and unpack them. */
 import { execFile, type ExecFileException } from 'node:child_process';
+import { BatonError } from '../../lib/errors.ts';
 import { toolMissing } from '../../lib/skopeo.ts';
 
 const MAX_OUTPUT = 1_048_576;
+/** The status of setpriv for a program that is not installed. */
+const NOT_FOUND = 127;
 
 export interface ToolOptions {
   readonly cwd: string;
@@ -17,9 +20,13 @@ export function runTool(
 ): Promise<{ readonly ok: boolean; readonly stdout: string; readonly stderr: string }> {
   return new Promise((resolve, reject) => {
     const done = (error: ExecFileException | null, stdout: string, stderr: string): void => {
-      if (error?.code === 'ENOENT') reject(toolMissing(program));
+      if (error?.code === 'ENOENT')
+        reject(new BatonError('unavailable', 'images need setpriv, of util-linux'));
+      else if (error?.code === NOT_FOUND) reject(toolMissing(program));
       else resolve({ ok: error === null, stdout, stderr: stderr === '' ? (error?.message ?? '') : stderr });
     };
-    execFile(program, words, { cwd, signal, killSignal: 'SIGKILL', maxBuffer: MAX_OUTPUT }, done);
+    // The kernel ends the tool when the worker is killed.
+    const tied = ['--pdeathsig', 'KILL', program, ...words];
+    execFile('setpriv', tied, { cwd, signal, killSignal: 'SIGKILL', maxBuffer: MAX_OUTPUT }, done);
   });
 }

@@ -1,7 +1,8 @@
 /** Images on a worker, from a registry that the test starts. */
+import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
-import { createServer, type Server } from 'node:http';
+import { createServer, type IncomingMessage, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -9,6 +10,7 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, onTes
 import { JAIL_USERS } from '../../../src/adapters/drivers/jail/users.ts';
 import { imageProgram } from '../../../src/adapters/images/image-program.ts';
 import { ImageStore } from '../../../src/adapters/images/image-store.ts';
+import { runTool } from '../../../src/adapters/images/tools.ts';
 import { digest, type Digest } from '../../../src/lib/ids.ts';
 import { pinnedImage } from '../../../src/lib/image-name.ts';
 import type { WantedImage } from '../../../src/ports/unpacked-artifacts.ts';
@@ -209,5 +211,20 @@ describe.skipIf(missing !== '')(`a worker's images${missing && `: ${missing}`}`,
       'the registry has sent nothing for 0.5 s',
     );
     expect(readdirSync(directory)).toEqual([]);
+  });
+
+  it('are no longer pulled when their worker is killed', async () => {
+    const { server, address } = await silentRegistry();
+    const script = `const { pullImage } = await import('./src/adapters/images/pull.ts');
+      await pullImage('${address}/app:1', { cwd: '${directory}', signal: new AbortController().signal }, 60_000);`;
+    const worker = spawn(process.execPath, ['--import', 'tsx', '--input-type=module', '--eval', script]);
+    const [{ socket }] = (await once(server, 'asked')) as [IncomingMessage];
+    worker.kill('SIGKILL');
+    await expect.poll(() => socket.destroyed, { timeout: 5_000 }).toBe(true);
+  });
+
+  it('name the tool that is not installed', async () => {
+    const options = { cwd: directory, signal: new AbortController().signal };
+    await expect(runTool('no-such-tool', [], options)).rejects.toThrow('images need no-such-tool');
   });
 });
