@@ -177,7 +177,8 @@ export class ImageStore {
     const full = new AbortController();
     let [waitMs, tellMs] = [FIRST_TOLD_MS, performance.now() + FIRST_TOLD_MS];
     const timer = setInterval(() => {
-      if (freeBytes(cwd) < limits.diskReserveBytes)
+      // Not `cwd`: this may run once more after that is renamed or removed.
+      if (freeBytes(this.#options.directory) < limits.diskReserveBytes)
         full.abort(new BatonError('io', `the worker’s disk has no room for image ${shown}`));
       if (performance.now() < tellMs) return;
       waitMs = Math.min(2 * waitMs, MAX_TOLD_MS);

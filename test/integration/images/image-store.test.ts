@@ -227,4 +227,11 @@ describe.skipIf(missing !== '')(`a worker's images${missing && `: ${missing}`}`,
     const options = { cwd: directory, signal: new AbortController().signal };
     await expect(runTool('no-such-tool', [], options)).rejects.toThrow('images need no-such-tool');
   });
+
+  it('do not end the worker when the look at the disk comes after their directory has gone', async () => {
+    const image = await push('app:1', {});
+    writeFileSync(join(directory, 'sync'), '#!/bin/sh\nrm -r "$PWD"; sleep 1; exit 1\n', { mode: 0o755 });
+    vi.stubEnv('PATH', `${directory}:${process.env['PATH']}`);
+    await expect(store.ensure(image, [], wanted(image))).rejects.toThrow('the image cannot be stored');
+  });
 });
