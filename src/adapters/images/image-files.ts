@@ -1,5 +1,5 @@
-/** Reads small files of an image that strangers built: no link leads out of it, and no pipe or device is opened. */
-import { lstatSync, readFileSync, readlinkSync } from 'node:fs';
+/** Reads small files of an image that strangers built, and makes directories in it: no link leads out of it, and no pipe or device is opened. */
+import { chmodSync, chownSync, lstatSync, mkdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { join } from 'node:path';
 
 const MAX_LINKS = 40;
@@ -7,14 +7,30 @@ const MAX_BYTES = 4_194_304;
 
 /** @returns empty if the image has no such file */
 export function readImageFile(rootfs: string, path: string): string {
-  const place = placeOf(rootfs, path);
+  const parts = resolved(rootfs, path);
+  const place = parts && join(rootfs, ...parts);
   const stat = place === undefined ? undefined : lstatSync(place, { throwIfNoEntry: false });
   if (place === undefined || stat?.isFile() !== true || stat.size > MAX_BYTES) return '';
   return readFileSync(place, 'utf8');
 }
 
-/** Follows links as the kernel does for a process whose root is `rootfs`. */
-function placeOf(rootfs: string, path: string): string | undefined {
+/** What exists stays as it is. @param uid @param gid as the host sees them */
+export function makeImageDirectory(rootfs: string, path: string, uid: number, gid: number): void {
+  let place = rootfs;
+  for (const part of resolved(rootfs, path) ?? []) {
+    place = join(place, part);
+    if (lstatSync(place, { throwIfNoEntry: false }) !== undefined) continue;
+    mkdirSync(place);
+    chmodSync(place, 0o755);
+    chownSync(place, uid, gid);
+  }
+}
+
+/**
+ * Follows links as the kernel does for a process whose root is `rootfs`.
+ * @returns the parts of a path without links, of which the last may not exist; undefined: a loop, or a file on the way
+ */
+function resolved(rootfs: string, path: string): readonly string[] | undefined {
   const ahead = partsOf(path);
   const behind: string[] = [];
   let links = 0;
@@ -25,16 +41,17 @@ function placeOf(rootfs: string, path: string): string | undefined {
     }
     const place = join(rootfs, ...behind, part);
     const stat = lstatSync(place, { throwIfNoEntry: false });
-    if (stat === undefined || ++links > MAX_LINKS) return undefined;
-    if (!stat.isSymbolicLink()) {
+    if (stat?.isSymbolicLink() !== true) {
+      if (stat?.isDirectory() === false && ahead.length > 0) return undefined;
       behind.push(part);
       continue;
     }
+    if (++links > MAX_LINKS) return undefined;
     const target = readlinkSync(place);
     if (target.startsWith('/')) behind.length = 0;
     ahead.unshift(...partsOf(target));
   }
-  return join(rootfs, ...behind);
+  return behind;
 }
 
 const partsOf = (path: string): string[] => path.split('/').filter((part) => part !== '' && part !== '.');

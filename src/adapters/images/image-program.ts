@@ -4,7 +4,8 @@ import { join } from 'node:path';
 import { z } from 'zod';
 import { BatonError } from '../../lib/errors.ts';
 import { imageArchitecture } from '../../lib/image-name.ts';
-import { readImageFile } from './image-files.ts';
+import { JAIL_USERS } from '../drivers/jail/users.ts';
+import { makeImageDirectory, readImageFile } from './image-files.ts';
 import { imageUser, type ImageUser } from './image-user.ts';
 
 /** The image's root, in the directory of an unpacked image. */
@@ -31,6 +32,7 @@ const imageConfig = z.object({
     .object({
       User: z.string().nullish(),
       ExposedPorts: z.record(z.string(), z.unknown()).nullish(),
+      Volumes: z.record(z.string(), z.unknown()).nullish(),
       Env: words,
       Entrypoint: words,
       Cmd: words,
@@ -44,7 +46,7 @@ const pointer = z.object({ digest: z.string().regex(/^sha256:[0-9a-f]{64}$/) });
 /** Docker's, for images that name none. */
 const PATH = 'PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 
-/** Writes down what the image's configuration says. @param layout the OCI layout that `directory` was unpacked from */
+/** Writes down what the image's configuration says, and makes its volumes. @param layout the OCI layout that `directory` was unpacked from */
 export function recordProgram(directory: string, layout: string): void {
   const read = (path: string): unknown => JSON.parse(readImageFile(layout, path));
   const blob = ({ digest }: z.infer<typeof pointer>): unknown => read(`blobs/${digest.replace(':', '/')}`);
@@ -55,6 +57,9 @@ export function recordProgram(directory: string, layout: string): void {
   if ((parsed.architecture || own) !== own)
     throw new BatonError('unsupported', `the image is for ${parsed.architecture}, and this worker is ${own}`);
   const program = programOf(join(directory, ROOTFS), parsed);
+  const { uid, gid } = program.user;
+  for (const volume of Object.keys(parsed.config?.Volumes ?? {}))
+    makeImageDirectory(join(directory, ROOTFS), volume, JAIL_USERS.first + uid, JAIL_USERS.first + gid);
   writeFileSync(join(directory, PROGRAM), JSON.stringify(program));
 }
 

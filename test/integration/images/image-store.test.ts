@@ -1,13 +1,23 @@
 /** Images on a worker, from a registry that the test starts. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import {
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { createServer, type IncomingMessage, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { JAIL_USERS } from '../../../src/adapters/drivers/jail/users.ts';
+import { makeImageDirectory } from '../../../src/adapters/images/image-files.ts';
 import { imageProgram } from '../../../src/adapters/images/image-program.ts';
 import { ImageStore } from '../../../src/adapters/images/image-store.ts';
 import { runTool } from '../../../src/adapters/images/tools.ts';
@@ -233,5 +243,24 @@ describe.skipIf(missing !== '')(`a worker's images${missing && `: ${missing}`}`,
     writeFileSync(join(directory, 'sync'), '#!/bin/sh\nrm -r "$PWD"; sleep 1; exit 1\n', { mode: 0o755 });
     vi.stubEnv('PATH', `${directory}:${process.env['PATH']}`);
     await expect(store.ensure(image, [], wanted(image))).rejects.toThrow('the image cannot be stored');
+  });
+
+  it('have a directory for each volume, which their user may write to', async () => {
+    const image = await push('app:1', { config: { User: 'web', Volumes: { '/var/data': {}, '/srv': {} } } });
+    const place = await store.ensure(image, [], wanted(image));
+    const owners = ['var/data', 'srv'].map((path) => statSync(join(place, 'rootfs', path)).uid);
+    expect(owners).toEqual([JAIL_USERS.first + 1000, JAIL_USERS.first]);
+  });
+
+  it('have no directory made outside their root, wherever their links lead', () => {
+    const root = join(directory, 'root');
+    mkdirSync(root);
+    writeFileSync(join(root, 'file'), '');
+    for (const [name, target] of Object.entries({ up: '..', absolute: directory, loop: 'loop' }))
+      symlinkSync(target, join(root, name));
+    for (const path of ['/up/a', '/absolute/b', '/none/../up/../c', '/loop/d', '/file/e'])
+      makeImageDirectory(root, path, 0, 0);
+    expect(readdirSync(directory)).toEqual(['root']);
+    expect(['a', `${directory}/b`, 'c'].every((path) => statSync(join(root, path)).isDirectory())).toBe(true);
   });
 });
