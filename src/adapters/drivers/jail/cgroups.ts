@@ -22,8 +22,11 @@ const RESERVE_BYTES = 256 * MIB;
  * faster. It is higher, since the kernel counts its own memory for the sandbox too.
  */
 const KERNEL_MARGIN = 1.125;
-/** Of one process, in version 1. */
-const PROCESS_SHARES = 1_024;
+/**
+ * Version 1 weighs all jails together against each process beside them, which has 1,024. With a tenth of that on each core, a data plane or
+ * a replica of this host seldom waits for a busy sandbox.
+ */
+const SHARES_PER_CORE = 100;
 
 export interface Limits {
   readonly memoryLimitMiB: number;
@@ -48,8 +51,7 @@ export class JailCgroups {
     if (this.#isUnified) delegate(this.#folder('memory', '..'));
     this.#makeFolders('.');
     if (this.#isUnified) delegate(this.#folder('memory', '.'));
-    // Version 1 weighs a cgroup against each single process beside it.
-    else this.#setIfThere('.', 'cpu.shares', PROCESS_SHARES * availableParallelism());
+    else this.#setIfThere('.', 'cpu.shares', SHARES_PER_CORE * availableParallelism());
     const bytes = Math.min(totalmem(), ...this.#limitsAbove());
     this.#limitMemory('.', Math.max(bytes / 2, bytes - Math.max(RESERVE_BYTES, bytes / 10)));
     this.#setIfThere('.', this.#isUnified ? 'memory.swap.max' : 'memory.swappiness', 0);
