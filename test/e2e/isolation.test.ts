@@ -23,7 +23,8 @@ describe.runIf(canIsolate)('a function in a jail', () => {
   });
 
   it('that ignores SIGTERM is killed after its grace, and its neighbour answers meanwhile', async () => {
-    const ending = (await scene.deployStubborn())();
+    await scene.deployStubborn();
+    const ending = scene.deleteStubborn();
     await scene.neighbourDuring(ending);
     expect(await ending).toBeGreaterThanOrEqual(GRACE_MS);
   });

@@ -20,6 +20,7 @@ export interface Attempt {
   readonly code: string;
   /** Its result, the code of its error, or the data plane's answer. */
   readonly outcome: RegExp;
+  readonly endsSandbox?: true;
 }
 
 /** A function that runs the code that it is sent. */
@@ -83,9 +84,10 @@ export const ATTEMPTS: readonly Attempt[] = [
     `return sh("perl -e 'for (1..1100) { $p = fork // last; $p or sleep 20, exit; push @all, $p } print $!; kill 9, @all; 1 while wait > 0'")`,
     /temporarily unavailable/,
   ),
-  row(
-    'fill the memory',
-    `Array.from({ length: ${(2 * LIMIT_MIB) / 50} }, () => Buffer.alloc(50 << 20, 1))`,
-    new RegExp(`memory.* memoryLimitMiB is ${LIMIT_MIB}`),
-  ),
+  {
+    what: 'fill the memory',
+    code: `Array.from({ length: ${(2 * LIMIT_MIB) / 50} }, () => Buffer.alloc(50 << 20, 1))`,
+    outcome: new RegExp(`memory.* memoryLimitMiB is ${LIMIT_MIB}`),
+    endsSandbox: true,
+  },
 ];

@@ -28,17 +28,17 @@ export class Scene {
   readonly #service: Server = createServer((socket) => socket.destroy());
   readonly #agent = new Agent({ keepAlive: true });
   #aims: Aims | undefined;
+  #stubborn: Sandbox | undefined;
+  #revisions = 0;
 
   async open(): Promise<void> {
     const { cluster } = this;
     const { nats, replicas, workers } = await cluster.up(
       ...'--replicas 1 --workers 1 --data-planes 1 --isolation jail'.split(' '),
     );
-    const obedient = join(cluster.dir, 'obedient.mjs');
-    writeFileSync(obedient, OBEDIENT);
     const [sandbox] = await Promise.all([
       this.#deployProgram('neighbour', NEIGHBOUR),
-      this.#deploy(obedient, '--set', `memoryLimitMiB=${LIMIT_MIB}`),
+      this.deployObedient(),
       once(this.#service.listen(0, '0.0.0.0'), 'listening'),
     ]);
     const [worker] = workers;
@@ -57,6 +57,13 @@ export class Scene {
       busPort: portOf(nats[0]?.url),
       apiPort: portOf(replicas[0]?.http),
     };
+  }
+
+  /** Each call makes a new revision, which has no pause before its next start for the failures of the last. */
+  async deployObedient(): Promise<void> {
+    const file = join(this.cluster.dir, 'obedient.mjs');
+    writeFileSync(file, `${OBEDIENT}\nexport const revision = ${++this.#revisions};`);
+    await this.#deploy(file, '--set', `memoryLimitMiB=${LIMIT_MIB}`);
   }
 
   async #deployProgram(name: string, source: string, ...flags: readonly string[]): Promise<Sandbox> {
@@ -93,27 +100,33 @@ export class Scene {
     return (await http(this.#urlOf('obedient'), { method: 'POST', body, agent: this.#agent })).body;
   }
 
-  /** Deploys a program that ignores SIGTERM. @returns deletes it, and gives the milliseconds until its sandbox had ended */
-  async deployStubborn(): Promise<() => Promise<number>> {
-    const { pid } = await this.#deployProgram('stubborn', STUBBORN, '--set', `timeoutMs=${GRACE_MS}`);
-    return async () => {
-      const beganMs = performance.now();
-      await http(`${this.cluster.view.replicas[0]?.http}/v1/functions/stubborn`, { method: 'DELETE' });
-      await until('the stubborn sandbox has ended', () => !isAlive(pid));
-      return performance.now() - beganMs;
-    };
+  /** A program that ignores SIGTERM. */
+  async deployStubborn(): Promise<void> {
+    this.#stubborn = await this.#deployProgram('stubborn', STUBBORN, '--set', `timeoutMs=${GRACE_MS}`);
   }
 
-  /** Calls the neighbour until the work is done. @returns milliseconds of each call @throws if one fails */
+  /** @returns milliseconds until its sandbox had ended */
+  async deleteStubborn(): Promise<number> {
+    const beganMs = performance.now();
+    await http(`${this.cluster.view.replicas[0]?.http}/v1/functions/stubborn`, { method: 'DELETE' });
+    await until('the stubborn sandbox has ended', () => !isAlive(this.#stubborn?.pid ?? 0));
+    return performance.now() - beganMs;
+  }
+
+  /** @returns its milliseconds @throws if it fails */
+  async callNeighbour(): Promise<number> {
+    const beganMs = performance.now();
+    const { body } = await http(this.#urlOf('neighbour'), { agent: this.#agent });
+    if (body !== 'here') throw new Error(`the neighbour answered ${body}`);
+    return performance.now() - beganMs;
+  }
+
+  /** Calls the neighbour until the work is done. @returns milliseconds of each call */
   async neighbourDuring(work: Promise<unknown>): Promise<readonly number[]> {
     const latencies: number[] = [];
     const done = work.then(() => true);
-    do {
-      const beganMs = performance.now();
-      const { body } = await http(this.#urlOf('neighbour'), { agent: this.#agent });
-      if (body !== 'here') throw new Error(`the neighbour answered ${body}`);
-      latencies.push(performance.now() - beganMs);
-    } while (!(await Promise.race([done, delay(BETWEEN_CALLS_MS, false)])));
+    do latencies.push(await this.callNeighbour());
+    while (!(await Promise.race([done, delay(BETWEEN_CALLS_MS, false)])));
     return latencies;
   }
 
