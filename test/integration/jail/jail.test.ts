@@ -166,6 +166,12 @@ describe.runIf(canIsolate)('a jail', () => {
     );
   });
 
+  test('that is killed with memory to spare is not told that it had too little', async () => {
+    const own = await bench.start(MODULE);
+    await expect(attempt(own, `process.kill(process.pid, 'SIGKILL')`)).rejects.toThrow('socket hang up');
+    expect((await exitOf(own)).reason).toBe('SIGKILL');
+  });
+
   test('has the CPU weight of its function, and all jails together have less memory than the host', async () => {
     const own = await bench.start(MODULE, { resources: { cpuMillis: 750, memoryMiB: 64 } });
     const groups = await attempt(own, `return fs.readFileSync('/proc/1/cgroup')`);

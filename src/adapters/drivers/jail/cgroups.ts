@@ -94,6 +94,14 @@ export class JailCgroups {
     return [...counts].reduce((sum, [, bytes]) => sum + Number(bytes), 0) / MIB;
   }
 
+  /** Commands by which a shell among the keeper's mounts moves itself there, or ends. */
+  entry(jail: string): string {
+    const folders = (this.#isUnified ? [''] : CONTROLLERS).map((name) =>
+      join(CGROUPS, name, this.pathOf(jail)),
+    );
+    return folders.map((folder) => `echo $$ >${quoted(join(folder, 'cgroup.procs'))} || exit\n`).join('');
+  }
+
   /** Commands for the keeper that kill its processes, and remove it when they have ended. */
   removal(jail: string): string {
     const folders = `${CGROUPS}${this.#isUnified ? '' : '/*'}${quoted(this.pathOf(jail))}`;

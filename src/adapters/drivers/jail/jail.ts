@@ -107,7 +107,7 @@ export class Jail implements Place {
 
   /** Ahead of the start, because it takes milliseconds to fork a process as large as the worker. */
   #spawnShell(): ChildProcess {
-    const { keeper, mark } = this.#site;
+    const { keeper, mark, runtime, cgroups } = this.#site;
     const [file = '', ...args] = keeper.enter(['/bin/sh']);
     const [stdout, stderr] = [outputBy(this.#own('out')), outputBy(this.#own('err'))];
     try {
@@ -119,6 +119,7 @@ export class Jail implements Place {
         detached: true,
       });
       shell.stdin?.on('error', () => undefined);
+      if (runtime.inheritsCgroup) shell.stdin?.write(cgroups.entry(this.#id));
       this.#runtime = Object.assign(shell, { stdout: stdout.reader, stderr: stderr.reader });
       return shell;
     } finally {
@@ -279,8 +280,9 @@ export class Jail implements Place {
   explain(code: number | null, signal: NodeJS.Signals | null): string {
     const number = (code ?? 0) - ENDED_BY_SIGNAL;
     const inside = Object.entries(system.signals).find(([, value]) => value === number)?.[0];
-    // Its cgroup has gone, with the kernel's count.
-    if (inside === 'SIGKILL' && !this.#wasKilled)
+    // A runtime that manages the cgroup has removed it, with the kernel's count.
+    const mayBeMemory = !this.#site.runtime.inheritsCgroup || !Number.isFinite(this.usedMiB());
+    if (inside === 'SIGKILL' && !this.#wasKilled && mayBeMemory)
       return `SIGKILL, most likely for want of memory: memoryLimitMiB is ${this.#memoryLimitMiB}`;
     return signal ?? inside ?? `exit ${code ?? '?'}`;
   }

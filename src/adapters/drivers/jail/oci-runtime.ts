@@ -10,12 +10,19 @@ const GVISOR_FLAGS = ['--network=host', '--host-uds=all', '--overlay2=none'];
 
 export class OciRuntime {
   readonly isGvisor: boolean;
+  /**
+   * It is started in the jail's cgroup, and leaves cgroups alone. A move between cgroups waits some 10 ms for the kernel, which is then over
+   * before the start. Only crun allows that.
+   */
+  readonly inheritsCgroup: boolean;
   readonly #words: readonly string[];
 
   /** @param program a name on the PATH, or a file @param state the folder for what it knows of its jails */
   constructor(program: string, state: string) {
     this.isGvisor = basename(program).startsWith('runsc');
-    this.#words = [program, '--root', state, ...(this.isGvisor ? GVISOR_FLAGS : [])];
+    this.inheritsCgroup = basename(program).startsWith('crun');
+    const flags = this.isGvisor ? GVISOR_FLAGS : this.inheritsCgroup ? ['--cgroup-manager=disabled'] : [];
+    this.#words = [program, '--root', state, ...flags];
   }
 
   /** For a shell. */
