@@ -82,6 +82,15 @@ describe.skipIf(missing !== '')(`an image${missing && `: ${missing}`}`, () => {
     expect((await cluster.baton('invoke', 'web')).stdout).toBe('exposed');
   });
 
+  it('finds its memory limit where runtimes look for it, and cannot change it', async () => {
+    const script = `my ($file) = grep { -e } map { "/sys/fs/cgroup/$_" } 'memory.max', 'memory/memory.limit_in_bytes';
+      open(my $limit, '<', $file) or die; open(my $says, '>', '/srv/says') or die;
+      print {$says} readline($limit) / 2**20, open(my $change, '>', $file) ? ' writable' : ''; close $says; do "/srv/server.pl"`;
+    await registry.push('sized:1', { config: { Cmd: ['-e', script] } });
+    await cluster.baton('deploy', '--image', `${registry.address}/sized:1`, '--set', 'memoryLimitMiB=200');
+    expect((await cluster.baton('invoke', 'sized')).stdout).toBe('225');
+  });
+
   it('can stand in a file', async () => {
     const digest = await registry.push('shop:2');
     const file = join(directory, 'shop.yaml');
@@ -108,7 +117,11 @@ describe.skipIf(missing !== '')(`an image${missing && `: ${missing}`}`, () => {
 
   it('that cannot be had is refused in one line with what to do', async () => {
     await registry.push('app:other', { architecture: 's390x' });
+    await registry.push('app:windows', { os: 'windows' });
     await guarded.push('app:1');
+    expect(await refusal(`${registry.address}/app:windows`)).toBe(
+      'baton: HOST/app:windows: it is for windows, not for linux — build it for Linux\n',
+    );
     expect(await refusal(`${registry.address}/app:none`)).toBe(
       'baton: HOST/app:none: there is no such image — skopeo list-tags docker://HOST/app names the tags\n',
     );

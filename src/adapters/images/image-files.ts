@@ -14,16 +14,28 @@ export function readImageFile(rootfs: string, path: string): string {
   return readFileSync(place, 'utf8');
 }
 
-/** What exists stays as it is. @param uid @param gid as the host sees them */
-export function makeImageDirectory(rootfs: string, path: string, uid: number, gid: number): void {
+/**
+ * What exists stays as it is.
+ * @param uid @param gid as the host sees them
+ * @returns its path on the host; undefined: the image has something else there
+ */
+export function makeImageDirectory(
+  rootfs: string,
+  path: string,
+  uid: number,
+  gid: number,
+): string | undefined {
+  const parts = resolved(rootfs, path);
+  if (parts === undefined) return undefined;
   let place = rootfs;
-  for (const part of resolved(rootfs, path) ?? []) {
+  for (const part of parts) {
     place = join(place, part);
     if (lstatSync(place, { throwIfNoEntry: false }) !== undefined) continue;
     mkdirSync(place);
     chmodSync(place, 0o755);
     chownSync(place, uid, gid);
   }
+  return lstatSync(place).isDirectory() ? place : undefined;
 }
 
 /**

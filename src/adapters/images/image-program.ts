@@ -1,5 +1,5 @@
 /** What runs in an unpacked image, from its configuration (https://github.com/opencontainers/image-spec/blob/main/config.md). */
-import { readFileSync, writeFileSync } from 'node:fs';
+import { chmodSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { BatonError } from '../../lib/errors.ts';
@@ -46,7 +46,7 @@ const pointer = z.object({ digest: z.string().regex(/^sha256:[0-9a-f]{64}$/) });
 /** Docker's, for images that name none. */
 const PATH = 'PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 
-/** Writes down what the image's configuration says, and makes its volumes. @param layout the OCI layout that `directory` was unpacked from */
+/** Writes down what the image's configuration says, and makes its volumes and /tmp. @param layout the OCI layout that `directory` was unpacked from */
 export function recordProgram(directory: string, layout: string): void {
   const read = (path: string): unknown => JSON.parse(readImageFile(layout, path));
   const blob = ({ digest }: z.infer<typeof pointer>): unknown => read(`blobs/${digest.replace(':', '/')}`);
@@ -60,6 +60,8 @@ export function recordProgram(directory: string, layout: string): void {
   const { uid, gid } = program.user;
   for (const volume of Object.keys(parsed.config?.Volumes ?? {}))
     makeImageDirectory(join(directory, ROOTFS), volume, JAIL_USERS.first + uid, JAIL_USERS.first + gid);
+  const tmp = makeImageDirectory(join(directory, ROOTFS), '/tmp', JAIL_USERS.first, JAIL_USERS.first);
+  if (tmp !== undefined) chmodSync(tmp, 0o1777);
   writeFileSync(join(directory, PROGRAM), JSON.stringify(program));
 }
 
@@ -92,8 +94,9 @@ export function imageProgram(directory: string, command: readonly string[]): Ima
   const program = JSON.parse(readFileSync(join(directory, PROGRAM), 'utf8')) as ImageProgram;
   const argv = command.length > 0 ? command : program.argv;
   if (argv.length === 0)
-    throw new BatonError('trial-failed', 'the image has neither an Entrypoint nor a Cmd', {
-      hint: 'say what to run: baton deploy --image NAME -- COMMAND',
-    });
+    throw new BatonError(
+      'trial-failed',
+      'the image has neither an Entrypoint nor a Cmd: give the function a command',
+    );
   return { ...program, argv };
 }

@@ -23,7 +23,7 @@ import { BatonError } from '../../lib/errors.ts';
 import { limits } from '../../lib/limits.ts';
 import { COPY_AS_GZIP, skopeoError } from '../../lib/skopeo.ts';
 import type { Packaged } from '../packaged.ts';
-import type { Platform } from './platform.ts';
+import type { BuiltFor, Platform } from './platform.ts';
 import { runSkopeo } from './run-skopeo.ts';
 
 const MIB = 1_048_576;
@@ -59,7 +59,7 @@ export async function localImage(
     const layout = join(directory, 'layout');
     const target = `oci:${layout}:image`;
     await copy(written, layout, [...platform.flags, ...COPY_AS_GZIP, source, target]);
-    platform.demand(written, (JSON.parse(await inspect(written, target)) as Inspected).Architecture);
+    platform.demand(written, JSON.parse(await inspect(written, target)) as BuiltFor);
     const file = join(directory, 'image.tar');
     made = { artifact: await pack(layout, file), content: fileContent(file) };
   } finally {
@@ -91,10 +91,6 @@ async function uncompressed(written: string, path: string, directory: string): P
     });
   }
   return plain;
-}
-
-interface Inspected {
-  readonly Architecture: string;
 }
 
 async function inspect(written: string, ...words: readonly string[]): Promise<string> {

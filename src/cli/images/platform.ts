@@ -3,11 +3,17 @@ import { BatonError } from '../../lib/errors.ts';
 import { imageArchitecture } from '../../lib/image-name.ts';
 import { usage } from '../flags.ts';
 
+/** Of what `skopeo inspect` writes. */
+export interface BuiltFor {
+  readonly Os: string;
+  readonly Architecture: string;
+}
+
 export interface Platform {
   /** They make skopeo choose that one among an image's several. */
   readonly flags: readonly string[];
   /** @throws BatonError `unsupported` */
-  readonly demand: (image: string, architecture: string) => void;
+  readonly demand: (image: string, builtFor: BuiltFor) => void;
 }
 
 export const PLATFORM_HELP = 'of images: linux/arm64, or another that workers have (linux, this processor)';
@@ -23,7 +29,12 @@ export function platformOf(written: string | undefined): Platform {
       ...['--override-os', 'linux', '--override-arch', wanted],
       ...(variant === undefined ? [] : ['--override-variant', variant]),
     ],
-    demand(image, architecture) {
+    demand(image, { Os: system, Architecture: architecture }) {
+      if (system !== 'linux' && system !== '')
+        throw new BatonError('unsupported', `${image}: it is for ${system}, not for linux`, {
+          fields: { path: 'image' },
+          hint: 'build it for Linux',
+        });
       if (architecture === wanted || architecture === '') return;
       throw new BatonError('unsupported', `${image}: it is for ${architecture}, not for ${wanted}`, {
         fields: { path: 'image' },

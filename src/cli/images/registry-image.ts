@@ -4,12 +4,11 @@ import { isLoopbackRegistry, parseImageName, pinnedImage } from '../../lib/image
 import { skopeoError } from '../../lib/skopeo.ts';
 import { usage } from '../flags.ts';
 import type { Packaged } from '../packaged.ts';
-import type { Platform } from './platform.ts';
+import type { BuiltFor, Platform } from './platform.ts';
 import { runSkopeo } from './run-skopeo.ts';
 
-interface Inspected {
+interface Inspected extends BuiltFor {
   readonly Digest: string;
-  readonly Architecture: string;
 }
 
 /**
@@ -35,9 +34,9 @@ export async function registryImage(
   const inspect = ['inspect', '--no-tags', ...plain, `docker://${wanted}`];
   const { ok, stdout, stderr } = await runSkopeo([...platform.flags, ...inspect]);
   if (!ok) throw skopeoError(stderr, written, repository);
-  const { Digest, Architecture } = JSON.parse(stdout) as Inspected;
-  platform.demand(written, Architecture);
-  const artifact = digest(Digest.replace('sha256:', ''));
+  const inspected = JSON.parse(stdout) as Inspected;
+  platform.demand(written, inspected);
+  const artifact = digest(inspected.Digest.replace('sha256:', ''));
   return {
     keys: {
       ...{ runtime: 'image', entry: '', command, artifact, artifactBytes: 0 },

@@ -252,6 +252,12 @@ describe.skipIf(missing !== '')(`a worker's images${missing && `: ${missing}`}`,
     expect(owners).toEqual([JAIL_USERS.first + 1000, JAIL_USERS.first]);
   });
 
+  it('have a /tmp that every user may write to', async () => {
+    const image = await push('app:1', { config: { Volumes: { '/tmp': {} } } });
+    const place = await store.ensure(image, [], wanted(image));
+    expect(statSync(join(place, 'rootfs/tmp')).mode & 0o7777).toBe(0o1777);
+  });
+
   it('have no directory made outside their root, wherever their links lead', () => {
     const root = join(directory, 'root');
     mkdirSync(root);

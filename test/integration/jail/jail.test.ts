@@ -174,7 +174,7 @@ describe.runIf(canIsolate)('a jail', () => {
 
   test('has the CPU weight of its function, and all jails together have less memory than the host', async () => {
     const own = await bench.start(MODULE, { resources: { cpuMillis: 750, memoryMiB: 64 } });
-    const groups = await attempt(own, `return fs.readFileSync('/proc/1/cgroup')`);
+    const groups = textOf(`/proc/${own.pid}/cgroup`);
     const read = (controller: string, first: string, second: string): number => {
       const [, path] = new RegExp(`\\b${controller}\\b.*?:(.*)`).exec(groups) ?? [];
       const file = path === undefined ? [groups.trim().slice(3), second] : [controller, path, first];

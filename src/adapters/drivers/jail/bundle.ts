@@ -75,7 +75,7 @@ export function bundleOf(process: JailedProcess, around: Surroundings): Readonly
         { type: 'mount' },
         { type: 'ipc' },
         { type: 'uts' },
-        ...(around.isGvisor ? [] : [{ type: 'user' }]),
+        ...(around.isGvisor ? [] : [{ type: 'user' }, { type: 'cgroup' }]),
         { type: 'network', path: around.network },
       ],
       ...(!around.isGvisor && { uidMappings: ids, gidMappings: ids }),

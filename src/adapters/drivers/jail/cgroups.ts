@@ -1,5 +1,5 @@
 /**
- * The cgroups of a worker's jails. The OCI runtime puts processes into them. The limits are written here, because a stem cell runs before its
+ * The cgroups of a worker's jails. The limits are written here, because a stem cell runs before its
  * function is known, and asking the runtime to change them would cost each start a process.
  *
  *   CG1  all jails together have less memory than the worker's own cgroup. So the kernel kills a sandbox first, and not the whole service or
@@ -13,6 +13,7 @@ import { CGROUPS, CONTROLLERS, delegate, hierarchies, mountCgroups } from './cgr
 import { quoted, type Keeper } from './keeper.ts';
 
 const PREFIX = 'baton-jails-';
+const SHARED = [...CONTROLLERS, 'cpuacct', 'cpuset'];
 const PIDS = 1_024;
 const MIB = 1_048_576;
 /** CG1: what is left to the worker and the runtimes is a tenth, and at least this. */
@@ -92,6 +93,19 @@ export class JailCgroups {
     if (/^oom_kill [1-9]/m.test(events)) return Number.POSITIVE_INFINITY;
     const counts = textOf(this.#file(jail, 'memory.stat')).matchAll(/^(?:anon|rss|shmem) (\d+)$/gm);
     return [...counts].reduce((sum, [, bytes]) => sum + Number(bytes), 0) / MIB;
+  }
+
+  /**
+   * Its folders by their place in a container, where runtimes such as Java and Node read their limits. In version 1 Java reads none unless it
+   * finds cpuacct and cpuset too. The users inside cannot write there.
+   */
+  share(jail: string): Readonly<Record<string, string>> {
+    const mounted = new Set(hierarchies().flatMap((names) => names.split(',')));
+    const names = this.#isUnified ? [''] : SHARED.filter((name) => mounted.has(name));
+    for (const name of names) mkdirSync(this.#folder(name, jail), { recursive: true });
+    return Object.fromEntries(
+      names.map((name) => [join(CGROUPS, name), join(CGROUPS, name, this.pathOf(jail))]),
+    );
   }
 
   /** Commands by which a shell among the keeper's mounts moves itself there, or ends. */

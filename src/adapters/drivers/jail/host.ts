@@ -23,7 +23,7 @@ export interface HostReport {
 
 const DETAIL_CHARACTERS = 200;
 const FOR_JAILS = ['unshare', 'nsenter', 'ip', 'nft'];
-const FOR_IMAGES = ['skopeo', 'umoci'];
+const FOR_IMAGES = ['skopeo', 'umoci', 'setpriv'];
 const PRIVILEGES = 'if this is a container, start it with --privileged';
 
 /** @param options.runtime the OCI runtime: a program on the PATH, or a path */

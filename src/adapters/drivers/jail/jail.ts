@@ -1,7 +1,7 @@
 /** The jail of one sandbox, from its empty file system to its removal. */
 import { spawn, type ChildProcess, type StdioOptions } from 'node:child_process';
 import { once } from 'node:events';
-import { closeSync, constants, lstatSync, openSync, writeFileSync } from 'node:fs';
+import { closeSync, constants, openSync, writeFileSync } from 'node:fs';
 import { Socket } from 'node:net';
 import { constants as system } from 'node:os';
 import { dirname, join } from 'node:path';
@@ -188,25 +188,30 @@ export class Jail implements Place {
   }
 
   #surroundings(image: ImageProgram | undefined): Surroundings {
-    const { root, cgroups, runtime, keeper } = this.#site;
+    const { root, cgroups, runtime } = this.#site;
     const common = {
       network: this.#network.path,
       cgroup: cgroups.pathOf(this.#id),
       isGvisor: runtime.isGvisor,
     };
     const memory = { '/dev/shm': join(this.#folder, 'shm') };
-    const tmp = { '/tmp': join(this.#folder, 'tmp') };
     if (image === undefined) {
       const files = runtime.isGvisor ? dirname(this.#files) : this.#files;
-      const shared = { ...memory, ...tmp, '/run': join(this.#folder, 'run'), [APP]: files };
+      const shared = {
+        ...memory,
+        '/tmp': join(this.#folder, 'tmp'),
+        '/run': join(this.#folder, 'run'),
+        [APP]: files,
+      };
       // The sandbox's own directories would hide a Node that is installed below one of them.
       const isHidden = /^\/(?:tmp|run)\//.test(process.execPath);
       const node = isHidden && { [process.execPath]: join(root, process.execPath) };
       return { ...common, root, isRootWritable: false, shared: { ...shared, ...node } };
     }
     const names = ['hosts', 'hostname', 'resolv.conf'].map((name) => [`/etc/${name}`, `${root}/etc/${name}`]);
-    const ownTmp = lstatSync(keeper.fromOutside(join(this.#files, 'tmp')), { throwIfNoEntry: false });
-    const shared = { ...memory, ...(ownTmp === undefined && tmp), ...Object.fromEntries(names) };
+    // gVisor gives the limit as the size of its memory.
+    const limits = !runtime.isGvisor && cgroups.share(this.#id);
+    const shared = { ...memory, ...limits, ...Object.fromEntries(names) };
     return { ...common, root: this.#files, isRootWritable: true, shared };
   }
 

@@ -11,12 +11,24 @@ const MANAGERS = [
   {
     file: '/usr/bin/apt-get',
     command: 'apt-get install',
-    names: { unshare: 'util-linux', nsenter: 'util-linux', ip: 'iproute2', nft: 'nftables' },
+    names: {
+      unshare: 'util-linux',
+      nsenter: 'util-linux',
+      setpriv: 'util-linux',
+      ip: 'iproute2',
+      nft: 'nftables',
+    },
   },
   {
     file: '/usr/bin/dnf',
     command: 'dnf install',
-    names: { unshare: 'util-linux', nsenter: 'util-linux', ip: 'iproute', nft: 'nftables' },
+    names: {
+      unshare: 'util-linux',
+      nsenter: 'util-linux',
+      setpriv: 'util-linux',
+      ip: 'iproute',
+      nft: 'nftables',
+    },
   },
   {
     file: '/sbin/apk',
