@@ -4,7 +4,7 @@ import { chmodSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { examineHost } from '../../src/adapters/drivers/jail/host.ts';
-import { JAIL_USERS } from '../../src/adapters/drivers/jail/users.ts';
+import { JAIL_USERS } from '../../src/adapters/system/jail-users.ts';
 import { ROOT } from '../integration/drivers/harness.ts';
 import { temporaryDirectory } from '../unit/drivers/fixtures.ts';
 

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { z } from 'zod';
 import { BatonError } from '../../lib/errors.ts';
 import { imageArchitecture } from '../../lib/image-name.ts';
-import { JAIL_USERS } from '../drivers/jail/users.ts';
+import { JAIL_USERS } from '../system/jail-users.ts';
 import { makeImageDirectory, readImageFile } from './image-files.ts';
 import { imageUser, type ImageUser } from './image-user.ts';
 

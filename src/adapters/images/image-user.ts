@@ -3,7 +3,7 @@
  * (https://github.com/opencontainers/image-spec/blob/main/config.md, "User").
  */
 import { BatonError } from '../../lib/errors.ts';
-import { JAIL_USERS } from '../drivers/jail/users.ts';
+import { JAIL_USERS } from '../system/jail-users.ts';
 import { readImageFile } from './image-files.ts';
 
 export interface ImageUser {

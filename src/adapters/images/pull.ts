@@ -12,7 +12,7 @@ import { isLoopbackRegistry, parseImageName } from '../../lib/image-name.ts';
 import { limits } from '../../lib/limits.ts';
 import { COPY_AS_GZIP, skopeoError } from '../../lib/skopeo.ts';
 import type { ArtifactSource } from '../../ports/artifact-peers.ts';
-import { JAIL_USERS } from '../drivers/jail/users.ts';
+import { JAIL_USERS } from '../system/jail-users.ts';
 import { ROOTFS, recordProgram } from './image-program.ts';
 import { runTool, type ToolOptions } from './tools.ts';
 

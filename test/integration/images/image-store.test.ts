@@ -16,7 +16,7 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { JAIL_USERS } from '../../../src/adapters/drivers/jail/users.ts';
+import { JAIL_USERS } from '../../../src/adapters/system/jail-users.ts';
 import { makeImageDirectory } from '../../../src/adapters/images/image-files.ts';
 import { imageProgram } from '../../../src/adapters/images/image-program.ts';
 import { ImageStore } from '../../../src/adapters/images/image-store.ts';

@@ -1,7 +1,7 @@
 /** The configuration of one jail, for an OCI runtime (https://github.com/opencontainers/runtime-spec/blob/main/config.md). */
 import { readFileSync } from 'node:fs';
 import { seccomp } from './seccomp.ts';
-import { JAIL_USERS } from './users.ts';
+import { JAIL_USERS } from '../../system/jail-users.ts';
 
 const OPEN_FILES = 65_536;
 /** Where memory runs out, the kernel kills sandboxes before anything else (proc_pid_oom_score_adj(5)). */

@@ -1,6 +1,6 @@
 /**
- * The cgroups of a worker's jails. The limits are written here, because a stem cell runs before its
- * function is known, and asking the runtime to change them would cost each start a process.
+ * The cgroups of a worker's jails. The limits are written here, because a stem cell runs before its function is known, and asking the runtime
+ * to change them would cost each start a process.
  *
  *   CG1  all jails together have less memory than the worker's own cgroup. So the kernel kills a sandbox first, and not the whole service or
  *        container, as it does where `memory.oom.group` is set (by the kubelet, since Kubernetes 1.28).

@@ -19,7 +19,7 @@ import type { JailCgroups } from './cgroups.ts';
 import { quoted, type Keeper } from './keeper.ts';
 import type { SandboxNetwork, SandboxNetworks } from './network.ts';
 import type { OciRuntime } from './oci-runtime.ts';
-import { JAIL_USERS } from './users.ts';
+import { JAIL_USERS } from '../../system/jail-users.ts';
 
 /** What a sandbox may write to /tmp and to the function's directory. */
 const WRITABLE_MIB = 512;

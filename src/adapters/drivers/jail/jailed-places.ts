@@ -18,7 +18,7 @@ import { Keeper, quoted } from './keeper.ts';
 import { REST_MS, SandboxNetworks } from './network.ts';
 import { OciRuntime } from './oci-runtime.ts';
 import { makeRoot } from './root.ts';
-import { JAIL_USERS } from './users.ts';
+import { JAIL_USERS } from '../../system/jail-users.ts';
 
 /** For programs, beside those of the processes that wait for a function. */
 const SPARE_NETWORKS = 2;

@@ -5,7 +5,7 @@ import { existsSync, lstatSync, readdirSync, readlinkSync, statSync } from 'node
 import { homedir } from 'node:os';
 import { delimiter, dirname, isAbsolute, join, resolve } from 'node:path';
 import { quoted } from './keeper.ts';
-import { JAIL_USERS } from './users.ts';
+import { JAIL_USERS } from '../../system/jail-users.ts';
 
 /** Where distributions keep programs and their libraries. */
 const SYSTEM = ['/usr', '/bin', '/sbin', '/lib', '/lib32', '/lib64', '/libx32', '/nix/store', '/gnu/store'];
