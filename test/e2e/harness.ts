@@ -19,11 +19,14 @@ export interface Ran {
 }
 
 export function baton(...args: string[]): Promise<Ran> {
+  // Node reads these authorities at each start, which is nearly half of a command's time. Only `up` may need them, to bring in NATS.
+  const { NODE_EXTRA_CA_CERTS: _authorities, ...others } = process.env;
+  const env = { ...(args.includes('up') ? process.env : others), BATON_DIR: '' };
   return new Promise((resolve) => {
     execFile(
       process.execPath,
       ['--no-warnings', batonProgram(), ...args],
-      { cwd: packageRoot(), maxBuffer: 16 * 1_048_576, env: { ...process.env, BATON_DIR: '' } },
+      { cwd: packageRoot(), maxBuffer: 16 * 1_048_576, env },
       (error, stdout, stderr) => {
         resolve({
           code: error === null ? 0 : typeof error.code === 'number' ? error.code : -1,
