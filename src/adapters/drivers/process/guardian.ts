@@ -151,7 +151,7 @@ export class Guardian {
       stdio: ['pipe', 'ignore', 'ignore'],
       detached: true,
       cwd: '/',
-      env: { PATH: process.env['PATH'] ?? '/usr/bin:/bin' },
+      env: { PATH: [process.env['PATH'], '/usr/bin', '/bin'].filter(Boolean).join(':') },
     });
     shell.once('error', (error) => {
       this.#options.logger?.error({ error: error.message }, 'no guardian: sandboxes may outlive this worker');
