@@ -24,10 +24,10 @@ const RESERVE_BYTES = 256 * MIB;
  */
 const KERNEL_MARGIN = 1.125;
 /**
- * Version 1 weighs all jails together against each process beside them, which has 1,024. With a tenth of that on each core, a data plane or
- * a replica of this host seldom waits for a busy sandbox.
+ * Version 1 weighs all jails together against each process beside them, which has 1,024. With more, a data plane of this host waits behind a
+ * busy sandbox. With much less, sandboxes starve on a busy host, and dying ones hold their callers' requests.
  */
-const SHARES_PER_CORE = 100;
+const SHARES_PER_CORE = 512;
 
 export interface Limits {
   readonly memoryLimitMiB: number;
