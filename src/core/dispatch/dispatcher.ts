@@ -155,9 +155,10 @@ export class Dispatcher<T> {
     if (state !== undefined) this.#pump(state, nowMs);
   }
 
-  /** The request never reached the sandbox: it returns to its place in the queue and keeps its deadline. */
+  /** The attempt failed: the request returns to its place in the queue, keeps its deadline, and prefers another endpoint. */
   requeue(ticket: Ticket<T>, nowMs: number): void {
     assert(ticket.state === 'dispatched', 'only a dispatched ticket goes back');
+    ticket.failedAt = ticket.endpoint;
     this.#giveBack(ticket, nowMs);
     this.#returnToQueue(ticket, nowMs);
   }

@@ -1,26 +1,23 @@
+/** In tenths of a retry: whole numbers have no rounding errors. */
+const RETRY = 10;
+const FULL = 10 * RETRY;
+
 /**
- * Limits retries of requests that a sandbox may have seen to a tenth of the revision's requests, so that retries do not overload sandboxes that
- * all fail.
+ * Limits retries of requests that a sandbox may have seen to a tenth of the revision's requests and a reserve of ten, so that retries do not
+ * overload sandboxes that all fail. It starts full, as gRPC's does (gRFC A6): a dying sandbox loses several requests at once, also of a new
+ * revision.
  */
 export class RetryBudget {
-  /** In tenths of a retry: whole numbers have no rounding errors. */
-  #tenths: number;
-  readonly #maxTenths: number;
-
-  /** The budget starts with one retry, so that a revision with rare calls has one too. */
-  constructor(maxRetries = 10) {
-    this.#tenths = 10;
-    this.#maxTenths = maxRetries * 10;
-  }
+  #tenths: number = FULL;
 
   /** Each first attempt adds a tenth of a retry. */
   deposit(): void {
-    if (this.#tenths < this.#maxTenths) this.#tenths++;
+    if (this.#tenths < FULL) this.#tenths++;
   }
 
   withdraw(): boolean {
-    if (this.#tenths < 10) return false;
-    this.#tenths -= 10;
+    if (this.#tenths < RETRY) return false;
+    this.#tenths -= RETRY;
     return true;
   }
 }

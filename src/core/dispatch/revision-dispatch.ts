@@ -140,7 +140,7 @@ export class RevisionDispatch<T> {
       case 'local':
         while (this.queue.head !== undefined && this.#free.length > 0) {
           const ticket = this.queue.head;
-          const endpoint = this.#pick();
+          const endpoint = this.#pick(ticket);
           this.leave(ticket, deadlines);
           ticket.state = 'dispatched';
           ticket.endpoint = endpoint;
@@ -180,9 +180,12 @@ export class RevisionDispatch<T> {
     }
   }
 
-  #pick(): EndpointState {
+  /** A dying sandbox that has just lost its requests is the least loaded one, so a retry takes the next free one instead. */
+  #pick({ failedAt }: Ticket<T>): EndpointState {
     const first = this.#free[0];
     assert(first !== undefined && this.routing !== undefined, 'there is a free slot');
-    return this.#free.length === 1 ? first : BALANCING[this.routing.loadBalancing](this.#candidates);
+    if (this.#free.length === 1) return first;
+    const picked = BALANCING[this.routing.loadBalancing](this.#candidates);
+    return picked === failedAt ? (this.#free[picked.freeIndex + 1] ?? first) : picked;
   }
 }

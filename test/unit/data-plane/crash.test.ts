@@ -33,9 +33,6 @@ describe('a GET whose sandbox crashes', () => {
   beforeEach(async () => {
     plane.start(7);
     await plane.quiet();
-    // They fill the retry budget, and are never answered.
-    for (let i = 0; i < 100; i++) plane.call();
-    await plane.quiet();
   });
 
   it('is repeated twice, and takes no fourth sandbox with it', async () => {
@@ -47,9 +44,17 @@ describe('a GET whose sandbox crashes', () => {
     expect(await sendings(always('lost'), 90)).toBe(2);
     expect(answers()).toEqual([]);
     await plane.pass(20);
-    expect(plane.sandboxes.sent).toHaveLength(103);
+    expect(plane.sandboxes.sent).toHaveLength(3);
     await plane.pass(REASON_MS);
     expect(answers()).toEqual(CRASHED);
+  });
+
+  it('is repeated with nine others that were lost at once, though the function is new', async () => {
+    plane.sandboxes.failures = Array.from({ length: 11 }, () => 'lost');
+    for (let i = 0; i < 11; i++) plane.call();
+    await plane.quiet();
+    await plane.pass(REASON_MS);
+    expect([plane.sandboxes.sent.length, answers()]).toEqual([21, CRASHED]);
   });
 
   it('still goes on to the next sandbox when nobody took it', async () => {
@@ -68,7 +73,7 @@ describe('a GET whose sandbox crashes', () => {
     await sendings([], 35_000);
     plane.sandboxes.crash();
     await plane.pass(REASON_MS);
-    expect([plane.sandboxes.sent.length, answers()]).toEqual([101, CRASHED]);
+    expect([plane.sandboxes.sent.length, answers()]).toEqual([1, CRASHED]);
   });
 });
 
@@ -99,9 +104,6 @@ describe('a GET of a function with a concurrency limit', () => {
   });
 
   it('is sent twice more when its owner is lost, and no fourth time', async () => {
-    // Each pays a tenth of a retry.
-    for (let i = 0; i < 100; i++) plane.call();
-    await plane.quiet();
     expect(await sendings(always('lost'), 9_000)).toBe(3);
     expect(answers()).toEqual(CRASHED);
   });

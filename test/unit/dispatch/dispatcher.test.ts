@@ -171,6 +171,28 @@ describe('endpoints', () => {
     expect(bench.dispatcher.refusedEndpoints()).toEqual([]);
   });
 
+  it.each(['two-choices', 'least-loaded', 'round-robin', 'random'] as const)(
+    'sends a retry to another endpoint, however busy that is: %s',
+    (balancing) => {
+      bench.put({ balancing });
+      for (const name of ['s-1', 's-2']) bench.dispatcher.putEndpoint(endpoint(name), 0);
+      for (let i = 0; i < 20; i++) {
+        const ticket = bench.submit('a');
+        const first = ticket.endpoint;
+        bench.dispatcher.requeue(ticket, 0);
+        expect(ticket.state).toBe('dispatched');
+        expect(ticket.endpoint).not.toBe(first);
+      }
+    },
+  );
+
+  it('sends a retry to the same endpoint if there is no other', () => {
+    bench.put();
+    bench.dispatcher.putEndpoint(endpoint('s-1'), 0);
+    bench.dispatcher.requeue(bench.submit('a'), 0);
+    expect(bench.said()).toEqual(['a→s-1', 'a→s-1']);
+  });
+
   it('prefers others to an endpoint that is silent, until that answers or a long pause is over', () => {
     bench.put();
     bench.dispatcher.putEndpoint(endpoint('s-1'), 0);
@@ -359,7 +381,7 @@ describe('what the leader hears', () => {
     expect(bench.dispatcher.loads(750, true)).toEqual([]);
   });
 
-  it('counts retries against a tenth of the traffic', () => {
+  it('counts retries against a tenth of the traffic, and a reserve of ten', () => {
     bench.put();
     bench.dispatcher.putEndpoint(endpoint('s-1'), 0);
     let retries = 0;
@@ -368,6 +390,6 @@ describe('what the leader hears', () => {
       if (bench.dispatcher.mayRetry(REVISION)) retries++;
     }
     expect(retries).toBeGreaterThan(90);
-    expect(retries).toBeLessThanOrEqual(101);
+    expect(retries).toBeLessThanOrEqual(110);
   });
 });
