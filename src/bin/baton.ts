@@ -7,14 +7,14 @@
 import { fstatSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import type { Command } from 'commander';
-import { renderError, terminal as streams, type Terminal } from '../cli/terminal.ts';
-import { run } from '../cli/program.ts';
-import { addressRanges, usage, wholeNumber } from '../cli/flags.ts';
-import { addSettingOptions } from '../cli/setting-flags.ts';
+import type { Terminal } from '../cli/terminal.ts';
 import { BatonError } from '../lib/errors.ts';
 import type { DevFlags } from './processes/dev.ts';
-import { batonVersion } from './processes/lifecycle.ts';
-import { loadProcess } from './prebuilt.ts';
+import { loadPrebuilt, loadProcess } from './prebuilt.ts';
+
+const commandLine = await loadPrebuilt('command-line', () => import('./command-line.ts'));
+const { addressRanges, addSettingOptions, batonVersion, renderError, run, usage, wholeNumber } = commandLine;
+const streams = commandLine.terminal;
 
 function onOutputError(cause: unknown): never {
   // A reader may stop early (baton get … | head). That is no error.

@@ -1,5 +1,5 @@
 /**
- * Loads the processes of a cluster from one bundled file each, with V8's compiled code. Otherwise most of the start time goes into finding,
+ * Loads the command line and the processes of a cluster from one bundled file each, with V8's compiled code. Otherwise most of the start time goes into finding,
  * reading and compiling some four hundred modules. `npm run build` writes both ({@link ./prebuild.ts}).
  */
 import { existsSync, readFileSync, statSync } from 'node:fs';
@@ -32,13 +32,12 @@ type Wrapped = (
  * Makes V8 compile all code when it is loaded, and keep it. Otherwise a replica would compile most of the leader's code during a failover
  * (docs/adr/0012-compiled-when-loaded.md).
  */
-function compileWhatIsLoaded(): void {
+export function compileWhatIsLoaded(): void {
   for (const flag of ['--no-lazy', '--no-flush-bytecode']) setFlagsFromString(flag);
 }
 
 /** Compiled code depends on V8's version, the processor and the flags, so these are part of the file's name. */
 export function codeFile(name: string): string {
-  compileWhatIsLoaded();
   return `${PREBUILT}${name}.${cachedDataVersionTag().toString(16)}.code`;
 }
 
@@ -46,26 +45,32 @@ export function codeFile(name: string): string {
 export function compiled(name: string, code: Buffer | undefined): Script {
   const filename = `${PREBUILT}${name}.cjs`;
   return new Script(
-    `(function (exports, require, module, __filename, __dirname) {${readFileSync(filename, 'utf8')}\n})`,
+    `(function (exports, require, module, __filename, __dirname) {${readFileSync(filename, 'ascii')}\n})`,
     { filename, cachedData: code, importModuleDynamically: constants.USE_MAIN_CONTEXT_DEFAULT_LOADER },
   );
 }
 
-/** @param fromModules loads the process from its modules if there is no bundle or it is outdated, for example when running from the sources */
-export async function loadProcess<T extends object>(name: string, fromModules: () => Promise<T>): Promise<T> {
-  compileWhatIsLoaded();
+/** Runs the file. @returns its exports */
+export function exportsOf(name: string, script: Script): object {
   const filename = `${PREBUILT}${name}.cjs`;
-  const builtMs = modifiedMs(filename);
+  const module = { exports: {} };
+  const wrapped = script.runInThisContext() as Wrapped;
+  wrapped(module.exports, createRequire(filename), module, filename, dirname(filename));
+  return module.exports;
+}
+
+/** @param fromModules loads the same from its modules if there is no bundle or it is outdated */
+export async function loadPrebuilt<T extends object>(
+  name: string,
+  fromModules: () => Promise<T>,
+): Promise<T> {
+  const builtMs = modifiedMs(`${PREBUILT}${name}.cjs`);
   if (builtMs === 0 || builtMs < modifiedMs(COMPILED)) return fromModules();
   const code = codeFile(name);
-  const script = compiled(name, existsSync(code) ? readFileSync(code) : undefined);
-  const module = { exports: {} };
-  (script.runInThisContext() as Wrapped)(
-    module.exports,
-    createRequire(filename),
-    module,
-    filename,
-    dirname(filename),
-  );
-  return module.exports as T;
+  return exportsOf(name, compiled(name, existsSync(code) ? readFileSync(code) : undefined)) as T;
+}
+
+export function loadProcess<T extends object>(name: string, fromModules: () => Promise<T>): Promise<T> {
+  compileWhatIsLoaded();
+  return loadPrebuilt(name, fromModules);
 }

@@ -10,11 +10,13 @@ it.each([
   ['baton up', NODE_FLAGS],
 ])('as %s starts them', (_who, flags) => {
   const program = `import { readFileSync } from 'node:fs';
-    import { codeFile, compiled } from '${prebuilt}';
-    for (const name of ['control-plane', 'data-plane', 'worker'])
-      console.log(name, compiled(name, readFileSync(codeFile(name))).cachedDataRejected ? 'is compiled again' : 'fits');`;
+    import { codeFile, compiled, compileWhatIsLoaded } from '${prebuilt}';
+    for (const name of ['command-line', 'control-plane', 'data-plane', 'worker']) {
+      console.log(name, compiled(name, readFileSync(codeFile(name))).cachedDataRejected ? 'is compiled again' : 'fits');
+      compileWhatIsLoaded();
+    }`;
   const said = execFileSync(process.execPath, [...flags, '--input-type=module', '-e', program], {
     encoding: 'utf8',
   });
-  expect(said).toBe('control-plane fits\ndata-plane fits\nworker fits\n');
+  expect(said).toBe('command-line fits\ncontrol-plane fits\ndata-plane fits\nworker fits\n');
 });

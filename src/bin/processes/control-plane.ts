@@ -20,7 +20,8 @@ import { ControlPlane } from '../../control-plane/control-plane.ts';
 import type { Logger } from '../../ports/system.ts';
 import type { Identity } from '../../tls/identity.ts';
 import { artifactDirectory, logDirectory } from './data-directory.ts';
-import { batonVersion, beginProcess } from './lifecycle.ts';
+import { batonVersion } from '../version.ts';
+import { beginProcess } from './lifecycle.ts';
 import { identityOf } from './tls.ts';
 
 const LEADER_WAIT_MS = 5_000;

@@ -1,8 +1,4 @@
-/** Common to all processes of a cluster: logging, shutdown and version. */
-import { createRequire } from 'node:module';
-import { existsSync } from 'node:fs';
-import { dirname, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+/** Common to all processes of a cluster: logging and shutdown. */
 import { systemLogger } from '../../adapters/system/logger.ts';
 import { explain } from '../../lib/errors.ts';
 import type { Logger } from '../../ports/system.ts';
@@ -52,11 +48,4 @@ export function beginProcess(
         process.on('SIGINT', () => end('SIGINT'));
       }),
   };
-}
-
-export function batonVersion(): string {
-  let directory = dirname(fileURLToPath(import.meta.url));
-  while (!existsSync(join(directory, 'package.json'))) directory = dirname(directory);
-  const manifest = createRequire(import.meta.url)(join(directory, 'package.json')) as { version: string };
-  return manifest.version;
 }
