@@ -13,6 +13,8 @@ const config: ViteUserConfig = defineConfig({
         test: {
           ...common,
           name: 'logic',
+          // Node reads these authorities at the start of each file's process, and no test here downloads anything.
+          env: { NODE_EXTRA_CA_CERTS: '' },
           maxWorkers: 2,
           sequence: { groupOrder: 0 },
           include: ['test/{unit,golden,property,sim,mutants}/**/*.test.ts'],
