@@ -4,7 +4,7 @@ const FULL = 10 * RETRY;
 
 /**
  * Limits retries of requests that a sandbox may have seen to a tenth of the revision's requests and a reserve of ten, so that retries do not
- * overload sandboxes that all fail. It starts full, as gRPC's does (gRFC A6): a dying sandbox loses several requests at once, also of a new
+ * overload sandboxes that all fail. It starts full, as gRPC's retry throttling does: a dying sandbox loses several requests at once, also of a new
  * revision.
  */
 export class RetryBudget {
