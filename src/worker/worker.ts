@@ -321,8 +321,9 @@ export class Worker {
     } catch (error) {
       if (error instanceof BatonError && error.code === 'trial-failed')
         artifacts.onSandbox(artifactDir, 'failed');
-      const log = error instanceof BatonError ? error.fields['log'] : undefined;
-      this.#gone(sandbox, explain(error), typeof log === 'string' ? log : '');
+      const { fields, hint } = error instanceof BatonError ? error : {};
+      const reason = hint === undefined ? explain(error) : `${explain(error)}; ${hint}`;
+      this.#gone(sandbox, reason, typeof fields?.['log'] === 'string' ? fields['log'] : '');
     }
     this.#flushSoon();
   }

@@ -115,6 +115,13 @@ describe.skipIf(missing !== '')(`an image${missing && `: ${missing}`}`, () => {
     );
   });
 
+  it('that a worker cannot start is refused with the worker’s advice', async () => {
+    await registry.push('high:1', { config: { User: '70000' } });
+    expect(await refusal(`${registry.address}/high:1`)).toContain(
+      'a jail has no user above 65535; give USER in its Dockerfile a number below 65536',
+    );
+  });
+
   it('that cannot be had is refused in one line with what to do', async () => {
     await registry.push('app:other', { architecture: 's390x' });
     await registry.push('app:windows', { os: 'windows' });
