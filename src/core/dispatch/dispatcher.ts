@@ -15,6 +15,7 @@ import { EjectedEndpoints } from './ejected.ts';
 import { EndpointState } from './endpoint.ts';
 import type { DispatcherOptions, SubmitOptions } from './options.ts';
 import { isSelf, LOCAL, ownershipUnder } from './ownership.ts';
+import { RetryBudgets } from './retry-budgets.ts';
 import type { RevisionDispatch } from './revision-dispatch.ts';
 import { Revisions } from './revisions.ts';
 import { SuspectOwners } from './suspect-owners.ts';
@@ -27,6 +28,7 @@ export class Dispatcher<T> {
   readonly #options: DispatcherOptions;
   readonly #revisions: Revisions<T>;
   readonly #sandboxes = new Map<SandboxId, EndpointState>();
+  readonly #budgets = new RetryBudgets();
   readonly #withdrawn: WithdrawnEndpoints;
   readonly #ejected: EjectedEndpoints;
   readonly #suspects: SuspectOwners<T>;
@@ -60,6 +62,7 @@ export class Dispatcher<T> {
   /** Queued requests are routed again; requests in flight finish. */
   deleteRevision(id: RevisionId, nowMs: number): void {
     this.#revisions.forget(id);
+    this.#budgets.forget(id);
     const state = this.#revisions.get(id);
     if (state === undefined) return;
     state.routing = undefined;
@@ -136,7 +139,7 @@ export class Dispatcher<T> {
       this.#reject(ticket, 'not-owner', false);
       return ticket;
     }
-    state.budget.deposit();
+    this.#budgets.deposit(revision);
     if (state.queue.length >= this.#options.queuePerRevision) {
       this.#reject(ticket, 'queue-full', false);
       return ticket;
@@ -157,8 +160,9 @@ export class Dispatcher<T> {
 
   /** The attempt failed: the request returns to its place in the queue, keeps its deadline, and prefers another endpoint. */
   requeue(ticket: Ticket<T>, nowMs: number): void {
-    assert(ticket.state === 'dispatched', 'only a dispatched ticket goes back');
-    ticket.failedAt = ticket.endpoint;
+    const { state, endpoint, failedAt = [] } = ticket;
+    assert(state === 'dispatched' && endpoint !== undefined, 'only a dispatched ticket goes back');
+    ticket.failedAt = [...failedAt.slice(-1), endpoint];
     this.#giveBack(ticket, nowMs);
     this.#returnToQueue(ticket, nowMs);
   }
@@ -221,9 +225,12 @@ export class Dispatcher<T> {
     return true;
   }
 
-  /** Whether the revision's retry budget allows another attempt for a request that a sandbox may have seen. Uses up one retry. */
+  /**
+   * Whether the revision's retry budget allows another attempt for a request that a sandbox may have seen. Uses up one retry.
+   * Requests of a deleted revision are routed again, to sandboxes that have not failed.
+   */
   mayRetry(revision: RevisionId): boolean {
-    return this.#revisions.get(revision)?.budget.withdraw() ?? false;
+    return !this.#revisions.isKnown(revision) || this.#budgets.withdraw(revision);
   }
 
   /** A demand for the revision was sent. */

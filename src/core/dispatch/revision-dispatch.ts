@@ -20,7 +20,6 @@ import type { DispatchEffect } from './effects.ts';
 import type { EndpointState } from './endpoint.ts';
 import { LoadMeter } from './load.ts';
 import { LOCAL, type Ownership, UNOWNED } from './ownership.ts';
-import { RetryBudget } from './retry-budget.ts';
 import { type Ticket, TicketQueue } from './ticket.ts';
 
 /** The leader hears of a queue again when it has grown by this factor: of each request of a short queue, of few of a long one. */
@@ -30,7 +29,6 @@ export class RevisionDispatch<T> {
   readonly id: RevisionId;
   readonly endpoints: Set<EndpointState> = new Set();
   readonly queue: TicketQueue<T> = new TicketQueue();
-  readonly budget: RetryBudget = new RetryBudget();
   readonly load: LoadMeter;
   /** Undefined: the revision was deleted or is not known yet. */
   routing: RoutingSpec | undefined;
@@ -180,12 +178,13 @@ export class RevisionDispatch<T> {
     }
   }
 
-  /** A dying sandbox that has just lost its requests is the least loaded one, so a retry takes the next free one instead. */
+  /** A dying sandbox that has just lost its requests is the least loaded one, so a retry takes another if one is free. */
   #pick({ failedAt }: Ticket<T>): EndpointState {
     const first = this.#free[0];
     assert(first !== undefined && this.routing !== undefined, 'there is a free slot');
     if (this.#free.length === 1) return first;
     const picked = BALANCING[this.routing.loadBalancing](this.#candidates);
-    return picked === failedAt ? (this.#free[picked.freeIndex + 1] ?? first) : picked;
+    if (failedAt?.includes(picked) !== true) return picked;
+    return this.#free.find((other) => !failedAt.includes(other)) ?? picked;
   }
 }

@@ -24,8 +24,8 @@ export class Ticket<T> {
   readonly deadlineMs: number;
   state: TicketState = 'queued';
   endpoint: EndpointState | undefined = undefined;
-  /** Where its last attempt failed. */
-  failedAt: EndpointState | undefined = undefined;
+  /** Where its last two attempts failed. */
+  failedAt: readonly EndpointState[] | undefined = undefined;
   /** Its function's `timeoutMs` no longer limits it: its answer has begun, or it is a gRPC call. */
   isStream = false;
   /** When a demand was first sent while it was at the head of its queue; undefined: none was. */

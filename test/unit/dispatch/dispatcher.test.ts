@@ -172,16 +172,15 @@ describe('endpoints', () => {
   });
 
   it.each(['two-choices', 'least-loaded', 'round-robin', 'random'] as const)(
-    'sends a retry to another endpoint, however busy that is: %s',
+    'sends each of two retries to another endpoint, however busy that is: %s',
     (balancing) => {
       bench.put({ balancing });
-      for (const name of ['s-1', 's-2']) bench.dispatcher.putEndpoint(endpoint(name), 0);
+      for (const name of ['s-1', 's-2', 's-3']) bench.dispatcher.putEndpoint(endpoint(name), 0);
       for (let i = 0; i < 20; i++) {
         const ticket = bench.submit('a');
-        const first = ticket.endpoint;
         bench.dispatcher.requeue(ticket, 0);
-        expect(ticket.state).toBe('dispatched');
-        expect(ticket.endpoint).not.toBe(first);
+        bench.dispatcher.requeue(ticket, 0);
+        expect(bench.said().sort()).toEqual(['a→s-1', 'a→s-2', 'a→s-3']);
       }
     },
   );
@@ -391,5 +390,17 @@ describe('what the leader hears', () => {
     }
     expect(retries).toBeGreaterThan(90);
     expect(retries).toBeLessThanOrEqual(110);
+  });
+
+  it('gives a revision no new reserve of retries for having been idle', () => {
+    bench.put();
+    const retries = () =>
+      Array.from({ length: 20 }, () => bench.dispatcher.mayRetry(REVISION)).filter(Boolean);
+    bench.dispatcher.putEndpoint(endpoint('s-1'), 0);
+    expect(retries()).toHaveLength(10);
+    bench.dispatcher.withdrawEndpoint(sandboxId('s-1'), 0);
+    for (const nowMs of [250, 500, 750]) bench.dispatcher.loads(nowMs, true);
+    bench.dispatcher.putEndpoint(endpoint('s-2'), 1_000);
+    expect(retries()).toHaveLength(0);
   });
 });

@@ -1,0 +1,33 @@
+/**
+ * Limits retries of requests that a sandbox may have seen to a tenth of a revision's requests and a reserve of ten, so that retries do not
+ * overload sandboxes that all fail. The reserve starts full, as in gRPC's retry throttling: a dying sandbox loses several requests at once,
+ * also of a new revision. What is spent stays spent while the revision is idle.
+ */
+import type { RevisionId } from '../../lib/ids.ts';
+
+/** In tenths of a retry: whole numbers have no rounding errors. */
+const RETRY = 10;
+const RESERVE = 10 * RETRY;
+
+export class RetryBudgets {
+  /** Only of revisions whose reserve is not full. */
+  readonly #spent = new Map<RevisionId, number>();
+
+  /** Each first attempt adds a tenth of a retry. */
+  deposit(revision: RevisionId): void {
+    const spent = this.#spent.get(revision) ?? 0;
+    if (spent > 1) this.#spent.set(revision, spent - 1);
+    else if (spent === 1) this.#spent.delete(revision);
+  }
+
+  withdraw(revision: RevisionId): boolean {
+    const spent = (this.#spent.get(revision) ?? 0) + RETRY;
+    if (spent > RESERVE) return false;
+    this.#spent.set(revision, spent);
+    return true;
+  }
+
+  forget(revision: RevisionId): void {
+    this.#spent.delete(revision);
+  }
+}
