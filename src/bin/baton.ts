@@ -32,7 +32,9 @@ function outToFile(text: string | Uint8Array): void {
   }
 }
 
-const terminal: Terminal = fstatSync(process.stdout.fd).isFile() ? { ...streams, out: outToFile } : streams;
+// Without `bigint` the result stays where Node's realpathSync reads it. After a pipe's, it follows no link, and imports are loaded twice.
+const isToFile = fstatSync(process.stdout.fd, { bigint: true }).isFile();
+const terminal: Terminal = isToFile ? { ...streams, out: outToFile } : streams;
 
 /** The processes' code is only loaded when it is run, so that other commands start fast. */
 function addProcessCommands(program: Command): void {
