@@ -128,6 +128,9 @@ function doorFault({ stage }: Play, kind: DoorKind, address: string): Fault {
   const proxy = network.doorAt(address);
   const { toxics, shows } = ailments[kind];
   const stream: Stream = { proxy, direction: 'downstream' };
+  // The leader replaces a sandbox that keeps refusing connections, or lets a request time out.
+  const isReplaced = async (): Promise<boolean> =>
+    (kind === 'down' || kind === 'timeout') && !(await serves(stage, address));
   return {
     kind,
     target: address,
@@ -138,13 +141,12 @@ function doorFault({ stage }: Play, kind: DoorKind, address: string): Fault {
     async heal() {
       const seen = await knock(address);
       await (toxics.length === 0 ? toxiproxy.enable(proxy) : toxiproxy.clear(stream));
-      if (!shows(seen))
+      if (!shows(seen) && !(await isReplaced()))
         throw new BatonError('conflict', `the fault did not hold: ${address} was ${tell(seen)}`);
       const after = await until(`${address} answers`, ANSWER_TIMEOUT_MS, signal, async () => {
         const again = await knock(address);
         if (again.end === 'answered') return tell(again);
-        // A sandbox that keeps refusing connections may be replaced.
-        return kind === 'down' && !(await serves(stage, address)) && 'replaced';
+        return (await isReplaced()) && 'replaced';
       });
       return `${address} was ${tell(seen)}; ${after} afterwards`;
     },
