@@ -38,8 +38,8 @@ export * from './metadata-codec.before.js';
 const DELETION = (2 << 3) | 2;
 const isOwn = ({ kind, name }) => kind === 'delete-function' && name.startsWith('${nameOf(version, '')}');
 
-export const COMMAND_VERSION = ${version};
-export const commandVersionOf = (command) => (isOwn(command) ? ${version} : before.commandVersionOf(command));
+export const COMMAND_VERSION = before.COMMAND_VERSION + ${version - 1};
+export const commandVersionOf = (command) => (isOwn(command) ? COMMAND_VERSION : before.commandVersionOf(command));
 
 export function encodeMetadataCommand(command) {
   const bytes = before.encodeMetadataCommand(command);
