@@ -43,7 +43,9 @@ export async function localImage(
 ): Promise<Packaged> {
   const [, kind = '', given = '', tag = ''] = /^([a-z-]+:)([^:]*)(.*)/s.exec(written) ?? [];
   const path = resolve(base, given);
+  const stop = new AbortController();
   const onSignal = (signal: NodeJS.Signals): void => {
+    stop.abort();
     // skopeo may still be writing there.
     rmSync(directory, { recursive: true, force: true, maxRetries: 3 });
     process.kill(process.pid, signal);
@@ -55,11 +57,11 @@ export async function localImage(
     const plain = kind === 'docker-archive:' ? await uncompressed(written, path, directory) : path;
     // A relative path, since a colon in a directory above would begin the tag.
     const source = `${kind}${relative('.', plain) || '.'}${tag}`;
-    await demandSmall(written, source);
+    await demandSmall(written, source, stop.signal);
     const layout = join(directory, 'layout');
     const target = `oci:${layout}:image`;
-    await copy(written, layout, [...platform.flags, ...COPY_AS_GZIP, source, target]);
-    platform.demand(written, JSON.parse(await inspect(written, target)) as BuiltFor);
+    await copy(written, layout, [...platform.flags, ...COPY_AS_GZIP, source, target], stop);
+    platform.demand(written, JSON.parse(await inspect(written, [target], stop.signal)) as BuiltFor);
     const file = join(directory, 'image.tar');
     made = { artifact: await pack(layout, file), content: fileContent(file) };
   } finally {
@@ -93,15 +95,15 @@ async function uncompressed(written: string, path: string, directory: string): P
   return plain;
 }
 
-async function inspect(written: string, ...words: readonly string[]): Promise<string> {
-  const { ok, stdout, stderr } = await runSkopeo(['inspect', ...words]);
+async function inspect(written: string, words: readonly string[], signal: AbortSignal): Promise<string> {
+  const { ok, stdout, stderr } = await runSkopeo(['inspect', ...words], signal);
   if (!ok) throw unreadable(written, stderr);
   return stdout;
 }
 
 /** Before anything is copied, as far as the image tells: a Docker archive has the sizes of layers before they are compressed. */
-async function demandSmall(written: string, source: string): Promise<void> {
-  const { layers = [] } = JSON.parse(await inspect(written, '--raw', source)) as {
+async function demandSmall(written: string, source: string, signal: AbortSignal): Promise<void> {
+  const { layers = [] } = JSON.parse(await inspect(written, ['--raw', source], signal)) as {
     readonly layers?: readonly { readonly size: number }[];
   };
   const bytes = layers.reduce((sum, { size }) => sum + size, 0);
@@ -109,13 +111,17 @@ async function demandSmall(written: string, source: string): Promise<void> {
 }
 
 /** Ends as soon as more has been written than a cluster takes. */
-async function copy(written: string, layout: string, words: readonly string[]): Promise<void> {
-  const full = new AbortController();
+async function copy(
+  written: string,
+  layout: string,
+  words: readonly string[],
+  stop: AbortController,
+): Promise<void> {
   const timer = setInterval(() => {
-    if (bytesIn(layout) > limits.imageBytes) full.abort();
+    if (bytesIn(layout) > limits.imageBytes) stop.abort();
   }, LOOK_MS);
-  const { ok, stderr } = await runSkopeo(words, full.signal).finally(() => clearInterval(timer));
-  if (full.signal.aborted || bytesIn(layout) > limits.imageBytes) throw tooLarge(written);
+  const { ok, stderr } = await runSkopeo(words, stop.signal).finally(() => clearInterval(timer));
+  if (stop.signal.aborted || bytesIn(layout) > limits.imageBytes) throw tooLarge(written);
   if (!ok) throw unreadable(written, stderr);
 }
 

@@ -3,8 +3,9 @@ import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { commandLines } from '../../../src/adapters/drivers/process/proc.ts';
 import { imageFunctionName } from '../../../src/cli/default-name.ts';
 import { packageImage } from '../../../src/cli/images/package-image.ts';
 import { platformOf } from '../../../src/cli/images/platform.ts';
@@ -53,7 +54,7 @@ describe.skipIf(missing !== '')(`an image on the disk${missing && `: ${missing}`
     expect(imageFunctionName(`docker-archive:${file}.gz`)).toBe('shop');
   });
 
-  it('leaves no copy behind when the deployment is interrupted', async () => {
+  it('leaves no copy and no skopeo behind when the deployment is interrupted', async () => {
     const temporary = mkdtempSync(join(directory, 'tmp-'));
     const copies = (): string[] => readdirSync(temporary).filter((name) => name.startsWith('baton-image-'));
     // Nothing writes to it, so skopeo waits.
@@ -61,14 +62,18 @@ describe.skipIf(missing !== '')(`an image on the disk${missing && `: ${missing}`
     execFileSync('mkfifo', [pipe]);
     const words = ['--import', 'tsx', 'src/bin/baton.ts', 'deploy', '--image', `docker-archive:${pipe}`];
     const env = { ...process.env, TMPDIR: temporary };
-    const deploy = spawn(process.execPath, words, { env, stdio: 'ignore', detached: true });
+    const deploy = spawn(process.execPath, words, { env, stdio: 'ignore' });
     const ended = once(deploy, 'exit');
+    const isRead = () =>
+      commandLines().some((argv) => argv[0] === 'skopeo' && argv.join().includes(basename(directory)));
     try {
-      await vi.waitUntil(() => copies().length > 0, 20_000);
+      await vi.waitUntil(() => copies().length > 0 && isRead(), 20_000);
     } finally {
-      process.kill(-Number(deploy.pid), 'SIGINT');
+      // Not to the group: a skopeo that starts just after Ctrl-C does not get that either.
+      deploy.kill('SIGINT');
     }
     expect(await ended).toEqual([null, 'SIGINT']);
     expect(copies()).toEqual([]);
+    await vi.waitUntil(() => !isRead(), 5_000);
   }, 30_000);
 });
