@@ -141,7 +141,8 @@ function doorFault({ stage }: Play, kind: DoorKind, address: string): Fault {
     async heal() {
       const seen = await knock(address);
       await (toxics.length === 0 ? toxiproxy.enable(proxy) : toxiproxy.clear(stream));
-      if (!shows(seen) && !(await isReplaced()))
+      // A silent sandbox that is replaced during the fault resets the probe.
+      if (!shows(seen) && !(kind === 'timeout' && (await isReplaced())))
         throw new BatonError('conflict', `the fault did not hold: ${address} was ${tell(seen)}`);
       const after = await until(`${address} answers`, ANSWER_TIMEOUT_MS, signal, async () => {
         const again = await knock(address);

@@ -380,8 +380,9 @@ describe('what the leader hears', () => {
     expect(bench.dispatcher.loads(750, true)).toEqual([]);
   });
 
-  it('counts retries against a tenth of the traffic, and a reserve of ten', () => {
+  it('counts retries against a tenth of the traffic, once the reserve of ten is spent', () => {
     bench.put();
+    for (let i = 0; i < 10; i++) expect(bench.dispatcher.mayRetry(REVISION)).toBe(true);
     bench.dispatcher.putEndpoint(endpoint('s-1'), 0);
     let retries = 0;
     for (let i = 0; i < 1_000; i++) {
@@ -389,7 +390,7 @@ describe('what the leader hears', () => {
       if (bench.dispatcher.mayRetry(REVISION)) retries++;
     }
     expect(retries).toBeGreaterThan(90);
-    expect(retries).toBeLessThanOrEqual(110);
+    expect(retries).toBeLessThanOrEqual(101);
   });
 
   it('gives a revision no new reserve of retries for having been idle', () => {
