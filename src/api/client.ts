@@ -175,10 +175,17 @@ export class ApiClient {
     timeoutMs: number = this.#timeoutMs,
   ): Promise<T> {
     const deadline = performance.now() + timeoutMs;
-    for (;;) {
+    for (let isRetry = false; ; isRetry = true) {
       try {
         return await mutate(Math.max(1, deadline - performance.now()));
       } catch (error) {
+        // These say that the retry did nothing. The earlier attempt may be in a log, and be committed by the next leader.
+        if (isRetry && (isBatonError(error, 'no-leader') || isBatonError(error, 'unavailable')))
+          throw new BatonError('outcome-unknown', 'the change may still take effect', {
+            fields: error.fields,
+            hint: 'look at the result when a replica leads again; baton status shows which are missing',
+            cause: error,
+          });
         const isLate = performance.now() + RETRY_MS >= deadline;
         if (isLate || !isBatonError(error, 'outcome-unknown')) throw error;
         await delay(RETRY_MS);

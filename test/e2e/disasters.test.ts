@@ -71,9 +71,11 @@ describe('power loss and a lost disk', () => {
 
   it('says which replicas are missing when there is no quorum', { timeout: 60_000 }, async () => {
     await until('one leader', async () => (await cluster.status()).leader !== '');
+    // One of its own: a leader that has not stepped down yet logs the deletion, and the next one commits it.
+    expect((await cluster.put('spare', spec(await cluster.upload(VERSIONED)))).status).toBe(200);
     const [, second, third] = cluster.view.replicas;
     await cluster.baton('stop', second?.id ?? '', third?.id ?? '');
-    const ran = await cluster.baton('delete', 'alpha');
+    const ran = await cluster.baton('delete', 'spare');
     expect(ran.code).toBe(1);
     expect(ran.stderr.trim().split('\n')).toHaveLength(1);
     expect(ran.stderr).toContain(second?.id);

@@ -156,3 +156,10 @@ it.each(['hunter2\r', '\uFEFFhunter2'])('the token %j is refused, and not shown'
   const { address } = await replica([]);
   expect(() => new ApiClient({ servers: [address], token, timeoutMs: 1 })).toThrow(/^token: (?!.*hunter2)/);
 });
+
+it('does not say that nothing happened when the retry of a change with an unknown outcome finds no leader', async () => {
+  const noLeader = new BatonError('no-leader', 'no replica leads');
+  const { client } = await replica([overtaken, noLeader, noLeader]);
+  await expect(client.deleteFunction('a')).rejects.toMatchObject({ code: 'outcome-unknown' });
+  await expect(client.deleteFunction('a')).rejects.toMatchObject({ code: 'no-leader' });
+});
