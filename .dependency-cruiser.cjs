@@ -15,6 +15,14 @@ const ports = '^src/ports/';
 const tls = '^src/tls/';
 const config = '^src/config/';
 const api = '^src/api/';
+const apiClient = ['^src/api/client/', '^src/api/resources/spec'];
+const adapters = '^src/adapters/';
+const proxy = '^src/proxy/';
+const runtime = '^src/runtime/';
+const sandbox = '^src/sandbox/';
+const imageName = '^src/sandbox/images/image-name';
+const packaging = '^src/packaging/';
+const cli = '^src/cli/';
 const cluster = '^cluster/';
 const roles = ['^src/control-plane/', '^src/data-plane/', '^src/worker/'];
 
@@ -44,10 +52,30 @@ module.exports = {
     rule(
       'api-is-a-service-layer',
       api,
-      [core, lib, wire, ports, tls],
+      [core, lib, wire, ports, tls, imageName],
       'it sees the control plane through its backend',
     ),
-    rule('adapters-implement-ports', '^src/adapters/', [core, lib, wire, ports, tls], 'and know no role'),
+    rule('adapters-implement-ports', adapters, [core, lib, wire, ports, tls], 'and know no role'),
+    rule('proxy-implements-ports', proxy, [core, lib, ports, tls], 'it speaks HTTP and knows no role'),
+    rule('runtime-imports-no-worker', runtime, [lib], 'it runs inside sandboxes, beside user code'),
+    rule(
+      'sandbox-implements-ports',
+      sandbox,
+      [core, lib, ports, tls, proxy, `${adapters}system/`, `${runtime}(protocol|lines)`],
+      'it starts the runtime as a process, and knows no role',
+    ),
+    rule(
+      'packaging-is-local',
+      packaging,
+      [lib, config, ...apiClient, imageName, `${sandbox}images/skopeo`, `${cli}flags`],
+      'it turns files into artifacts, and needs no cluster',
+    ),
+    {
+      name: 'only-bin-imports-dev',
+      severity: 'error',
+      from: { path: '^src/', pathNot: ['^src/(bin|dev)/'] },
+      to: { path: '^src/dev/' },
+    },
     rule(
       'config-stands-alone',
       config,
@@ -56,14 +84,14 @@ module.exports = {
     ),
     rule(
       'cli-is-a-client',
-      '^src/cli/',
-      [`${api}client`, `${api}spec`, lib, tls, config, cluster],
+      cli,
+      [...apiClient, packaging, imageName, lib, tls, config, cluster],
       'it talks to the API',
     ),
     {
       name: 'only-cli-imports-cluster',
       severity: 'error',
-      from: { path: '^src/', pathNot: ['^src/cli/'] },
+      from: { path: '^src/', pathNot: [cli] },
       to: { path: cluster },
     },
     rule('cluster-spawns', cluster, [lib, tls, config], 'it runs processes and imports none of their code'),

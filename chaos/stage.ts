@@ -5,7 +5,7 @@
 import { execFile } from 'node:child_process';
 import { appendFileSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { ApiClient, type Replica as ReplicaStatus } from '../src/api/client.ts';
+import { ApiClient, type Replica as ReplicaStatus } from '../src/api/client/client.ts';
 import type { LocalCluster } from '../src/config/cluster.ts';
 import { BatonError, isBatonError } from '../src/lib/errors.ts';
 import { createCluster } from '../cluster/local/local-cluster.ts';

@@ -1,7 +1,7 @@
 /** The cluster whose cold starts are measured, observed through its public API, its metrics and /proc. */
 import { join } from 'node:path';
 import { readMetrics, total, type Metrics } from '../../cluster/local/metrics.ts';
-import { ApiClient } from '../../src/api/client.ts';
+import { ApiClient } from '../../src/api/client/client.ts';
 import { Caller } from '../lib/caller.ts';
 import { concurrently } from '../lib/concurrently.ts';
 import { CpuMeter } from '../lib/machine.ts';

@@ -8,7 +8,7 @@ import { logTail, processOf, startDetached } from '../../cluster/local/processes
 import { acceptsConnections, getJson, missingToServe } from '../../cluster/local/readiness.ts';
 import { topologyDefaults } from '../../cluster/local/topology.ts';
 import { provision } from '../../cluster/provision/provision.ts';
-import { ApiClient } from '../../src/api/client.ts';
+import { ApiClient } from '../../src/api/client/client.ts';
 import { urlOf, type LocalCluster } from '../../src/config/cluster.ts';
 import { BatonError } from '../../src/lib/errors.ts';
 import { readMetrics, total } from '../../cluster/local/metrics.ts';

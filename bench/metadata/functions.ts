@@ -5,7 +5,7 @@
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { readMetrics, total } from '../../cluster/local/metrics.ts';
-import { ApiClient } from '../../src/api/client.ts';
+import { ApiClient } from '../../src/api/client/client.ts';
 import { concurrently } from '../lib/concurrently.ts';
 import { round } from '../lib/figures.ts';
 import { CpuMeter, describeMachine, type Machine } from '../lib/machine.ts';

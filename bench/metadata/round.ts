@@ -1,6 +1,6 @@
 /** One round: a cluster of its own; 64 callers and one caller through gRPC, then load inside the leader. */
 import { join } from 'node:path';
-import { ApiClient } from '../../src/api/client.ts';
+import { ApiClient } from '../../src/api/client/client.ts';
 import { measureFdatasync, type FdatasyncFigures } from '../lib/fdatasync.ts';
 import type { Distribution } from '../lib/figures.ts';
 import { loadAverage } from '../lib/machine.ts';

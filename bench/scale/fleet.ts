@@ -1,7 +1,7 @@
 /** A cluster with thousands of simulated workers in one process beside it, and sandboxes on all of them. */
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { ApiClient } from '../../src/api/client.ts';
+import { ApiClient } from '../../src/api/client/client.ts';
 import { BatonError } from '../../src/lib/errors.ts';
 import type { Bench } from '../lib/program.ts';
 import { ReplicaSet } from '../lib/replica-set.ts';

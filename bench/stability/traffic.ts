@@ -2,8 +2,8 @@
 import { join } from 'node:path';
 import { call, steadyLoad, type Load } from '../../cluster/demo/load.ts';
 import { packageRoot } from '../../cluster/package-root.ts';
-import { ApiClient } from '../../src/api/client.ts';
-import { packageFunction } from '../../src/cli/package-function.ts';
+import { ApiClient } from '../../src/api/client/client.ts';
+import { packageFunction } from '../../src/packaging/package-function.ts';
 import { BatonError } from '../../src/lib/errors.ts';
 import type { ReplicaSet } from '../lib/replica-set.ts';
 

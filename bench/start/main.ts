@@ -7,7 +7,7 @@
  * Not measured: fetching code, pulling images, several starts at once.
  */
 import { writeFileSync } from 'node:fs';
-import { examineHost, notIsolated } from '../../src/adapters/drivers/jail/host.ts';
+import { examineHost, notIsolated } from '../../src/sandbox/jail/host.ts';
 import { describeMachine, loadAverage } from '../lib/machine.ts';
 import { count, flagsOf, resultFiles, runBench, whole, writeJson } from '../lib/program.ts';
 import { demandPrograms } from '../lib/programs.ts';

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { freePorts } from '../../cluster/local/ports.ts';
-import { ApiClient } from '../../src/api/client.ts';
+import { ApiClient } from '../../src/api/client/client.ts';
 import { BatonError } from '../../src/lib/errors.ts';
 import type { Bench } from '../lib/program.ts';
 import { ReplicaSet } from '../lib/replica-set.ts';

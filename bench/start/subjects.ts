@@ -2,10 +2,10 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { packageImage } from '../../src/cli/images/package-image.ts';
-import { platformOf } from '../../src/cli/images/platform.ts';
-import { packageFunction } from '../../src/cli/package-function.ts';
-import { packagedCode, type Packaged } from '../../src/cli/packaged.ts';
+import { packageImage } from '../../src/packaging/images/package-image.ts';
+import { platformOf } from '../../src/packaging/images/platform.ts';
+import { packageFunction } from '../../src/packaging/package-function.ts';
+import { packagedCode, type Packaged } from '../../src/packaging/packaged.ts';
 import { pathOf } from '../lib/programs.ts';
 
 export interface Subject {

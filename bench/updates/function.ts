@@ -3,8 +3,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { ClusterView } from '../../cluster/local/local-cluster.ts';
-import { ApiClient, type PutFunctionReply, type RouteFunctionReply } from '../../src/api/client.ts';
-import { packageFunction, type PackagedFunction } from '../../src/cli/package-function.ts';
+import { ApiClient, type PutFunctionReply, type RouteFunctionReply } from '../../src/api/client/client.ts';
+import { packageFunction, type PackagedFunction } from '../../src/packaging/package-function.ts';
 import { Caller, type Answer } from '../lib/caller.ts';
 import { ExpectedAnswers, type Span } from './expected.ts';
 

@@ -9,7 +9,7 @@
  */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { examineHost } from '../../src/adapters/drivers/jail/host.ts';
+import { examineHost } from '../../src/sandbox/jail/host.ts';
 import { cpuUs, describeMachine, loadAverage, rssMiB } from '../lib/machine.ts';
 import { count, flagsOf, resultFiles, runBench, whole, writeJson, type Bench } from '../lib/program.ts';
 import { demandPrograms } from '../lib/programs.ts';

@@ -3,8 +3,8 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { ClusterView } from '../../cluster/local/local-cluster.ts';
-import { ApiClient } from '../../src/api/client.ts';
-import { packageFunction } from '../../src/cli/package-function.ts';
+import { ApiClient } from '../../src/api/client/client.ts';
+import { packageFunction } from '../../src/packaging/package-function.ts';
 import { BatonError } from '../../src/lib/errors.ts';
 
 export const FUNCTION = 'warm';

@@ -4,7 +4,7 @@
  */
 import { createHash, randomBytes } from 'node:crypto';
 import { gzipSync } from 'node:zlib';
-import type { ApiClient } from '../../src/api/client.ts';
+import type { ApiClient } from '../../src/api/client/client.ts';
 import { assert } from '../../src/lib/assert.ts';
 import { explain, isBatonError } from '../../src/lib/errors.ts';
 import type { Prng } from '../../src/lib/prng.ts';

@@ -1,6 +1,6 @@
 /** One call of the registry through one replica. */
 import { explain, isBatonError } from '../../src/lib/errors.ts';
-import type { ApiClient, FunctionMessage } from '../../src/api/client.ts';
+import type { ApiClient, FunctionMessage } from '../../src/api/client/client.ts';
 import { attemptOf, type Attempt } from '../verifiers/registry-answers.ts';
 import type { RegistryInput, RegistryOutput } from '../verifiers/registry-model.ts';
 

@@ -9,7 +9,7 @@ import { fileURLToPath } from 'node:url';
 import type { Command } from 'commander';
 import type { Terminal } from '../cli/terminal.ts';
 import { BatonError } from '../lib/errors.ts';
-import type { DevFlags } from './processes/dev.ts';
+import type { DevFlags } from '../dev/dev.ts';
 import { loadPrebuilt, loadProcess } from './prebuilt.ts';
 
 const commandLine = await loadPrebuilt('command-line', () => import('./command-line.ts'));
@@ -68,7 +68,7 @@ Examples:
     .action(async (_path: string, _argv: string[], flags: DevFlags, command: Command) => {
       const { port = 0 } = flags;
       if (port > 65_535) throw usage('--port', `${port} is not a port`, 'give one up to 65535, or omit it');
-      const { runDev } = await import('./processes/dev.ts');
+      const { runDev } = await import('../dev/dev.ts');
       await runDev(command, flags, terminal);
     });
   program

@@ -89,7 +89,7 @@ function inAscii(code: string): string {
 /** The program inside JavaScript sandboxes: one file, which is all that a jail needs to hold. */
 async function writeShim(): Promise<void> {
   await bundle({
-    entryPoints: [fileURLToPath(new URL('../adapters/drivers/process/shim.js', import.meta.url))],
+    entryPoints: [fileURLToPath(new URL('../runtime/shim.js', import.meta.url))],
     outfile: `${PREBUILT}shim.cjs`,
     bundle: true,
     format: 'cjs',

@@ -3,7 +3,7 @@ import { existsSync, statSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import type { Command } from 'commander';
 import { clientIdentity } from '../../cluster/local/certificates.ts';
-import { ApiClient } from '../api/client.ts';
+import { ApiClient } from '../api/client/client.ts';
 import { CLUSTER_FILE, loadLocalCluster, type LocalCluster } from '../config/cluster.ts';
 import { BatonError } from '../lib/errors.ts';
 import { filesIn } from '../tls/files.ts';

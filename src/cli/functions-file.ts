@@ -4,7 +4,7 @@
  */
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import { basename, dirname, extname, join, resolve } from 'node:path';
-import { canonicalDocument } from '../api/client.ts';
+import { canonicalDocument } from '../api/client/client.ts';
 import { defaultName, imageFunctionName } from './default-name.ts';
 import { usage } from './flags.ts';
 import { nameOfInput, readTextInput } from './input.ts';

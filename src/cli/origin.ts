@@ -2,10 +2,10 @@
 import { realpathSync, statSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { basename, dirname, join, resolve } from 'node:path';
-import { changedKeys, documentFromWire, type FunctionMessage } from '../api/client.ts';
-import { parseFunctionDocument, toFunctionDocument } from '../api/spec.ts';
+import { changedKeys, documentFromWire, type FunctionMessage } from '../api/client/client.ts';
+import { parseFunctionDocument, toFunctionDocument } from '../api/resources/spec.ts';
 import { BatonError } from '../lib/errors.ts';
-import { parseImageName } from '../lib/image-name.ts';
+import { parseImageName } from '../sandbox/images/image-name.ts';
 import type { Context } from './context.ts';
 
 /** Host name and path, with links resolved. */

@@ -1,6 +1,6 @@
 /** Output formats: tables, JSON and YAML. */
 import { stringify } from 'yaml';
-import { withoutUnknown } from '../api/client.ts';
+import { withoutUnknown } from '../api/client/client.ts';
 import type { Terminal } from './terminal.ts';
 
 export type OutputFormat = 'table' | 'wide' | 'json' | 'yaml';

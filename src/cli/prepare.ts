@@ -1,10 +1,10 @@
 /** Packages the code of a described function, or finds its image, and completes its document. */
-import { parseFunctionDocument } from '../api/spec.ts';
+import { parseFunctionDocument } from '../api/resources/spec.ts';
 import type { Described } from './functions-file.ts';
-import { platformOf, type Platform } from './images/platform.ts';
+import { platformOf, type Platform } from '../packaging/images/platform.ts';
 import { originOf } from './origin.ts';
-import { packagedCode, type Packaged } from './packaged.ts';
-import { variableFiles } from './packaging/variable-files.ts';
+import { packagedCode, type Packaged } from '../packaging/packaged.ts';
+import { variableFiles } from '../packaging/variable-files.ts';
 
 export interface Prepared extends Described {
   /** Undefined: the document names an artifact that is already uploaded. */
@@ -30,10 +30,10 @@ async function packagedOf(
   const command = (document['command'] ?? []) as readonly string[];
   const { image } = document;
   if (typeof image === 'string') {
-    const { packageImage } = await import('./images/package-image.ts');
+    const { packageImage } = await import('../packaging/images/package-image.ts');
     return packageImage(image, command, platform, base);
   }
   if (path === undefined) return undefined;
-  const { packageFunction } = await import('./package-function.ts');
+  const { packageFunction } = await import('../packaging/package-function.ts');
   return packagedCode(await packageFunction(path, command, variableFiles(document['env'])), originOf(path));
 }

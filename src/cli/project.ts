@@ -2,7 +2,7 @@
 import { existsSync, statSync } from 'node:fs';
 import { basename, dirname, extname, relative } from 'node:path';
 import type { Command } from 'commander';
-import type { ApiClient } from '../api/client.ts';
+import type { ApiClient } from '../api/client/client.ts';
 import { functionName } from '../lib/ids.ts';
 import { findAbove } from './ancestors.ts';
 import { usage } from './flags.ts';

@@ -1,5 +1,5 @@
 /** Parses shares of a function's traffic: `3=90 next=10`. */
-import type { FunctionMessage } from '../api/client.ts';
+import type { FunctionMessage } from '../api/client/client.ts';
 import { BatonError } from '../lib/errors.ts';
 import { percentage, usage } from './flags.ts';
 

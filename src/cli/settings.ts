@@ -1,7 +1,7 @@
 /** Settings given as flags, for `deploy` and `dev`. Settings of an existing function stay unless a flag changes one or resets it. */
 import { existsSync, statSync } from 'node:fs';
-import { canonicalDocument, SHORT_KEYS } from '../api/client.ts';
-import { defaultTarget, functionDocumentSchema } from '../api/spec.ts';
+import { canonicalDocument, SHORT_KEYS } from '../api/client/client.ts';
+import { defaultTarget, functionDocumentSchema } from '../api/resources/spec.ts';
 import { readTextFile } from '../config/text.ts';
 import { parseVariables } from './env-file.ts';
 import { usage } from './flags.ts';

@@ -1,5 +1,5 @@
 /** Reads one state of this replica for a backup, and proposes the entries of a restore (docs/backup.md). */
-import type { BackupBackend, BackupPart } from '../api/backend.ts';
+import type { BackupBackend, BackupPart } from '../api/server/backend.ts';
 import { canonical } from '../core/metadata/canonical.ts';
 import { backupEntries, hasEntry } from '../core/metadata/restore.ts';
 import { keptArtifact } from '../core/model/function.ts';

@@ -37,7 +37,7 @@ import type {
   RouteRequest,
   RouteResult,
   TermView,
-} from '../api/backend.ts';
+} from '../api/server/backend.ts';
 import type { StoredArtifact } from '../ports/artifact-store.ts';
 import { Artifacts, transferMs } from './artifacts.ts';
 import { Backups } from './backups.ts';

@@ -5,7 +5,7 @@
 import { limits } from '../lib/limits.ts';
 import type { EventKind } from '../core/leader/event-kinds.ts';
 import { reaches, ROOT } from '../core/model/token.ts';
-import type { EventCursor, EventPage, EventQuery, EventView } from '../api/backend.ts';
+import type { EventCursor, EventPage, EventQuery, EventView } from '../api/server/backend.ts';
 import type { Clock, Logger } from '../ports/system.ts';
 
 export interface Happening {

@@ -5,7 +5,7 @@
 import { BatonError, isBatonError } from '../lib/errors.ts';
 import { functionUid, revisionId, type FunctionName, type FunctionUid, type SandboxId } from '../lib/ids.ts';
 import { limits } from '../lib/limits.ts';
-import type { PutRequest, PutResult, RouteRequest, RouteResult } from '../api/backend.ts';
+import type { PutRequest, PutResult, RouteRequest, RouteResult } from '../api/server/backend.ts';
 import { unknownFunction } from '../api/errors.ts';
 import type { TrialPlan } from '../core/leader/nodes.ts';
 import { nextNumber, revisionInUse } from '../core/metadata/changes.ts';

@@ -1,5 +1,5 @@
 /** Creates, finds and revokes API tokens, and knows which artifacts a token with a prefix may deploy. */
-import type { TokenBackend } from '../api/backend.ts';
+import type { TokenBackend } from '../api/server/backend.ts';
 import type { RequestId } from '../core/model/metadata.ts';
 import { reaches, type ApiToken } from '../core/model/token.ts';
 import { keptArtifact } from '../core/model/function.ts';

@@ -1,5 +1,5 @@
 /** An upload is acknowledged once a majority holds it. The leader arranges that, also after a change of leadership. */
-import type { LeaderView, MemberView } from '../api/backend.ts';
+import type { LeaderView, MemberView } from '../api/server/backend.ts';
 import { BatonError, isBatonError } from '../lib/errors.ts';
 import type { Clock, Timer } from '../ports/system.ts';
 

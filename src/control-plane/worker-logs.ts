@@ -2,7 +2,7 @@
 import { isBatonError } from '../lib/errors.ts';
 import type { FunctionUid, ReplicaId, SandboxId, WorkerId } from '../lib/ids.ts';
 import { limits } from '../lib/limits.ts';
-import type { LogCursors, LogPage } from '../api/backend.ts';
+import type { LogCursors, LogPage } from '../api/server/backend.ts';
 import type { Bus } from '../ports/bus.ts';
 import type { Subjects } from '../wire/subjects.ts';
 import { decodeLogReply, encodeLogQuery } from '../wire/worker-codec.ts';

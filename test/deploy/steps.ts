@@ -2,7 +2,7 @@
 import { execFile } from 'node:child_process';
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { quoted } from '../../src/adapters/drivers/jail/keeper.ts';
+import { quoted } from '../../src/sandbox/jail/keeper.ts';
 
 const COMMAND_MS = 900_000;
 const WAIT_MS = 60_000;

@@ -4,8 +4,8 @@ import { request } from 'node:http';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { hashOfSecret, newSecret } from '../../src/api/access.ts';
-import { ApiClient } from '../../src/api/client.ts';
+import { hashOfSecret, newSecret } from '../../src/api/server/access.ts';
+import { ApiClient } from '../../src/api/client/client.ts';
 import { renderError } from '../../src/cli/terminal.ts';
 import { http, TestCluster, until, type Answer } from './harness.ts';
 

@@ -7,7 +7,7 @@ import { connect } from 'nats';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { ApiClient } from '../../src/api/client.ts';
+import { ApiClient } from '../../src/api/client/client.ts';
 import { loadLocalCluster } from '../../src/config/cluster.ts';
 import { withVersion } from '../../src/wire/bus-version.ts';
 import { BatonClient, type ClusterStatus } from '../../src/wire/gen/baton/api/v1/api.ts';

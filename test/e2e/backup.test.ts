@@ -3,8 +3,8 @@ import { createHash, randomBytes } from 'node:crypto';
 import { closeSync, openSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { readBackup, restoreBackup } from '../../src/api/client-restore.ts';
-import { ApiClient } from '../../src/api/client.ts';
+import { readBackup, restoreBackup } from '../../src/api/client/client-restore.ts';
+import { ApiClient } from '../../src/api/client/client.ts';
 import { baton, http, TestCluster, until, VERSIONED } from './harness.ts';
 
 const ANY = { ifGeneration: undefined, trial: false };

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { Agent, request } from 'node:http';
 import { batonProgram, packageRoot } from '../../cluster/package-root.ts';
-import { packageFunction } from '../../src/cli/package-function.ts';
+import { packageFunction } from '../../src/packaging/package-function.ts';
 import type { ClusterView } from '../../cluster/local/local-cluster.ts';
 import type { StatusView } from '../../src/cli/commands/status.ts';
 

@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { missingForImages, startRegistry, type Registry } from '../integration/images/registry.ts';
-import { tryJails } from '../../src/adapters/drivers/jail/trial.ts';
-import { imageArchitecture } from '../../src/lib/image-name.ts';
+import { tryJails } from '../../src/sandbox/jail/trial.ts';
+import { imageArchitecture } from '../../src/sandbox/images/image-name.ts';
 import { writeImage } from '../fixtures/container-image.ts';
 import { baton, TestCluster, type Ran } from './harness.ts';
 

@@ -3,10 +3,10 @@ import { spawnSync } from 'node:child_process';
 import { chmodSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { examineHost } from '../../src/adapters/drivers/jail/host.ts';
-import { JAIL_USERS } from '../../src/adapters/system/jail-users.ts';
+import { examineHost } from '../../src/sandbox/jail/host.ts';
+import { JAIL_USERS } from '../../src/sandbox/jail/jail-users.ts';
 import { ROOT } from '../integration/drivers/harness.ts';
-import { temporaryDirectory } from '../unit/drivers/fixtures.ts';
+import { temporaryDirectory } from '../unit/sandbox/fixtures.ts';
 
 const { canIsolate } = await examineHost({ runtime: 'crun' });
 

@@ -2,7 +2,7 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 import { readdirSync } from 'node:fs';
 import { concurrently } from '../../bench/lib/concurrently.ts';
-import { pidsWhere, textOf } from '../../src/adapters/drivers/process/proc.ts';
+import { pidsWhere, textOf } from '../../src/sandbox/process/proc.ts';
 import { until } from '../e2e/harness.ts';
 import { SERVER } from '../fixtures/container-image.ts';
 import { call, program, type Bench, type Started } from '../integration/drivers/harness.ts';

@@ -1,8 +1,8 @@
 /** Users: they update functions, call them, and remember what they were promised. */
 import { createHash } from 'node:crypto';
 import { Ledger, SERVED } from '../../chaos/verifiers/ledger.ts';
-import { documentToWire } from '../../src/api/document.ts';
-import { parseFunctionDocument, toFunctionDocument } from '../../src/api/spec.ts';
+import { documentToWire } from '../../src/api/resources/document.ts';
+import { parseFunctionDocument, toFunctionDocument } from '../../src/api/resources/spec.ts';
 import { isBatonError } from '../../src/lib/errors.ts';
 import { digest, type Digest } from '../../src/lib/ids.ts';
 import type { Prng } from '../../src/lib/prng.ts';

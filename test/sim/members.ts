@@ -1,6 +1,6 @@
 /** The members of a simulated cluster: what outlives their processes, and the process that runs now. */
-import type { SimulatedDriver } from '../../src/adapters/drivers/simulated/simulated.ts';
-import type { ApiService } from '../../src/api/service.ts';
+import type { SimulatedDriver } from '../../src/sandbox/simulated/simulated.ts';
+import type { ApiService } from '../../src/api/server/service.ts';
 import type { ControlPlane } from '../../src/control-plane/control-plane.ts';
 import type { DataPlane } from '../../src/data-plane/data-plane.ts';
 import type { Bus } from '../../src/ports/bus.ts';

@@ -1,5 +1,5 @@
 /** The sandboxes of a simulated worker: the simulated driver, and who listens at which address. */
-import { SimulatedDriver } from '../../src/adapters/drivers/simulated/simulated.ts';
+import { SimulatedDriver } from '../../src/sandbox/simulated/simulated.ts';
 import type { SandboxSpec } from '../../src/core/model/function.ts';
 import type { Prng } from '../../src/lib/prng.ts';
 import type { StartRequest } from '../../src/ports/sandbox-driver.ts';

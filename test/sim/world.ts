@@ -1,6 +1,6 @@
 /** The simulated cluster: production roles, simulated ports. What outlives a process (disks, files) lives here. */
 import { FenceWitness } from '../../chaos/verifiers/fence.ts';
-import { ApiService } from '../../src/api/service.ts';
+import { ApiService } from '../../src/api/server/service.ts';
 import { controlPlaneDefaults } from '../../src/control-plane/config.ts';
 import { ControlPlane } from '../../src/control-plane/control-plane.ts';
 import { DATA_PLANE_DEFAULTS } from '../../src/data-plane/config.ts';

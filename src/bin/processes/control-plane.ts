@@ -1,9 +1,9 @@
 /** One replica of the control plane as a process. */
-import { ApiService } from '../../api/service.ts';
-import { Forwarder } from '../../api/forward.ts';
-import { GrpcServer } from '../../api/grpc-server.ts';
-import { HttpServer } from '../../api/http-server.ts';
-import type { AccessTokens } from '../../api/access.ts';
+import { ApiService } from '../../api/server/service.ts';
+import { Forwarder } from '../../api/server/forward.ts';
+import { GrpcServer } from '../../api/server/grpc-server.ts';
+import { HttpServer } from '../../api/server/http-server.ts';
+import type { AccessTokens } from '../../api/server/access.ts';
 import { FileArtifactStore } from '../../adapters/artifact-file/artifact-file.ts';
 import { artifactHttp } from '../../adapters/artifact-http/artifact-http.ts';
 import { FileLogStore } from '../../adapters/log-file/log-file.ts';

@@ -1,9 +1,9 @@
 /** One data plane as a process. */
 import { join } from 'node:path';
 import { collectDefaultMetrics, Registry } from 'prom-client';
-import { SocketFront } from '../../adapters/http/front.ts';
-import { Certificates } from '../../adapters/http/tls.ts';
-import { SocketUpstream } from '../../adapters/http/upstream.ts';
+import { SocketFront } from '../../proxy/server/front.ts';
+import { Certificates } from '../../proxy/server/tls.ts';
+import { SocketUpstream } from '../../proxy/client/upstream.ts';
 import { natsBus } from '../../adapters/nats/nats-bus.ts';
 import { systemClock } from '../../adapters/system/clock.ts';
 import { systemRandom } from '../../adapters/system/random.ts';

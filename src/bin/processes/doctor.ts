@@ -1,6 +1,6 @@
 /** `baton doctor` shows what this host can do to isolate functions, and what installs the rest. */
 import type { Command } from 'commander';
-import { examineHost, notIsolated, type Finding, type HostReport } from '../../adapters/drivers/jail/host.ts';
+import { examineHost, notIsolated, type Finding, type HostReport } from '../../sandbox/jail/host.ts';
 import { Context } from '../../cli/context.ts';
 import { renderTable, type Column } from '../../cli/output.ts';
 import type { Terminal } from '../../cli/terminal.ts';

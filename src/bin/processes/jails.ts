@@ -1,5 +1,5 @@
 /** Whether a worker starts its sandboxes in jails. */
-import { examineHost, notIsolated } from '../../adapters/drivers/jail/host.ts';
+import { examineHost, notIsolated } from '../../sandbox/jail/host.ts';
 import type { WorkerFile } from '../../config/worker.ts';
 import type { Logger } from '../../ports/system.ts';
 

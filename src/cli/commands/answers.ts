@@ -1,5 +1,5 @@
 /** The output about changed functions. */
-import type { FunctionMessage, PutFunctionReply } from '../../api/client.ts';
+import type { FunctionMessage, PutFunctionReply } from '../../api/client/client.ts';
 import { BatonError, isBatonError } from '../../lib/errors.ts';
 import type { Context } from '../context.ts';
 

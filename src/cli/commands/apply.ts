@@ -2,7 +2,7 @@
 import type { Command } from 'commander';
 import { Context } from '../context.ts';
 import { functionsIn, type Described } from '../functions-file.ts';
-import { PLATFORM_HELP, platformOf } from '../images/platform.ts';
+import { PLATFORM_HELP, platformOf } from '../../packaging/images/platform.ts';
 import type { Terminal } from '../terminal.ts';
 import { tellTrial, versionText, warnLaggards } from './answers.ts';
 import { prepareAll, putFunctions } from './put-functions.ts';

@@ -4,7 +4,7 @@ import { existsSync, realpathSync, rmSync, statSync } from 'node:fs';
 import { open, rename } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import type { Command } from 'commander';
-import { readBackup, restoreBackup, type BackupContents } from '../../api/client-restore.ts';
+import { readBackup, restoreBackup, type BackupContents } from '../../api/client/client-restore.ts';
 import { BatonError, isBatonError } from '../../lib/errors.ts';
 import { Context } from '../context.ts';
 import { usage } from '../flags.ts';

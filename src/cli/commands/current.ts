@@ -1,5 +1,5 @@
 /** Reads the present state of a function, for commands that change it. */
-import type { ApiClient, FunctionMessage } from '../../api/client.ts';
+import type { ApiClient, FunctionMessage } from '../../api/client/client.ts';
 import { BatonError, isBatonError } from '../../lib/errors.ts';
 
 /** Undefined: there is no such function. */

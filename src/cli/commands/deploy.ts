@@ -1,7 +1,7 @@
 /** `baton deploy` packages code as the next revision of a function, or the functions of a project file. */
 import { dirname, resolve } from 'node:path';
 import type { Command } from 'commander';
-import type { PutFunctionReply } from '../../api/client.ts';
+import type { PutFunctionReply } from '../../api/client/client.ts';
 import { functionName } from '../../lib/ids.ts';
 import { Context } from '../context.ts';
 import { defaultName, imageFunctionName } from '../default-name.ts';
@@ -9,9 +9,9 @@ import { untakenVariables } from '../dotenv.ts';
 import { percentage, usage, wholeNumber } from '../flags.ts';
 import type { Described } from '../functions-file.ts';
 import { hostUrl } from '../host-url.ts';
-import { PLATFORM_HELP, platformOf } from '../images/platform.ts';
+import { PLATFORM_HELP, platformOf } from '../../packaging/images/platform.ts';
 import { originOf } from '../origin.ts';
-import { packagedCode, type Packaged } from '../packaged.ts';
+import { packagedCode, type Packaged } from '../../packaging/packaged.ts';
 import { pathAndCommand, projectFunctions, targetOf, undescribed, type Overrides } from '../project.ts';
 import { addSettingOptions, type SettingFlags } from '../setting-flags.ts';
 import { changesOf } from '../settings.ts';
@@ -98,14 +98,14 @@ async function deployTarget(
   if (image !== undefined) {
     if (path !== undefined)
       throw usage('--image', `given together with ${path}`, 'leave that out; a command stands after --');
-    const { packageImage } = await import('../images/package-image.ts');
+    const { packageImage } = await import('../../packaging/images/package-image.ts');
     const packaged = await packageImage(image, overrides.command, platformOf(flags.platform));
     return [await deployPackaged(context, packaged, imageFunctionName(image), undefined, overrides, flags)];
   }
   const target = targetOf(path);
   if (target.kind === 'project') return deployProject(context, target.file, overrides, flags);
   const name = overrides.name ?? defaultName(target.path);
-  const { packageFunction } = await import('../package-function.ts');
+  const { packageFunction } = await import('../../packaging/package-function.ts');
   const packaged = packagedCode(await packageFunction(target.path, overrides.command), originOf(target.path));
   return [await deployPackaged(context, packaged, name, resolve(target.path), overrides, flags)];
 }

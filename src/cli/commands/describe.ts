@@ -1,5 +1,5 @@
 /** `baton describe` shows the details of one object; for a function also the reasons for its scale. */
-import type { ApiClient, Event, RequestTimes, Revision, ScaleReport } from '../../api/client.ts';
+import type { ApiClient, Event, RequestTimes, Revision, ScaleReport } from '../../api/client/client.ts';
 import { functionName } from '../../lib/ids.ts';
 import type { Context } from '../context.ts';
 import { yamlText } from '../output.ts';

@@ -1,7 +1,7 @@
 /** `baton drain` drains a worker and waits until no sandbox is left there, also across failovers. */
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Command } from 'commander';
-import type { ApiClient, Drain } from '../../api/client.ts';
+import type { ApiClient, Drain } from '../../api/client/client.ts';
 import { BatonError, isBatonError } from '../../lib/errors.ts';
 import { Context } from '../context.ts';
 import { duration } from '../flags.ts';

@@ -1,7 +1,7 @@
 /** `baton events` prints the leader's events. Following continues across failovers: cursors stay valid under a new leader. */
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Command } from 'commander';
-import { EVENT_KINDS, type ApiClient, type Event, type ListEventsReply } from '../../api/client.ts';
+import { EVENT_KINDS, type ApiClient, type Event, type ListEventsReply } from '../../api/client/client.ts';
 import { isBatonError, type ErrorCode } from '../../lib/errors.ts';
 import { functionName } from '../../lib/ids.ts';
 import { Context } from '../context.ts';

@@ -1,7 +1,7 @@
 /** Commands that only read: get, describe, events. */
 import type { Command } from 'commander';
-import type { ApiClient } from '../../api/client.ts';
-import type * as api from '../../api/client.ts';
+import type { ApiClient } from '../../api/client/client.ts';
+import type * as api from '../../api/client/client.ts';
 import { functionName } from '../../lib/ids.ts';
 import { Context } from '../context.ts';
 import { pairsText } from './answers.ts';

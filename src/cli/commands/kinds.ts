@@ -1,6 +1,6 @@
 /** The kinds of objects that `get` and `describe` show, with their aliases. */
-import { documentFromWire } from '../../api/client.ts';
-import type * as api from '../../api/client.ts';
+import { documentFromWire } from '../../api/client/client.ts';
+import type * as api from '../../api/client/client.ts';
 import { BatonError } from '../../lib/errors.ts';
 import { usage } from '../flags.ts';
 

@@ -1,7 +1,7 @@
 /** `baton logs` prints the sandbox output that workers still hold. Following continues across failovers: cursors stay valid under a new leader. */
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Command } from 'commander';
-import type { ApiClient, GetLogsReply } from '../../api/client.ts';
+import type { ApiClient, GetLogsReply } from '../../api/client/client.ts';
 import { functionName } from '../../lib/ids.ts';
 import { Context } from '../context.ts';
 import { usage, wholeNumber } from '../flags.ts';

@@ -1,6 +1,6 @@
 /** Tells how far a worker's pull of an image is, while a deployment waits for it. */
 import { setTimeout as delay } from 'node:timers/promises';
-import type { ApiClient } from '../../api/client.ts';
+import type { ApiClient } from '../../api/client/client.ts';
 import type { Context } from '../context.ts';
 
 const EVERY_MS = 500;

@@ -4,14 +4,14 @@ import {
   type ApiClient,
   type FunctionMessage,
   type PutFunctionReply,
-} from '../../api/client.ts';
-import { parseFunctionDocument } from '../../api/spec.ts';
+} from '../../api/client/client.ts';
+import { parseFunctionDocument } from '../../api/resources/spec.ts';
 import { isBatonError } from '../../lib/errors.ts';
 import type { FunctionName } from '../../lib/ids.ts';
 import type { Context } from '../context.ts';
 import { confirmReplacement } from '../origin.ts';
-import { packagedCode, type Packaged } from '../packaged.ts';
-import { variableFiles } from '../packaging/variable-files.ts';
+import { packagedCode, type Packaged } from '../../packaging/packaged.ts';
+import { variableFiles } from '../../packaging/variable-files.ts';
 import { changedSettings, type Change } from '../settings.ts';
 import { tellNotices } from './answers.ts';
 import { currentFunction, demandRevisions } from './current.ts';
@@ -66,7 +66,7 @@ export async function putCode(context: Context, client: ApiClient, wanted: Wante
 async function withVariableFiles({ packaged, path, command }: Wanted, env: unknown): Promise<Packaged> {
   const named = variableFiles(env);
   if (path === undefined || named.length === 0) return packaged;
-  const { packageFunction } = await import('../package-function.ts');
+  const { packageFunction } = await import('../../packaging/package-function.ts');
   return packagedCode(await packageFunction(path, command, named), packaged.origin);
 }
 

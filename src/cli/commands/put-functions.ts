@@ -1,9 +1,9 @@
 /** Creates and updates the functions of YAML documents: for `apply`, and for `deploy` with a project file. */
-import type { ApiClient, PutFunctionReply } from '../../api/client.ts';
+import type { ApiClient, PutFunctionReply } from '../../api/client/client.ts';
 import type { Context } from '../context.ts';
 import { usage } from '../flags.ts';
 import type { Described } from '../functions-file.ts';
-import type { Platform } from '../images/platform.ts';
+import type { Platform } from '../../packaging/images/platform.ts';
 import { confirmReplacement } from '../origin.ts';
 import { prepare, type Prepared } from '../prepare.ts';
 import { oneByOne, tellNotices } from './answers.ts';

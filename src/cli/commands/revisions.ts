@@ -1,6 +1,6 @@
 /** `baton revisions`, `traffic` and `rollback`: list a function's revisions and route its requests. */
 import type { Command } from 'commander';
-import type { ApiClient, FunctionMessage, Revision, RouteFunctionReply } from '../../api/client.ts';
+import type { ApiClient, FunctionMessage, Revision, RouteFunctionReply } from '../../api/client/client.ts';
 import { functionName, type FunctionName } from '../../lib/ids.ts';
 import { Context } from '../context.ts';
 import { collect, usage, wholeNumber } from '../flags.ts';

@@ -1,7 +1,7 @@
 /** `baton status` shows the state of a cluster, local or not. */
 import type { Command } from 'commander';
 import { viewOf, type ClusterView } from '../../../cluster/local/local-cluster.ts';
-import type { ClusterStatus, Reconstruction } from '../../api/client.ts';
+import type { ClusterStatus, Reconstruction } from '../../api/client/client.ts';
 import { Context } from '../context.ts';
 import { renderTable, workerState } from '../output.ts';
 import type { Terminal } from '../terminal.ts';

@@ -1,6 +1,6 @@
 /** `baton token create|list|revoke`: who may do what (docs/access.md). */
 import { Option, type Command } from 'commander';
-import { ROLES, type Token } from '../../api/client.ts';
+import { ROLES, type Token } from '../../api/client/client.ts';
 import { Context } from '../context.ts';
 import { usage } from '../flags.ts';
 import { ageText, type Column } from '../output.ts';

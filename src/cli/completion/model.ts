@@ -1,6 +1,6 @@
 /** The commands and options for completion, read from the command definitions. The scripts of all shells are generated from it. */
 import type { Argument, Command, Option } from 'commander';
-import { EVENT_KINDS } from '../../api/client.ts';
+import { EVENT_KINDS } from '../../api/client/client.ts';
 import { ISOLATIONS } from '../../config/worker.ts';
 import { KIND_WORDS } from '../commands/kinds.ts';
 import { OUTPUT_FORMATS } from '../output.ts';

@@ -8,7 +8,7 @@ import { fileURLToPath } from 'node:url';
 import { loadSync, type EnumTypeDefinition, type MessageTypeDefinition } from '@grpc/proto-loader';
 import { expect, it } from 'vitest';
 import { COMMAND_VERSION, commandVersionOf } from '../../../src/wire/metadata-codec.ts';
-import { parseFunctionDocument } from '../../../src/api/spec.ts';
+import { parseFunctionDocument } from '../../../src/api/resources/spec.ts';
 
 type Message = MessageTypeDefinition<object, object>;
 interface Field {

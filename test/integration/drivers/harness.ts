@@ -5,8 +5,8 @@ import { Agent, request, type IncomingMessage, type RequestOptions } from 'node:
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
-import type * as JailModule from '../../../src/adapters/drivers/jail/jail-driver.ts';
-import type * as ProcessModule from '../../../src/adapters/drivers/process/process-driver.ts';
+import type * as JailModule from '../../../src/sandbox/jail/jail-driver.ts';
+import type * as ProcessModule from '../../../src/sandbox/process/process-driver.ts';
 import type { SandboxSpec } from '../../../src/core/model/function.ts';
 import { sandboxId, type SandboxId } from '../../../src/lib/ids.ts';
 import { prng } from '../../../src/lib/prng.ts';
@@ -17,10 +17,10 @@ import type {
   StartedSandbox,
 } from '../../../src/ports/sandbox-driver.ts';
 import type { Clock } from '../../../src/ports/system.ts';
-import { startRequest } from '../../unit/drivers/fixtures.ts';
+import { startRequest } from '../../unit/sandbox/fixtures.ts';
 
 export const ROOT: string = fileURLToPath(new URL('../../..', import.meta.url));
-const COMPILED = join(ROOT, 'dist/src/adapters/drivers');
+const COMPILED = join(ROOT, 'dist/src/sandbox');
 
 async function compiled<T>(path: string): Promise<T> {
   return (await import(pathToFileURL(join(COMPILED, path)).href)) as T;

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
-import type { PortRange } from '../../../src/adapters/drivers/process/ports.ts';
+import type { PortRange } from '../../../src/sandbox/process/ports.ts';
 import { freeRange } from '../../fixtures/free-range.ts';
 import {
   call,

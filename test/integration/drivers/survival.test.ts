@@ -5,12 +5,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
-import { makeCgroup, removeCgroup } from '../../../src/adapters/drivers/process/cgroup.ts';
+import { makeCgroup, removeCgroup } from '../../../src/sandbox/process/cgroup.ts';
 import { freeRange } from '../../fixtures/free-range.ts';
 import { isAlive, nodeProgram, ROOT, RUNAWAY } from './harness.ts';
 
 const HOLDER = fileURLToPath(new URL('./holder.mjs', import.meta.url));
-const COMPILED = join(ROOT, 'dist/src/adapters/drivers/process/process-driver.js');
+const COMPILED = join(ROOT, 'dist/src/sandbox/process/process-driver.js');
 const WAIT = { timeout: 25_000, interval: 20 };
 
 let directory: string;

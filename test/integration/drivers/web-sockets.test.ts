@@ -5,7 +5,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from 'vite
 import { WebSocket, type ClientOptions } from 'ws';
 import type { DataPlane } from '../../../src/data-plane/data-plane.ts';
 import { freeRange } from '../../fixtures/free-range.ts';
-import { livePlane } from '../../unit/http/live-plane.ts';
+import { livePlane } from '../../unit/proxy/live-plane.ts';
 import { call, makeBench, open as request, program, ROOT, type Bench, type Started } from './harness.ts';
 
 const WAIT = { timeout: 20_000, interval: 20 };

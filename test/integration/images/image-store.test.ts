@@ -16,16 +16,16 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { JAIL_USERS } from '../../../src/adapters/system/jail-users.ts';
-import { makeImageDirectory } from '../../../src/adapters/images/image-files.ts';
-import { imageProgram } from '../../../src/adapters/images/image-program.ts';
-import { ImageStore } from '../../../src/adapters/images/image-store.ts';
-import { runTool } from '../../../src/adapters/images/tools.ts';
+import { JAIL_USERS } from '../../../src/sandbox/jail/jail-users.ts';
+import { makeImageDirectory } from '../../../src/sandbox/images/image-files.ts';
+import { imageProgram } from '../../../src/sandbox/images/image-program.ts';
+import { ImageStore } from '../../../src/sandbox/images/image-store.ts';
+import { runTool } from '../../../src/sandbox/images/tools.ts';
 import { digest, type Digest } from '../../../src/lib/ids.ts';
-import { pinnedImage } from '../../../src/lib/image-name.ts';
+import { pinnedImage } from '../../../src/sandbox/images/image-name.ts';
 import type { WantedImage } from '../../../src/ports/unpacked-artifacts.ts';
-import { packageImage } from '../../../src/cli/images/package-image.ts';
-import { platformOf } from '../../../src/cli/images/platform.ts';
+import { packageImage } from '../../../src/packaging/images/package-image.ts';
+import { platformOf } from '../../../src/packaging/images/platform.ts';
 import { writeImage, type ImageOptions } from '../../fixtures/container-image.ts';
 import { quiet } from '../../unit/system/quiet-logger.ts';
 import { missingForImages, startRegistry, type Registry } from './registry.ts';
@@ -225,7 +225,7 @@ describe.skipIf(missing !== '')(`a worker's images${missing && `: ${missing}`}`,
 
   it('are no longer pulled when their worker is killed', async () => {
     const { server, address } = await silentRegistry();
-    const script = `const { pullImage } = await import('./src/adapters/images/pull.ts');
+    const script = `const { pullImage } = await import('./src/sandbox/images/pull.ts');
       await pullImage('${address}/app:1', { cwd: '${directory}', signal: new AbortController().signal }, 60_000);`;
     const worker = spawn(process.execPath, ['--import', 'tsx', '--input-type=module', '--eval', script]);
     const [{ socket }] = (await once(server, 'asked')) as [IncomingMessage];

@@ -4,7 +4,7 @@ import { readdirSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { expect, it, vi } from 'vitest';
 import { batonProgram } from '../../../cluster/package-root.ts';
-import { examineHost, notIsolated } from '../../../src/adapters/drivers/jail/host.ts';
+import { examineHost, notIsolated } from '../../../src/sandbox/jail/host.ts';
 
 const isLinux = process.platform === 'linux';
 const isRoot = isLinux && process.getuid?.() === 0;

@@ -6,13 +6,13 @@ import { createServer } from 'node:http';
 import { totalmem } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
-import { examineHost } from '../../../src/adapters/drivers/jail/host.ts';
-import { textOf } from '../../../src/adapters/drivers/process/proc.ts';
+import { examineHost } from '../../../src/sandbox/jail/host.ts';
+import { textOf } from '../../../src/sandbox/process/proc.ts';
 import { sandboxId } from '../../../src/lib/ids.ts';
 import { freeRange } from '../../fixtures/free-range.ts';
 import { OBEDIENT } from '../../jails/attempts.ts';
 import { atRest, endAll, holdingsOf, NOTHING, startMany } from '../../jails/holdings.ts';
-import { startRequest } from '../../unit/drivers/fixtures.ts';
+import { startRequest } from '../../unit/sandbox/fixtures.ts';
 import {
   call,
   makeBench,

@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { Keeper, quoted } from '../../../src/adapters/drivers/jail/keeper.ts';
+import { Keeper, quoted } from '../../../src/sandbox/jail/keeper.ts';
 
 const isAllowed = spawnSync('unshare', ['--mount', 'true']).status === 0;
 let keeper: Keeper;

@@ -2,13 +2,13 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
-import { Keeper, quoted } from '../../../src/adapters/drivers/jail/keeper.ts';
+import { Keeper, quoted } from '../../../src/sandbox/jail/keeper.ts';
 import {
   SandboxNetworks,
   type SandboxNetwork,
   type SandboxNetworksOptions,
-} from '../../../src/adapters/drivers/jail/network.ts';
-import { PortCursor } from '../../../src/adapters/drivers/process/ports.ts';
+} from '../../../src/sandbox/jail/network.ts';
+import { PortCursor } from '../../../src/sandbox/process/ports.ts';
 import { systemClock } from '../../../src/adapters/system/clock.ts';
 import { prng } from '../../../src/lib/prng.ts';
 import { ask, HOST, INTERNET, isAllowed, LINK_LOCAL, Machine, NEIGHBOUR, PRIVATE, shell } from './machine.ts';

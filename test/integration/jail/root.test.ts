@@ -2,9 +2,9 @@ import { spawnSync } from 'node:child_process';
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { Keeper, quoted } from '../../../src/adapters/drivers/jail/keeper.ts';
-import { makeRoot } from '../../../src/adapters/drivers/jail/root.ts';
-import { temporaryDirectory } from '../../unit/drivers/fixtures.ts';
+import { Keeper, quoted } from '../../../src/sandbox/jail/keeper.ts';
+import { makeRoot } from '../../../src/sandbox/jail/root.ts';
+import { temporaryDirectory } from '../../unit/sandbox/fixtures.ts';
 
 const isAllowed = spawnSync('unshare', ['--mount', 'true']).status === 0;
 

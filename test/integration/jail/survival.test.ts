@@ -4,14 +4,14 @@ import { once } from 'node:events';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { examineHost } from '../../../src/adapters/drivers/jail/host.ts';
+import { examineHost } from '../../../src/sandbox/jail/host.ts';
 import { freeRange } from '../../fixtures/free-range.ts';
 import { holdingsOf, NOTHING } from '../../jails/holdings.ts';
-import { temporaryDirectory } from '../../unit/drivers/fixtures.ts';
+import { temporaryDirectory } from '../../unit/sandbox/fixtures.ts';
 import { call, nodeProgram, ROOT } from '../drivers/harness.ts';
 
 const HOLDER = join(ROOT, 'test/integration/drivers/holder.mjs');
-const COMPILED = join(ROOT, 'dist/src/adapters/drivers/jail/jail-driver.js');
+const COMPILED = join(ROOT, 'dist/src/sandbox/jail/jail-driver.js');
 const WAIT = { timeout: 20_000, interval: 100 };
 /** What `ip netns exec` does: the new /sys has no cgroups. */
 const IN_NAMESPACE = [

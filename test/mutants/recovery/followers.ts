@@ -160,13 +160,13 @@ export const followers: readonly Mutant[] = [
     source: 'own',
     edits: [
       {
-        file: 'src/adapters/drivers/process/ports.ts',
+        file: 'src/sandbox/process/ports.ts',
         find: 'if (wasTold) this.#barredUntil',
         replace: 'if (false) this.#barredUntil',
       },
     ],
     checks: ['tests'],
-    tests: ['test/unit/drivers/ports.test.ts'],
+    tests: ['test/unit/sandbox/ports.test.ts'],
   },
   {
     id: 'demand-not-sent-again',

@@ -1,7 +1,7 @@
 /** Thousands of callers that leave at drawn moments, through one data plane, to functions with and without a limit. */
 import { prng } from '../../../src/lib/prng.ts';
 import { until } from '../../../chaos/until.ts';
-import { liveParts } from '../../unit/http/live-plane.ts';
+import { liveParts } from '../../unit/proxy/live-plane.ts';
 import { pick } from './draw.ts';
 import { HTTP1_TALKS, leaveHttp1 } from './leaving-http1.ts';
 import { askAll, leaveHttp2 } from './leaving-http2.ts';

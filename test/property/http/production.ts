@@ -1,7 +1,7 @@
 /** What the production parser makes of the same bytes, which come in pieces. */
-import { HeadParser, ProtocolError } from '../../../src/adapters/http/h1-head.ts';
-import { parseRequestHead } from '../../../src/adapters/http/h1-request-head.ts';
-import { Upload } from '../../../src/adapters/http/upload.ts';
+import { HeadParser, ProtocolError } from '../../../src/proxy/common/h1-head.ts';
+import { parseRequestHead } from '../../../src/proxy/server/h1-request-head.ts';
+import { Upload } from '../../../src/proxy/server/upload.ts';
 import type { Message, Reading } from './reference.ts';
 
 const nothing = (): void => undefined;

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { demandApi, newSecret } from '../../../src/api/access.ts';
+import { demandApi, newSecret } from '../../../src/api/server/access.ts';
 
 const SECRET = newSecret();
 

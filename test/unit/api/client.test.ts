@@ -1,7 +1,7 @@
 /** What the client does by itself when a replica's answer leaves the outcome open. */
 import { Server, ServerCredentials, type sendUnaryData, type ServerUnaryCall } from '@grpc/grpc-js';
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { ApiClient } from '../../../src/api/client.ts';
+import { ApiClient } from '../../../src/api/client/client.ts';
 import { toGrpc } from '../../../src/api/errors.ts';
 import { BatonError } from '../../../src/lib/errors.ts';
 import {

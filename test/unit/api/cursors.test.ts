@@ -1,6 +1,6 @@
 /** Who reads logs over HTTP goes on with the cursors of the last answer. */
 import { expect, it } from 'vitest';
-import { cursorsOf } from '../../../src/api/http-input.ts';
+import { cursorsOf } from '../../../src/api/server/http-input.ts';
 import { LogBuffer } from '../../../src/core/worker/log-buffer.ts';
 import { functionUid, sandboxId } from '../../../src/lib/ids.ts';
 

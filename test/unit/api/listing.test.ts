@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
-import type { ControlPlaneBackend } from '../../../src/api/backend.ts';
-import { ApiService } from '../../../src/api/service.ts';
-import { parseFunctionDocument } from '../../../src/api/spec.ts';
+import type { ControlPlaneBackend } from '../../../src/api/server/backend.ts';
+import { ApiService } from '../../../src/api/server/service.ts';
+import { parseFunctionDocument } from '../../../src/api/resources/spec.ts';
 import { ROOT } from '../../../src/core/model/token.ts';
 import { SimProcess } from '../../sim/process.ts';
 import { Scheduler } from '../../sim/scheduler.ts';

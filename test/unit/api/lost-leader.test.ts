@@ -1,7 +1,7 @@
 /** "no-leader" says that nothing happened, so it is not said of a mutation that a lost leader may have taken. */
 import { expect, it } from 'vitest';
-import type { ControlPlaneBackend } from '../../../src/api/backend.ts';
-import { ApiService } from '../../../src/api/service.ts';
+import type { ControlPlaneBackend } from '../../../src/api/server/backend.ts';
+import { ApiService } from '../../../src/api/server/service.ts';
 import { BatonError } from '../../../src/lib/errors.ts';
 import { Scheduler } from '../../sim/scheduler.ts';
 import { SimProcess } from '../../sim/process.ts';

@@ -6,10 +6,10 @@ import type {
   PutResult,
   RouteRequest,
   RouteResult,
-} from '../../../src/api/backend.ts';
-import { GrpcServer } from '../../../src/api/grpc-server.ts';
-import { HttpServer } from '../../../src/api/http-server.ts';
-import { ApiService } from '../../../src/api/service.ts';
+} from '../../../src/api/server/backend.ts';
+import { GrpcServer } from '../../../src/api/server/grpc-server.ts';
+import { HttpServer } from '../../../src/api/server/http-server.ts';
+import { ApiService } from '../../../src/api/server/service.ts';
 import { MetadataState } from '../../../src/core/metadata/metadata-state.ts';
 import type { MetadataCommand } from '../../../src/core/model/metadata.ts';
 import { assert } from '../../../src/lib/assert.ts';

@@ -2,7 +2,7 @@
 import { Server, ServerCredentials, type sendUnaryData } from '@grpc/grpc-js';
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 import { afterEach, expect, it } from 'vitest';
-import { ApiClient } from '../../../src/api/client.ts';
+import { ApiClient } from '../../../src/api/client/client.ts';
 import { BatonService, GetLogsRequest, Replica } from '../../../src/wire/gen/baton/api/v1/api.ts';
 
 const EMPTY = new Uint8Array();

@@ -1,13 +1,13 @@
 /** A function as users write it. */
 import { describe, expect, it } from 'vitest';
-import { documentFromWire, documentToWire, writtenToWire } from '../../../src/api/document.ts';
-import { changedKeys } from '../../../src/api/spec-changes.ts';
+import { documentFromWire, documentToWire, writtenToWire } from '../../../src/api/resources/document.ts';
+import { changedKeys } from '../../../src/api/resources/spec-changes.ts';
 import {
   functionDocumentSchema,
   parseFunctionDocument,
   toFunctionDocument,
   type FunctionDocument,
-} from '../../../src/api/spec.ts';
+} from '../../../src/api/resources/spec.ts';
 import { digest } from '../../../src/lib/ids.ts';
 import { limits } from '../../../src/lib/limits.ts';
 import { FunctionDocument as WireDocument } from '../../../src/wire/gen/baton/api/v1/api.ts';

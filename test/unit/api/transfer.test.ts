@@ -1,8 +1,8 @@
 /** POST /v1/leadership/transfer: whom it names, if anybody, and which pages of a browser may ask for it. */
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import type { ControlPlaneBackend } from '../../../src/api/backend.ts';
-import { HttpServer } from '../../../src/api/http-server.ts';
-import type { ApiService } from '../../../src/api/service.ts';
+import type { ControlPlaneBackend } from '../../../src/api/server/backend.ts';
+import { HttpServer } from '../../../src/api/server/http-server.ts';
+import type { ApiService } from '../../../src/api/server/service.ts';
 import type { Logger } from '../../../src/ports/system.ts';
 
 let server: HttpServer;

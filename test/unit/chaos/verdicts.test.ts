@@ -4,7 +4,7 @@ import { History } from '../../../chaos/histories/history.ts';
 import { checkHistory } from '../../../chaos/histories/verdicts.ts';
 import type { Attempt } from '../../../chaos/verifiers/registry-answers.ts';
 import { attempt } from '../../../chaos/workloads/registry-calls.ts';
-import type { ApiClient } from '../../../src/api/client.ts';
+import type { ApiClient } from '../../../src/api/client/client.ts';
 import { BatonError } from '../../../src/lib/errors.ts';
 
 const put = { kind: 'put', version: 'v1', ifGeneration: undefined } as const;

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { ApiClient } from '../../../src/api/client.ts';
+import { ApiClient } from '../../../src/api/client/client.ts';
 import { run } from '../../../src/cli/program.ts';
 import { BatonError } from '../../../src/lib/errors.ts';
 

@@ -3,8 +3,8 @@ import { execFileSync } from 'node:child_process';
 import { chmodSync, mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { packageFunction } from '../../../src/cli/package-function.ts';
-import { unpack } from './unpack.ts';
+import { packageFunction } from '../../../src/packaging/package-function.ts';
+import { unpack } from '../packaging/unpack.ts';
 
 export class Folder {
   readonly path: string = realpathSync(mkdtempSync(join(tmpdir(), 'baton-package-')));

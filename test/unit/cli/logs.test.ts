@@ -1,7 +1,7 @@
 /** `baton logs`, of a function that writes without end, and over the loss of a replica. */
 import { expect, it } from 'vitest';
 import { parseAllDocuments } from 'yaml';
-import type { ApiClient, GetLogsReply } from '../../../src/api/client.ts';
+import type { ApiClient, GetLogsReply } from '../../../src/api/client/client.ts';
 import { logs, type LogFlags } from '../../../src/cli/commands/logs.ts';
 import type { Context } from '../../../src/cli/context.ts';
 import { BatonError } from '../../../src/lib/errors.ts';

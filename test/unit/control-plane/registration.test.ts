@@ -1,7 +1,7 @@
 /** What a registration promises, on three simulated replicas of the production role. */
 import { beforeEach, describe, expect, it } from 'vitest';
-import { parseFunctionDocument } from '../../../src/api/spec.ts';
-import type { PutRequest, PutResult } from '../../../src/api/backend.ts';
+import { parseFunctionDocument } from '../../../src/api/resources/spec.ts';
+import type { PutRequest, PutResult } from '../../../src/api/server/backend.ts';
 import type { ControlPlane } from '../../../src/control-plane/control-plane.ts';
 import { mainRevision } from '../../../src/core/model/function.ts';
 import type { BatonError } from '../../../src/lib/errors.ts';

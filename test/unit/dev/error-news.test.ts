@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { ErrorNews } from '../../../src/bin/processes/error-news.ts';
+import { ErrorNews } from '../../../src/dev/error-news.ts';
 
 const FILES = ['/src/entry.ts', '/src/lib/helper.ts'];
 let news: ErrorNews;

@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { SourceWatch } from '../../../src/bin/processes/source-watch.ts';
+import { SourceWatch } from '../../../src/dev/source-watch.ts';
 
 let folder: string;
 let watch: SourceWatch;

@@ -1,7 +1,7 @@
 /** docs/metrics.md against what processes export. */
 import { Registry } from 'prom-client';
 import { describe, expect, it } from 'vitest';
-import { processMetrics } from '../../../src/api/metrics.ts';
+import { processMetrics } from '../../../src/api/server/metrics.ts';
 import { replicaMetrics, type ReplicaFigures } from '../../../src/control-plane/metrics.ts';
 import { DataPlaneMetrics } from '../../../src/data-plane/metrics.ts';
 import { tableRows } from './tables.ts';

@@ -1,8 +1,8 @@
 /** Simulated sandboxes behind one socket: each at an address of its own, and nobody answers for another. */
 import { get } from 'node:http';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { LoopbackServer } from '../../../src/adapters/drivers/simulated/loopback-server.ts';
-import { startRequest } from '../drivers/fixtures.ts';
+import { LoopbackServer } from '../../../src/sandbox/simulated/loopback-server.ts';
+import { startRequest } from '../sandbox/fixtures.ts';
 
 let server: LoopbackServer;
 beforeEach(async () => {

@@ -33,11 +33,11 @@ function plant(files: Record<string, string>): string {
   }
 }
 
-const target = { 'src/adapters/http/y.ts': 'export const y: number = 1;\n' };
+const target = { 'src/adapters/nats/y.ts': 'export const y: number = 1;\n' };
 
 describe('the layer check', () => {
   test('passes a tree that keeps the layers', () => {
-    const out = plant({ ...target, 'src/bin/x.ts': "export { y } from '../adapters/http/y.ts';\n" });
+    const out = plant({ ...target, 'src/bin/x.ts': "export { y } from '../adapters/nats/y.ts';\n" });
     expect(out).toContain('no dependency violations found (2 modules, 1 dependencies');
   });
 
@@ -48,7 +48,7 @@ describe('the layer check', () => {
     ['the command line importing an adapter', 'src/cli/commands/x.ts', 'cli-is-a-client'],
   ])('refuses %s', (_, path, ruleName) => {
     const up = path.split('/').length === 4 ? '../..' : '..';
-    const out = plant({ ...target, [path]: `export { y } from '${up}/adapters/http/y.ts';\n` });
+    const out = plant({ ...target, [path]: `export { y } from '${up}/adapters/nats/y.ts';\n` });
     expect(out).toContain(`error ${ruleName}: ${path}`);
   });
 

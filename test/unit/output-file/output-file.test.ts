@@ -6,7 +6,7 @@ import { outputFile } from '../../../src/adapters/output-file/output-file.ts';
 import { nodeFiles } from '../../../src/adapters/system/node-files.ts';
 import type { LogRecord } from '../../../src/core/model/query.ts';
 import { functionUid, sandboxId } from '../../../src/lib/ids.ts';
-import { temporaryDirectory } from '../drivers/fixtures.ts';
+import { temporaryDirectory } from '../sandbox/fixtures.ts';
 
 const line = (cursor: number, text: string): LogRecord => ({
   cursor,

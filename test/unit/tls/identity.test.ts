@@ -9,7 +9,7 @@ import { connect as connectTls, createServer, type Server } from 'node:tls';
 import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
 import { issue } from '../../../cluster/tls/authority.ts';
 import { issueInto } from '../../../cluster/tls/directories.ts';
-import { Certificates } from '../../../src/adapters/http/tls.ts';
+import { Certificates } from '../../../src/proxy/server/tls.ts';
 import { identityOf } from '../../../src/bin/processes/tls.ts';
 import { Identity, SERVER_OPTIONS } from '../../../src/tls/identity.ts';
 import {

@@ -1,0 +1,79 @@
+/** Restores a backup through the API. Each step leaves alone what is there already, so a restore can be repeated. */
+import { BatonError } from '../../lib/errors.ts';
+import { limits } from '../../lib/limits.ts';
+import type { BackupContents } from '../resources/backup-file.ts';
+import type { ApiClient } from './client.ts';
+
+export { readBackup, type BackupContents } from '../resources/backup-file.ts';
+
+/** Functions restored at the same time, so that their commands share writes to the log. */
+const AT_ONCE = 8;
+
+/**
+ * @param onFunction called with the number of functions done
+ * @throws BatonError `already-exists`, before anything is changed, if the cluster has what this backup did not bring
+ */
+export async function restoreBackup(
+  client: Pick<ApiClient, 'call' | 'upload' | 'restore'>,
+  { tokens, functions, artifacts }: BackupContents,
+  onFunction: (done: number) => void,
+): Promise<void> {
+  const oldTokens = (await client.call('listTokens', {})).rows;
+  const old = new Set((await client.call('listFunctions', {})).rows.map(({ name }) => name));
+  const foreign = [...old].find((name) => !functions.has(name));
+  if (foreign !== undefined)
+    throw new BatonError(
+      'already-exists',
+      `the cluster has a function ${foreign} that is not in the backup`,
+      {
+        hint: 'restore into a new cluster, or delete the function first',
+      },
+    );
+
+  const uploads = new Map<string, Promise<unknown>>();
+  const upload = async (digest: string): Promise<void> => {
+    const artifact = artifacts.get(digest);
+    // An image in a registry has none.
+    if (artifact === undefined) return;
+    const { length } = artifact;
+    const content = {
+      length,
+      isImage: length > limits.artifactBytes,
+      subarray: artifact.subarray.bind(artifact),
+    };
+    if (!uploads.has(digest)) uploads.set(digest, client.upload(content, digest));
+    await uploads.get(digest);
+  };
+  let done = 0;
+  const restoreFunction = async (name: string): Promise<void> => {
+    for (const { entry, artifact } of functions.get(name) ?? []) {
+      if (!old.has(name)) await upload(artifact);
+      await client.restore(entry.subarray());
+    }
+    onFunction(++done);
+  };
+
+  // First what is there by name: it is only compared.
+  await inParallel([...old], restoreFunction);
+  await inParallel(
+    oldTokens.flatMap(({ name }) => tokens.get(name) ?? []),
+    (entry) => client.restore(entry.subarray()),
+  );
+  await inParallel([...tokens.values()], (entry) => client.restore(entry.subarray()));
+  await inParallel(
+    [...functions.keys()].filter((name) => !old.has(name)),
+    restoreFunction,
+  );
+}
+
+/** After a failure nothing more is begun, and what was begun is waited for. */
+async function inParallel<T>(items: readonly T[], work: (item: T) => Promise<unknown>): Promise<void> {
+  const queue = items.values();
+  const failures: unknown[] = [];
+  const run = async (): Promise<void> => {
+    for (const item of queue)
+      if (failures.length === 0) await work(item).catch((error: unknown) => failures.push(error));
+  };
+  await Promise.all(Array.from({ length: AT_ONCE }, run));
+  if (failures.length > 0) throw failures[0];
+}

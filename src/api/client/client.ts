@@ -1,0 +1,300 @@
+/**
+ * The API's client. It has the addresses of several replicas and tries the next one when one does not answer. It retries a mutation with
+ * the same request id, so that it takes effect once.
+ */
+import { randomUUID } from 'node:crypto';
+import { setTimeout as delay } from 'node:timers/promises';
+import { BatonError, isBatonError } from '../../lib/errors.ts';
+import { limits } from '../../lib/limits.ts';
+import type { Identity } from '../../tls/identity.ts';
+import type * as api from '../../wire/gen/baton/api/v1/api.ts';
+import { newSecret } from '../server/access.ts';
+import { writtenToWire } from '../resources/document.ts';
+import { GrpcChannel, type Uploaded } from './grpc-channel.ts';
+import { tlsProblemAt } from '../grpc-tls.ts';
+import type { ApiMethods, ReplyOf, RequestOf } from '../methods.ts';
+import { allPages, PAGED } from '../resources/pages.ts';
+
+export type { Uploaded };
+export { documentFromWire } from '../resources/document.ts';
+export { withoutUnknown } from '../resources/plain.ts';
+export { changedKeys } from '../resources/spec-changes.ts';
+export { SHORT_KEYS } from '../resources/keys.ts';
+export { canonicalDocument } from '../resources/written.ts';
+export { EVENT_KINDS } from '../../core/leader/event-kinds.ts';
+export { ROLES } from '../../core/model/token.ts';
+export type {
+  ClusterStatus,
+  DataPlane,
+  Drain,
+  Event,
+  FunctionMessage,
+  GetLogsReply,
+  ListEventsReply,
+  PutFunctionReply,
+  Reconstruction,
+  Replica,
+  RequestTimes,
+  Revision,
+  RouteFunctionReply,
+  ScaleReport,
+  Token,
+  Worker,
+} from '../../wire/gen/baton/api/v1/api.ts';
+
+export interface ClientOptions {
+  /** host:port of the replicas' gRPC listeners, preferred one first. */
+  readonly servers: readonly string[];
+  readonly token: string | undefined;
+  /** For a cluster with TLS. */
+  readonly identity?: Identity | undefined;
+  /** Timeout of one call, including its retries. */
+  readonly timeoutMs: number;
+}
+
+export interface PutOptions {
+  readonly ifGeneration: number | undefined;
+  readonly trial: boolean;
+  /** Human-readable: where the function is deployed from. */
+  readonly origin?: string;
+}
+
+export interface RouteOptions {
+  readonly ifGeneration: number | undefined;
+  /** Percentages by revision number; empty: no change. */
+  readonly traffic: Readonly<Record<number, number>>;
+  /** Revision numbers by tag; 0 removes the tag. */
+  readonly tags: Readonly<Record<string, number>>;
+}
+
+export interface RollbackOptions {
+  readonly ifGeneration: number | undefined;
+  /** Number of a revision; undefined: the one before the latest that has traffic. */
+  readonly to: number | undefined;
+}
+
+/** 1 MB a second. */
+const SLOWEST_BYTES_PER_MS = 1_000;
+const RETRY_MS = 50;
+/** Connect timeout of one attempt, if there are other replicas to try. */
+const CONNECT_MS = 1_000;
+/** A commit index may be the base of request ids until 100,000 later mutations. */
+const BASE_FRESH_MS = 1_000;
+
+export class ApiClient {
+  readonly #channels: readonly GrpcChannel[];
+  readonly #timeoutMs: number;
+  readonly #identity: Identity | undefined;
+  #preferred = 0;
+  #base: { readonly index: Promise<number>; readonly askedMs: number } | undefined;
+
+  constructor(options: ClientOptions) {
+    if (options.servers.length === 0)
+      throw new BatonError('invalid-argument', 'no replica to call', { fields: { path: 'servers' } });
+    const connectMs = options.servers.length > 1 ? CONNECT_MS : undefined;
+    const { token, identity } = options;
+    // The error of gRPC would quote the secret.
+    if (/[^ -~]/.test(token ?? ''))
+      throw new BatonError('invalid-argument', 'token: has a character that is not printable ASCII', {
+        fields: { path: 'token' },
+        hint: 'remove line ends and byte order marks from --token or BATON_TOKEN',
+      });
+    this.#identity = identity;
+    this.#channels = options.servers.map(
+      (address) => new GrpcChannel(address, { token, identity, forwarded: false, connectMs }),
+    );
+    this.#timeoutMs = options.timeoutMs;
+  }
+
+  /** Reads all pages of a list. @throws BatonError as the replica threw it; `unavailable` when none can be reached */
+  async call<M extends keyof ApiMethods>(
+    method: M,
+    request: RequestOf<M>,
+    timeoutMs: number = this.#timeoutMs,
+  ): Promise<ReplyOf<M>> {
+    const ask = (asked: RequestOf<M>): Promise<ReplyOf<M>> =>
+      this.#withRetries(timeoutMs, (channel, leftMs) => channel.call(method, asked, leftMs));
+    const fields = PAGED[method];
+    return fields === undefined
+      ? ask(request)
+      : allPages(fields, (pageToken) => ask({ ...request, pageToken }));
+  }
+
+  async upload(bytes: Uploaded, digest: string): Promise<api.Artifact> {
+    const timeoutMs = this.#timeoutMs + bytes.length / SLOWEST_BYTES_PER_MS;
+    return this.#withRetries(timeoutMs, (channel, leftMs) => channel.upload(bytes, digest, leftMs));
+  }
+
+  /** @throws BatonError `invalid-argument` before anything is sent when the document is wrong */
+  async putFunction(document: unknown, options: PutOptions): Promise<api.PutFunctionReply> {
+    const message = writtenToWire(document);
+    const request = { ...options, function: message, requestId: await this.newRequestId() };
+    const timeoutMs = message.runtime === 'image' ? limits.imageDeploymentMs : this.#timeoutMs;
+    return this.#untilKnown((leftMs) => this.call('putFunction', request, leftMs), timeoutMs);
+  }
+
+  async routeFunction(name: string, options: RouteOptions): Promise<api.RouteFunctionReply> {
+    const request = { ...options, name, requestId: await this.newRequestId() };
+    return this.#untilKnown((leftMs) => this.call('routeFunction', request, leftMs));
+  }
+
+  async rollbackFunction(name: string, options: RollbackOptions): Promise<api.RouteFunctionReply> {
+    const request = { ...options, name, requestId: await this.newRequestId() };
+    return this.#untilKnown((leftMs) => this.call('rollbackFunction', request, leftMs));
+  }
+
+  async deleteFunction(name: string, ifGeneration?: number): Promise<api.DeleteFunctionReply> {
+    const request = { name, requestId: await this.newRequestId(), ifGeneration };
+    return this.#untilKnown((leftMs) => this.call('deleteFunction', request, leftMs));
+  }
+
+  /** The secret is drawn here, so that a retry has the same one. */
+  async createToken(asked: Pick<api.Token, 'name' | 'role' | 'prefix'>): Promise<api.CreateTokenReply> {
+    const request = { ...asked, token: newSecret(), requestId: await this.newRequestId() };
+    return this.#untilKnown((leftMs) => this.call('createToken', request, leftMs));
+  }
+
+  async revokeToken(name: string): Promise<api.RevokeTokenReply> {
+    const request = { name, requestId: await this.newRequestId() };
+    return this.#untilKnown((leftMs) => this.call('revokeToken', request, leftMs));
+  }
+
+  /** @param save is called again, with a new backup from its beginning, if a replica fails */
+  backup(save: (pieces: AsyncIterable<api.BackupChunk>) => Promise<void>): Promise<void> {
+    return this.#withRetries(this.#timeoutMs, (channel) => save(channel.backup()));
+  }
+
+  async restore(entry: Uint8Array): Promise<void> {
+    const request = { entry, requestId: await this.newRequestId() };
+    await this.#untilKnown((leftMs) => this.call('restore', request, leftMs));
+  }
+
+  /** Retries while the outcome is unknown, which happens when leadership changes. The request id makes the mutation take effect once. */
+  async #untilKnown<T>(
+    mutate: (leftMs: number) => Promise<T>,
+    timeoutMs: number = this.#timeoutMs,
+  ): Promise<T> {
+    const deadline = performance.now() + timeoutMs;
+    for (let isRetry = false; ; isRetry = true) {
+      try {
+        return await mutate(Math.max(1, deadline - performance.now()));
+      } catch (error) {
+        // These say that the retry did nothing. The earlier attempt may be in a log, and be committed by the next leader.
+        if (isRetry && (isBatonError(error, 'no-leader') || isBatonError(error, 'unavailable')))
+          throw new BatonError('outcome-unknown', 'the change may still take effect', {
+            fields: error.fields,
+            hint: 'look at the result when a replica leads again; baton status shows which are missing',
+            cause: error,
+          });
+        const isLate = performance.now() + RETRY_MS >= deadline;
+        if (isLate || !isBatonError(error, 'outcome-unknown')) throw error;
+        await delay(RETRY_MS);
+      }
+    }
+  }
+
+  async newRequestId(): Promise<string> {
+    const base = await this.#freshBase();
+    return `${base}-${randomUUID()}`;
+  }
+
+  /** Reads the commit index at most once a second. */
+  #freshBase(): Promise<number> {
+    const nowMs = performance.now();
+    if (this.#base !== undefined && nowMs - this.#base.askedMs < BASE_FRESH_MS) return this.#base.index;
+    const isRepeated = this.#base !== undefined;
+    const index = this.call('getReplica', {}).then(({ commitIndex, role }) => {
+      if (isRepeated && role !== 'leader') this.#findLeader();
+      return commitIndex;
+    });
+    const asked = { index, askedMs: nowMs };
+    this.#base = asked;
+    index.catch(() => {
+      if (this.#base === asked) this.#base = undefined;
+    });
+    return index;
+  }
+
+  /** For a client that goes on changing functions: a follower has to forward each call, which costs as much as the call itself. */
+  #findLeader(): void {
+    for (const [i, channel] of this.#channels.entries())
+      channel.call('getReplica', {}, CONNECT_MS).then(
+        ({ role }) => {
+          if (role === 'leader') this.#preferred = i;
+          return undefined;
+        },
+        () => undefined,
+      );
+  }
+
+  followLogs(request: api.GetLogsRequest, signal: AbortSignal): AsyncGenerator<api.GetLogsReply> {
+    return this.#channel().followLogs(request, signal);
+  }
+
+  close(): void {
+    for (const channel of this.#channels) channel.close();
+  }
+
+  #channel(): GrpcChannel {
+    const channel = this.#channels[this.#preferred % this.#channels.length];
+    if (channel === undefined) throw new BatonError('internal', 'no channel');
+    return channel;
+  }
+
+  async #withRetries<T>(
+    timeoutMs: number,
+    attempt: (channel: GrpcChannel, leftMs: number) => Promise<T>,
+  ): Promise<T> {
+    const deadline = performance.now() + timeoutMs;
+    const failed = new Set<GrpcChannel>();
+    let unreachable = 0;
+    let early: BatonError | undefined;
+    for (;;) {
+      const channel = this.#channel();
+      try {
+        return await attempt(channel, Math.max(1, deadline - performance.now()));
+      } catch (error) {
+        const isLate = performance.now() + RETRY_MS >= deadline;
+        if (isBatonError(error, 'not-synced')) {
+          // The leader has not finished reconstruction. The same leader can answer soon.
+          early = error;
+          if (isLate) throw error;
+        } else {
+          const isSilent = isBatonError(error, 'timeout');
+          const isElsewhere = isBatonError(error, 'disconnected') || isBatonError(error, 'not-leader');
+          // The next call starts with another replica. If several calls fail on one replica, only the first switches.
+          if ((isSilent || isElsewhere) && channel === this.#channel()) this.#preferred++;
+          // The retry timed out: the earlier error says more than a timeout.
+          if (early !== undefined && isSilent) throw early;
+          if (!isElsewhere) throw error;
+          // If every replica refuses the connection twice, the cluster is down: fail now instead of waiting for the timeout.
+          if (error.code === 'not-leader') unreachable = 0;
+          else if (error.fields['isSilent'] !== true) unreachable++;
+          // A handshake that fails looks like silence.
+          const isNew = isBatonError(error, 'disconnected') && !failed.has(channel);
+          if (isNew && failed.add(channel).size === this.#channels.length) await this.#demandTls();
+          if (unreachable >= 2 * this.#channels.length || isLate) throw this.#unavailable(error);
+        }
+        await delay(RETRY_MS);
+      }
+    }
+  }
+
+  /** @throws BatonError if TLS keeps this client from a replica, and no other can be reached */
+  async #demandTls(): Promise<void> {
+    const problems = await Promise.all(
+      this.#channels.map(({ address }) => tlsProblemAt(address, this.#identity)),
+    );
+    const problem = problems.find((found) => found !== undefined);
+    if (problem !== undefined) throw problem;
+  }
+
+  #unavailable(cause: unknown): BatonError {
+    const addresses = this.#channels.map(({ address }) => address);
+    return new BatonError('unavailable', `no replica answers at ${addresses.join(', ')}`, {
+      fields: { missing: addresses },
+      hint: 'is the cluster running? baton up starts a local cluster; baton start starts single processes',
+      cause,
+    });
+  }
+}

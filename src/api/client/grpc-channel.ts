@@ -1,0 +1,215 @@
+/** gRPC calls to one replica, used by the client and between replicas. Errors are rebuilt as BatonErrors. */
+import { once } from 'node:events';
+import { connect, isIP } from 'node:net';
+import { checkServerIdentity } from 'node:tls';
+import { promisify } from 'node:util';
+import {
+  connectivityState,
+  credentials,
+  Metadata,
+  type CallOptions,
+  type ChannelCredentials,
+  type ClientReadableStream,
+  type ClientUnaryCall,
+  type ServiceError,
+} from '@grpc/grpc-js';
+import { BatonError } from '../../lib/errors.ts';
+import { hostAndPort } from '../../lib/host-port.ts';
+import type { Identity } from '../../tls/identity.ts';
+import {
+  BatonClient,
+  type Artifact,
+  type BackupChunk,
+  type GetLogsReply,
+  type GetLogsRequest,
+} from '../../wire/gen/baton/api/v1/api.ts';
+import { fromGrpc } from '../errors.ts';
+import type { ApiMethods, ReplyOf, RequestOf } from '../methods.ts';
+
+/** Set by a replica that forwards a call: the receiver must not forward it again. */
+export const FORWARDED = 'x-baton-forwarded';
+const UPLOAD_PIECE = 262_144;
+/** Keepalive: how often a replica is pinged during a call, and how long it may take to answer. */
+const PING_EVERY_MS = 4_000;
+const PING_TIMEOUT_MS = 3_000;
+
+/** What is uploaded: bytes in memory, or in a file. */
+export interface Uploaded {
+  readonly length: number;
+  /** Set for an archive of an image, which may be larger than others. */
+  readonly isImage?: boolean;
+  subarray(from: number, to: number): Uint8Array;
+}
+
+type Unary = (
+  request: unknown,
+  metadata: Metadata,
+  options: CallOptions,
+  callback: (error: ServiceError | null, reply: unknown) => void,
+) => ClientUnaryCall;
+
+export interface ChannelOptions {
+  readonly token: string | undefined;
+  /** Undefined: no TLS. */
+  readonly identity: Identity | undefined;
+  readonly forwarded: boolean;
+  /** How long a call waits for a connection before it fails as `disconnected`; undefined: until its deadline. */
+  readonly connectMs?: number | undefined;
+}
+
+function credentialsFor(host: string, identity: Identity | undefined): ChannelCredentials {
+  if (identity === undefined) return credentials.createInsecure();
+  return credentials.createFromSecureContext(identity.context, {
+    rejectUnauthorized: true,
+    checkServerIdentity: (_name, certificate) => checkServerIdentity(host, certificate),
+  });
+}
+
+export class GrpcChannel {
+  readonly address: string;
+  readonly #client: BatonClient;
+  readonly #metadata: Metadata;
+  #connectMs: number | undefined;
+
+  constructor(address: string, { token, identity, forwarded, connectMs }: ChannelOptions) {
+    this.address = address;
+    this.#connectMs = connectMs;
+    const { host } = hostAndPort(address);
+    this.#client = new BatonClient(address, credentialsFor(host, identity), {
+      // The library would send an address as the server's name, which Node warns of (DEP0123).
+      ...(identity && isIP(host) !== 0 && { 'grpc.ssl_target_name_override': 'baton' }),
+      // Reconnect soon after a replica is back.
+      'grpc.initial_reconnect_backoff_ms': 50,
+      'grpc.max_reconnect_backoff_ms': 500,
+      'grpc.keepalive_time_ms': PING_EVERY_MS,
+      'grpc.keepalive_timeout_ms': PING_TIMEOUT_MS,
+      'grpc.enable_http_proxy': 0,
+      'grpc.max_receive_message_length': 64 * 1_048_576,
+    });
+    this.#metadata = new Metadata();
+    if (token !== undefined) this.#metadata.set('authorization', `Bearer ${token}`);
+    if (forwarded) this.#metadata.set(FORWARDED, '1');
+  }
+
+  /**
+   * Limits the time for connecting. gRPC itself waits for a connection until the call's deadline, and a stopped process or a host without
+   * power never refuses one.
+   */
+  async #connected(deadline: number): Promise<void> {
+    if (this.#connectMs === undefined) return;
+    const state = this.#client.getChannel().getConnectivityState(false);
+    // On a closed channel the call itself fails with the right error.
+    if (state === connectivityState.READY || state === connectivityState.SHUTDOWN) return;
+    const until = Math.min(deadline, Date.now() + this.#connectMs);
+    try {
+      await knock(this.address, until - Date.now());
+      await promisify(this.#client.waitForReady.bind(this.#client))(until);
+    } catch (cause) {
+      const isSilent = Date.now() >= until;
+      // The network may be slow, for example the name server: the next attempt gets more time.
+      if (isSilent) this.#connectMs *= 2;
+      throw new BatonError('disconnected', 'the replica cannot be reached', { fields: { isSilent }, cause });
+    }
+  }
+
+  /** Rejects with the BatonError that the replica threw, or `disconnected` or `timeout`. @param token instead of the channel's own */
+  async call<M extends keyof ApiMethods>(
+    method: M,
+    request: RequestOf<M>,
+    timeoutMs: number,
+    token?: string,
+  ): Promise<ReplyOf<M>> {
+    const deadline = Date.now() + timeoutMs;
+    await this.#connected(deadline);
+    const unary = (this.#client[method] as unknown as Unary).bind(this.#client);
+    const metadata = this.#metadata.clone();
+    if (token !== undefined) metadata.set('authorization', `Bearer ${token}`);
+    const answer = await new Promise<unknown>((resolve, reject) => {
+      unary(request, metadata, { deadline }, (error, reply) => {
+        if (error === null) resolve(reply);
+        else reject(fromGrpc(error));
+      });
+    });
+    return answer as ReplyOf<M>;
+  }
+
+  async upload(bytes: Uploaded, expectedDigest: string, timeoutMs: number): Promise<Artifact> {
+    const deadline = Date.now() + timeoutMs;
+    await this.#connected(deadline);
+    return new Promise((resolve, reject) => {
+      const call = this.#client.uploadArtifact(this.#metadata, { deadline }, (error, reply) => {
+        if (error === null) resolve(reply);
+        else reject(fromGrpc(error));
+      });
+      call.on('error', () => undefined);
+      let at = 0;
+      const send = (): void => {
+        for (;;) {
+          const data = bytes.subarray(at, at + UPLOAD_PIECE);
+          const first = at === 0;
+          at += data.length;
+          const isLast = at >= bytes.length;
+          const image = first && bytes.isImage === true;
+          const more = call.write({ expectedDigest: first ? expectedDigest : '', data, image });
+          if (isLast) {
+            call.end();
+            return;
+          }
+          if (!more) {
+            call.once('drain', send);
+            return;
+          }
+        }
+      };
+      send();
+    });
+  }
+
+  followLogs(request: GetLogsRequest, signal: AbortSignal): AsyncGenerator<GetLogsReply> {
+    return this.#stream(() => this.#client.followLogs(request, this.#metadata), signal);
+  }
+
+  backup(): AsyncGenerator<BackupChunk> {
+    return this.#stream(() => this.#client.backup({}, this.#metadata), new AbortController().signal);
+  }
+
+  async *#stream<Reply>(open: () => ClientReadableStream<Reply>, signal: AbortSignal): AsyncGenerator<Reply> {
+    await this.#connected(Number.POSITIVE_INFINITY);
+    // The listener below is not called if the signal was aborted before.
+    if (signal.aborted) return;
+    const stream = open();
+    const stop = (): void => stream.cancel();
+    signal.addEventListener('abort', stop, { once: true });
+    try {
+      for await (const page of stream) yield page as Reply;
+    } catch (error) {
+      if (signal.aborted) return;
+      if (error instanceof Error && 'code' in error && 'metadata' in error)
+        throw fromGrpc(error as ServiceError);
+      throw new BatonError('disconnected', 'the replica cannot be reached', { cause: error });
+    } finally {
+      signal.removeEventListener('abort', stop);
+      stream.cancel();
+    }
+  }
+
+  close(): void {
+    this.#client.close();
+  }
+}
+
+/**
+ * Tests the connection with a socket of its own, which can be closed. An attempt by gRPC cannot be canceled, and would keep the process alive
+ * until the system's timeout of minutes.
+ */
+async function knock(address: string, timeoutMs: number): Promise<void> {
+  const socket = connect({
+    ...hostAndPort(address),
+    signal: AbortSignal.timeout(Math.max(1, Math.ceil(timeoutMs))),
+  });
+  try {
+    await once(socket, 'connect');
+  } finally {
+    socket.destroy();
+  }
+}

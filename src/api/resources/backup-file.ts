@@ -1,0 +1,168 @@
+/**
+ * The file of a backup: a first line, frames, and the SHA-256 of all that. A frame is its kind (1 byte), its length (4 bytes, big-endian) and
+ * its content: an entry, encoded as in the log, or an artifact after its digest.
+ */
+import { createHash } from 'node:crypto';
+import { fstatSync, readSync } from 'node:fs';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import type { BackupEntry } from '../../core/model/metadata.ts';
+import { BatonError } from '../../lib/errors.ts';
+import { limits } from '../../lib/limits.ts';
+import { decodeMetadataCommand, encodeMetadataCommand } from '../../wire/metadata-codec.ts';
+import { WireError } from '../../wire/wire-error.ts';
+import type { BackupPart } from '../server/backend.ts';
+
+const MAGIC = 'baton backup ';
+const FIRST_LINE = Buffer.from(`${MAGIC}1\n`);
+const ENTRY = 1;
+const ARTIFACT = 2;
+const HEAD_BYTES = 5;
+const SHA_BYTES = 32;
+const PIECE_BYTES = 65_536;
+
+/** The bytes of the file. Other work runs between two pieces, such as Raft's heartbeats. */
+export async function* encodeBackup(parts: AsyncIterable<BackupPart>): AsyncGenerator<Uint8Array> {
+  const hash = createHash('sha256');
+  let pending: Uint8Array[] = [];
+  let bytes = 0;
+  for await (const data of frames(parts)) {
+    hash.update(data);
+    pending.push(data);
+    bytes += data.length;
+    if (bytes < PIECE_BYTES) continue;
+    yield Buffer.concat(pending);
+    pending = [];
+    bytes = 0;
+    await nextTurn();
+  }
+  yield Buffer.concat([...pending, hash.digest()]);
+}
+
+async function* frames(parts: AsyncIterable<BackupPart>): AsyncGenerator<Uint8Array> {
+  yield FIRST_LINE;
+  for await (const part of parts) {
+    if (part.kind === 'artifact') {
+      yield Buffer.concat([head(ARTIFACT, SHA_BYTES + part.bytes), Buffer.from(part.digest, 'hex')]);
+      yield* part.content;
+    } else {
+      const entry = encodeMetadataCommand(part);
+      yield Buffer.concat([head(ENTRY, entry.length), entry]);
+    }
+  }
+}
+
+function head(kind: number, length: number): Buffer {
+  const bytes = Buffer.alloc(HEAD_BYTES, kind);
+  bytes.writeUInt32BE(length, 1);
+  return bytes;
+}
+
+/** @throws WireError */
+export function decodeEntry(bytes: Uint8Array): BackupEntry {
+  const entry = decodeMetadataCommand(bytes);
+  if (entry.kind === 'create-token' || entry.kind === 'restore-revision') return entry;
+  throw new WireError('malformed', 'entry');
+}
+
+/** A part of the open file, which is read when it is needed. */
+export class Extent {
+  readonly length: number;
+  readonly #file: number;
+  readonly #start: number;
+
+  constructor(file: number, start: number, length: number) {
+    this.#file = file;
+    this.#start = start;
+    this.length = length;
+  }
+
+  subarray(from: number = 0, to: number = this.length): Buffer {
+    const bytes = Buffer.alloc(Math.min(to, this.length) - from);
+    readSync(this.#file, bytes, 0, bytes.length, this.#start + from);
+    return bytes;
+  }
+}
+
+export interface BackupContents {
+  readonly bytes: number;
+  /** Entries by name. */
+  readonly tokens: Map<string, Extent>;
+  /** Entries by name, in their order, each with the digest of its artifact. */
+  readonly functions: Map<string, { readonly entry: Extent; readonly artifact: string }[]>;
+  /** By digest. */
+  readonly artifacts: Map<string, Extent>;
+}
+
+/**
+ * Checks the whole file, and finds what is in it.
+ * @param file a descriptor, which must stay open while the result is used
+ * @throws BatonError `damaged`; `unsupported` if a later version wrote it
+ */
+export async function readBackup(
+  file: number,
+  path: string,
+  onRead: (bytes: number) => void,
+): Promise<BackupContents> {
+  const whole = new Extent(file, 0, fstatSync(file).size);
+  await demandIntact(whole, path, onRead);
+  if (!whole.subarray(0, FIRST_LINE.length).equals(FIRST_LINE)) throw newer(path);
+  const contents: BackupContents = {
+    bytes: whole.length,
+    tokens: new Map(),
+    functions: new Map(),
+    artifacts: new Map(),
+  };
+  const end = whole.length - SHA_BYTES;
+  for (let at = FIRST_LINE.length; at < end;) {
+    const start = at + HEAD_BYTES;
+    const bytes = whole.subarray(at, start);
+    const content = new Extent(file, start, bytes.readUInt32BE(1));
+    at = start + content.length;
+    if (at > end) throw damaged(path);
+    if (bytes[0] === ARTIFACT && content.length >= SHA_BYTES) {
+      const digest = content.subarray(0, SHA_BYTES).toString('hex');
+      contents.artifacts.set(digest, new Extent(file, start + SHA_BYTES, content.length - SHA_BYTES));
+    } else if (bytes[0] === ENTRY && content.length <= limits.commandBytes) addEntry(contents, content, path);
+    else throw newer(path);
+  }
+  return contents;
+}
+
+function addEntry({ tokens, functions }: BackupContents, content: Extent, path: string): void {
+  let entry: BackupEntry;
+  try {
+    entry = decodeEntry(content.subarray());
+  } catch (error) {
+    throw error instanceof WireError ? newer(path) : error;
+  }
+  if (entry.kind === 'create-token') return void tokens.set(entry.token.name, content);
+  const { artifact } = entry.revision.spec.sandbox;
+  functions.set(entry.name, [...(functions.get(entry.name) ?? []), { entry: content, artifact }]);
+}
+
+async function demandIntact(whole: Extent, path: string, onRead: (bytes: number) => void): Promise<void> {
+  if (whole.subarray(0, MAGIC.length).toString() !== MAGIC)
+    throw new BatonError('damaged', `${path} is not a backup`, {
+      hint: 'name a file that baton backup wrote',
+    });
+  const end = Math.max(0, whole.length - SHA_BYTES);
+  const hash = createHash('sha256');
+  for (let at = 0; at < end; at += PIECE_BYTES) {
+    hash.update(whole.subarray(at, Math.min(at + PIECE_BYTES, end)));
+    onRead(at);
+    await nextTurn();
+  }
+  if (!hash.digest().equals(whole.subarray(end))) throw damaged(path);
+}
+
+function damaged(path: string): BatonError {
+  return new BatonError('damaged', `${path} is damaged or cut short: it fails its checksum`, {
+    hint: 'use another copy or another backup',
+  });
+}
+
+function newer(path: string): BatonError {
+  return new BatonError('unsupported', `${path} was written by a later version of baton`, {
+    hint: 'restore it with that version',
+  });
+}

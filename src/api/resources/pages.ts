@@ -1,0 +1,64 @@
+/** Lists in pages. A page token is the key of the last row sent, so it stays valid when rows come and go, and under another leader. */
+import { limits } from '../../lib/limits.ts';
+
+export interface PageRequest {
+  readonly pageSize?: number | undefined;
+  readonly pageToken?: string | undefined;
+}
+
+export interface Page<Row> {
+  readonly rows: readonly Row[];
+  readonly nextPageToken?: string | undefined;
+}
+
+/** Tag and length of a row in its reply. */
+const FRAME_BYTES = 4;
+
+/** The size of a message on the wire. */
+export function bytesOf<Row>(type: { encode(row: Row): { finish(): Uint8Array } }, row: Row): number {
+  return type.encode(row).finish().length + FRAME_BYTES;
+}
+
+/**
+ * A client that does not ask for pages would not notice a page token, so it gets all rows. Pages follow the order of keys; within one, rows
+ * keep their order.
+ */
+export function pageOf<Row>(
+  all: readonly Row[],
+  { pageSize, pageToken }: PageRequest,
+  keyOf: (row: Row) => string,
+  sizeOf: (row: Row) => number,
+): Page<Row> {
+  if (pageSize === undefined && pageToken === undefined) return { rows: all };
+  const left = all.map((row) => ({ row, key: keyOf(row) })).filter(({ key }) => key > (pageToken ?? ''));
+  let bytes = 0;
+  let last = '';
+  for (const [count, { row, key }] of left.toSorted((a, b) => (a.key < b.key ? -1 : 1)).entries()) {
+    bytes += sizeOf(row);
+    if (count > 0 && (count === pageSize || bytes > limits.pageBytes)) break;
+    last = key;
+  }
+  const rows = left.filter(({ key }) => key <= last).map(({ row }) => row);
+  return rows.length === left.length ? { rows } : { rows, nextPageToken: last };
+}
+
+/** The methods that have pages, and the fields of their replies that hold the rows. */
+export const PAGED: Readonly<Record<string, readonly string[]>> = {
+  getStatus: ['workers', 'functions'],
+  listFunctions: ['rows'],
+  listWorkers: ['rows'],
+  listSandboxes: ['rows'],
+  listEvents: ['rows'],
+};
+
+/** For clients: the last page, with the rows of all. */
+export async function allPages<Reply>(
+  fields: readonly string[],
+  ask: (pageToken: string) => Promise<Reply>,
+): Promise<Reply> {
+  const pages: Record<string, unknown>[] = [];
+  for (let token: unknown = ''; typeof token === 'string'; token = pages.at(-1)?.['nextPageToken'])
+    pages.push((await ask(token)) as Record<string, unknown>);
+  const lists = fields.map((field) => [field, pages.flatMap((page) => page[field])]);
+  return { ...pages.at(-1), ...Object.fromEntries(lists) } as Reply;
+}

@@ -1,0 +1,280 @@
+/**
+ * Parses the function documents that users write (docs/spec.md) into specifications. Files, HTTP and gRPC use the same validation. Every error
+ * names the path of the field, what is allowed and the fix.
+ */
+import { z } from 'zod';
+import {
+  EGRESS,
+  FUNCTION_RUNTIMES,
+  LOAD_BALANCING,
+  PLACEMENT_STRATEGIES,
+  type EnvVar,
+  type FunctionSpec,
+} from '../../core/model/function.ts';
+import { BatonError } from '../../lib/errors.ts';
+import { isLabel, isLabelKey, isLabelValue, LABEL_KEY_HINT, LABEL_VALUE_HINT } from '../../lib/ids.ts';
+import { parseImageName, pinnedImage } from '../../sandbox/images/image-name.ts';
+import type { Digest, FunctionName } from '../../lib/ids.ts';
+import { limits } from '../../lib/limits.ts';
+import { invalidField, invalidInput } from './invalid.ts';
+import { demandTag } from './tags.ts';
+
+/** Keys of planned features. They get an error that names the feature. */
+const LATER: Readonly<Record<string, string>> = {
+  secrets: 'secrets',
+  quota: 'quotas',
+  async: 'asynchronous invocation',
+  triggers: 'triggers',
+  namespace: 'namespaces',
+};
+
+const whole = (min: number, max: number): z.ZodNumber => z.int().min(min).max(max);
+
+/** Users write a map. The specification has a list of names and values, sorted by name. */
+const map = (names: z.ZodString, values: z.ZodString): z.ZodType<readonly EnvVar[]> =>
+  z
+    .record(names, values)
+    .default({})
+    .transform((pairs) =>
+      Object.entries(pairs)
+        .map(([name, value]) => ({ name, value }))
+        .sort((a, b) => (a.name < b.name ? -1 : 1)),
+    );
+
+/** The part for data planes. */
+const routing = {
+  timeoutMs: whole(1, 3_600_000).default(60_000),
+  queueTimeoutMs: whole(1, 600_000).default(30_000),
+  concurrency: whole(0, 10_000).default(0),
+  loadBalancing: z.enum(LOAD_BALANCING).default('two-choices'),
+};
+
+/** The part for workers. */
+const sandbox = {
+  runtime: z.enum(FUNCTION_RUNTIMES).default('javascript'),
+  artifact: z
+    .string()
+    .regex(/^[0-9a-f]{64}$/, 'give the SHA-256 of an uploaded artifact, 64 hexadecimal digits'),
+  artifactBytes: whole(0, limits.imageBytes).default(0),
+  entry: z.string().max(512).default(''),
+  command: z.array(z.string().max(4_096)).max(64).default([]),
+  env: map(z.string().regex(/^[A-Za-z_][A-Za-z0-9_]*$/, 'use letters, digits and "_"'), z.string()),
+  resources: z
+    .strictObject({
+      cpuMillis: whole(0, 1_000_000).default(50),
+      memoryMiB: whole(1, 1_048_576).default(64),
+    })
+    .prefault({}),
+  memoryLimitMiB: whole(16, 1_048_576).optional(),
+  ready: z
+    .string()
+    .max(512)
+    .regex(/^\/[\x21-\x7e]*$/, 'write a path, such as /healthz')
+    .optional(),
+  image: z.string().optional(),
+  egress: z.enum(EGRESS).optional(),
+};
+
+/** The part for the leader. */
+const scaling = {
+  /** Default: see {@link defaultTarget}. */
+  target: z.number().min(0.01).max(10_000).optional(),
+  targetUtilizationPct: z.number().min(1).max(100).default(70),
+  min: whole(0, 10_000).default(0),
+  max: whole(0, 10_000).default(0),
+  initial: whole(0, 10_000).default(0),
+  activation: whole(1, 10_000).default(1),
+  stableWindowMs: whole(1_000, 3_600_000).default(60_000),
+  panicWindowPct: z.number().min(1).max(100).default(10),
+  panicThresholdPct: z.number().min(110).max(1_000).default(200),
+  maxScaleUpRate: z.number().min(1.1).max(10_000).default(1_000),
+  maxScaleDownRate: z.number().min(1.1).max(10_000).default(2),
+  scaleDownDelayMs: whole(0, 3_600_000).default(0),
+  scaleToZeroGraceMs: whole(0, 3_600_000).default(30_000),
+  burstCapacity: whole(-1, 1_000_000).default(200),
+  placement: z.enum(['default', ...PLACEMENT_STRATEGIES]).default('default'),
+  selector: map(
+    z.string().refine(isLabelKey, LABEL_KEY_HINT),
+    z.string().refine(isLabelValue, LABEL_VALUE_HINT),
+  ),
+};
+
+const functionDocument = z.strictObject({
+  kind: z.literal('Function').optional(),
+  name: z
+    .string()
+    .refine(isLabel, 'use 1 to 63 of a-z, 0-9 and "-", beginning and ending with a letter or digit'),
+  ...sandbox,
+  ...routing,
+  ...scaling,
+  /** This revision's share of the traffic; the others share the rest. */
+  traffic: whole(0, 100).default(100),
+  /** Empty: no tag. */
+  tag: z.string().default(''),
+});
+
+type Parsed = z.output<typeof functionDocument>;
+
+/** Keys whose value is a map. Only these schemas have a transformation. */
+const MAPS: readonly string[] = Object.entries(functionDocument.shape).flatMap(([key, schema]) =>
+  schema instanceof z.ZodPipe ? [key] : [],
+);
+
+type Written<Part> = {
+  readonly [Key in keyof Part]: Part[Key] extends readonly EnvVar[]
+    ? Readonly<Record<string, string>>
+    : Part[Key];
+};
+
+/** Keys of the deployment, which are not part of the revision. */
+export interface DeploymentKeys {
+  readonly traffic?: number;
+  readonly tag?: string;
+}
+
+/** A function document with all defaults filled in. */
+export type FunctionDocument = { readonly name: string } & DeploymentKeys &
+  Written<FunctionSpec['sandbox']> &
+  Written<FunctionSpec['routing']> &
+  Written<FunctionSpec['scaling']>;
+
+/** A function document that the parser accepts. */
+export type WrittenDocument = Pick<FunctionDocument, 'name' | 'artifact'> &
+  Partial<Omit<FunctionDocument, 'resources'>> & {
+    readonly resources?: Partial<FunctionDocument['resources']>;
+  };
+
+/** A parsed function document. */
+export interface FunctionDeployment extends Required<DeploymentKeys> {
+  readonly name: FunctionName;
+  readonly spec: FunctionSpec;
+}
+
+/** JSON Schema of function documents, for the OpenAPI document. */
+export function functionDocumentSchema(): object {
+  // The artifact of an image in a registry follows from its name.
+  return { ...z.toJSONSchema(functionDocument, { io: 'input', unrepresentable: 'any' }), required: ['name'] };
+}
+
+/** @throws BatonError `invalid-argument` or `unsupported`; `fields.path` names the key */
+export function parseFunctionDocument(document: unknown, where = ''): FunctionDeployment {
+  if (document !== null && typeof document === 'object') refuseLater(document, where);
+  const result = functionDocument.safeParse(withImage(document, where));
+  if (!result.success)
+    throw invalidInput(
+      result.error,
+      where,
+      'document',
+      'docs/spec.md lists the keys, their ranges and defaults',
+    );
+  const parsed = result.data;
+  const problem = problemOf(parsed);
+  if (problem !== undefined) throw invalidField(`${where}${problem[0]}`, problem[1], problem[2]);
+  const { tag, traffic } = parsed;
+  const name = parsed.name as FunctionName;
+  if (tag !== '') demandTag(name, tag, `${where}tag`);
+  const spec: FunctionSpec = {
+    routing: part(parsed, routing),
+    sandbox: { ...part(parsed, sandbox), artifact: parsed.artifact as Digest },
+    scaling: { ...part(parsed, scaling), target: parsed.target ?? defaultTarget(parsed.concurrency) },
+  };
+  return { name, spec, traffic, tag };
+}
+
+/** An image has the digest of its manifest for an artifact. Only the digest says for all time what runs. */
+function withImage(document: unknown, where: string): unknown {
+  if (document === null || typeof document !== 'object' || !('image' in document)) return document;
+  const { image } = document;
+  if (typeof image !== 'string') return document;
+  const name = parseImageName(image);
+  if (name?.digest === undefined)
+    throw invalidField(
+      `${where}image`,
+      name === undefined ? `${JSON.stringify(image.slice(0, 80))} is not an image's name` : 'has no digest',
+      'write REPOSITORY@sha256:DIGEST; baton deploy and baton apply find the digest of a tag',
+    );
+  const { repository, digest } = name;
+  return { runtime: 'image', artifact: digest, ...document, image: pinnedImage(repository, digest) };
+}
+
+/** @throws BatonError `unsupported` for a key of a planned feature */
+export function refuseLater(document: object, where: string): void {
+  for (const key of Object.keys(document)) {
+    const feature = Object.hasOwn(LATER, key) ? LATER[key] : undefined;
+    if (feature === undefined) continue;
+    throw new BatonError('unsupported', `${where}${key}: ${feature} are not supported yet`, {
+      fields: { path: `${where}${key}` },
+      hint: 'leave the key out',
+    });
+  }
+}
+
+function part<Shape extends object>(parsed: Parsed, shape: Shape): Pick<Parsed, keyof Shape & keyof Parsed> {
+  const picked: Record<string, unknown> = {};
+  for (const key of Object.keys(shape)) picked[key] = parsed[key as keyof Parsed];
+  return picked as never;
+}
+
+/** The concurrency limit is the default target. Without a limit the default is Knative's. */
+export function defaultTarget(concurrency: number): number {
+  return concurrency > 0 ? concurrency : 100;
+}
+
+type Problem = readonly [path: string, message: string, hint: string];
+
+/** Checks that involve several keys. */
+function problemOf(parsed: Parsed): Problem | undefined {
+  const { runtime, image, entry, command, min, max, env, selector } = parsed;
+  if (runtime === 'javascript' && entry === '')
+    return [
+      'entry',
+      'a javascript function needs the module to load',
+      'name a file of the artifact, such as index.mjs',
+    ];
+  if (entry.startsWith('/') || entry.split('/').includes('..'))
+    return ['entry', 'must stay inside the artifact', 'give a relative path without ".."'];
+  if (runtime === 'program' && command.length === 0)
+    return ['command', 'a program needs a command', 'give argv, such as ["python3", "main.py"]'];
+  if (image !== undefined && (runtime !== 'image' || !image.endsWith(`:${parsed.artifact}`)))
+    return [
+      'image',
+      `does not go with this ${runtime === 'image' ? 'artifact' : 'runtime'}`,
+      'leave that out',
+    ];
+  if (runtime === 'javascript' && parsed.ready !== undefined)
+    return [
+      'ready',
+      'a javascript function is ready when its module is loaded',
+      'leave it out, and await in the module what has to be there first',
+    ];
+  if (max > 0 && max < min)
+    return ['max', `${max} is below min ${min}`, 'raise max, lower min, or omit max (0: no bound)'];
+  if (env.length > limits.envVars)
+    return ['env', `more than ${limits.envVars} variables`, 'pass a file in the artifact'];
+  if (env.reduce((sum, { name: key, value }) => sum + key.length + 3 * value.length, 0) > limits.envBytes)
+    return ['env', `more than ${limits.envBytes} bytes`, 'pass a file in the artifact'];
+  if (command.reduce((sum, word) => sum + 3 * word.length, 0) > limits.commandLineBytes)
+    return ['command', `more than ${limits.commandLineBytes} bytes`, 'put it into a file of the artifact'];
+  return selector.length > limits.labels
+    ? ['selector', `more than ${limits.labels} labels`, 'use fewer labels']
+    : undefined;
+}
+
+/** The inverse of {@link parseFunctionDocument}: the output of `get -o yaml` can be applied again. */
+export function toFunctionDocument(
+  of: Pick<FunctionDeployment, 'name' | 'spec'> & DeploymentKeys,
+): FunctionDocument {
+  const { name, spec, ...deployment } = of;
+  const document: Record<string, unknown> = {
+    name,
+    ...spec.sandbox,
+    ...spec.routing,
+    ...spec.scaling,
+    ...deployment,
+  };
+  for (const key of MAPS) {
+    const pairs = document[key] as readonly EnvVar[];
+    document[key] = Object.fromEntries(pairs.map(({ name: label, value }) => [label, value]));
+  }
+  return document as unknown as FunctionDocument;
+}

@@ -1,0 +1,66 @@
+/**
+ * Access control by token. Tokens are compared in constant time. A listener beyond loopback must have a token (config CC3). A listener without
+ * one answers only requests for loopback names, which prevents DNS rebinding by a web page.
+ */
+import { createHash, randomBytes, timingSafeEqual } from 'node:crypto';
+import { BatonError } from '../../lib/errors.ts';
+import { digest, type Digest } from '../../lib/ids.ts';
+import type { TokenBackend } from './backend.ts';
+import { unauthorized } from '../errors.ts';
+
+export interface AccessTokens {
+  /** Undefined: callers need no token. */
+  readonly api: string | undefined;
+  readonly replica: string;
+  readonly worker: string;
+}
+
+const sha256 = (text: string): Buffer => createHash('sha256').update(text).digest();
+
+/** Of a named token. 256 random bits cannot be guessed, so a fast hash without salt protects them. */
+export const newSecret = (): string => `baton_${randomBytes(32).toString('hex')}`;
+export const isSecret = (text: string): boolean => /^baton_[0-9a-f]{64}$/.test(text);
+export const hashOfSecret = (secret: string): Digest => digest(sha256(secret).toString('hex'));
+
+function sameSecret(given: string, expected: string): boolean {
+  return timingSafeEqual(sha256(given), sha256(expected));
+}
+
+function bearer(authorization: string | undefined): string {
+  const match = /^bearer (.+)$/i.exec(authorization ?? '');
+  return match?.[1] ?? '';
+}
+
+/**
+ * For the API. Where no token is configured, a caller needs none; one that sends a token is held to it.
+ * @returns the secret of a named token, which the service looks up; undefined: the caller has all rights
+ * @throws BatonError `unauthorized`
+ */
+export function demandApi(
+  authorization: string | undefined,
+  tokens: AccessTokens,
+  named: Pick<TokenBackend, 'hasAny'>,
+): string | undefined {
+  const given = bearer(authorization);
+  if (sameSecret(given, tokens.api ?? '') || sameSecret(given, tokens.replica)) return undefined;
+  if (isSecret(given)) return given;
+  // BATON_TOKEN may be set for another cluster. That does no harm to one that has no tokens at all.
+  if (tokens.api === undefined && !named.hasAny()) return undefined;
+  throw unauthorized();
+}
+
+/** For internal routes. @throws BatonError `unauthorized` */
+export function demandOneOf(authorization: string | undefined, allowed: readonly string[]): void {
+  const given = bearer(authorization);
+  if (!allowed.some((token) => sameSecret(given, token))) throw unauthorized();
+}
+
+const LOOPBACK_HOST = /^(localhost|127(\.\d{1,3}){3}|\[::1\])(:\d+)?$/i;
+
+/** @throws BatonError `unauthorized` */
+export function demandLoopbackHost(host: string | undefined, tokens: AccessTokens): void {
+  if (tokens.api !== undefined || LOOPBACK_HOST.test(host ?? '')) return;
+  throw new BatonError('unauthorized', 'without a token the API answers only to loopback names', {
+    hint: 'call it by 127.0.0.1 or localhost, or set tokens.api in its configuration',
+  });
+}

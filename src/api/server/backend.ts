@@ -1,0 +1,215 @@
+/** The interface between the API and the control-plane role of its replica. Errors are BatonErrors. */
+import type { Digest, FunctionName, ReplicaId, RevisionId, SandboxId, WorkerId } from '../../lib/ids.ts';
+import type { EventKind } from '../../core/leader/event-kinds.ts';
+import type {
+  DataPlaneRow,
+  DrainRow,
+  ReconstructionView,
+  RevisionRow,
+  SandboxRow,
+  ScaleView,
+  WorkerRow,
+} from '../../core/leader/types.ts';
+import type { FunctionRecord, Revision } from '../../core/model/function.ts';
+import type { BackupEntry, PutFunction, RequestId, RouteFunction } from '../../core/model/metadata.ts';
+import type { ApiToken } from '../../core/model/token.ts';
+import type { LogRecord } from '../../core/model/query.ts';
+import type { RaftStatus } from '../../core/raft/types.ts';
+import type { StoredArtifact } from '../../ports/artifact-store.ts';
+
+export interface MemberView {
+  readonly id: ReplicaId;
+  readonly grpc: string;
+  readonly http: string;
+}
+
+export type PutRequest = Omit<PutFunction, 'kind' | 'deployment'> & { readonly trial: boolean };
+export type RouteRequest = Omit<RouteFunction, 'kind'>;
+
+export interface RouteResult {
+  readonly record: FunctionRecord;
+  /** The function already was as requested. */
+  readonly isUnchanged: boolean;
+  /** Live data planes that did not follow the change in time: they may still call the previous revisions. */
+  readonly laggards: readonly string[];
+}
+
+export interface PutResult extends RouteResult {
+  readonly revision: Revision;
+  readonly trialSkipped: string;
+}
+
+export interface EventCursor {
+  readonly term: number;
+  readonly seq: number;
+}
+
+export interface EventView extends EventCursor {
+  readonly wallMs: number;
+  readonly kind: EventKind;
+  readonly subject: string;
+  readonly function: string;
+  readonly message: string;
+  /** Name of the token that asked for the change; empty: none did. */
+  readonly token: string;
+}
+
+export interface EventQuery {
+  /** The cursor of the previous answer; zeroes: from the beginning. */
+  readonly after: EventCursor;
+  /** Empty: all. */
+  readonly kinds: readonly EventKind[];
+  /** Only events about this function; empty: all events. */
+  readonly function: string;
+  /** How many of the latest events; undefined: all that are held. */
+  readonly limit: number | undefined;
+  /** Only events about functions whose names begin with this. */
+  readonly prefix?: string;
+}
+
+export interface EventPage {
+  /** Oldest first. */
+  readonly rows: readonly EventView[];
+  /** The end of the log at the time of the answer. A query after this cursor misses no event. */
+  readonly cursor: EventCursor;
+  /** Some events after the query's cursor have already been dropped. */
+  readonly missed: boolean;
+}
+
+/** The leader's term: what caused the election, and the progress of reconstruction. */
+export interface TermView extends ReconstructionView {
+  /** advisory or probe: how the loss of the previous leader was detected; timeout: by its silence; transfer: leadership was handed over. */
+  readonly cause: string;
+  /** From that moment until the leader could act. */
+  readonly electionMs: number | undefined;
+}
+
+export interface Metric {
+  readonly name: string;
+  readonly type: 'counter' | 'gauge';
+  readonly help: string;
+  readonly samples: readonly MetricSample[];
+}
+
+export interface MetricSample {
+  readonly labels: Readonly<Record<string, string>>;
+  readonly value: number;
+}
+
+export interface LogCursors {
+  readonly worker: WorkerId;
+  readonly after: number;
+}
+
+export interface LogPage {
+  readonly rows: readonly (LogRecord & { readonly worker: WorkerId })[];
+  readonly cursors: readonly LogCursors[];
+  readonly dropped: number;
+  /** More lines are available now. */
+  readonly more: boolean;
+}
+
+export type LeaderView =
+  | { readonly kind: 'self' }
+  | { readonly kind: 'other'; readonly member: MemberView }
+  | { readonly kind: 'none' };
+
+export interface TokenBackend {
+  // As applied on this replica, which may be behind.
+  hasAny(): boolean;
+  findHere(hash: Digest): ApiToken | undefined;
+
+  // Leader only. Reads are linearizable.
+  find(hash: Digest): Promise<ApiToken | undefined>;
+  list(): Promise<readonly ApiToken[]>;
+  create(token: Omit<ApiToken, 'createdMs'>, requestId: RequestId, by: ApiToken): Promise<void>;
+  revoke(name: string, requestId: RequestId, by: ApiToken): Promise<void>;
+  noteUpload(prefix: string, digest: Digest): void;
+  /** Only functions outside the prefix use it, and no token with the prefix has uploaded it under this leader. */
+  isOthersArtifact(prefix: string, digest: Digest): boolean;
+}
+
+export type BackupPart =
+  BackupEntry | (StoredArtifact & { readonly kind: 'artifact'; readonly content: AsyncIterable<Uint8Array> });
+
+export interface BackupBackend {
+  /** Leader only: an index that covers all that was acknowledged. */
+  currentIndex(): Promise<number>;
+  /** On any replica: one state, at this index or a later one. An artifact comes before the first entry that names it. */
+  read(index: number): AsyncIterable<BackupPart>;
+  /** Leader only. What is there already is left as it is. @throws BatonError `already-exists` if it differs */
+  restore(entry: BackupEntry, by: ApiToken): Promise<void>;
+}
+
+export interface ControlPlaneBackend {
+  readonly cluster: string;
+  readonly members: readonly MemberView[];
+  readonly self: MemberView;
+  readonly tokens: TokenBackend;
+  readonly backups: BackupBackend;
+
+  /** The state of this replica only. */
+  raft(): RaftStatus;
+  /** The index of the state that `stateHash` covers. It may be below the commit index: a replica stops at a command that it cannot apply. */
+  appliedIndex(): number;
+  stateHash(): string;
+  /** `self` only once the term's no-op is applied. */
+  leader(): LeaderView;
+  /** Applied state may be served: the replica is not stopping and its disk works. */
+  isReady(): boolean;
+
+  // Leader only: other replicas throw `not-leader`.
+  put(request: PutRequest, by: ApiToken): Promise<PutResult>;
+  route(request: RouteRequest, by: ApiToken): Promise<RouteResult>;
+  delete(
+    name: FunctionName,
+    requestId: RouteRequest['requestId'],
+    ifGeneration: number | undefined,
+    by: ApiToken,
+  ): Promise<{ uid: number; laggards: readonly string[] }>;
+  /** Linearizable, by ReadIndex. */
+  functions(): Promise<readonly FunctionRecord[]>;
+  function(name: FunctionName): Promise<FunctionRecord | undefined>;
+  scales(): readonly RevisionRow[];
+  /** Undefined: this leader does not know the revision yet. */
+  scale(revision: RevisionId): ScaleView | undefined;
+  workers(): readonly WorkerRow[];
+  sandboxes(): readonly SandboxRow[];
+  dataPlanes(): readonly DataPlaneRow[];
+  events(query: EventQuery): EventPage;
+  addEvent(kind: EventKind, subject: string, message: string, by: ApiToken): void;
+  term(): TermView;
+  /**
+   * `cordon` and `drain` resolve once the worker has persisted the change. Each replaces the other.
+   * @throws BatonError `timeout`; `not-found`, or `not-synced` after a wait if reconciliation has not closed
+   */
+  cordon(worker: WorkerId, on: boolean): Promise<void>;
+  drain(worker: WorkerId): Promise<DrainRow>;
+  drainOf(worker: WorkerId): DrainRow;
+  transferLeadership(to: ReplicaId | ''): Promise<{ leader: ReplicaId | ''; term: number }>;
+  logs(query: {
+    function: FunctionName | '';
+    sandbox: SandboxId | '';
+    cursors: readonly LogCursors[];
+    limit: number;
+    /** Only lines of functions whose names begin with this. */
+    prefix: string;
+  }): Promise<LogPage>;
+
+  // Artifacts: on any replica.
+  hasArtifact(digest: Digest): boolean;
+  readArtifact(digest: Digest): AsyncIterable<Uint8Array>;
+  /** Resolves once this replica and a majority that includes the leader have stored the artifact. */
+  uploadArtifact(
+    content: AsyncIterable<Uint8Array>,
+    expected: Digest | undefined,
+    isImage: boolean,
+  ): Promise<StoredArtifact>;
+  /** Internal: stores the artifact here, pulling it from `sourceHttp` if it is missing. */
+  holdArtifact(digest: Digest, sourceHttp: string): Promise<void>;
+  /** Internal, leader only: stores the artifact on a majority. */
+  replicateArtifact(digest: Digest, sourceHttp: string): Promise<void>;
+
+  /** For /metrics. */
+  metrics(): readonly Metric[];
+}

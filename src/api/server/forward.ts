@@ -1,0 +1,55 @@
+/** Forwards calls to another replica. Channels are reused. */
+import type { SecureContext } from 'node:tls';
+import { isBatonError } from '../../lib/errors.ts';
+import type { Identity } from '../../tls/identity.ts';
+import { GrpcChannel } from '../client/grpc-channel.ts';
+import { tlsProblemAt } from '../grpc-tls.ts';
+import type { Forward } from './service.ts';
+
+const EXAMINE_EVERY_MS = 10_000;
+
+export class Forwarder {
+  readonly #token: string;
+  readonly #identity: Identity | undefined;
+  /** Channels by address; at most one per member. */
+  readonly #channels = new Map<string, GrpcChannel>();
+  /** By address: when its certificate was last examined. */
+  readonly #examinedMs = new Map<string, number>();
+  /** The certificates that the channels have. */
+  #context: SecureContext | undefined;
+
+  constructor(replicaToken: string, identity?: Identity) {
+    this.#token = replicaToken;
+    this.#identity = identity;
+  }
+
+  readonly forward: Forward = (member, method, request, timeoutMs, secret) => {
+    const identity = this.#identity;
+    if (this.#context !== identity?.context) this.close();
+    this.#context = identity?.context;
+    let channel = this.#channels.get(member.grpc);
+    if (channel === undefined) {
+      channel = new GrpcChannel(member.grpc, { token: this.#token, identity, forwarded: true });
+      this.#channels.set(member.grpc, channel);
+    }
+    return channel.call(method, request as never, timeoutMs, secret).catch((error: unknown) => {
+      if (isBatonError(error, 'disconnected')) this.#examine(member.grpc);
+      throw error;
+    });
+  };
+
+  /** gRPC does not say what is wrong with a certificate. In a handshake of its own, the identity logs it. */
+  #examine(address: string): void {
+    const nowMs = performance.now();
+    const lastMs = this.#examinedMs.get(address) ?? Number.NEGATIVE_INFINITY;
+    if (this.#identity === undefined || nowMs - lastMs < EXAMINE_EVERY_MS) return;
+    this.#examinedMs.set(address, nowMs);
+    void tlsProblemAt(address, this.#identity);
+  }
+
+  /** Calls that were sent go on to their end. */
+  close(): void {
+    for (const channel of this.#channels.values()) channel.close();
+    this.#channels.clear();
+  }
+}

@@ -1,0 +1,111 @@
+/** Converts functions and their revisions to API messages. */
+import type { RevisionRow, ScaleView, TimesView } from '../../core/leader/types.ts';
+import { mainRevision, type FunctionRecord, type Revision } from '../../core/model/function.ts';
+import { totalOf } from '../../core/timing/cold-start.ts';
+import type { RevisionId } from '../../lib/ids.ts';
+import type * as api from '../../wire/gen/baton/api/v1/api.ts';
+import { documentToWire } from '../resources/document.ts';
+import { changedKeys } from '../resources/spec-changes.ts';
+import { toFunctionDocument } from '../resources/spec.ts';
+
+type Scale = Omit<RevisionRow, 'revision'>;
+/** Undefined: the leader does not know the revision yet. */
+export type ScaleOf = (revision: RevisionId) => Scale | undefined;
+
+export function functionView(
+  record: FunctionRecord,
+  scaleOf: ScaleOf,
+  callers: readonly string[],
+): api.FunctionMessage {
+  const { name, uid, generation, specIndex } = record;
+  const main = mainRevision(record);
+  return {
+    name,
+    uid,
+    generation,
+    specIndex,
+    spec: documentToWire(toFunctionDocument({ name, spec: main.spec })),
+    ...sumOf(record, scaleOf),
+    reason: scaleOf(main.id)?.reason ?? '',
+    urls: urlsOf(name, callers),
+    scale: undefined,
+    revision: main.number,
+    traffic: trafficOf(record),
+    tags: tagsOf(record),
+    revisions: [],
+    times: undefined,
+    origin: main.origin,
+  };
+}
+
+/** Sums over the revisions with traffic. The others are scaling down, or are called by their own address. */
+export function sumOf(
+  { routes }: FunctionRecord,
+  scaleOf: ScaleOf,
+): Pick<api.FunctionMessage, 'ready' | 'starting' | 'desired' | 'concurrency'> {
+  const scales = routes.map(({ revision }) => scaleOf(revision));
+  const sum = (key: 'ready' | 'starting' | 'desired' | 'load'): number =>
+    scales.reduce((total, scale) => total + (scale?.[key] ?? 0), 0);
+  return {
+    ready: sum('ready'),
+    starting: sum('starting'),
+    desired: sum('desired'),
+    concurrency: sum('load'),
+  };
+}
+
+export function urlsOf(name: string, callers: readonly string[]): string[] {
+  return callers.map((caller) => `${caller}/function/${name}`);
+}
+
+export function trafficOf({ routes, revisions }: FunctionRecord): Record<number, number> {
+  const numbers = new Map(revisions.map(({ id, number }) => [id, number]));
+  return Object.fromEntries(routes.map(({ revision, percent }) => [numbers.get(revision) ?? 0, percent]));
+}
+
+export function tagsOf({ tags, revisions }: FunctionRecord): Record<string, number> {
+  const numbers = new Map(revisions.map(({ id, number }) => [id, number]));
+  return Object.fromEntries(tags.map(({ name, revision }) => [name, numbers.get(revision) ?? 0]));
+}
+
+export function revisionViews(record: FunctionRecord, scaleOf: ScaleOf): api.Revision[] {
+  const { routes, tags, revisions } = record;
+  return revisions.map((revision) => {
+    const { id, number, generation, createdMs, origin } = revision;
+    const scale = scaleOf(id);
+    return {
+      number,
+      generation,
+      createdMs,
+      origin,
+      traffic: routes.find((route) => route.revision === id)?.percent ?? 0,
+      tags: tags.filter((tag) => tag.revision === id).map(({ name }) => name),
+      changes: changesOf(record, revision),
+      ready: scale?.ready ?? 0,
+      starting: scale?.starting ?? 0,
+      desired: scale?.desired ?? 0,
+      concurrency: scale?.load ?? 0,
+      reason: scale?.reason ?? '',
+    };
+  });
+}
+
+/** Compares with the previous revision, if it is still kept. */
+export function changesOf({ name, revisions }: FunctionRecord, { number, spec }: Revision): string[] {
+  const before = revisions.findLast((revision) => revision.number < number);
+  if (before === undefined) return [];
+  return changedKeys(toFunctionDocument({ name, spec: before.spec }), toFunctionDocument({ name, spec }));
+}
+
+export function scaleReportOf({ decision, beginsWith, waitingFor, change }: ScaleView): api.ScaleReport {
+  return { decision, beginsWith, waitingFor: [...waitingFor], change };
+}
+
+export function timesOf({ warm, cold, lastColdStart }: TimesView): api.RequestTimes {
+  return { warm, cold, lastColdStart: lastColdStart && coldStartOf(lastColdStart) };
+}
+
+function coldStartOf({ coldStart, msAgo }: NonNullable<TimesView['lastColdStart']>): api.ColdStart {
+  const stages = Object.entries(coldStart).map(([stage, micros]) => [stage, micros / 1_000]);
+  return { msAgo, totalMs: totalOf(coldStart) / 1_000, stagesMs: Object.fromEntries(stages) };
+}

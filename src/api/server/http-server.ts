@@ -1,0 +1,298 @@
+/** The service layer over HTTP/1.1 and JSON, with health, metrics and artifacts. */
+import { randomBytes } from 'node:crypto';
+import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import { createServer as createTlsServer } from 'node:https';
+import type { TLSSocket } from 'node:tls';
+import { pipeline } from 'node:stream/promises';
+import { Readable } from 'node:stream';
+import { BatonError, explain } from '../../lib/errors.ts';
+import { digest } from '../../lib/ids.ts';
+import type { Logger } from '../../ports/system.ts';
+import { SERVER_OPTIONS, type Identity } from '../../tls/identity.ts';
+import { demandApi, demandLoopbackHost, demandOneOf, type AccessTokens } from './access.ts';
+import type { ControlPlaneBackend } from './backend.ts';
+import { errorBody, httpStatusOf } from '../errors.ts';
+import { certificateRefused } from '../grpc-tls.ts';
+import { METRICS_CONTENT_TYPE, renderMetrics } from './metrics.ts';
+import { laterFeature, matchPath, matchRoute, type Route } from './http-routes.ts';
+import { openApiDocument } from './openapi.ts';
+import { parseWrittenJson } from './json.ts';
+import { withoutUnknown } from '../resources/plain.ts';
+import type { ApiService } from './service.ts';
+
+const MAX_JSON_BYTES = 1_048_576;
+const CLOSE_GRACE_MS = 2_000;
+
+export interface HttpServerOptions {
+  readonly host: string;
+  readonly port: number;
+  readonly tokens: AccessTokens;
+  /** For TLS; every caller but a health probe needs a certificate then. */
+  readonly identity?: Identity | undefined;
+  readonly version: string;
+  readonly logger: Logger;
+}
+
+interface Call {
+  readonly request: IncomingMessage;
+  readonly response: ServerResponse;
+  readonly path: string;
+  readonly query: URLSearchParams;
+}
+
+export class HttpServer {
+  readonly #service: ApiService;
+  readonly #backend: ControlPlaneBackend;
+  readonly #options: HttpServerOptions;
+  readonly #server: Server;
+
+  constructor(service: ApiService, backend: ControlPlaneBackend, options: HttpServerOptions) {
+    this.#service = service;
+    this.#backend = backend;
+    this.#options = options;
+    const { identity } = options;
+    const limits = { maxHeaderSize: 32_768, requestTimeout: 120_000 };
+    this.#server = identity?.serve(createTlsServer({ ...limits, ...SERVER_OPTIONS })) ?? createServer(limits);
+    this.#server.on('request', (request, response) => void this.#handle(request, response));
+  }
+
+  /** Resolves with the port. @throws BatonError `io` when it is taken */
+  listen(): Promise<number> {
+    const { host, port } = this.#options;
+    return new Promise((resolve, reject) => {
+      this.#server.once('error', (cause) => {
+        reject(
+          new BatonError('io', `cannot listen on ${host}:${port} for HTTP`, {
+            fields: { path: 'http.port' },
+            hint: 'is the port taken? set another http.port',
+            cause,
+          }),
+        );
+      });
+      this.#server.listen(port, host, () => {
+        const address = this.#server.address();
+        resolve(typeof address === 'object' && address !== null ? address.port : port);
+      });
+    });
+  }
+
+  async close(): Promise<void> {
+    await new Promise<void>((resolve) => {
+      const timer = setTimeout(() => this.#server.closeAllConnections(), CLOSE_GRACE_MS);
+      this.#server.close(() => {
+        clearTimeout(timer);
+        resolve();
+      });
+      this.#server.closeIdleConnections();
+    });
+  }
+
+  async #handle(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    try {
+      const url = new URL(request.url ?? '/', 'http://local');
+      await this.#dispatch({ request, response, path: url.pathname, query: url.searchParams });
+    } catch (error) {
+      if (!(error instanceof BatonError) || error.code === 'internal')
+        this.#options.logger.error({ url: request.url, err: error }, 'a call failed unexpectedly');
+      if (response.headersSent) response.destroy();
+      else sendError(response, error);
+    }
+  }
+
+  async #dispatch(call: Call): Promise<void> {
+    const { request, response, path } = call;
+    const { tokens } = this.#options;
+    const isRead = request.method === 'GET' || request.method === 'HEAD';
+    if (isRead && path === '/healthz') return sendText(response, 200, 'ok\n');
+    if (isRead && path === '/readyz') return this.#ready(response);
+    const problem = this.#options.identity?.refusalOf(request.socket as TLSSocket);
+    if (problem !== undefined) throw certificateRefused(problem);
+    if (path.startsWith('/internal/')) return this.#internal(call);
+    const { host, origin } = request.headers;
+    demandLoopbackHost(host, tokens);
+    // A browser lets any web page send a POST without a body to a loopback name.
+    if (origin !== undefined) demandLoopbackHost(origin.replace(/^https?:\/\//, ''), tokens);
+    const secret = demandApi(request.headers.authorization, tokens, this.#backend.tokens);
+    if (secret !== undefined) await this.#service.identify(secret);
+    if (isRead && path === '/metrics')
+      return sendText(response, 200, renderMetrics(this.#backend.metrics()), METRICS_CONTENT_TYPE);
+    if (isRead && path === '/openapi.json')
+      return sendJson(response, 200, openApiDocument(this.#options.version, tokens.api !== undefined));
+    if (path === '/v1/artifacts') return this.#upload(call, secret);
+    if (path === '/v1/backup') return this.#backup(call, secret);
+    const later = laterFeature(path);
+    if (later !== undefined)
+      throw new BatonError('unsupported', `${later}: not supported yet`, {
+        hint: '/openapi.json lists what is',
+      });
+    const match = matchRoute(request.method ?? '', path);
+    switch (match.kind) {
+      case 'route':
+        return this.#call(call, match.route, match.params, secret);
+      case 'wrong-method':
+        return wrongMethod(call, match.allowed);
+      case 'none':
+        throw new BatonError('not-found', `no such path: ${path.slice(0, 200)}`, {
+          hint: '/openapi.json lists what there is',
+        });
+      default:
+        return match satisfies never;
+    }
+  }
+
+  async #call(
+    call: Call,
+    route: Route,
+    params: Readonly<Record<string, string>>,
+    secret: string | undefined,
+  ): Promise<void> {
+    const isDocument = route.body === 'function';
+    const parse = isDocument ? parseWrittenJson : JSON.parse;
+    const body = route.method === 'GET' ? undefined : await readJson(call.request, isDocument, parse);
+    const input = {
+      params,
+      query: call.query,
+      body,
+      freshRequestId: () => `${this.#backend.raft().commit}-${randomBytes(9).toString('base64url')}`,
+    };
+    const reply = await this.#service.call(route.calls, route.request(input) as never, false, secret);
+    sendJson(call.response, 200, route.reply === undefined ? reply : route.reply(reply as never));
+  }
+
+  #ready(response: ServerResponse): void {
+    const ready = this.#backend.isReady();
+    const leads = this.#backend.leader();
+    sendJson(response, ready ? 200 : 503, { ready, leader: leads.kind !== 'none' });
+  }
+
+  async #backup(call: Call, secret: string | undefined): Promise<void> {
+    const { request, response } = call;
+    if (request.method !== 'GET') return wrongMethod(call, ['GET']);
+    const pieces = this.#service.backup(secret);
+    // A refusal comes before the first piece, while it can still be the answer.
+    const first = await pieces.next();
+    response.writeHead(200, { 'content-type': 'application/octet-stream', 'cache-control': 'no-store' });
+    response.write(first.value);
+    await pipeline(Readable.from(pieces), response).catch((cause: unknown) => {
+      throw new BatonError('canceled', 'the backup was not sent to its end', { cause });
+    });
+  }
+
+  async #upload(call: Call, secret: string | undefined): Promise<void> {
+    const { request, response } = call;
+    if (request.method !== 'POST') return wrongMethod(call, ['POST']);
+    if (!(request.headers['content-type'] ?? '').startsWith('application/octet-stream')) {
+      throw new BatonError(
+        'invalid-argument',
+        'content-type: send the artifact as application/octet-stream',
+        {
+          fields: { path: 'content-type' },
+          hint: 'curl --data-binary @artifact.tgz -H "content-type: application/octet-stream"',
+        },
+      );
+    }
+    const expected = call.query.get('digest');
+    const stored = await this.#service.upload(
+      request,
+      expected === null ? undefined : digest(expected, 'digest'),
+      call.query.get('image') === 'true',
+      secret,
+    );
+    sendJson(response, 200, stored);
+  }
+
+  /** For replicas and workers. The API's token is not accepted here. */
+  async #internal(call: Call): Promise<void> {
+    const { request, response, path } = call;
+    const { tokens } = this.#options;
+    const { authorization } = request.headers;
+    const action = matchPath('/internal/artifacts/{digest}/{action}', path);
+    if (action !== undefined && request.method === 'POST') {
+      demandOneOf(authorization, [tokens.replica]);
+      const wanted = digest(action['digest'] ?? '');
+      const { source } = (await readJson(request, true)) as { source?: unknown };
+      const isMember = this.#backend.members.some(({ http }) => http === source);
+      if (typeof source !== 'string' || !isMember)
+        throw new BatonError('invalid-argument', 'source: not a replica of this cluster', {
+          fields: { path: 'source' },
+        });
+      if (action['action'] === 'hold') await this.#backend.holdArtifact(wanted, source);
+      else if (action['action'] === 'replicate') await this.#backend.replicateArtifact(wanted, source);
+      else throw new BatonError('not-found', 'no such action');
+      return sendJson(response, 200, {});
+    }
+    const one = matchPath('/internal/artifacts/{digest}', path);
+    if (one === undefined || request.method !== 'GET') throw new BatonError('not-found', 'no such path');
+    demandOneOf(authorization, [tokens.replica, tokens.worker]);
+    const wanted = digest(one['digest'] ?? '');
+    if (!this.#backend.hasArtifact(wanted))
+      throw new BatonError('not-found', 'this replica does not have the artifact');
+    response.setHeader('content-type', 'application/octet-stream');
+    await pipeline(Readable.from(this.#backend.readArtifact(wanted)), response);
+  }
+}
+
+function wrongMethod({ request, response }: Call, allowed: readonly string[]): void {
+  response.setHeader('allow', allowed.join(', '));
+  sendJson(response, 405, {
+    component: 'control-plane',
+    reason: 'wrong-method',
+    message: `${request.method ?? ''} is not allowed for this path`,
+    hint: `use ${allowed.join(' or ')}`,
+  });
+}
+
+async function readJson(
+  request: IncomingMessage,
+  required: boolean,
+  parse: (json: string) => unknown = JSON.parse,
+): Promise<unknown> {
+  const chunks: Buffer[] = [];
+  let bytes = 0;
+  for await (const chunk of request as AsyncIterable<Buffer>) {
+    bytes += chunk.length;
+    if (bytes > MAX_JSON_BYTES)
+      throw new BatonError('too-large', 'body: over 1 MiB', {
+        fields: { path: 'body' },
+        hint: 'put files into the artifact',
+      });
+    chunks.push(chunk);
+  }
+  if (bytes === 0 && !required) return undefined;
+  // A browser needs a CORS preflight before another site's page may send this content type.
+  if (!(request.headers['content-type'] ?? '').startsWith('application/json')) {
+    throw new BatonError('invalid-argument', 'content-type: send application/json', {
+      fields: { path: 'content-type' },
+      hint: 'curl -H "content-type: application/json"',
+    });
+  }
+  try {
+    // Drops a byte order mark, and refuses other encodings.
+    return parse(new TextDecoder('utf-8', { fatal: true }).decode(Buffer.concat(chunks)));
+  } catch (cause) {
+    throw new BatonError('invalid-argument', 'body: not JSON', {
+      fields: { path: 'body' },
+      hint: explain(cause),
+    });
+  }
+}
+
+function sendJson(response: ServerResponse, status: number, value: unknown): void {
+  response.statusCode = status;
+  response.setHeader('content-type', 'application/json');
+  response.end(`${JSON.stringify(value, withoutUnknown)}\n`);
+}
+
+function sendText(response: ServerResponse, status: number, text: string, type = 'text/plain'): void {
+  response.statusCode = status;
+  response.setHeader('content-type', type);
+  response.end(text);
+}
+
+function sendError(response: ServerResponse, error: unknown): void {
+  const { code, message, hint, fields } = errorBody(error);
+  if (httpStatusOf(code) === 503) response.setHeader('retry-after', '1');
+  if (code === 'unauthorized') response.setHeader('www-authenticate', 'Bearer');
+  response.setHeader('x-baton-error', code);
+  sendJson(response, httpStatusOf(code), { component: 'control-plane', reason: code, message, hint, fields });
+}

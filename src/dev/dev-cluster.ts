@@ -1,0 +1,180 @@
+/** Control plane, worker and data plane in this process, with an in-memory bus. */
+import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
+import { ApiClient } from '../api/client/client.ts';
+import { ArtifactCache } from '../sandbox/artifacts/artifact-cache.ts';
+import { FileArtifactStore } from '../adapters/artifact-file/artifact-file.ts';
+import { artifactHttp } from '../adapters/artifact-http/artifact-http.ts';
+import { SocketFront } from '../proxy/server/front.ts';
+import { SocketUpstream } from '../proxy/client/upstream.ts';
+import { FileLogStore } from '../adapters/log-file/log-file.ts';
+import { MemoryBroker } from '../adapters/memory-bus/broker.ts';
+import { processDriver } from '../sandbox/process/process-driver.ts';
+import { freePort } from '../adapters/system/free-port.ts';
+import { systemClock } from '../adapters/system/clock.ts';
+import { systemNonce, systemRandom } from '../adapters/system/random.ts';
+import { FileTable } from '../adapters/table-file/file.ts';
+import { workerStateFile } from '../adapters/worker-state/worker-state.ts';
+import { withinRanges } from '../config/address-range.ts';
+import { controlPlaneDefaults } from '../control-plane/config.ts';
+import { DATA_PLANE_DEFAULTS } from '../data-plane/config.ts';
+import { DataPlane } from '../data-plane/data-plane.ts';
+import { clusterId, dataPlaneId, replicaId, workerId } from '../lib/ids.ts';
+import type { Logger } from '../ports/system.ts';
+import { workerDefaults } from '../worker/config.ts';
+import { Worker } from '../worker/worker.ts';
+import { serveReplica } from '../bin/processes/control-plane.ts';
+
+const HOST = '127.0.0.1';
+const CLUSTER = clusterId('dev');
+const TOKENS = { api: undefined, replica: 'a'.repeat(16), worker: 'b'.repeat(16), dataPlane: 'c'.repeat(16) };
+
+export interface DevCluster {
+  readonly client: ApiClient;
+  readonly url: string;
+  stop(): Promise<void>;
+}
+
+export interface DevClusterOptions {
+  readonly directory: string;
+  /** Port of the data plane; 0: any free one. */
+  readonly port: number;
+  readonly trustedProxies: readonly string[];
+  readonly logger: Logger;
+  readonly onFatal: (error: Error) => void;
+}
+
+/** Resolves once functions can be deployed and called. */
+export async function startDevCluster(wanted: DevClusterOptions): Promise<DevCluster> {
+  const options = { ...wanted, port: wanted.port === 0 ? await freePort(HOST) : wanted.port };
+  const broker = new MemoryBroker(systemClock, options.logger);
+  const peers = artifactHttp(TOKENS.replica);
+  const { replica, grpc } = await startReplica(options, broker, peers);
+  const worker = devWorker(options, broker, peers);
+  await worker.start();
+  const dataPlane = devDataPlane(options, broker);
+  await dataPlane.start();
+  const client = new ApiClient({ servers: [grpc], token: undefined, timeoutMs: 30_000 });
+  while (!dataPlane.isReady || (await client.call('listWorkers', {})).rows.length === 0) await delay(10);
+  return {
+    client,
+    url: `http://${HOST}:${dataPlane.callerPort}`,
+    async stop() {
+      await dataPlane.stop();
+      await worker.stop();
+      await replica.stop();
+      await peers.close();
+    },
+  };
+}
+
+type Peers = ReturnType<typeof artifactHttp>;
+
+async function startReplica(
+  { directory, logger, onFatal }: DevClusterOptions,
+  broker: MemoryBroker,
+  peers: Peers,
+): Promise<{ readonly replica: { stop(): Promise<void> }; readonly grpc: string }> {
+  const [grpcPort, httpPort] = [await freePort(HOST), await freePort(HOST)];
+  const id = replicaId('r1');
+  const log = join(directory, 'log');
+  const blank = new FileLogStore(log);
+  await blank.create({
+    ...{ cluster: CLUSTER, replica: id, epoch: 1, incarnationMs: 0, voter: true, votesAboveTerm: 0 },
+  });
+  await blank.close();
+  const grpc = `${HOST}:${grpcPort}`;
+  const members = [{ id, grpc, http: `http://${HOST}:${httpPort}` }];
+  const replica = await serveReplica(
+    { ...controlPlaneDefaults, cluster: CLUSTER, replica: id, members },
+    {
+      file: { grpc: { host: HOST, port: grpcPort }, http: { host: HOST, port: httpPort }, tokens: TOKENS },
+      logger,
+      ports: {
+        clock: systemClock,
+        random: systemRandom(),
+        raftBus: broker.connect('replica-r1-raft'),
+        bus: broker.connect('replica-r1'),
+        store: new FileLogStore(log),
+        artifacts: new FileArtifactStore(join(directory, 'artifacts')),
+        peers,
+        logger,
+        nonce: systemNonce(),
+        onFatal,
+      },
+    },
+  );
+  return { replica, grpc };
+}
+
+function devWorker(
+  { directory, port, logger, onFatal }: DevClusterOptions,
+  broker: MemoryBroker,
+  peers: Peers,
+): Worker {
+  const own = join(directory, 'w1');
+  return new Worker(
+    {
+      ...workerDefaults,
+      drainGraceMs: 0,
+      cluster: CLUSTER,
+      id: workerId('w1'),
+      capacity: { cpuMillis: 16_000, memoryMiB: 16_384, sandboxes: 64 },
+    },
+    {
+      clock: systemClock,
+      random: systemRandom(),
+      bus: broker.connect('worker-w1'),
+      driver: processDriver({
+        directory: own,
+        stemCells: 1,
+        ports: { from: 20_000, to: 29_999 },
+        host: undefined,
+        callerUrl: `http://${HOST}:${port}`,
+        mergesOutput: true,
+        clock: systemClock,
+        random: systemRandom(),
+        logger,
+      }),
+      artifacts: new ArtifactCache(
+        join(own, 'unpacked'),
+        new FileArtifactStore(join(own, 'artifacts')),
+        peers,
+      ),
+      state: workerStateFile(join(own, 'worker.state')),
+      logger,
+      nonce: systemNonce(),
+      onFatal,
+    },
+  );
+}
+
+function devDataPlane(
+  { directory, port, trustedProxies, logger }: DevClusterOptions,
+  broker: MemoryBroker,
+): DataPlane {
+  return new DataPlane(
+    {
+      ...DATA_PLANE_DEFAULTS,
+      cluster: CLUSTER,
+      id: dataPlaneId('dp1'),
+      caller: { host: HOST, port },
+      peer: { host: HOST, port: 0 },
+      peerToken: TOKENS.dataPlane,
+      isTrustedProxy: withinRanges(trustedProxies),
+      drainGraceMs: 500,
+      // A page that listens to events is to connect to the new version soon after an edit.
+      streamGraceMs: 1_000,
+    },
+    {
+      clock: systemClock,
+      random: systemRandom(),
+      bus: broker.connect('data-plane-dp1'),
+      front: new SocketFront({ portSetting: '--port' }),
+      peerFront: new SocketFront({ portSetting: 'peer' }),
+      upstream: new SocketUpstream(),
+      tableFile: new FileTable(join(directory, 'tables')),
+      logger,
+    },
+  );
+}

@@ -1,0 +1,38 @@
+/** What `baton dev` prints about running functions: their output, and how processes ended that were not told to. */
+import { setTimeout as delay } from 'node:timers/promises';
+import type { ApiClient } from '../api/client/client.ts';
+import type { Terminal } from '../cli/terminal.ts';
+
+const LOG_EVERY_MS = 150;
+/** By kind of event (docs/events.md). */
+const ENDS: Readonly<Record<string, string>> = {
+  'sandbox-gone': 'its process ended by itself',
+  'start-failed': 'its process did not start',
+};
+
+export function followLogs(client: ApiClient, name: string, terminal: Terminal, signal: AbortSignal): void {
+  void repeat(signal, async () => {
+    const request = { function: name, sandbox: '', cursors: [], limit: 0 };
+    for await (const page of client.followLogs(request, signal))
+      for (const { text } of page.rows) terminal.err(`${name} | ${text}\n`);
+  });
+}
+
+export function followEnds(client: ApiClient, terminal: Terminal, signal: AbortSignal): void {
+  let cursor = { after: 0, afterTerm: 0 };
+  const kinds = Object.keys(ENDS);
+  void repeat(signal, async () => {
+    const page = await client.call('listEvents', { ...cursor, kinds, function: '', limit: undefined });
+    cursor = { after: page.seq, afterTerm: page.term };
+    for (const { function: name, kind, message } of page.rows)
+      terminal.err(`${name}: ${ENDS[kind] ?? kind}: ${message.split('\n', 1)[0] ?? ''}\n`);
+  });
+}
+
+async function repeat(signal: AbortSignal, work: () => Promise<void>): Promise<void> {
+  while (!signal.aborted) {
+    // The function is not deployed yet, or is being replaced.
+    await work().catch(() => undefined);
+    await delay(LOG_EVERY_MS, undefined, { signal }).catch(() => undefined);
+  }
+}

@@ -1,0 +1,84 @@
+/** What `baton dev` runs: the command line, the project file and files of variables, read again after each change. */
+import { relative, resolve } from 'node:path';
+import type { Command } from 'commander';
+import { defaultName } from '../cli/default-name.ts';
+import { dotenvFiles, readDotenv } from '../cli/dotenv.ts';
+import type { Described } from '../cli/functions-file.ts';
+import { overridden, pathAndCommand, projectFunctions, targetOf, type Overrides } from '../cli/project.ts';
+import type { SettingFlags } from '../cli/setting-flags.ts';
+import { changedSettings, changesOf, variableChanges } from '../cli/settings.ts';
+import { renderError } from '../cli/terminal.ts';
+
+/** Keys about other revisions and about workers, of which there is one. */
+const WITHOUT_EFFECT = ['traffic', 'tag', 'selector'];
+
+export class DevPlan {
+  readonly #words: ReturnType<typeof pathAndCommand>;
+  readonly #flags: SettingFlags & { readonly name?: string };
+  #files: readonly string[] = [];
+  #notes: readonly string[] = [];
+
+  constructor(command: Command, flags: SettingFlags & { readonly name?: string }) {
+    this.#words = pathAndCommand(command);
+    this.#flags = flags;
+  }
+
+  /** Absolute paths of the files that it was read from, and of those that would count if they were there. */
+  get files(): readonly string[] {
+    return this.#files;
+  }
+
+  /** What the user should know about the files. */
+  get notes(): readonly string[] {
+    return this.#notes;
+  }
+
+  /** @throws BatonError as `baton deploy` does */
+  async read(): Promise<readonly Described[]> {
+    const { name, envFile = [] } = this.#flags;
+    const { path, command } = this.#words;
+    const target = targetOf(path);
+    const own = target.kind === 'project' ? [...envFile, target.file] : envFile;
+    this.#files = own.map((file) => resolve(file));
+    const overrides = { name, command, changes: changesOf(this.#flags) };
+    const described =
+      target.kind === 'project'
+        ? await projectFunctions(target.file, overrides)
+        : [functionAt(target.path, overrides)];
+    const isImage = ({ document }: Described): boolean => document['image'] !== undefined;
+    const functions = described.filter((one) => !isImage(one));
+    const dotenv = [...new Set(functions.flatMap(dotenvFiles))];
+    this.#files = [...this.#files, ...dotenv];
+    const images = described
+      .filter(isImage)
+      .map(({ document }) => `${document.name} is not run here: it is an image; baton up and deploy run it`);
+    const variables = new Map<string, Readonly<Record<string, string>>>();
+    const taken = dotenv.flatMap((file) => {
+      try {
+        const read = readDotenv(file);
+        if (read === undefined || Object.keys(read).length === 0) return [];
+        variables.set(file, read);
+        return [`variables from ${relative('.', file)}: ${Object.keys(read).join(', ')}`];
+      } catch (error) {
+        return [
+          renderError(error)
+            .trimEnd()
+            .replace(/^baton/, 'variables not read'),
+        ];
+      }
+    });
+    this.#notes = [...images, ...taken];
+    return functions.map((one) => {
+      const beside = dotenvFiles(one).flatMap((file) => variableChanges(variables.get(file) ?? {}));
+      // Flags count more than files.
+      const document = changedSettings(one.document, [...beside, ...overrides.changes]);
+      for (const key of WITHOUT_EFFECT) delete document[key];
+      return { ...one, document };
+    });
+  }
+}
+
+function functionAt(path: string, overrides: Overrides): Described {
+  const name = overrides.name ?? defaultName(path);
+  return overridden({ document: { name }, path: resolve(path), base: undefined, where: '' }, overrides);
+}

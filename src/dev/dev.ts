@@ -1,0 +1,59 @@
+/** `baton dev` runs control plane, data plane and worker in one process with an in-memory bus, and deploys the function after each change. */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import type { Command } from 'commander';
+import { systemLogger } from '../adapters/system/logger.ts';
+import { prepare } from '../cli/prepare.ts';
+import type { SettingFlags } from '../cli/setting-flags.ts';
+import { renderError, type Terminal } from '../cli/terminal.ts';
+import { startDevCluster } from './dev-cluster.ts';
+import { DevLoop } from './dev-loop.ts';
+import { followEnds } from './dev-output.ts';
+import { DevPlan } from './dev-plan.ts';
+
+/** Longer than requests in flight may take to finish. */
+const STOP_LIMIT_MS = 10_000;
+
+export interface DevFlags extends SettingFlags {
+  readonly name?: string;
+  /** Port of the data plane; 0: any free one. */
+  readonly port?: number;
+  /** Their word about the caller counts. */
+  readonly trustedProxy?: readonly string[];
+}
+
+export async function runDev(command: Command, flags: DevFlags, terminal: Terminal): Promise<void> {
+  const plan = new DevPlan(command, flags);
+  // Package first, so that errors are reported before the cluster starts.
+  for (const described of await plan.read()) await prepare(described);
+  const directory = mkdtempSync(join(tmpdir(), 'baton-dev-'));
+  // Runs however the process ends, except after SIGKILL.
+  process.on('exit', () => rmSync(directory, { recursive: true, force: true }));
+  const signal = untilInterrupted();
+  const logger = systemLogger(process.env['BATON_LOG'] === 'debug' ? 'debug' : 'silent');
+  const onFatal = (error: Error): void => {
+    terminal.err(renderError(error));
+    process.exit(1);
+  };
+  const { port = 0, trustedProxy: trustedProxies = [] } = flags;
+  const cluster = await startDevCluster({ directory, port, trustedProxies, logger, onFatal });
+  followEnds(cluster.client, terminal, signal);
+  await new DevLoop(plan, cluster, terminal, signal).run();
+  cluster.client.close();
+  await cluster.stop();
+  process.exit(0);
+}
+
+/** A second signal or the time limit ends the process at once. Its sandboxes end with it. */
+function untilInterrupted(): AbortSignal {
+  const stopping = new AbortController();
+  const { signal } = stopping;
+  const stop = (): void => {
+    if (signal.aborted) process.exit(1);
+    stopping.abort();
+    setTimeout(() => process.exit(1), STOP_LIMIT_MS).unref();
+  };
+  for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(name, stop);
+  return signal;
+}

@@ -1,0 +1,151 @@
+/** Bundles a module and its imports into one module, and finds the files that it needs beside it. The result does not depend on where the sources are. */
+import { cpSync, existsSync, realpathSync } from 'node:fs';
+import { basename, dirname, join, resolve } from 'node:path';
+import { build, type BuildFailure, type Loader, type Message, type Plugin } from 'esbuild';
+import type { BatonError } from '../lib/errors.ts';
+import { BinaryModules, LOADERS, NOT_BUILT } from './assets.ts';
+import { InstalledPackages, packageOf } from './installed-packages.ts';
+import { likeNode } from './like-node.ts';
+import { declaresRequire, ownRequire } from './own-require.ts';
+import { portableCode } from './portable-code.ts';
+import { TOLD } from './runtime-names.ts';
+import { runtimeNeeds, type Output } from './runtime-needs.ts';
+import { invalidPath } from './source.ts';
+
+export interface Bundle {
+  readonly code: string;
+  /** Absolute paths of the bundled files that are the function's own. */
+  readonly files: readonly string[];
+  /** Absolute paths of files and directories that they read at run time. */
+  readonly filesBeside: readonly string[];
+  readonly notices: readonly string[];
+  /** Writes what the module needs at run time next to where it will be. */
+  readonly writeFilesTo: (directory: string) => void;
+}
+
+/**
+ * For bundled CommonJS dependencies, which use require(), __filename and __dirname. The last two are globals, because a module may declare the
+ * same names itself.
+ */
+const COMMONJS = [
+  "import { createRequire as __createRequire } from 'node:module';",
+  'const require = __createRequire(import.meta.url);',
+  'globalThis.__filename = import.meta.filename;',
+  'globalThis.__dirname = import.meta.dirname;',
+].join('');
+const NOT_FOUND = /^Could not resolve "(.+)"$/;
+/** A byte order mark of UTF-16, which neither esbuild nor Node reads. */
+const UTF_16 = /^Unexpected "\\x(?:ff|fe)"/;
+const PACKAGE_NAME = /^(?:@[\w.-]+\/)?\w[\w.-]*/;
+const NO_LOADER = /^No loader is configured for "(\.[^"]+)" files: (.+)$/;
+
+/**
+ * @param shown the function as the user named it
+ * @throws BatonError `invalid-argument`: does not compile
+ */
+export async function bundle(shown: string, entry: string): Promise<Bundle> {
+  // If the entry does not exist, esbuild reports that.
+  const root = dirname(existsSync(entry) ? realpathSync(entry) : entry);
+  const packages = new InstalledPackages();
+  const binaries = new BinaryModules();
+  let ignored: Record<string, Loader> = {};
+  let missing: ReadonlySet<string> = new Set();
+  const pass = (...plugins: Plugin[]): Promise<Output> =>
+    build({
+      entryPoints: [entry],
+      bundle: true,
+      write: false,
+      platform: 'node',
+      format: 'esm',
+      target: 'node20',
+      absWorkingDir: root,
+      outbase: root,
+      // Nothing is written there, but paths in the source map are relative to it.
+      outdir: root,
+      sourcemap: 'external',
+      sourcesContent: false,
+      metafile: true,
+      logLevel: 'silent',
+      logOverride: TOLD,
+      loader: { ...LOADERS, ...ignored },
+      banner: { js: COMMONJS },
+      // Node does not know the bundler's own condition "module": https://esbuild.github.io/api/#conditions
+      ...(packages.isEmpty ? {} : { conditions: [] }),
+      plugins: [binaries.plugin, ...plugins],
+    });
+  try {
+    // Most functions need no second pass, and the first is the fastest.
+    const passes = (...plugins: Plugin[]): Promise<Output> =>
+      pass(...plugins).catch((error: unknown) => {
+        const { errors = [] } = error as Partial<BuildFailure>;
+        ignored = foundByPattern(errors);
+        missing = missingIn(errors, root);
+        return pass(likeNode(packages, missing), ...plugins);
+      });
+    let output = await passes();
+    let needs = runtimeNeeds(output, root, packages);
+    const declaring = needs.own.filter(declaresRequire);
+    const own = declaring.length === 0 ? [] : [ownRequire(declaring)];
+    if (own.length > 0) {
+      output = await passes(...own);
+      needs = runtimeNeeds(output, root, packages);
+    }
+    while (packages.copy([...needs.packages, ...binaries.importers])) {
+      output = await pass(likeNode(packages, missing), ...own);
+      needs = runtimeNeeds(output, root, packages);
+    }
+    return {
+      code: portableCode(output.outputFiles, output.metafile),
+      files: needs.own,
+      filesBeside: [...needs.files.values()],
+      notices: needs.notices,
+      writeFilesTo: (directory) => {
+        packages.writeTo(directory);
+        for (const [place, source] of [...needs.files, ...binaries.addons])
+          cpSync(source, join(directory, place), { recursive: true });
+      },
+    };
+  } catch (error) {
+    throw refusal(shown, entry, error as BuildFailure);
+  }
+}
+
+/** `require('./lang/' + name)` also matches files that are no modules, such as a README. */
+function foundByPattern(errors: readonly Message[]): Record<string, Loader> {
+  const found: Record<string, Loader> = {};
+  for (const { text, location } of errors) {
+    const [, extension = '', file = ''] = NO_LOADER.exec(text) ?? [];
+    if (file !== '' && location?.lineText.includes(basename(file)) === false) found[extension] = 'empty';
+  }
+  return found;
+}
+
+/** What installed packages import. */
+function missingIn(errors: readonly Message[], root: string): ReadonlySet<string> {
+  const found = errors.flatMap(({ text, location }) => {
+    const name = NOT_FOUND.exec(text)?.[1];
+    const isInstalled = location !== null && packageOf(resolve(root, location.file)) !== undefined;
+    return name !== undefined && isInstalled ? name : [];
+  });
+  return new Set(found);
+}
+
+function refusal(shown: string, entry: string, { errors = [] }: Partial<BuildFailure>): BatonError {
+  // A broken configuration may be why an import is not found.
+  const configuration = errors.find(({ location }) => location?.file.endsWith('tsconfig.json'));
+  const problem = configuration ?? errors[0];
+  if (problem === undefined)
+    return invalidPath(`${shown}: does not compile`, 'fix the module and deploy again');
+  const { location, text, detail } = problem;
+  const place =
+    location === null ? '' : ` (${basename(location.file)}:${location.line}:${location.column + 1})`;
+  if (UTF_16.test(text)) return invalidPath(`${shown}: not valid UTF-8${place}`, 'save the file as UTF-8');
+  const absent = NOT_FOUND.exec(text)?.[1] ?? '';
+  const hint =
+    detail === NOT_BUILT || absent.endsWith('.node')
+      ? `build it, or run the function as a program: baton deploy ${shown} -- node ${basename(entry)}`
+      : PACKAGE_NAME.test(absent)
+        ? `if it is a package, install it: npm install ${PACKAGE_NAME.exec(absent)?.[0]}`
+        : 'fix the module and deploy again';
+  return invalidPath(`${shown}: ${text}${place}`, hint);
+}

@@ -1,0 +1,49 @@
+/** Finds the digest of an image in its registry: from then on a function runs exactly that, wherever its tag moves. */
+import { digest } from '../../lib/ids.ts';
+import { isLoopbackRegistry, parseImageName, pinnedImage } from '../../sandbox/images/image-name.ts';
+import { skopeoError } from '../../sandbox/images/skopeo.ts';
+import { usage } from '../../cli/flags.ts';
+import type { Packaged } from '../packaged.ts';
+import type { BuiltFor, Platform } from './platform.ts';
+import { runSkopeo } from './run-skopeo.ts';
+
+interface Inspected extends BuiltFor {
+  readonly Digest: string;
+}
+
+/**
+ * @param written NAME[:TAG][@DIGEST]
+ * @param command argv instead of the image's own
+ * @throws BatonError as skopeoError, or `unsupported` for an image of another processor
+ */
+export async function registryImage(
+  written: string,
+  command: readonly string[],
+  platform: Platform,
+): Promise<Packaged> {
+  const name = parseImageName(written);
+  if (name === undefined)
+    throw usage(
+      'image',
+      `${JSON.stringify(written.slice(0, 80))} is not an image's name`,
+      'write one like nginx:1.27, registry.example/app:2 or oci:DIRECTORY',
+    );
+  const { registry, repository, tag = 'latest' } = name;
+  const wanted = name.digest === undefined ? `${repository}:${tag}` : pinnedImage(repository, name.digest);
+  const plain = isLoopbackRegistry(registry) ? ['--tls-verify=false'] : [];
+  const inspect = ['inspect', '--no-tags', ...plain, `docker://${wanted}`];
+  const { ok, stdout, stderr } = await runSkopeo([...platform.flags, ...inspect]);
+  if (!ok) throw skopeoError(stderr, written, repository);
+  const inspected = JSON.parse(stdout) as Inspected;
+  platform.demand(written, inspected);
+  const artifact = digest(inspected.Digest.replace('sha256:', ''));
+  return {
+    keys: {
+      ...{ runtime: 'image', entry: '', command, artifact, artifactBytes: 0 },
+      image: pinnedImage(repository, artifact),
+    },
+    content: undefined,
+    origin: name.digest === undefined ? wanted : written,
+    notices: name.digest === undefined ? [`${wanted} is ${artifact.slice(0, 12)}`] : [],
+  };
+}

@@ -1,0 +1,36 @@
+/** Code or a container image, ready to be deployed. */
+import type { Uploaded } from '../api/client/client.ts';
+import type { PackagedFunction, Sources } from './package-function.ts';
+
+export interface Packaged {
+  /** What follows from it in the function's document. */
+  readonly keys: {
+    readonly runtime: string;
+    readonly entry: string;
+    readonly command: readonly string[];
+    readonly artifact: string;
+    readonly artifactBytes: number;
+    readonly image: string | undefined;
+  };
+  /** To be uploaded as `keys.artifact`; undefined: it is in a registry. */
+  readonly content: Uploaded | undefined;
+  /** The files that it is made from; undefined: it is an image. */
+  readonly sources?: Sources;
+  /** Where it comes from, for people. */
+  readonly origin: string;
+  /** What the user should know about it, one line each. */
+  readonly notices: readonly string[];
+}
+
+export function packagedCode(packaged: PackagedFunction, origin: string): Packaged {
+  const { runtime, entry, command, digest, artifact, sources, notices } = packaged;
+  const keys = {
+    runtime,
+    entry,
+    command,
+    artifact: digest,
+    artifactBytes: artifact.length,
+    image: undefined,
+  };
+  return { keys, content: artifact, sources, origin, notices };
+}

@@ -1,0 +1,148 @@
+/** How a Python web application is started: by the server that is installed for its kind. */
+import { execFileSync } from 'node:child_process';
+import { existsSync, readdirSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import { readSourceText } from '../config/text.ts';
+
+const USUAL = ['main.py', 'app.py', 'wsgi.py', 'asgi.py', 'application.py', 'server.py'];
+const ENVIRONMENTS = ['.venv', 'venv', 'env'];
+const ASGI = /\b(?:FastAPI|Starlette|Quart|Litestar|get_asgi_application)\b/;
+const WSGI = /\b(?:Flask|Bottle|get_wsgi_application)\b/;
+const OBJECT = /^(app|application|api|server)\s*(?::[^=\n]+)?=[^=]/m;
+const FACTORY = /^def\s+(create_app|make_app)\s*\(/m;
+/** Prints which of the named packages are missing. The names in requirements.txt are those of distributions. */
+const MISSING = `import sys
+from importlib.metadata import distribution
+for name in sys.argv[1:]:
+    try: distribution(name)
+    except Exception: print(name)`;
+const PROJECT_DEPENDENCIES = /^dependencies\s*=\s*\[((?:\s*(?:"[^"]*"|'[^']*'|#.*)\s*,?)*)/m;
+const REQUIREMENT = /^\s*([A-Za-z0-9][\w.-]*)\s*(?:\[[^\]]*\])?\s*(?:[=<>!~@].*)?$/;
+
+export interface PythonStart {
+  readonly command: readonly string[];
+  readonly notices: readonly string[];
+}
+
+interface Application {
+  /** As Python imports it. */
+  readonly module: string;
+  readonly name: string;
+  readonly isFactory: boolean;
+  readonly isAsync: boolean;
+}
+
+/**
+ * @param only a script that is deployed alone, without what lies beside it
+ * @returns undefined if there is no Python application in the directory
+ */
+export function pythonStart(directory: string, only?: string): PythonStart | undefined {
+  const environment = only === undefined ? pythonEnvironment(directory) : undefined;
+  const python = environment === undefined ? 'python3' : `${environment}/bin/python`;
+  const isInstalled = (name: string): boolean => missingPackages(directory, python, [name]).length === 0;
+  const run = runOf(directory, only, isInstalled);
+  if (run === undefined) return undefined;
+  const listed = only === undefined ? requirements(directory) : [];
+  const missing = missingPackages(directory, python, [...new Set([...listed, ...run.needs])]);
+  const isListed =
+    existsSync(join(directory, 'requirements.txt')) && missing.every((name) => listed.includes(name));
+  const install = `${environment === undefined ? 'python3 -m venv .venv && .venv' : environment}/bin/pip install ${isListed ? '-r requirements.txt' : missing.join(' ')}`;
+  const notices = missing.length === 0 ? [] : [`${missing.join(', ')} not installed; do it with: ${install}`];
+  const command = run.isScript ? [python, run.line] : ['sh', '-c', `exec ${python} ${run.line}`];
+  return { command, notices };
+}
+
+/** The name of the virtual environment in a directory. */
+export function pythonEnvironment(directory: string): string | undefined {
+  return ENVIRONMENTS.find((name) => existsSync(join(directory, name, 'pyvenv.cfg')));
+}
+
+interface Run {
+  /** What follows `python`. */
+  readonly line: string;
+  readonly isScript?: boolean;
+  /** The package that serves the application. */
+  readonly needs: readonly string[];
+}
+
+function runOf(
+  directory: string,
+  only: string | undefined,
+  isInstalled: (name: string) => boolean,
+): Run | undefined {
+  const script = (only === undefined ? USUAL : [only]).find((name) => startsItself(join(directory, name)));
+  if (script !== undefined) return { line: script, isScript: true, needs: [] };
+  const application = findApplication(directory, only === undefined ? applicationFiles(directory) : [only]);
+  const object = `${application?.module}:${application?.name}`;
+  if (application?.isAsync === true) {
+    const factory = application.isFactory ? '--factory ' : '';
+    return { line: `-m uvicorn ${factory}--host "$HOST" --port "$PORT" ${object}`, needs: ['uvicorn'] };
+  }
+  if (application !== undefined && isInstalled('gunicorn')) {
+    const call = application.isFactory ? '()' : '';
+    return { line: `-m gunicorn --bind "$HOST:$PORT" '${object}${call}'`, needs: [] };
+  }
+  if (only === undefined && existsSync(join(directory, 'manage.py')))
+    return { line: 'manage.py runserver --noreload "$HOST:$PORT"', needs: ['django'] };
+  if (application !== undefined)
+    return { line: `-m flask --app ${object} run --host "$HOST" --port "$PORT"`, needs: ['flask'] };
+  const plain = (only === undefined ? ['main.py', 'app.py'] : [only]).find((name) =>
+    existsSync(join(directory, name)),
+  );
+  return plain === undefined ? undefined : { line: plain, isScript: true, needs: [] };
+}
+
+function textOf(file: string): string {
+  return existsSync(file) ? readSourceText(file) : '';
+}
+
+/** A script that reads the port listens on it. */
+function startsItself(file: string): boolean {
+  return /\bPORT\b/.test(textOf(file));
+}
+
+/** Also those of a package, as in `app/main.py` or `flaskr/__init__.py`. */
+function applicationFiles(directory: string): readonly string[] {
+  const entries = readdirSync(directory, { withFileTypes: true });
+  const scripts = entries.filter((entry) => entry.isFile() && entry.name.endsWith('.py'));
+  const packages = entries.filter((entry) => entry.isDirectory() && !ENVIRONMENTS.includes(entry.name));
+  const within = ({ name }: { name: string }): readonly string[] =>
+    ['main.py', 'app.py', 'wsgi.py', '__init__.py'].map((file) => join(name, file));
+  return [...USUAL, ...scripts.map(({ name }) => name).sort(), ...packages.flatMap(within).sort()];
+}
+
+function findApplication(directory: string, files: readonly string[]): Application | undefined {
+  for (const file of files) {
+    const text = textOf(join(directory, file));
+    const isAsync = ASGI.test(text) || basename(file) === 'asgi.py';
+    if (!isAsync && !WSGI.test(text) && basename(file) !== 'wsgi.py') continue;
+    const module = file.replace(/(?:\/__init__)?\.py$/, '').replaceAll('/', '.');
+    const found = OBJECT.exec(text) ?? FACTORY.exec(text);
+    if (found !== null)
+      return { module, name: found[1] ?? '', isFactory: found[0].startsWith('def'), isAsync };
+  }
+  return undefined;
+}
+
+/** From requirements.txt, and from pyproject.toml: https://packaging.python.org/en/latest/specifications/pyproject-toml/ */
+function requirements(directory: string): readonly string[] {
+  const project = PROJECT_DEPENDENCIES.exec(textOf(join(directory, 'pyproject.toml')))?.[1] ?? '';
+  const quoted = [...project.matchAll(/"([^"]*)"|'([^']*)'/g)].map(([, one, other]) => one ?? other ?? '');
+  const lines = textOf(join(directory, 'requirements.txt')).split('\n');
+  return [...lines, ...quoted].flatMap((line) => REQUIREMENT.exec(line.replace(/\s*[#;].*$/, ''))?.[1] ?? []);
+}
+
+function missingPackages(directory: string, python: string, names: readonly string[]): readonly string[] {
+  const program = python.includes('/') ? join(directory, python) : python;
+  try {
+    const output = execFileSync(program, ['-c', MISSING, ...names], {
+      cwd: directory,
+      encoding: 'utf8',
+      stdio: ['ignore', 'pipe', 'ignore'],
+    });
+    return output.split('\n').filter(Boolean);
+  } catch {
+    // There is no such Python here; a worker may have one.
+    return [];
+  }
+}

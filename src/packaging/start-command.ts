@@ -1,0 +1,114 @@
+/** The commands that projects name themselves: a Procfile, and the start script of package.json. */
+import { closeSync, existsSync, openSync, readdirSync, readSync, statSync } from 'node:fs';
+import { basename, join, resolve } from 'node:path';
+import { readTextFile } from '../config/text.ts';
+import { LISTEN_ON_PORT, listeningModule } from './listening-module.ts';
+import type { ProjectManifest } from './manifest.ts';
+import { pythonEnvironment } from './python.ts';
+import { invalidPath } from './source.ts';
+
+/** Programs that workers have. */
+const SYSTEM = new Set(['node', 'npm', 'npx', 'sh', 'bash', 'env', 'python', 'python3']);
+/** The first word of each command in a line of the shell, after its variables. */
+const PROGRAM = /(?<=(?:^|&&|;)\s*(?:exec\s+|\w+=\S*\s+)*)[\w./-]+(?=\s|$)/g;
+const SINGLE_COMMAND = /^(?!exec\s|\w+=)[\w./](?:'[^']*'|[^;&|\n'])*$/;
+/** pip writes the second form where the path is long or has a space. */
+const PYTHON_SCRIPT = /^#!(?:.*python|\/bin\/sh\n'''exec')/;
+const HEAD_BYTES = 256;
+const BYTE_ORDER_MARK = '\u00EF\u00BB\u00BF';
+
+/** Heroku's format: https://devcenter.heroku.com/articles/procfile#procfile-format */
+export function procfileCommand(directory: string): readonly string[] | undefined {
+  const file = join(directory, 'Procfile');
+  if (!existsSync(file)) return undefined;
+  const line = /^web:[ \t]*(.*\S)/m.exec(readTextFile(file))?.[1];
+  return line === undefined ? undefined : shell(directory, line);
+}
+
+/** @returns undefined if its program is not in the directory, as in a build without development tools */
+export function startScript(directory: string, { scripts }: ProjectManifest): readonly string[] | undefined {
+  const line = scripts?.start;
+  if (typeof line !== 'string' || line === '') return undefined;
+  const program = line.split(/\s+/).find((word) => !word.includes('=')) ?? '';
+  const isThere = SYSTEM.has(program) || existsSync(join(directory, 'node_modules/.bin', program));
+  return isThere || program.includes('/') ? shell(directory, line) : undefined;
+}
+
+/** Finds installed programs as npm does, and as an activated Python environment does. */
+function shell(directory: string, line: string): readonly string[] {
+  const scripts = `${pythonEnvironment(directory) ?? '.venv'}/bin`;
+  const path = `PATH="$PWD/node_modules/.bin:$PWD/${scripts}:$PATH"; export PATH`;
+  const run =
+    onPort(directory, line) ??
+    line.replace(PROGRAM, (program) => inEnvironment(directory, [program]).join(' '));
+  // A single command takes the shell's place, so that the sandbox ends when it does, and not at a signal to the shell.
+  return ['sh', '-c', `${path}; ${SINGLE_COMMAND.test(run) ? 'exec ' : ''}${run}`];
+}
+
+/** @returns undefined unless the line is `node FILE`, and that module listens without reading $PORT */
+function onPort(directory: string, line: string): string | undefined {
+  const name = /^node +([\w./-]+\.[cm]?js)$/.exec(line)?.[1];
+  if (name === undefined || !existsSync(join(directory, name))) return undefined;
+  if (listeningModule(join(directory, name))?.readsPort !== false) return undefined;
+  return `node ${LISTEN_ON_PORT.map((word) => `'${word}'`).join(' ')} ${name}`;
+}
+
+/** A script of a Python environment names the place where it was installed in its first line, so the environment's Python is put before it. */
+export function inEnvironment(directory: string, command: readonly string[]): readonly string[] {
+  const environment = pythonEnvironment(directory);
+  if (environment === undefined) return command;
+  const [program = '', ...args] = command;
+  const script = join(environment, 'bin', basename(program));
+  const file = join(directory, script);
+  const isMeant = !program.includes('/') || resolve(directory, program) === file;
+  const isFile = isMeant && statSync(file, { throwIfNoEntry: false })?.isFile() === true;
+  return isFile && PYTHON_SCRIPT.test(headOf(file))
+    ? [`${environment}/bin/python`, script, ...args]
+    : command;
+}
+
+/** The only compiled program in a directory, such as what `go build` makes. */
+export function onlyProgram(directory: string): string | undefined {
+  const programs = readdirSync(directory).filter((name) => {
+    const file = join(directory, name);
+    const stat = statSync(file, { throwIfNoEntry: false });
+    return (
+      stat?.isFile() === true &&
+      (stat.mode & 0o111) !== 0 &&
+      /^(?:\x7FELF|\u00CF\u00FA\u00ED\u00FE)/.test(headOf(file))
+    );
+  });
+  return programs.length === 1 ? programs[0] : undefined;
+}
+
+/**
+ * The system takes everything in the first line for the interpreter's name.
+ * @throws BatonError `invalid-argument`
+ */
+export function demandInterpreter(shown: string, file: string): void {
+  const head = headOf(file);
+  const [line = ''] = head.split('\n', 1);
+  const refuse = (why: string, hint: string): never => {
+    throw invalidPath(`${shown}: its first line ${why}`, hint);
+  };
+  if (line.startsWith(`${BYTE_ORDER_MARK}#!`))
+    refuse(
+      'begins with a byte order mark, so that its interpreter is not found',
+      `remove it: sed -i '1s/^\\xEF\\xBB\\xBF//' ${shown}`,
+    );
+  if (line.startsWith('#!') && line.endsWith('\r'))
+    refuse(
+      `${JSON.stringify(line.slice(0, -1))} ends in a carriage return: no interpreter has that name`,
+      `save it with Unix line ends: sed -i 's/\\r$//' ${shown}`,
+    );
+}
+
+function headOf(file: string): string {
+  const buffer = Buffer.alloc(HEAD_BYTES);
+  const handle = openSync(file, 'r');
+  try {
+    return buffer.toString('latin1', 0, readSync(handle, buffer));
+  } finally {
+    closeSync(handle);
+  }
+}

@@ -1,0 +1,35 @@
+/** A connection for HTTP/1.1 to an address of any kind. */
+import type { Socket } from 'node:net';
+import type { SandboxAddress } from '../../core/model/sandbox.ts';
+import type { Identity } from '../../tls/identity.ts';
+import type { HostNames } from './host-names.ts';
+import { reset } from '../common/reset.ts';
+import { SandboxSocket } from './sandbox-socket.ts';
+import { dialTls, isTls } from './tls-dial.ts';
+
+export interface DialOptions {
+  readonly names: HostNames;
+  /** For `tls:` addresses. */
+  readonly identity?: Identity | undefined;
+}
+
+/** @param onBytes gets a buffer that may be overwritten after the call */
+export function dial(
+  address: SandboxAddress,
+  { names, identity }: DialOptions,
+  onOpen: () => void,
+  onBytes: (bytes: Buffer) => void,
+): Socket {
+  if (!isTls(address)) return new SandboxSocket(address, names, onBytes).on('connect', onOpen);
+  const socket = dialTls(address, identity, names.lookup, 'http/1.1', () => {
+    socket.on('data', onBytes).resume();
+    onOpen();
+  });
+  return socket;
+}
+
+/** Closes it so that the other side knows that something is missing. */
+export function breakOff(socket: Socket): void {
+  if (socket instanceof SandboxSocket) socket.breakOff();
+  else reset(socket);
+}

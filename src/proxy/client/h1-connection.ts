@@ -1,0 +1,398 @@
+/**
+ * One connection to one sandbox, for one exchange at a time.
+ *
+ * Invariants:
+ *   EX1  every exchange ends in exactly one onDone, after everything else;
+ *   EX2  `unsent` and `refused` mean that the kernel took not one byte of the request;
+ *   EX3  a connection is reused only when the request was written in full, the response was read in full by its own framing
+ *        and nothing followed it; bytes on an idle connection destroy it;
+ *   EX4  after `cancel` the handlers hear nothing but onDone.
+ */
+import type { Socket } from 'node:net';
+import { assert } from '../../lib/assert.ts';
+import type { SandboxAddress } from '../../core/model/sandbox.ts';
+import type { Exchange, UpstreamFailure, UpstreamHandlers, UpstreamRequest } from '../../ports/upstream.ts';
+import { BodyPipe } from '../common/body-pipe.ts';
+import { breakOff, dial, type DialOptions } from './dial.ts';
+import { inNextTurn } from '../common/fairness.ts';
+import { ChunkedDecoder } from '../common/h1-chunks.ts';
+import { HeadParser, ProtocolError } from '../common/h1-head.ts';
+import { RequestWriter } from './h1-request.ts';
+import { Outbox } from '../common/outbox.ts';
+import { type Framing, parseResponseHead, type ResponseHead } from './h1-response-head.ts';
+import { connectFailure } from './sandbox-socket.ts';
+
+export interface ConnectionOptions extends DialOptions {
+  readonly connectTimeoutMs: number;
+  /** An idle connection is closed after this long, or a second before the sandbox has said that it will close it. */
+  readonly idleMs: number;
+  /** The same for a sandbox that does not say when it will. Some close after a second or two. */
+  readonly silentIdleMs: number;
+}
+
+export interface ConnectionEvents {
+  /** It may serve another exchange. */
+  onIdle(connection: H1Connection): void;
+  onClosed(connection: H1Connection): void;
+}
+
+type Phase = 'connecting' | 'idle' | 'head' | 'body' | 'lingering' | 'closed';
+
+export class H1Connection implements Exchange {
+  readonly #socket: Socket;
+  readonly #outbox: Outbox;
+  readonly #options: ConnectionOptions;
+  readonly #events: ConnectionEvents;
+  #phase: Phase = 'connecting';
+  #request: UpstreamRequest | undefined = undefined;
+  #handlers: UpstreamHandlers | undefined = undefined;
+  #writer: RequestWriter | undefined = undefined;
+  #body: BodyPipe | undefined = undefined;
+  #framing: Framing = { kind: 'none' };
+  #left = 0;
+  #decoder: ChunkedDecoder | undefined = undefined;
+  #keepAlive = true;
+  readonly #parser = new HeadParser('response');
+  #timer: NodeJS.Timeout | undefined = undefined;
+  #error: Error | undefined = undefined;
+  #paused = false;
+  /** Handlers that get nothing but onDone any more. */
+  #silenced: UpstreamHandlers | undefined = undefined;
+  /** Monotonic, of the end of the last answer. */
+  idleSinceMs = 0;
+  /** After this long an idle connection is not to be used. */
+  idleMs = 0;
+  /** By the last answer, the sandbox keeps it open. */
+  saysItStays = false;
+  /** The sandbox closed it without having been asked to: in the middle of an exchange, or while it was idle. */
+  closedWhile: 'busy' | 'idle' | undefined = undefined;
+
+  constructor(address: SandboxAddress, options: ConnectionOptions, events: ConnectionEvents) {
+    this.#options = options;
+    this.#events = events;
+    const onOpen = (): void => this.#onConnect();
+    this.#socket = dial(address, options, onOpen, (bytes) => this.#onData(bytes));
+    this.#outbox = new Outbox(this.#socket);
+    this.#socket.on('drain', () => {
+      const writer = this.#writer;
+      if (writer !== undefined) inNextTurn(() => writer.onDrain());
+    });
+    this.#socket.on('end', () => this.#onEnd());
+    this.#socket.on('error', (error) => {
+      this.#error = error;
+    });
+    this.#socket.on('close', () => this.#onClose());
+  }
+
+  get usable(): boolean {
+    return this.#phase === 'idle' && !this.#socket.destroyed && this.#socket.writable;
+  }
+
+  /** Takes the exchange; the connection is idle or still connecting. */
+  begin(request: UpstreamRequest, handlers: UpstreamHandlers): void {
+    assert(this.#handlers === undefined, 'EX3: one exchange at a time');
+    this.#request = request;
+    this.#handlers = handlers;
+    if (this.#phase !== 'connecting') return this.#send();
+    const { connectTimeoutMs } = this.#options;
+    this.#arm(Math.min(connectTimeoutMs, request.headTimeoutMs || connectTimeoutMs), () =>
+      this.#afterReading(() => {
+        if (this.#phase === 'connecting') this.#socket.destroy();
+      }),
+    );
+  }
+
+  cancel(): void {
+    this.#giveUp();
+  }
+
+  destroy(): void {
+    this.#socket.destroy();
+  }
+
+  #onConnect(): void {
+    if (this.#handlers === undefined) this.#socket.destroy();
+    else this.#send();
+  }
+
+  #send(): void {
+    const request = this.#request;
+    assert(request !== undefined, 'there is a request to send');
+    this.#phase = 'head';
+    this.#body = undefined;
+    this.#disarm();
+    if (request.headTimeoutMs > 0)
+      this.#arm(request.headTimeoutMs, () =>
+        this.#afterReading(() => {
+          if (this.#phase === 'head' && this.#request === request) this.#onHeadTimeout();
+        }),
+      );
+    this.#writer = new RequestWriter(this.#socket, this.#outbox, request, () => {
+      // The caller's body failed: the request can never be completed, and the sandbox must not see it as complete.
+      const listening = this.#silence();
+      this.#giveUp();
+      listening?.onFailure('lost', new Error('the request body ended early'));
+    });
+    this.#writer.start();
+  }
+
+  // --- reading ------------------------------------------------------------------------------------------------------
+
+  #onData(bytes: Buffer): void {
+    try {
+      switch (this.#phase) {
+        case 'head':
+          this.#onHeadBytes(bytes);
+          return;
+        case 'body':
+          this.#onBodyBytes(bytes, 0);
+          return;
+        case 'lingering':
+        case 'closed':
+          return;
+        case 'idle':
+        case 'connecting':
+          // EX3: the sandbox sent bytes without a request.
+          this.#socket.destroy();
+      }
+    } catch (error) {
+      if (!(error instanceof ProtocolError)) throw error;
+      this.#broken('protocol', error);
+    }
+  }
+
+  #onHeadBytes(bytes: Buffer): void {
+    const request = this.#request;
+    assert(request !== undefined, 'a response belongs to a request');
+    for (let at = 0; at < bytes.length;) {
+      at = this.#parser.read(bytes, at);
+      if (!this.#parser.isComplete) return;
+      const head = parseResponseHead(this.#parser.take(), request.method, request.upgrade);
+      if (head.status === 101 || head.status >= 200) return this.#onHead(head, bytes, at);
+      if (head.status !== 100) this.#handlers?.onInterim?.(head.status, head.headers);
+      if (this.#phase !== 'head' || this.#socket.destroyed) return;
+    }
+  }
+
+  #onHead(head: ResponseHead, bytes: Buffer, from: number): void {
+    this.#disarm();
+    this.#phase = 'body';
+    this.#framing = head.framing;
+    this.#keepAlive = head.keepAlive;
+    this.#left = head.framing.kind === 'length' ? head.framing.bytes : 0;
+    this.#decoder = head.framing.kind === 'chunked' ? new ChunkedDecoder() : undefined;
+    this.saysItStays = head.saysItStays;
+    const { idleMs, silentIdleMs } = this.#options;
+    this.idleMs = Math.min(
+      idleMs,
+      head.idleMs === undefined ? silentIdleMs : Math.max(0, head.idleMs - 1_000),
+    );
+    if (this.#silenced !== undefined) return this.#discard(bytes, from);
+    // A complete body may still be read long after this connection serves another exchange.
+    const body: BodyPipe = new BodyPipe(
+      (flowing) => {
+        if (this.#body === body) this.#flow(flowing);
+      },
+      () => {
+        if (this.#body === body) this.#giveUp();
+      },
+    );
+    this.#body = body;
+    this.#handlers?.onResponse(head.status, head.headers, body);
+    if (this.#body !== body) return;
+    if (head.framing.kind === 'none') return this.#complete(bytes.length - from);
+    if (head.framing.kind === 'tunnel') {
+      this.#socket.allowHalfOpen = true;
+      this.#writer?.openTunnel();
+    }
+    if (from < bytes.length) this.#onBodyBytes(bytes, from);
+  }
+
+  /** The answer to a caller that has left. A stream may have no end. */
+  #discard(bytes: Buffer, from: number): void {
+    if (this.#framing.kind === 'none') return this.#complete(bytes.length - from);
+    if (this.#framing.kind !== 'length') return this.#giveUp();
+    this.#arm(this.#request?.lingerMs ?? 0, () => this.#finish(false));
+    if (from < bytes.length) this.#onBodyBytes(bytes, from);
+  }
+
+  #onBodyBytes(bytes: Buffer, from: number): void {
+    switch (this.#framing.kind) {
+      case 'none':
+        throw new ProtocolError('more bytes than declared');
+      case 'close':
+      case 'tunnel':
+        this.#emit(bytes.subarray(from));
+        return;
+      case 'length': {
+        const end = Math.min(bytes.length, from + this.#left);
+        this.#left -= end - from;
+        this.#emit(bytes.subarray(from, end));
+        if (this.#left === 0) this.#complete(bytes.length - end);
+        return;
+      }
+      case 'chunked': {
+        const decoder = this.#decoder;
+        assert(decoder !== undefined, 'a chunked body has a decoder');
+        const end = decoder.read(bytes, from, (slice) => this.#emit(slice));
+        if (decoder.done) this.#complete(bytes.length - end);
+      }
+    }
+  }
+
+  #emit(slice: Buffer): void {
+    if (slice.length === 0 || this.#phase !== 'body') return;
+    // The socket reads the next bytes into the same buffer.
+    if (this.#body?.push(Buffer.from(slice)) === false) this.#flow(false);
+  }
+
+  #flow(flowing: boolean): void {
+    if (this.#paused === !flowing) return;
+    this.#paused = !flowing;
+    if (flowing) this.#socket.resume();
+    else this.#socket.pause();
+  }
+
+  /** The response is complete; `excess` bytes came after it. */
+  #complete(excess: number): void {
+    if (this.#phase === 'lingering' || this.#phase === 'closed') return this.#finish(true);
+    if (this.#paused) {
+      this.#paused = false;
+      this.#socket.resume();
+    }
+    const body = this.#body;
+    const trailers = this.#decoder?.trailers;
+    this.#body = undefined;
+    const reusable = excess === 0 && this.#keepAlive && this.#writer?.finished === true;
+    this.#writer?.stop();
+    if (reusable) {
+      this.#phase = 'idle';
+      this.idleSinceMs = performance.now();
+      const handlers = this.#clear();
+      body?.end(trailers);
+      handlers?.onDone(true);
+      if (this.usable) this.#events.onIdle(this);
+    } else {
+      body?.end(trailers);
+      this.#finish(true);
+    }
+  }
+
+  // --- ends ---------------------------------------------------------------------------------------------------------
+
+  #onHeadTimeout(): void {
+    const handlers = this.#silence();
+    this.#giveUp();
+    handlers?.onFailure('timeout', new Error('no response head in time'));
+  }
+
+  /** EX4: from here on only onDone. With a linger, the sandbox sees our side close and finishes in its own time. */
+  #giveUp(): void {
+    if (this.#phase === 'closed' || this.#phase === 'lingering' || this.#phase === 'idle') return;
+    this.#silence();
+    const { lingerMs = 0, hidesLeaving = false } = this.#request ?? {};
+    if (hidesLeaving && this.#phase === 'head' && this.#writer?.finished === true)
+      return this.#arm(lingerMs, () => this.#finish(false));
+    this.#writer?.stop();
+    const body = this.#body;
+    this.#body = undefined;
+    body?.cancel();
+    if (lingerMs === 0 || this.#phase === 'connecting') {
+      if (this.#framing.kind === 'tunnel') breakOff(this.#socket);
+      else this.#socket.destroy();
+      return;
+    }
+    this.#phase = 'lingering';
+    this.#socket.resume();
+    this.#socket.end();
+    this.#arm(lingerMs, () => this.#finish(false));
+  }
+
+  #onEnd(): void {
+    if (this.#phase === 'lingering') this.#finish(true);
+    else if (this.#phase === 'body' && this.#framing.kind === 'close') this.#complete(0);
+    else if (this.#phase === 'body' && this.#framing.kind === 'tunnel') this.#body?.end();
+    // Anything else ends in `close`, because the socket is not half-open.
+  }
+
+  #broken(failure: UpstreamFailure, error: Error): void {
+    const body = this.#body;
+    this.#body = undefined;
+    if (body !== undefined) body.fail(error);
+    else this.#silence()?.onFailure(failure, error);
+    this.#socket.destroy();
+  }
+
+  #onClose(): void {
+    if (this.#phase === 'closed') return;
+    const phase = this.#phase;
+    const error = this.#error ?? new Error('the connection closed');
+    if (phase === 'body' && this.#framing.kind === 'close' && this.#isResetByUpload(error))
+      return this.#complete(0);
+    const body = this.#body;
+    this.#body = undefined;
+    if (phase === 'connecting') this.#silence()?.onFailure(connectFailure(error), error);
+    else if (phase === 'head') {
+      const unsent = this.#writer?.nothingWritten(error) === true;
+      this.#silence()?.onFailure(unsent ? 'unsent' : 'lost', error);
+    } else if (phase === 'body') body?.fail(error);
+    const isTheirs = this.#error !== undefined || this.#socket.readableEnded;
+    const isTunnel = phase === 'body' && this.#framing.kind === 'tunnel';
+    if (isTheirs && phase !== 'connecting' && !isTunnel)
+      this.closedWhile = phase === 'idle' ? 'idle' : 'busy';
+    // If the sandbox closed the connection, the exchange is over there. If we did, it may still be running.
+    this.#finish(phase === 'connecting' || isTheirs);
+  }
+
+  /** The kernel resets a connection that a program closes before it has read everything. The answer is whole nevertheless. */
+  #isResetByUpload(error: Error): boolean {
+    const { code } = error as NodeJS.ErrnoException;
+    const { body, upgrade } = this.#request ?? {};
+    return body !== undefined && upgrade === undefined && (code === 'ECONNRESET' || code === 'EPIPE');
+  }
+
+  /** EX1. */
+  #finish(finished: boolean): void {
+    if (this.#phase === 'closed') return;
+    this.#phase = 'closed';
+    this.#disarm();
+    this.#writer?.stop();
+    this.#silenced = undefined;
+    const handlers = this.#clear();
+    this.#socket.destroy();
+    handlers?.onDone(finished);
+    this.#events.onClosed(this);
+  }
+
+  /** Returns the handlers the first time only, so that the outcome is reported once. */
+  #silence(): UpstreamHandlers | undefined {
+    const handlers = this.#handlers;
+    if (handlers === undefined || this.#silenced === handlers) return undefined;
+    this.#silenced = handlers;
+    return handlers;
+  }
+
+  #clear(): UpstreamHandlers | undefined {
+    const handlers = this.#handlers;
+    this.#handlers = undefined;
+    this.#request = undefined;
+    this.#writer = undefined;
+    this.#silenced = undefined;
+    return handlers;
+  }
+
+  /** After a pause of this process, timers run before sockets are read: judges after reading. */
+  #afterReading(judge: () => void): void {
+    setImmediate(judge);
+  }
+
+  #arm(ms: number, run: () => void): void {
+    this.#disarm();
+    this.#timer = setTimeout(run, ms);
+  }
+
+  #disarm(): void {
+    if (this.#timer !== undefined) clearTimeout(this.#timer);
+    this.#timer = undefined;
+  }
+}

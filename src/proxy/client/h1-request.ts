@@ -1,0 +1,132 @@
+/** Writes one request: head and framed body, with backpressure towards the caller. */
+import type { Socket } from 'node:net';
+import { assert } from '../../lib/assert.ts';
+import type { ByteSink, ByteSource, Trailers } from '../../ports/byte-stream.ts';
+import type { UpstreamRequest } from '../../ports/upstream.ts';
+import { fieldLine, isOneLine, lastChunk } from '../common/h1-fields.ts';
+import type { Outbox } from '../common/outbox.ts';
+
+function requestHead(request: UpstreamRequest): string {
+  const { method, target, headers, contentLength, body, upgrade } = request;
+  let head = `${method} ${target} HTTP/1.1\r\n`;
+  assert(isOneLine(head.slice(0, -2)), 'a request line is one line');
+  // Headers about this connection, which Connection has to name (RFC 9110, section 7.6.1).
+  let connection = '';
+  for (const [name, value] of headers) {
+    head += fieldLine(name, value);
+    if (name === 'te') connection = 'te';
+  }
+  if (contentLength !== undefined) head += `content-length: ${contentLength}\r\n`;
+  else if (body !== undefined && upgrade === undefined) head += 'transfer-encoding: chunked\r\n';
+  if (upgrade !== undefined) {
+    head += fieldLine('upgrade', upgrade);
+    connection = connection === '' ? 'upgrade' : `upgrade, ${connection}`;
+  }
+  if (connection !== '') head += `connection: ${connection}\r\n`;
+  return `${head}\r\n`;
+}
+
+export class RequestWriter implements ByteSink {
+  readonly #socket: Socket;
+  readonly #outbox: Outbox;
+  readonly #request: UpstreamRequest;
+  readonly #onBroken: () => void;
+  #left: number;
+  #isChunked: boolean;
+  #isTunnel = false;
+  #stopped = false;
+  #finished = false;
+  #blocked = false;
+  #isBodyStarted = false;
+
+  /** @param onBroken the body failed, or was not as long as declared */
+  constructor(socket: Socket, outbox: Outbox, request: UpstreamRequest, onBroken: () => void) {
+    this.#socket = socket;
+    this.#outbox = outbox;
+    this.#request = request;
+    this.#onBroken = onBroken;
+    this.#left = request.contentLength ?? Number.POSITIVE_INFINITY;
+    this.#isChunked = request.contentLength === undefined;
+  }
+
+  /** The whole request was passed to the socket. */
+  get finished(): boolean {
+    return this.#finished;
+  }
+
+  start(): void {
+    const { body, upgrade } = this.#request;
+    this.#socket.write(requestHead(this.#request), 'latin1');
+    if (body === undefined || upgrade !== undefined) this.#finished = true;
+    // If the socket has failed already, the body stays complete for another sandbox.
+    else if (this.#socket.errored === null) this.#startBody(body);
+  }
+
+  /** The sandbox has changed to the protocol that was asked for: from here on all that the caller sends is written as it comes. */
+  openTunnel(): void {
+    const { body } = this.#request;
+    assert(body !== undefined, 'a caller that asks for another protocol has something to say');
+    this.#left = Number.POSITIVE_INFINITY;
+    this.#isChunked = false;
+    this.#isTunnel = true;
+    this.#finished = false;
+    this.#startBody(body);
+  }
+
+  #startBody(body: ByteSource): void {
+    this.#isBodyStarted = true;
+    body.start(this);
+  }
+
+  write(chunk: Uint8Array): boolean {
+    if (this.#stopped || chunk.length === 0) return true;
+    this.#left -= chunk.length;
+    if (this.#left < 0) {
+      this.stop();
+      this.#onBroken();
+      return false;
+    }
+    if (this.#isChunked) this.#outbox.add(`${chunk.length.toString(16)}\r\n`);
+    this.#outbox.add(chunk);
+    if (this.#isChunked) this.#outbox.add('\r\n');
+    this.#blocked = !this.#outbox.send();
+    return !this.#blocked;
+  }
+
+  end(trailers?: Trailers): void {
+    if (this.#stopped) return;
+    if (this.#isChunked) this.#outbox.add(lastChunk(trailers));
+    else if (Number.isFinite(this.#left) && this.#left > 0) {
+      this.fail();
+      return;
+    }
+    this.#outbox.flush();
+    if (this.#isTunnel) this.#socket.end();
+    this.#stopped = true;
+    this.#finished = true;
+  }
+
+  fail(): void {
+    if (this.#stopped) return;
+    this.#stopped = true;
+    this.#onBroken();
+  }
+
+  onDrain(): void {
+    if (this.#stopped || !this.#blocked) return;
+    this.#blocked = false;
+    this.#request.body?.resume();
+  }
+
+  /** Stops reading the body. */
+  stop(): void {
+    if (this.#stopped) return;
+    this.#stopped = true;
+    if (this.#isBodyStarted && !this.#finished) this.#request.body?.cancel();
+  }
+
+  /** EX2: a broken pipe on the very first write means that the sandbox had closed before. */
+  nothingWritten(error: Error): boolean {
+    return (error as NodeJS.ErrnoException).code === 'EPIPE' && !this.#isBodyStarted;
+  }
+}

@@ -1,0 +1,104 @@
+/** What the head of a sandbox's response means: framing, and whether its connection can be used again. */
+import type { HeaderList } from '../../ports/http-front.ts';
+import { type Head, ProtocolError } from '../common/h1-head.ts';
+
+export type Framing =
+  | { readonly kind: 'none' }
+  | { readonly kind: 'length'; readonly bytes: number }
+  | { readonly kind: 'chunked' }
+  /** Until the sandbox closes. */
+  | { readonly kind: 'close' }
+  /** Another protocol, until both sides have closed. */
+  | { readonly kind: 'tunnel' };
+
+export interface ResponseHead {
+  readonly status: number;
+  /** Without transfer-encoding. */
+  readonly headers: HeaderList;
+  readonly framing: Framing;
+  readonly keepAlive: boolean;
+  /** From `Keep-Alive: timeout=N`, when the sandbox says how long it keeps an idle connection. */
+  readonly idleMs: number | undefined;
+  /** It says that the connection stays open. In HTTP/1.1 silence means the same, but not every server means it. */
+  readonly saysItStays: boolean;
+}
+
+const STATUS_LINE = /^HTTP\/1\.([01]) ([1-9][0-9]{2})(?: .*)?$/;
+const LENGTH = /^[0-9]{1,15}$/;
+const IDLE = /(?:^|,)\s*timeout=([0-9]{1,6})\s*(?:,|$)/i;
+
+/**
+ * @param upgrade the protocol that the request asked to change to
+ * @throws ProtocolError
+ */
+export function parseResponseHead(
+  { startLine, headers }: Head,
+  method: string,
+  upgrade: string | undefined,
+): ResponseHead {
+  const match = STATUS_LINE.exec(startLine);
+  if (match === null) throw new ProtocolError('malformed status line');
+  const http10 = match[1] === '0';
+  const status = Number(match[2]);
+  let length: string | undefined;
+  let encoding: string | undefined;
+  let connection = '';
+  let idleMs: number | undefined;
+  for (const [name, value] of headers) {
+    switch (name) {
+      case 'transfer-encoding':
+        if (encoding !== undefined) throw new ProtocolError('repeated transfer-encoding');
+        encoding = value.toLowerCase();
+        break;
+      case 'content-length':
+        if (length !== undefined) throw new ProtocolError('repeated content-length');
+        length = value;
+        break;
+      case 'connection':
+        connection += `,${value.toLowerCase()}`;
+        break;
+      case 'keep-alive': {
+        const seconds = IDLE.exec(value)?.[1];
+        if (seconds !== undefined) idleMs = Number(seconds) * 1_000;
+        break;
+      }
+    }
+  }
+  if (status === 101) checkSwitch(headers, upgrade);
+  const framing = frame(status, method, http10, length, encoding);
+  const tokens = connection === '' ? [] : connection.split(',').map((token) => token.trim());
+  const keepAlive =
+    framing.kind !== 'close' && !tokens.includes('close') && (!http10 || tokens.includes('keep-alive'));
+  const rest = encoding === undefined ? headers : headers.filter(([name]) => name !== 'transfer-encoding');
+  const saysItStays = idleMs !== undefined || tokens.includes('keep-alive');
+  return { status, headers: rest, framing, keepAlive, idleMs, saysItStays };
+}
+
+/** RFC 9110, section 7.8. */
+function checkSwitch(headers: HeaderList, asked: string | undefined): void {
+  if (asked === undefined) throw new ProtocolError('switched protocols unasked');
+  const told = headers.filter(([name]) => name === 'upgrade').map(([, value]) => value);
+  if (told.join().toLowerCase() !== asked.toLowerCase())
+    throw new ProtocolError(`switched to another protocol than ${asked}`);
+}
+
+function frame(
+  status: number,
+  method: string,
+  http10: boolean,
+  length: string | undefined,
+  encoding: string | undefined,
+): Framing {
+  if (length !== undefined && !LENGTH.test(length))
+    throw new ProtocolError(`malformed content-length: ${length.slice(0, 40)}`);
+  if (encoding !== undefined) {
+    if (http10 || encoding !== 'chunked') throw new ProtocolError('unsupported transfer-encoding');
+    if (length !== undefined) throw new ProtocolError('content-length beside transfer-encoding');
+  }
+  if (status === 101) return { kind: 'tunnel' };
+  if (method === 'HEAD' || status < 200 || status === 204 || status === 304) return { kind: 'none' };
+  if (encoding !== undefined) return { kind: 'chunked' };
+  if (length === undefined) return { kind: 'close' };
+  const bytes = Number(length);
+  return bytes === 0 ? { kind: 'none' } : { kind: 'length', bytes };
+}

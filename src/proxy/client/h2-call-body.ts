@@ -1,0 +1,90 @@
+/**
+ * The body of a call on its way to a sandbox. Its beginning is kept until the sandbox has answered: a stream that was refused, or that came
+ * after the last one of a closing session, was not processed and may be sent again (RFC 9113, section 8.7).
+ */
+import type { ClientHttp2Stream } from 'node:http2';
+import type { ByteSink, ByteSource, Trailers } from '../../ports/byte-stream.ts';
+import { inNextTurn } from '../common/fairness.ts';
+import { fieldsOf } from '../common/h2-fields.ts';
+
+const KEPT_BYTES = 65_536;
+
+export class CallBody implements ByteSink {
+  readonly #source: ByteSource;
+  readonly #onBroken: () => void;
+  /** Undefined between two streams. */
+  #stream: ClientHttp2Stream | undefined = undefined;
+  #kept: Uint8Array[] | undefined = [];
+  #keptBytes = 0;
+  #trailers: Trailers = [];
+  #isStarted = false;
+  #isOver = false;
+
+  /** @param onBroken it will never be complete */
+  constructor(source: ByteSource, onBroken: () => void) {
+    this.#source = source;
+    this.#onBroken = onBroken;
+  }
+
+  get isStarted(): boolean {
+    return this.#isStarted;
+  }
+
+  /** All that was read of it is still here. */
+  get isWhole(): boolean {
+    return this.#kept !== undefined;
+  }
+
+  sendOn(stream: ClientHttp2Stream): void {
+    this.#stream = stream;
+    stream.once('wantTrailers', () => stream.sendTrailers(fieldsOf(this.#trailers)));
+    stream.on('drain', () => inNextTurn(() => this.#source.resume()));
+    for (const chunk of this.#kept ?? []) stream.write(chunk);
+    if (this.#isOver) stream.end();
+    else if (this.#isStarted) this.#source.resume();
+    else {
+      this.#isStarted = true;
+      this.#source.start(this);
+    }
+  }
+
+  /** The stream is gone, and there will be another one. */
+  takeBack(): void {
+    this.#stream = undefined;
+  }
+
+  /** It will not be sent again. */
+  release(): void {
+    this.#kept = undefined;
+  }
+
+  /** The rest of it is not wanted. */
+  stop(): void {
+    this.#kept = undefined;
+    if (this.#isOver) return;
+    this.#isOver = true;
+    if (this.#isStarted) this.#source.cancel();
+  }
+
+  write(chunk: Uint8Array): boolean {
+    if (this.#isOver) return true;
+    this.#kept?.push(chunk);
+    this.#keptBytes += chunk.length;
+    if (this.#stream === undefined || this.#stream.writableEnded) return false;
+    if (this.#keptBytes > KEPT_BYTES) this.#kept = undefined;
+    return this.#stream.write(chunk);
+  }
+
+  end(trailers?: Trailers): void {
+    if (this.#isOver) return;
+    this.#isOver = true;
+    this.#trailers = trailers ?? [];
+    this.#stream?.end();
+  }
+
+  fail(): void {
+    if (this.#isOver) return;
+    this.#isOver = true;
+    this.#onBroken();
+  }
+}

@@ -1,0 +1,247 @@
+/**
+ * One call to a sandbox, as a stream of an HTTP/2 session.
+ *
+ *   HX1  every exchange ends in exactly one onDone, after everything else;
+ *   HX2  a call that its sandbox may have processed is not sent again;
+ *   HX3  after `cancel` the handlers hear nothing but onDone.
+ */
+import { constants, type ClientHttp2Session, type ClientHttp2Stream } from 'node:http2';
+import type { Trailers } from '../../ports/byte-stream.ts';
+import type { Exchange, UpstreamFailure, UpstreamHandlers, UpstreamRequest } from '../../ports/upstream.ts';
+import { BodyPipe } from '../common/body-pipe.ts';
+import { statusOfReset, statusTrailers, UNAVAILABLE } from '../common/grpc-calls.ts';
+import { passableTrailers } from '../common/h1-fields.ts';
+import { CallBody } from './h2-call-body.ts';
+import { fieldsOf, listOf, statusOf } from '../common/h2-fields.ts';
+
+/** The session, as its exchanges see it. */
+export interface Carrier {
+  readonly client: ClientHttp2Session;
+  /** The last stream that the sandbox will process. */
+  readonly lastStreamId: number;
+  reset(stream: ClientHttp2Stream, code: number): void;
+  /** Runs once the sandbox has read all that was sent until now, or the session has ended. */
+  afterReading(run: () => void): void;
+  breakOff(): void;
+}
+
+type Phase = 'waiting' | 'head' | 'body' | 'given-up' | 'over';
+
+const NOTHING = (): void => undefined;
+
+export class H2Exchange implements Exchange {
+  readonly request: UpstreamRequest;
+  readonly #handlers: UpstreamHandlers;
+  /** It needs a session: no sandbox has processed it. */
+  readonly #onWaiting: (exchange: H2Exchange) => void;
+  readonly #upload: CallBody | undefined;
+  #phase: Phase = 'waiting';
+  #queue: Set<H2Exchange> | undefined = undefined;
+  /** Resets the stream that it is sent on. */
+  #reset: (code: number) => void = NOTHING;
+  #answer: BodyPipe = new BodyPipe(NOTHING, NOTHING);
+  /** Those of the answer; empty if its head was all of it. */
+  #trailers: Trailers | undefined = undefined;
+  #isRepeated = false;
+  #error: Error | undefined = undefined;
+  #timer: NodeJS.Timeout | undefined = undefined;
+
+  constructor(
+    request: UpstreamRequest,
+    handlers: UpstreamHandlers,
+    onWaiting: (exchange: H2Exchange) => void,
+  ) {
+    this.request = request;
+    this.#handlers = handlers;
+    this.#onWaiting = onWaiting;
+    const onBroken = (): void => this.fail('lost', new Error('the request body ended early'));
+    this.#upload = request.body === undefined ? undefined : new CallBody(request.body, onBroken);
+  }
+
+  get isWaiting(): boolean {
+    return this.#phase === 'waiting';
+  }
+
+  /** It leaves the queue by itself if it is given up. */
+  waitIn(queue: Set<H2Exchange>): void {
+    this.#queue = queue.add(this);
+  }
+
+  /** The session has room for it. */
+  begin(carrier: Carrier): ClientHttp2Stream {
+    const { method, target, headers } = this.request;
+    const { host = '', ...fields } = fieldsOf(headers);
+    const stream = carrier.client.request(
+      // Servers take `te` as the sign that no proxy on the way drops trailers.
+      { ':method': method, ':path': target, ':authority': host, ...fields, te: 'trailers' },
+      // Each call that might have trailers costs another frame.
+      { endStream: this.#upload === undefined, waitForTrailers: fields['trailer'] !== undefined },
+    );
+    this.#phase = 'head';
+    this.#reset = (code) => carrier.reset(stream, code);
+    stream.on('headers', (_fields: object, _flags: number, raw: string[]) => this.#onInterim(raw));
+    stream.on('response', (_fields: object, flags: number, raw: string[]) =>
+      this.#onHead(stream, flags, raw),
+    );
+    stream.on('trailers', (_fields: object, _flags: number, raw: string[]) => {
+      this.#trailers = passableTrailers(listOf(raw)) ?? [];
+    });
+    stream.on('data', (chunk: Buffer) => {
+      if (!this.#answer.push(chunk)) stream.pause();
+    });
+    stream.once('end', () => {
+      const isWhole = this.#trailers !== undefined || (stream.rstCode === 0 && !carrier.client.destroyed);
+      if (this.#phase === 'body' && isWhole) this.#complete(stream);
+    });
+    stream.on('error', (error) => {
+      this.#error = error;
+    });
+    stream.once('close', () => this.#onClose(carrier, stream));
+    this.#watch(carrier);
+    this.#upload?.sendOn(stream);
+    return stream;
+  }
+
+  /** No sandbox has processed it, and its session takes it no more. */
+  again(): void {
+    this.#disarm();
+    this.#phase = 'waiting';
+    if (this.#isRepeated) return this.fail('unsent', new Error('the sandbox takes no calls'));
+    this.#isRepeated = true;
+    this.#upload?.takeBack();
+    this.#onWaiting(this);
+  }
+
+  cancel(): void {
+    this.#answer.cancel();
+    this.#giveUp();
+  }
+
+  /** There is no connection for it, or it cannot go on. */
+  fail(failure: UpstreamFailure, error: Error): void {
+    const phase = this.#phase;
+    this.#giveUp();
+    if (phase === 'body') this.#answer.end(statusTrailers(UNAVAILABLE, error.message));
+    // HX2: what was read of its body is gone, so it cannot be sent elsewhere.
+    else if (phase === 'waiting')
+      this.#handlers.onFailure(this.#upload?.isStarted === true ? 'lost' : failure, error);
+    else if (phase === 'head') this.#handlers.onFailure(failure, error);
+  }
+
+  // ---- events of the stream -----------------------------------------------------------------------------------------
+
+  #onInterim(raw: readonly string[]): void {
+    const status = statusOf(raw);
+    if (this.#phase === 'head' && status > 100) this.#handlers.onInterim?.(status, listOf(raw));
+  }
+
+  #onHead(stream: ClientHttp2Stream, flags: number, raw: readonly string[]): void {
+    if (this.#phase !== 'head') return;
+    this.#phase = 'body';
+    this.#upload?.release();
+    this.#answer = new BodyPipe(
+      () => void stream.resume(),
+      () => this.#giveUp(),
+    );
+    if ((flags & constants.NGHTTP2_FLAG_END_STREAM) !== 0) {
+      this.#trailers = [];
+      this.#answer.end();
+    }
+    this.#handlers.onResponse(statusOf(raw), listOf(raw), this.#answer);
+  }
+
+  #onClose(carrier: Carrier, stream: ClientHttp2Stream): void {
+    const isLost = carrier.client.destroyed;
+    if (this.#phase === 'given-up') return this.#linger(carrier);
+    if (this.#phase === 'body') {
+      this.#trailers = isLost
+        ? statusTrailers(UNAVAILABLE, 'the connection to the function was lost')
+        : trailersOfReset(stream.rstCode);
+      return this.#complete(stream);
+    }
+    if (this.#phase !== 'head') return;
+    const isUnprocessed =
+      stream.rstCode === constants.NGHTTP2_REFUSED_STREAM || Number(stream.id) > carrier.lastStreamId;
+    if (isUnprocessed && this.#upload?.isWhole !== false) return this.again();
+    if (isLost) {
+      const error = this.#error ?? new Error('the connection closed');
+      const isProtocol = 'code' in error && error.code === 'ERR_HTTP2_ERROR';
+      this.#handlers.onFailure(isProtocol ? 'protocol' : 'lost', error);
+    } else {
+      this.#answer.end();
+      const trailers = trailersOfReset(stream.rstCode);
+      this.#handlers.onResponse(200, [['content-type', 'application/grpc'], ...trailers], this.#answer);
+    }
+    this.#complete(stream);
+  }
+
+  // ---- ends ---------------------------------------------------------------------------------------------------------
+
+  #complete(stream: ClientHttp2Stream): void {
+    // The sandbox may answer before it has read everything, and does not want the rest.
+    if (!stream.writableFinished)
+      this.#reset(stream.writableEnded ? constants.NGHTTP2_CANCEL : constants.NGHTTP2_NO_ERROR);
+    this.#upload?.stop();
+    this.#answer.end(this.#trailers);
+    this.#done(true);
+  }
+
+  /** HX3 */
+  #giveUp(): void {
+    const phase = this.#phase;
+    if (phase === 'given-up' || phase === 'over') return;
+    this.#phase = 'given-up';
+    this.#disarm();
+    this.#upload?.stop();
+    if (phase !== 'waiting') return this.#reset(constants.NGHTTP2_CANCEL);
+    this.#queue?.delete(this);
+    queueMicrotask(() => this.#done(true));
+  }
+
+  /** Its stream is closed. When the sandbox stops working on it cannot be seen, only that it has read that it should. */
+  #linger(carrier: Carrier): void {
+    const { lingerMs } = this.request;
+    if (lingerMs === 0) return this.#done(false);
+    this.#timer = setTimeout(() => this.#done(false), lingerMs);
+    carrier.afterReading(() => this.#done(true));
+  }
+
+  /** HX1 */
+  #done(finished: boolean): void {
+    if (this.#phase === 'over') return;
+    this.#phase = 'over';
+    this.#disarm();
+    this.#handlers.onDone(finished);
+  }
+
+  /** A call may take as long as its caller wants, and be silent. Given up is only a sandbox that does not even read. */
+  #watch(carrier: Carrier): void {
+    const { headTimeoutMs } = this.request;
+    if (headTimeoutMs === 0) return;
+    this.#timer = setTimeout(() => {
+      // After a pause of this process, timers run before sockets are read.
+      const hung = (): void => void setImmediate(() => this.#onHung(carrier, timer));
+      const timer = setTimeout(hung, headTimeoutMs);
+      this.#timer = timer;
+      carrier.afterReading(() => {
+        if (this.#timer !== timer) return;
+        clearTimeout(timer);
+        this.#watch(carrier);
+      });
+    }, headTimeoutMs);
+  }
+
+  #onHung(carrier: Carrier, timer: NodeJS.Timeout): void {
+    if (this.#timer !== timer) return;
+    this.fail('timeout', new Error('the sandbox does not react'));
+    carrier.breakOff();
+  }
+
+  #disarm(): void {
+    clearTimeout(this.#timer);
+    this.#timer = undefined;
+  }
+}
+
+const trailersOfReset = (code: number): Trailers =>
+  statusTrailers(statusOfReset(code), 'the function has reset the call');

@@ -1,0 +1,68 @@
+/**
+ * The client's side of a TCP or unix connection. A server that refuses an upload answers and closes while the upload still comes. The next
+ * write then fails, and Node would destroy the socket with the answer unread: this socket reads what has arrived first.
+ */
+import { type ConnectOpts, Socket, type SocketConstructorOpts } from 'node:net';
+import { assert } from '../../lib/assert.ts';
+import { hostAndPort, type HostPort } from '../../lib/host-port.ts';
+import type { SandboxAddress } from '../../core/model/sandbox.ts';
+import type { UpstreamFailure } from '../../ports/upstream.ts';
+import type { HostNames } from './host-names.ts';
+import { reset } from '../common/reset.ts';
+import { PROBE_MS } from './tls-dial.ts';
+
+/** One for all sockets: what is kept of it must be copied. */
+const RECEIVED = Buffer.allocUnsafe(65_536);
+
+/** Failures of this process or host, not of the sandbox; those of name servers are, too. */
+const LOCAL_FAILURES = new Set(['EMFILE', 'ENFILE', 'ENOBUFS', 'ENOMEM', 'EADDRNOTAVAIL', 'EAGAIN']);
+
+export class SandboxSocket extends Socket {
+  readonly #isTcp: boolean;
+  #hasFailed = false;
+
+  /** @param onBytes gets a buffer that is overwritten after the call */
+  constructor(address: SandboxAddress, names: HostNames, onBytes: (bytes: Buffer) => void) {
+    // Unlike `data` events, this goes on after a failed write.
+    const onread = {
+      buffer: RECEIVED,
+      callback: (count: number): boolean => {
+        onBytes(RECEIVED.subarray(0, count));
+        return true;
+      },
+    };
+    const options: SocketConstructorOpts & ConnectOpts = { onread };
+    super(options);
+    this.#isTcp = address.startsWith('tcp:');
+    this.setNoDelay(true);
+    this.setKeepAlive(true, PROBE_MS);
+    this.connect({ ...socketAddress(address), lookup: names.lookup });
+  }
+
+  /** Unlike an end, a reset says that something is missing. Unix sockets have none. */
+  breakOff(): void {
+    if (this.#isTcp) reset(this);
+    else this.destroy();
+  }
+
+  override destroy(error?: Error): this {
+    const isWriteFailure = error !== undefined && 'syscall' in error && error.syscall === 'write';
+    if (!isWriteFailure || this.#hasFailed) return super.destroy(error);
+    this.#hasFailed = true;
+    // Sockets are read between two immediates.
+    setImmediate(() => setImmediate(() => super.destroy(error)));
+    return this;
+  }
+}
+
+/** What it means that no connection came about. */
+export function connectFailure(error: Error): UpstreamFailure {
+  const { code = '', syscall } = error as NodeJS.ErrnoException;
+  return LOCAL_FAILURES.has(code) || syscall === 'getaddrinfo' ? 'unsent' : 'refused';
+}
+
+export function socketAddress(address: SandboxAddress): { path: string } | HostPort {
+  if (address.startsWith('unix:')) return { path: address.slice(5) };
+  assert(address.startsWith('tcp:') && address.lastIndexOf(':') > 4, `a sandbox address, not ${address}`);
+  return hostAndPort(address.slice(4));
+}

@@ -1,0 +1,72 @@
+/**
+ * A connection to `tls:host:port`, another data plane, or to `tls:host:port/sandbox`, a sandbox behind its worker's entry
+ * (sandbox/tls-listener/entry.ts). The entry is sent the sandbox's id in a line. It answers an empty line once it is connected, or one with a reason.
+ */
+import { connect, Socket, type LookupFunction } from 'node:net';
+import type { SandboxAddress } from '../../core/model/sandbox.ts';
+import { hostAndPort } from '../../lib/host-port.ts';
+import type { Identity } from '../../tls/identity.ts';
+
+const LINE_BYTES = 512;
+const NEWLINE = 10;
+
+/** After this long without a byte, TCP asks whether the other host is still there. An answer may say nothing for hours. */
+export const PROBE_MS = 30_000;
+
+/** The reason that is no fault: the sandbox has ended. */
+export const NO_SANDBOX = 'the sandbox does not accept connections';
+
+/** The sandbox is not to blame: its backlog is full, or its worker has no descriptor left. */
+export const OVERLOADED = 'there is no room for a connection';
+
+export const isTls = (address: SandboxAddress): boolean => address.startsWith('tls:');
+
+/** @param onOpen from then on, bytes are those of the sandbox or the data plane. Nothing has reached either if the socket closes before. */
+export function dialTls(
+  address: SandboxAddress,
+  identity: Identity | undefined,
+  lookup: LookupFunction,
+  protocol: 'h2' | 'http/1.1',
+  onOpen: () => void,
+): Socket {
+  if (identity === undefined)
+    return new Socket().destroy(new Error(`${address} needs tls in this data plane's file`));
+  const [place = '', sandbox] = address.slice('tls:'.length).split('/');
+  const { host, port } = hostAndPort(place);
+  const plain = connect({
+    host,
+    port,
+    lookup,
+    noDelay: true,
+    keepAlive: true,
+    keepAliveInitialDelay: PROBE_MS,
+  });
+  const socket = identity.secure(plain, host, { ALPNProtocols: [protocol] });
+  socket.once('secureConnect', () => {
+    if (sandbox === undefined) return onOpen();
+    socket.write(`${sandbox}\n`);
+    readLine(socket, (reason) => {
+      if (reason === '') return onOpen();
+      if (reason !== NO_SANDBOX) identity.tell(`the worker at ${place} refuses this data plane: ${reason}`);
+      socket.destroy(
+        Object.assign(new Error(reason), { code: reason === OVERLOADED ? 'EAGAIN' : 'ECONNREFUSED' }),
+      );
+    });
+  });
+  return socket;
+}
+
+/** What follows the line stays in the socket, which is paused. A line that is too long destroys it. */
+export function readLine(socket: Socket, onLine: (line: string) => void): void {
+  let bytes = Buffer.alloc(0);
+  const onData = (more: Buffer): void => {
+    bytes = Buffer.concat([bytes, more]);
+    const end = bytes.indexOf(NEWLINE);
+    if ((end === -1 ? bytes.length : end) > LINE_BYTES) return void socket.destroy();
+    if (end === -1) return;
+    socket.pause().off('data', onData);
+    if (end + 1 < bytes.length) socket.unshift(bytes.subarray(end + 1));
+    onLine(bytes.toString('utf8', 0, end));
+  };
+  socket.on('data', onData);
+}

@@ -1,0 +1,143 @@
+/**
+ * One answer on its way to the caller: its head, its body, and how the body is framed (RFC 9112, section 6).
+ *
+ *   AN1  the body is as long as its head says, or the connection is broken off.
+ */
+import { STATUS_CODES } from 'node:http';
+import type { ByteSink, ByteSource, Trailers } from '../../ports/byte-stream.ts';
+import type { HeaderList } from '../../ports/http-front.ts';
+import { fieldLine, lastChunk } from '../common/h1-fields.ts';
+import type { Outbox } from '../common/outbox.ts';
+
+/** The connection, when it is this answer's turn. */
+export interface AnswerChannel {
+  readonly outbox: Outbox;
+  /** The caller reads trailers. */
+  readonly takesTrailers: boolean;
+  /**
+   * Decides whether the connection ends after this answer, and says so in the front's own headers.
+   * @param isLast it has to end
+   */
+  ownHeaders(isLast: boolean, hasDate: boolean): string;
+  /** The answer is complete. */
+  onAnswered(): void;
+  breakOff(): void;
+}
+
+export class Answer implements ByteSink {
+  readonly #channel: AnswerChannel;
+  readonly #status: number;
+  readonly #headers: HeaderList;
+  readonly #bytes: Uint8Array | undefined;
+  #source: ByteSource | undefined;
+  /** Bytes of the body that are still to come; infinite if nobody knows. */
+  #left = 0;
+  #isChunked = false;
+  #hasBody = true;
+  #isOver = false;
+  /** The end of the connection ends the body. */
+  endsWithConnection = false;
+
+  constructor(
+    channel: AnswerChannel,
+    status: number,
+    headers: HeaderList,
+    body: ByteSource | Uint8Array | undefined,
+  ) {
+    this.#channel = channel;
+    this.#status = status;
+    this.#headers = headers;
+    this.#bytes = body instanceof Uint8Array ? body : undefined;
+    this.#source = body instanceof Uint8Array ? undefined : body;
+  }
+
+  /** Sends the head, and the body as it comes. */
+  begin(method: string, isHttp10: boolean): void {
+    const { outbox } = this.#channel;
+    outbox.add(this.#head(method, isHttp10));
+    if (this.#source !== undefined) {
+      // The head does not wait for the body's first byte.
+      outbox.send();
+      this.#source.start(this);
+      return;
+    }
+    if (this.#bytes !== undefined && this.#hasBody) outbox.add(this.#bytes);
+    this.#left = 0;
+    this.end();
+  }
+
+  #head(method: string, isHttp10: boolean): string {
+    const status = this.#status;
+    let text = `HTTP/1.1 ${status} ${STATUS_CODES[status] ?? ''}\r\n`;
+    let length = this.#source === undefined ? (this.#bytes?.length ?? 0) : undefined;
+    let hasDate = false;
+    for (const [name, value] of this.#headers) {
+      switch (name) {
+        case 'connection':
+        case 'keep-alive':
+        case 'transfer-encoding':
+          continue;
+        case 'content-length':
+          length = Number(value);
+          continue;
+        case 'date':
+          hasDate = true;
+      }
+      text += fieldLine(name, value);
+    }
+    this.#hasBody = method !== 'HEAD' && status !== 204 && status !== 304;
+    if (length !== undefined) {
+      if (status !== 204) text += `content-length: ${length}\r\n`;
+    } else if (this.#hasBody) {
+      this.#isChunked = !isHttp10;
+      this.endsWithConnection = isHttp10;
+      if (this.#isChunked) text += 'transfer-encoding: chunked\r\n';
+    }
+    this.#left = length ?? Number.POSITIVE_INFINITY;
+    return `${text}${this.#channel.ownHeaders(this.endsWithConnection, hasDate)}\r\n`;
+  }
+
+  /** The socket takes more. */
+  resume(): void {
+    if (!this.#isOver) this.#source?.resume();
+  }
+
+  /** Nobody reads it. */
+  cancel(): void {
+    if (this.#isOver) return;
+    this.#isOver = true;
+    this.#source?.cancel();
+  }
+
+  write(chunk: Uint8Array): boolean {
+    if (this.#isOver) return false;
+    if (!this.#hasBody || chunk.length === 0) return true;
+    this.#left -= chunk.length;
+    if (this.#left < 0) {
+      this.#channel.breakOff();
+      return false;
+    }
+    const { outbox } = this.#channel;
+    if (this.#isChunked) outbox.add(`${chunk.length.toString(16)}\r\n`);
+    outbox.add(chunk);
+    if (this.#isChunked) outbox.add('\r\n');
+    return outbox.send();
+  }
+
+  end(trailers?: Trailers): void {
+    if (this.#isOver) return;
+    this.#isOver = true;
+    if (this.#hasBody && Number.isFinite(this.#left) && this.#left > 0) return this.#channel.breakOff();
+    const { outbox } = this.#channel;
+    if (this.#isChunked)
+      outbox.add(lastChunk(trailers !== undefined && this.#channel.takesTrailers ? trailers : undefined));
+    outbox.flush();
+    this.#channel.onAnswered();
+  }
+
+  fail(): void {
+    if (this.#isOver) return;
+    this.#isOver = true;
+    this.#channel.breakOff();
+  }
+}

@@ -1,0 +1,390 @@
+/**
+ * One connection of a caller.
+ *
+ *   CN1  answers are sent in the order of their requests;
+ *   CN2  requests run at the same time only if all of them are safe (RFC 9112, section 9.3.2);
+ *   CN3  after the answer that says `connection: close` nothing is carried out (RFC 9112, section 9.6);
+ *   CN4  a caller that still sends can read its last answer: closing a socket with unread bytes resets it.
+ */
+import type { Socket } from 'node:net';
+import { TLSSocket } from 'node:tls';
+import type { InboundRequest } from '../../ports/http-front.ts';
+import { CallerTunnel } from './caller-tunnel.ts';
+import type { Arrivals } from './arrivals.ts';
+import type { CoarseClock } from './coarse-clock.ts';
+import { inNextTurn } from '../common/fairness.ts';
+import { takesTrailers } from '../common/h1-fields.ts';
+import { HeadParser, ProtocolError } from '../common/h1-head.ts';
+import { parseRequestHead, UNREADABLE } from './h1-request-head.ts';
+import { Inbound, type Carrier } from './inbound.ts';
+import { Outbox } from '../common/outbox.ts';
+import { refusalOf } from './refusal.ts';
+import { Upload } from './upload.ts';
+import { reset } from '../common/reset.ts';
+
+export interface CallerOptions {
+  /** The component's name in the answers by which the front itself refuses. */
+  readonly component: string;
+  /** From the first byte (or the accepted connection) to the end of the head. */
+  readonly headerTimeoutMs: number;
+  /** Between two requests on a connection. */
+  readonly idleTimeoutMs: number;
+  /** Longest pause within a request body that is being read, and of a caller that does not read its response. */
+  readonly bodyIdleMs: number;
+}
+
+/** What all connections of a listener share. */
+export interface Callers {
+  readonly options: CallerOptions;
+  readonly clock: CoarseClock;
+  readonly arrivals: Arrivals;
+  readonly handler: (request: InboundRequest) => void;
+  /** The caller speaks HTTP/2, and its connection is to be served as such. */
+  readonly onHttp2: (socket: Socket) => void;
+  /** The connection has changed to another protocol. */
+  readonly onTunnel: (socket: Socket, tunnel: CallerTunnel) => void;
+  /** No new connection is accepted. */
+  isShut: boolean;
+}
+
+/** Requests of one connection that are not answered yet; more are not read. */
+const PIPELINED = 64;
+/** The rest of an unread request is discarded for as long as it keeps coming. */
+const DISCARD_IDLE_MS = 1_000;
+const DISCARD_LIMIT_MS = 30_000;
+const CONTINUE = 'HTTP/1.1 100 Continue\r\n\r\n';
+/** The first line of an HTTP/2 connection. */
+const HTTP2 = 'PRI * HTTP/2.0';
+const TOO_SLOW = { status: 408, reason: 'request-timeout' };
+const SAFE: ReadonlySet<string> = new Set(['GET', 'HEAD', 'OPTIONS']);
+
+export class CallerConnection implements Carrier {
+  readonly outbox: Outbox;
+  readonly #callers: Callers;
+  readonly #socket: Socket;
+  readonly #parser = new HeadParser('request');
+  /** Requests that are not answered yet, in order. */
+  readonly #open: Inbound[] = [];
+  /** The request whose answer ends the connection. */
+  #last: Inbound | undefined = undefined;
+  /** The body that is arriving. */
+  #upload: Upload | undefined = undefined;
+  /** Bytes behind the last request that may be open. */
+  #unread: Buffer | undefined = undefined;
+  #isPaused = false;
+  /** What came last is no HTTP, and more of it may come. */
+  #isUnreadable = false;
+  /** The last answer was sent, or the caller has left. */
+  #isEnding = false;
+  #isUsed = false;
+  /** When the last answer was complete. */
+  #usedMs: number = performance.now();
+  /** By the coarse clock: when the last bytes came; since when the head is waited for, the answer is not read, and what comes is discarded. */
+  #readMs: number;
+  #headMs: number;
+  #blockedMs: number | undefined = undefined;
+  #discardingMs: number | undefined = undefined;
+
+  constructor(callers: Callers, socket: Socket) {
+    this.#callers = callers;
+    this.#socket = socket;
+    this.outbox = new Outbox(socket);
+    this.#readMs = this.#headMs = callers.clock.nowMs;
+    socket.on('data', (bytes: Buffer) => {
+      if (!callers.arrivals.areComing) return this.#onData(bytes);
+      this.#pause();
+      callers.arrivals.postpone(() => this.#readOn(bytes));
+    });
+    socket.on('drain', () => this.#onDrain());
+    // A caller that closes its side has left.
+    socket.on('end', () => this.#onLeft());
+    socket.on('close', () => this.#onLeft());
+    socket.on('error', () => undefined);
+  }
+
+  get isEncrypted(): boolean {
+    return this.#socket instanceof TLSSocket;
+  }
+
+  get remoteAddress(): string {
+    return this.#socket.remoteAddress ?? '';
+  }
+
+  // ---- requests -----------------------------------------------------------------------------------------------------
+
+  #readOn(bytes: Buffer): void {
+    this.#resume();
+    this.#onData(bytes);
+  }
+
+  #onData(bytes: Buffer): void {
+    this.#readMs = this.#callers.clock.nowMs;
+    try {
+      let at = 0;
+      while (at < bytes.length && !this.#isEnding && !this.#socket.destroyed) {
+        if (this.#upload !== undefined) at = this.#readUpload(this.#upload, bytes, at);
+        else if (this.#last !== undefined && this.#last.tunnel === undefined) return;
+        else if (this.#isFull) return this.#keep(bytes.subarray(at));
+        else at = this.#readHead(bytes, at);
+      }
+    } catch (error) {
+      if (!(error instanceof ProtocolError)) throw error;
+      this.#onUnreadable(error);
+    }
+  }
+
+  /** Nothing more is read for now. What comes behind a request for another protocol may be in that one. */
+  get #isFull(): boolean {
+    return this.#open.length >= PIPELINED || this.#open.at(-1)?.tunnel !== undefined;
+  }
+
+  #keep(bytes: Buffer): void {
+    this.#unread = this.#unread === undefined ? bytes : Buffer.concat([this.#unread, bytes]);
+    this.#pause();
+  }
+
+  #readHead(bytes: Buffer, from: number): number {
+    if (!this.#parser.isBegun && this.#isUsed) this.#headMs = this.#readMs;
+    const at = this.#parser.read(bytes, from);
+    if (!this.#parser.isComplete) return at;
+    const message = this.#parser.take();
+    if (message.startLine === HTTP2 && !this.#isUsed && !this.isEncrypted) return this.#handOver(bytes, at);
+    this.#isUsed = true;
+    const head = parseRequestHead(message);
+    if (head.isChunked || (head.contentLength ?? 0) > 0) {
+      const resume = (): void => {
+        this.#resume();
+        this.#sendContinue();
+      };
+      this.#upload = new Upload(head, () => this.#pause(), resume);
+    }
+    const { clock, options } = this.#callers;
+    const tunnel =
+      head.upgrade === undefined
+        ? undefined
+        : new CallerTunnel(this.#socket, this.outbox, clock, options.bodyIdleMs);
+    const inbound = new Inbound(head, this, this.#upload, tunnel);
+    if (!head.keepAlive) this.#last = inbound;
+    this.#open.push(inbound);
+    this.#begin();
+    return at;
+  }
+
+  /** The caller knows that we speak HTTP/2 (RFC 9113, section 3.3). @returns that nothing is left to read here */
+  #handOver(bytes: Buffer, at: number): number {
+    this.#isEnding = true;
+    const socket = this.#socket;
+    socket.removeAllListeners('data').pause();
+    socket.unshift(Buffer.concat([Buffer.from(`${HTTP2}\r\n\r\n`), bytes.subarray(at)]));
+    this.#callers.onHttp2(socket);
+    return bytes.length;
+  }
+
+  #readUpload(upload: Upload, bytes: Buffer, from: number): number {
+    const at = upload.read(bytes, from);
+    if (upload.isComplete) {
+      this.#upload = undefined;
+      if (!this.#isEnding) this.#discardingMs = undefined;
+      this.#resume();
+    }
+    return at;
+  }
+
+  /** CN2: passes requests to the role. */
+  #begin(): void {
+    for (let next = this.#startable(); next !== undefined; next = this.#startable()) {
+      next.isBegun = true;
+      this.#callers.handler(next);
+    }
+  }
+
+  #startable(): Inbound | undefined {
+    for (const inbound of this.#open) {
+      const isSafe = SAFE.has(inbound.method);
+      if (!inbound.isBegun) return isSafe || inbound === this.#open[0] ? inbound : undefined;
+      if (!isSafe) return undefined;
+    }
+    return undefined;
+  }
+
+  /** Bytes that are no HTTP. The error is answered in its turn, and earlier requests before it. */
+  #onUnreadable(error: ProtocolError): void {
+    const upload = this.#upload;
+    const broken = this.#open.at(-1);
+    if (upload !== undefined) {
+      this.#upload = undefined;
+      // Its request was answered before, so nobody waits for another answer.
+      if (broken?.upload !== upload) return this.#end(true);
+      const isAnswering = broken.answer !== undefined && broken === this.#open[0];
+      broken.leave('left', error);
+      if (isAnswering) return this.breakOff();
+      this.#open.pop();
+    }
+    const { status, headers, body } = refusalOf(error, this.#callers.options.component);
+    const refused = new Inbound(UNREADABLE, this);
+    refused.isBegun = true;
+    this.#last = refused;
+    this.#isUnreadable = true;
+    this.#open.push(refused);
+    refused.respond(status, headers, body);
+  }
+
+  // ---- answers ------------------------------------------------------------------------------------------------------
+
+  /** CN1 */
+  onAnswer(inbound: Inbound): void {
+    if (inbound === this.#open[0]) inbound.send();
+    // What comes later is not carried out, however long earlier answers take.
+    else if (this.#callers.isShut && inbound === this.#open.at(-1)) this.#last = inbound;
+  }
+
+  onInterim(inbound: Inbound): void {
+    if (inbound === this.#open[0] && !this.#socket.writableNeedDrain) inbound.send();
+  }
+
+  onSwitch(inbound: Inbound, tunnel: CallerTunnel): void {
+    const early = this.#unread;
+    this.#unread = undefined;
+    this.#isEnding = true;
+    this.#open.length = 0;
+    this.#socket.removeAllListeners('data');
+    this.#callers.onTunnel(this.#socket, tunnel);
+    tunnel.open(early, (error) => inbound.leave('left', error));
+  }
+
+  get takesTrailers(): boolean {
+    return takesTrailers(this.#open[0]?.headers ?? []);
+  }
+
+  ownHeaders(isLast: boolean, hasDate: boolean): string {
+    const { clock, isShut, options } = this.#callers;
+    const [inbound] = this.#open;
+    const isAbandoned = inbound !== undefined && this.#leavesRest(inbound);
+    if (isLast || isAbandoned || (isShut && this.#open.length === 1)) this.#last = inbound;
+    const date = hasDate ? '' : clock.date;
+    return this.#last === inbound
+      ? `${date}connection: close\r\n`
+      : `${date}connection: keep-alive\r\nkeep-alive: timeout=${Math.floor(options.idleTimeoutMs / 1_000)}\r\n`;
+  }
+
+  /** The rest of its body is too large to be read, or may never come. */
+  #leavesRest({ upload, isStalled }: Inbound): boolean {
+    return upload !== undefined && !upload.isComplete && (isStalled || !upload.isWorthReading);
+  }
+
+  onAnswered(): void {
+    const answered = this.#open.shift();
+    this.#usedMs = performance.now();
+    if (this.#upload !== undefined && answered?.upload === this.#upload) {
+      this.#discardingMs = this.#callers.clock.nowMs;
+      this.#upload.body.cancel();
+    }
+    if (answered === this.#last) return this.#end(this.#isUnreadable || this.#upload !== undefined);
+    // The caller has left, which `close` will say.
+    if (!this.#socket.writable) return;
+    this.#sendContinue();
+    this.#open[0]?.send();
+    this.#begin();
+    const unread = this.#unread;
+    if (unread === undefined || this.#isFull) return;
+    this.#unread = undefined;
+    this.#readOn(unread);
+  }
+
+  /** To the caller whose turn it is, if it waits for that and somebody reads its body. */
+  #sendContinue(): void {
+    const [inbound] = this.#open;
+    const upload = inbound?.upload;
+    if (upload?.isHeldBack !== true || !upload.isWanted || inbound?.answer !== undefined) return;
+    upload.isHeldBack = false;
+    this.outbox.add(CONTINUE);
+    this.outbox.flush();
+  }
+
+  #onDrain(): void {
+    this.#blockedMs = undefined;
+    const answer = this.#open[0]?.answer;
+    if (answer !== undefined) inNextTurn(() => answer.resume());
+  }
+
+  // ---- ends ---------------------------------------------------------------------------------------------------------
+
+  /** CN3, CN4 @param mayStillSend what comes is read and discarded for a while */
+  #end(mayStillSend: boolean): void {
+    this.#isEnding = true;
+    if (!mayStillSend) return this.#socket.destroySoon();
+    this.#discardingMs = this.#callers.clock.nowMs;
+    this.#resume();
+    this.#socket.end();
+  }
+
+  breakOff(): void {
+    // Where the end of the connection ends the answer, only a reset shows that it is incomplete.
+    const isLost = this.#open[0]?.answer?.endsWithConnection === true;
+    if (isLost) reset(this.#socket);
+    else this.#socket.destroy();
+  }
+
+  #onLeft(): void {
+    this.#isEnding = true;
+    const error = new Error('the caller left');
+    for (const inbound of this.#open.splice(0)) inbound.leave('left', error);
+  }
+
+  /** The last request is to come within this time. */
+  closeIfIdle(unusedMs: number): void {
+    const isWithin = this.#open.length > 0 || this.#upload !== undefined || this.#parser.isBegun;
+    if (isWithin || this.#isPaused || this.#isEnding) return;
+    if (performance.now() - this.#usedMs >= unusedMs) this.#socket.destroySoon();
+  }
+
+  /** Ends what has taken too long. Called in regular intervals. */
+  check(): void {
+    const { clock, options } = this.#callers;
+    const socket = this.#socket;
+    if (socket.writableLength === 0) this.#blockedMs = undefined;
+    else this.#blockedMs ??= clock.nowMs;
+    if (this.#blockedMs !== undefined && clock.isOver(this.#blockedMs, options.bodyIdleMs)) this.breakOff();
+    else if (this.#discardingMs !== undefined) {
+      const isSilent = clock.isOver(this.#readMs, DISCARD_IDLE_MS);
+      if (isSilent || clock.isOver(this.#discardingMs, DISCARD_LIMIT_MS)) socket.destroy();
+    } else if (!this.#isEnding) this.#checkRequest();
+  }
+
+  #checkRequest(): void {
+    const { clock, options } = this.#callers;
+    if (this.#upload?.isWanted === true) {
+      if (clock.isOver(this.#readMs, options.bodyIdleMs)) this.#onStalled();
+    } else if (this.#parser.isBegun || !this.#isUsed) {
+      if (clock.isOver(this.#headMs, options.headerTimeoutMs)) this.#onHeadTimeout();
+    } else this.closeIfIdle(options.idleTimeoutMs);
+  }
+
+  #onStalled(): void {
+    const inbound = this.#open.at(-1);
+    // The caller cannot get another answer, and the one that has begun cannot be completed.
+    if (inbound === undefined || inbound.answer !== undefined) return this.breakOff();
+    inbound.leave('stalled', new Error('the request body made no progress'));
+  }
+
+  #onHeadTimeout(): void {
+    // Earlier requests are answered, and the connection ends after them.
+    if (this.#open.length > 0) this.#last ??= this.#open.at(-1);
+    else this.#onUnreadable(new ProtocolError('the head of the request did not arrive in time', TOO_SLOW));
+  }
+
+  // ---- flow ---------------------------------------------------------------------------------------------------------
+
+  #pause(): void {
+    if (this.#isPaused) return;
+    this.#isPaused = true;
+    this.#socket.pause();
+  }
+
+  #resume(): void {
+    this.#readMs = this.#callers.clock.nowMs;
+    if (!this.#isPaused) return;
+    this.#isPaused = false;
+    this.#socket.resume();
+  }
+}

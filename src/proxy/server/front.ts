@@ -1,0 +1,209 @@
+/**
+ * The listener for callers, over plain sockets. Closing a listener resets what the kernel has accepted and the process has not; closing an
+ * idle connection resets a request that has arrived and was not read; and a caller that is about to use one cannot know that it is closed.
+ * Therefore:
+ *
+ *   HC1  requests that had arrived when closing began are served;
+ *   HC2  once no new connection is accepted, each answer is the last on its connection and says so;
+ *   HC3  a recently used connection waits for its next request; any other is closed at once, as callers prefer recently used ones (the
+ *        `keepalive_min_timeout` of nginx);
+ *   HC4  when the grace is over, all connections are closed.
+ */
+import { createServer, type AddressInfo, type Server, type ServerOpts, type Socket } from 'node:net';
+import { setImmediate as turn } from 'node:timers/promises';
+import { createServer as createTlsServer, TLSSocket, type TlsOptions } from 'node:tls';
+import { BatonError } from '../../lib/errors.ts';
+import type { HttpFront, InboundRequest } from '../../ports/http-front.ts';
+import { SERVER_OPTIONS, type Identity } from '../../tls/identity.ts';
+import { Arrivals } from './arrivals.ts';
+import { CallerConnection, type CallerOptions, type Callers } from './caller-connection.ts';
+import { CoarseClock } from './coarse-clock.ts';
+import { H2Connection } from './h2-connection.ts';
+import { PROBE_MS } from '../client/tls-dial.ts';
+import type { Certificates } from './tls.ts';
+
+export interface FrontOptions extends CallerOptions {
+  /** The setting to name when the port is taken. */
+  readonly portSetting: string;
+  readonly maxConnections: number;
+  /** What one HTTP/2 connection may ask for at a time; browsers use up to 100. */
+  readonly streamsPerConnection: number;
+  /** For TLS, which is not spoken without them. */
+  readonly certificates: Certificates | undefined;
+  /** Instead of them, for TLS with other data planes and nobody else. */
+  readonly identity?: Identity | undefined;
+  /** When the front closes: how long a connection that was used lately waits for its last request. */
+  readonly lastCallMs: number;
+}
+
+type Connection = Pick<CallerConnection, 'check' | 'closeIfIdle' | 'breakOff'>;
+
+export const FRONT_DEFAULTS: FrontOptions = {
+  component: 'data-plane',
+  portSetting: 'listen.port',
+  headerTimeoutMs: 10_000,
+  idleTimeoutMs: 75_000,
+  bodyIdleMs: 30_000,
+  maxConnections: 50_000,
+  streamsPerConnection: 250,
+  certificates: undefined,
+  lastCallMs: 250,
+};
+
+const PROTOCOLS = ['h2', 'http/1.1'];
+/** Connections that wait to be accepted, one in a turn of the loop; the system may allow less. */
+const BACKLOG = 4_096;
+/** Between two looks for what has taken too long. */
+const SWEEP_MS = 500;
+const CLOSING_SWEEP_MS = 25;
+/** The loop accepts one connection in a turn. After this time new callers are refused, even if they keep coming. */
+const QUIET_LIMIT_MS = 1_000;
+/** Two, because the first may be the rest of a turn that had already begun. */
+const QUIET_TURNS = 2;
+
+export class SocketFront implements HttpFront {
+  readonly #options: FrontOptions;
+  readonly #connections = new Map<Socket, Connection>();
+  readonly #sweepMs: number;
+  readonly #clock: CoarseClock;
+  #listening: { readonly server: Server; readonly callers: Callers } | undefined = undefined;
+  #sweeping: NodeJS.Timeout | undefined = undefined;
+  #accepted = 0;
+  #closed: Promise<void> | undefined = undefined;
+  /** The grace is over. */
+  #isOver = false;
+
+  constructor(options: Partial<FrontOptions> = {}) {
+    this.#options = { ...FRONT_DEFAULTS, ...options };
+    const { headerTimeoutMs, idleTimeoutMs, bodyIdleMs } = this.#options;
+    this.#sweepMs = Math.min(SWEEP_MS, Math.ceil(Math.min(headerTimeoutMs, idleTimeoutMs, bodyIdleMs) / 4));
+    this.#clock = new CoarseClock(this.#sweepMs);
+  }
+
+  /** Connections open now, for tests. */
+  get connections(): number {
+    return this.#connections.size;
+  }
+
+  listen(
+    address: { host: string; port: number },
+    handler: (request: InboundRequest) => void,
+  ): Promise<{ port: number }> {
+    const { maxConnections, portSetting, streamsPerConnection } = this.#options;
+    const callers: Callers = {
+      options: this.#options,
+      clock: this.#clock,
+      arrivals: new Arrivals(),
+      handler,
+      onHttp2: (socket) =>
+        void this.#connections.set(socket, new H2Connection(callers, socket, streamsPerConnection)),
+      onTunnel: (socket, tunnel) => void this.#connections.set(socket, tunnel),
+      isShut: false,
+    };
+    const server = this.#createServer((socket) => this.#accept(callers, socket));
+    server.on('connection', () => callers.arrivals.accepted());
+    server.maxConnections = maxConnections;
+    this.#listening = { server, callers };
+    this.#sweep(this.#sweepMs, (connection) => connection.check());
+    return new Promise((resolve, reject) => {
+      server.once('error', (cause) => {
+        clearInterval(this.#sweeping);
+        reject(
+          new BatonError('io', `cannot listen on ${address.host}:${address.port}`, {
+            fields: { path: portSetting },
+            hint: `set ${portSetting} to a free port, or to 0`,
+            cause,
+          }),
+        );
+      });
+      server.listen({ port: address.port, host: address.host, backlog: BACKLOG }, () => {
+        server.removeAllListeners('error');
+        server.on('error', () => undefined);
+        resolve({ port: (server.address() as AddressInfo).port });
+      });
+    });
+  }
+
+  #createServer(onConnection: (socket: Socket) => void): Server {
+    const { certificates, identity, headerTimeoutMs } = this.#options;
+    const socketOptions = { noDelay: true, keepAlive: true, keepAliveInitialDelay: PROBE_MS };
+    if (identity !== undefined) {
+      const onPeer = (socket: TLSSocket): void => {
+        if (identity.refusalOf(socket, 'data-plane') === undefined) onConnection(socket);
+        else socket.destroy();
+      };
+      return identity.serve(
+        createTlsServer({ ...socketOptions, ...SERVER_OPTIONS, ALPNProtocols: PROTOCOLS }, onPeer),
+      );
+    }
+    if (certificates === undefined) return createServer(socketOptions, onConnection);
+    const options: TlsOptions & ServerOpts = {
+      ...socketOptions,
+      ALPNProtocols: PROTOCOLS,
+      handshakeTimeout: headerTimeoutMs,
+      SNICallback: (name, answer) => answer(null, certificates.contextFor(name)),
+    };
+    const server = createTlsServer(options, onConnection);
+    // Node leaves a connection open whose handshake has timed out.
+    server.on('tlsClientError', (_error, socket) => socket.destroy());
+    certificates.serve(server);
+    return server;
+  }
+
+  #accept(callers: Callers, socket: Socket): void {
+    this.#accepted++;
+    if (this.#isOver) return void socket.destroy();
+    socket.once('close', () => this.#connections.delete(socket));
+    if (socket instanceof TLSSocket && socket.alpnProtocol === 'h2') callers.onHttp2(socket);
+    else this.#connections.set(socket, new CallerConnection(callers, socket));
+  }
+
+  /** Timers run before sockets are read, so after a pause of this process judgement waits for what has arrived. */
+  #sweep(everyMs: number, judge: (connection: Connection) => void): void {
+    clearInterval(this.#sweeping);
+    const judgeAll = (): void => {
+      for (const connection of this.#connections.values()) judge(connection);
+    };
+    this.#sweeping = setInterval(() => {
+      this.#clock.tick();
+      setImmediate(judgeAll);
+    }, everyMs);
+  }
+
+  /** A second call may shorten the grace of the first. */
+  async close(graceMs: number): Promise<void> {
+    const limit = setTimeout(() => this.#breakOff(), graceMs);
+    await (this.#closed ??= this.#close());
+    clearTimeout(limit);
+  }
+
+  async #close(): Promise<void> {
+    if (this.#listening === undefined) return;
+    const { server, callers } = this.#listening;
+    await this.#untilQuiet();
+    const closed = new Promise<void>((resolve) => server.close(() => resolve()));
+    callers.isShut = true;
+    this.#sweep(Math.min(CLOSING_SWEEP_MS, this.#sweepMs), (connection) => {
+      connection.check();
+      connection.closeIfIdle(this.#options.lastCallMs);
+    });
+    await closed;
+    clearInterval(this.#sweeping);
+  }
+
+  /** HC1: resolves after a whole turn of the event loop without a new connection. */
+  async #untilQuiet(): Promise<void> {
+    const limitMs = performance.now() + QUIET_LIMIT_MS;
+    for (let quiet = 0; quiet < QUIET_TURNS && performance.now() < limitMs;) {
+      const before = this.#accepted;
+      await turn();
+      quiet = this.#accepted === before ? quiet + 1 : 0;
+    }
+  }
+
+  /** HC4 */
+  #breakOff(): void {
+    this.#isOver = true;
+    for (const connection of this.#connections.values()) connection.breakOff();
+  }
+}

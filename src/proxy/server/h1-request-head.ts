@@ -1,0 +1,177 @@
+/** What a caller's request head means: framing, authority, and whether its connection goes on. */
+import { METHODS } from 'node:http';
+import type { HeaderList } from '../../ports/http-front.ts';
+import { type Head, ProtocolError } from '../common/h1-head.ts';
+
+export interface RequestHead {
+  readonly method: string;
+  /** Origin form. */
+  readonly target: string;
+  readonly host: string;
+  readonly headers: HeaderList;
+  readonly isChunked: boolean;
+  readonly contentLength: number | undefined;
+  readonly isHttp10: boolean;
+  /** The caller wants to send another request. */
+  readonly keepAlive: boolean;
+  /** The caller waits for `100 Continue` before it sends the body. */
+  readonly expectsContinue: boolean;
+  /** The protocol that it asks to change to. */
+  readonly upgrade: string | undefined;
+}
+
+/** Stands for a request that could not be read. */
+export const UNREADABLE: RequestHead = {
+  method: '',
+  target: '',
+  host: '',
+  headers: [],
+  isChunked: false,
+  contentLength: undefined,
+  isHttp10: false,
+  keepAlive: false,
+  expectsContinue: false,
+  upgrade: undefined,
+};
+
+const LINE = /^([!#$%&'*+\-.^_`|~0-9A-Za-z]+) ([\x21-\x7e]+) HTTP\/([0-9]\.[0-9])$/;
+const HOST = /^(?:[a-z0-9_.~-]+|\[[0-9a-f:.]+\])(?::[0-9]{1,5})?$/;
+const LENGTH = /^[0-9]{1,15}$/;
+const ABSOLUTE = /^http:\/\/([^/?#]+)([/?].*)?$/i;
+/** Those that sandboxes on Node can read. */
+const KNOWN: ReadonlySet<string> = new Set(METHODS);
+const PROTOCOL = /^[!#$%&'*+\-./^_`|~0-9A-Za-z]+$/;
+/** A caller could speak HTTP to a sandbox through these, past every check. */
+const MORE_HTTP = /^(?:h2|h3|http|tls)/i;
+
+/** The headers that the front itself acts on. */
+interface Own {
+  host: string | undefined;
+  length: string | undefined;
+  encoding: string | undefined;
+  connection: string;
+  expect: string;
+  upgrade: string;
+}
+
+/** @throws ProtocolError */
+export function parseRequestHead({ startLine, headers }: Head): RequestHead {
+  const [, method = '', target = '', version = ''] = LINE.exec(startLine) ?? [];
+  if (version === '') throw new ProtocolError('malformed request line');
+  if (version.startsWith('2'))
+    throw new ProtocolError('HTTP/2 has no request line', { status: 505, reason: 'unsupported' });
+  if (version !== '1.1' && version !== '1.0') throw new ProtocolError(`there is no HTTP/${version}`);
+  if (!KNOWN.has(method)) throw new ProtocolError('unknown method');
+  if (method === 'CONNECT')
+    throw new ProtocolError('CONNECT: not supported', { status: 501, reason: 'unsupported' });
+  const isHttp10 = version === '1.0';
+  const own = ownHeaders(headers);
+  const contentLength = checkFraming(own, isHttp10);
+  if (own.host === undefined && !isHttp10) throw new ProtocolError('Host is missing');
+  if (own.host !== undefined && own.host !== '' && !HOST.test(own.host))
+    throw new ProtocolError('malformed Host');
+  const called = locate(method, target, own.host ?? '', headers);
+  return {
+    method,
+    target: called.target,
+    host: called.authority.replace(/:[0-9]*$/, ''),
+    headers,
+    isChunked: own.encoding !== undefined,
+    contentLength,
+    isHttp10,
+    keepAlive: keepsAlive(own.connection, isHttp10),
+    expectsContinue: expectsContinue(own.expect, isHttp10),
+    upgrade: own.upgrade === '' || isHttp10 ? undefined : otherProtocol(own),
+  };
+}
+
+function ownHeaders(headers: HeaderList): Own {
+  const own: Own = {
+    host: undefined,
+    length: undefined,
+    encoding: undefined,
+    connection: '',
+    expect: '',
+    upgrade: '',
+  };
+  for (const [name, value] of headers) {
+    switch (name) {
+      case 'host':
+        if (own.host !== undefined) throw new ProtocolError('two Host headers');
+        own.host = value.toLowerCase();
+        break;
+      case 'content-length':
+        if (own.length !== undefined) throw new ProtocolError('repeated Content-Length');
+        own.length = value;
+        break;
+      case 'transfer-encoding':
+        if (own.encoding !== undefined) throw new ProtocolError('repeated Transfer-Encoding');
+        own.encoding = value.toLowerCase();
+        break;
+      case 'connection':
+        own.connection += `,${value.toLowerCase()}`;
+        break;
+      case 'expect':
+        own.expect = value.toLowerCase();
+        break;
+      case 'upgrade':
+        own.upgrade += `,${value}`;
+        break;
+    }
+  }
+  return own;
+}
+
+/** One way to frame the body, or none (RFC 9112, section 6.3). @returns the declared length */
+function checkFraming({ length, encoding }: Own, isHttp10: boolean): number | undefined {
+  if (encoding !== undefined) {
+    if (encoding !== 'chunked') throw new ProtocolError('Transfer-Encoding must be chunked');
+    if (isHttp10) throw new ProtocolError('Transfer-Encoding in HTTP/1.0');
+    if (length !== undefined) throw new ProtocolError('Content-Length beside Transfer-Encoding');
+  }
+  if (length === undefined) return undefined;
+  if (!LENGTH.test(length)) throw new ProtocolError('malformed Content-Length');
+  return Number(length);
+}
+
+/** The authority of an absolute target counts, whatever Host says (RFC 9112, section 3.2.2). */
+function locate(
+  method: string,
+  target: string,
+  host: string,
+  headers: [string, string][],
+): { readonly target: string; readonly authority: string } {
+  if (target.startsWith('/') || (target === '*' && method === 'OPTIONS')) return { target, authority: host };
+  const [, named = '', rest = '/'] = ABSOLUTE.exec(target) ?? [];
+  const authority = named.toLowerCase();
+  if (!HOST.test(authority)) throw new ProtocolError('malformed request target');
+  const at = headers.findIndex(([name]) => name === 'host');
+  headers.splice(Math.max(0, at), at === -1 ? 0 : 1, ['host', authority]);
+  return { target: rest.startsWith('/') ? rest : `/${rest}`, authority };
+}
+
+function keepsAlive(connection: string, isHttp10: boolean): boolean {
+  if (connection === '') return !isHttp10;
+  const options = optionsOf(connection);
+  return !options.has('close') && (!isHttp10 || options.has('keep-alive'));
+}
+
+function optionsOf(connection: string): ReadonlySet<string> {
+  return new Set(connection.split(',').map((option) => option.trim()));
+}
+
+/** The first that may be passed on. An upgrade may always be ignored (RFC 9110, section 7.8), and is beside a body: that would have to be sent first. */
+function otherProtocol({ upgrade, connection, encoding, length }: Own): string | undefined {
+  const hasBody = encoding !== undefined || Number(length ?? 0) > 0;
+  if (hasBody || !optionsOf(connection).has('upgrade')) return undefined;
+  const protocols = upgrade.split(',').map((protocol) => protocol.trim());
+  return protocols.find((protocol) => PROTOCOL.test(protocol) && !MORE_HTTP.test(protocol));
+}
+
+function expectsContinue(expect: string, isHttp10: boolean): boolean {
+  // RFC 9110, section 10.1.1: HTTP/1.0 has no expectations.
+  if (expect === '' || isHttp10) return false;
+  if (expect !== '100-continue')
+    throw new ProtocolError('Expect: only 100-continue can be met', { status: 417, reason: 'unsupported' });
+  return true;
+}

@@ -1,0 +1,105 @@
+/**
+ * One HTTP/2 connection of a caller (RFC 9113). Frames, flow control and header compression are `node:http2`'s; requests obey the rules of
+ * HTTP/1.1 (h1-request-head.ts), because sandboxes are called by it, except for gRPC.
+ */
+import {
+  constants,
+  performServerHandshake,
+  type ServerHttp2Session,
+  type ServerHttp2Stream,
+} from 'node:http2';
+import type { Socket } from 'node:net';
+import { limits } from '../../lib/limits.ts';
+import type { Callers } from './caller-connection.ts';
+import { ProtocolError } from '../common/h1-head.ts';
+import { parseRequestHead } from './h1-request-head.ts';
+import { H2Inbound } from './h2-inbound.ts';
+import { MOST_RESETS } from '../client/h2-session.ts';
+import { refusalOf } from './refusal.ts';
+
+/** What a stream may take: its window in both directions. */
+const STREAMS_PER_MIB = 8;
+
+export class H2Connection {
+  readonly #callers: Callers;
+  readonly #session: ServerHttp2Session;
+  readonly #open = new Set<H2Inbound>();
+  readonly #socket: Socket;
+  readonly #remoteAddress: string;
+  #isUsed = false;
+  #resets = 0;
+  #usedMs: number = performance.now();
+
+  constructor(callers: Callers, socket: Socket, maxConcurrentStreams: number) {
+    this.#callers = callers;
+    this.#socket = socket;
+    this.#remoteAddress = socket.remoteAddress ?? '';
+    this.#session = performServerHandshake(socket, {
+      // In MiB: all streams may be half read.
+      maxSessionMemory: Math.ceil(maxConcurrentStreams / STREAMS_PER_MIB),
+      maxHeaderListPairs: limits.requestHeaderCount,
+      settings: { maxConcurrentStreams, maxHeaderListSize: limits.requestHeaderBytes },
+    });
+    this.#session.on('stream', (stream: ServerHttp2Stream, _headers: object, _flags: number, raw: string[]) =>
+      this.#onStream(stream, raw),
+    );
+    this.#session.on('error', () => undefined);
+  }
+
+  #onStream(stream: ServerHttp2Stream, raw: readonly string[]): void {
+    stream.on('error', () => undefined);
+    try {
+      const head = parseRequestHead(headOf(raw));
+      const inbound = new H2Inbound(head, stream, this.#remoteAddress, this.#callers);
+      this.#open.add(inbound);
+      this.#isUsed = true;
+      stream.once('close', () => {
+        this.#open.delete(inbound);
+        this.#usedMs = performance.now();
+        // In the next turn: what is read just now may hold more of this session, and Node aborts if it is gone (nodejs/node#64850).
+        if (stream.rstCode !== constants.NGHTTP2_NO_ERROR && ++this.#resets === MOST_RESETS)
+          setImmediate(() => this.#session.close());
+      });
+      this.#callers.handler(inbound);
+    } catch (error) {
+      if (!(error instanceof ProtocolError)) throw error;
+      const { status, headers, body } = refusalOf(error, this.#callers.options.component);
+      stream.respond({ ':status': status, ...Object.fromEntries(headers) });
+      stream.end(body);
+    }
+  }
+
+  check(): void {
+    for (const inbound of this.#open) inbound.check();
+    const { idleTimeoutMs, headerTimeoutMs } = this.#callers.options;
+    this.closeIfIdle(this.#isUsed ? idleTimeoutMs : headerTimeoutMs);
+  }
+
+  /** Says that no further request is taken; those that run are answered. */
+  closeIfIdle(unusedMs: number): void {
+    if (this.#session.closed) return;
+    const isUnused = this.#open.size === 0 && performance.now() - this.#usedMs >= unusedMs;
+    if (isUnused || this.#callers.isShut) this.#session.close();
+  }
+
+  /** Not by `session.destroy()`: with unsent bytes, Node 20 may never return from that. */
+  breakOff(): void {
+    this.#socket.destroy();
+  }
+}
+
+/** As HTTP/1.1 says it. Cookies may come in pieces (RFC 9113, section 8.2.3). */
+function headOf(raw: readonly string[]): { startLine: string; headers: [string, string][] } {
+  const pseudo: Record<string, string> = {};
+  const headers: [string, string][] = [];
+  const cookies: string[] = [];
+  for (let i = 0; i + 1 < raw.length; i += 2) {
+    const [name = '', value = ''] = [raw[i], raw[i + 1]];
+    if (name.startsWith(':')) pseudo[name] = value;
+    else if (name === 'cookie') cookies.push(value);
+    else if (name !== 'host' || pseudo[':authority'] === undefined) headers.push([name, value]);
+  }
+  if (pseudo[':authority'] !== undefined) headers.unshift(['host', pseudo[':authority']]);
+  if (cookies.length > 0) headers.push(['cookie', cookies.join('; ')]);
+  return { startLine: `${pseudo[':method'] ?? ''} ${pseudo[':path'] ?? ''} HTTP/1.1`, headers };
+}

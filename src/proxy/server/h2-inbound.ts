@@ -1,0 +1,206 @@
+/** One request of an HTTP/2 connection, behind the port. */
+import { constants, type OutgoingHttpHeaders, type ServerHttp2Stream } from 'node:http2';
+import type { ByteSink, ByteSource, Trailers } from '../../ports/byte-stream.ts';
+import type { HeaderList, InboundRequest } from '../../ports/http-front.ts';
+import { BodyPipe } from '../common/body-pipe.ts';
+import type { Callers } from './caller-connection.ts';
+import { inNextTurn } from '../common/fairness.ts';
+import { isGrpc } from '../common/grpc-calls.ts';
+import { passableTrailers, takesTrailers } from '../common/h1-fields.ts';
+import type { RequestHead } from './h1-request-head.ts';
+import { fieldsOf, listOf } from '../common/h2-fields.ts';
+
+const NO_BODY: ReadonlySet<number> = new Set([204, 205, 304]);
+/** Above it a status is invalid, and means as much as a 500 (RFC 9110, section 15). `node:http2` throws for it. */
+const LAST_STATUS = 599;
+
+/** One for all: a new one would note its stack for each request. */
+const CALLER_LEFT = new Error('the caller left');
+
+export class H2Inbound implements InboundRequest, ByteSink {
+  readonly method: string;
+  readonly target: string;
+  readonly host: string;
+  readonly headers: HeaderList;
+  readonly contentLength: number | undefined;
+  readonly remoteAddress: string;
+  readonly isEncrypted: boolean;
+  readonly isGrpc: boolean;
+  readonly body: BodyPipe | undefined;
+  readonly #takesTrailers: boolean;
+  readonly #stream: ServerHttp2Stream;
+  readonly #callers: Callers;
+  /** The answer's head, until something follows it: a gRPC error is a head that ends the stream. */
+  #head: OutgoingHttpHeaders | undefined;
+  #hasTrailers = false;
+  #trailers: Trailers = [];
+  /** The answer's body. */
+  #source: ByteSource | undefined;
+  /** Bytes of it that its content-length still promises. */
+  #left = Number.POSITIVE_INFINITY;
+  #onGone: ((how: 'left' | 'stalled') => void) | undefined;
+  #gone: 'left' | 'stalled' | undefined;
+  #isOver = false;
+  /** By the coarse clock: since when somebody waits for the caller to send, or to read. */
+  #waitingMs: number | undefined;
+
+  constructor(head: RequestHead, stream: ServerHttp2Stream, remoteAddress: string, callers: Callers) {
+    this.method = head.method;
+    this.target = head.target;
+    this.host = head.host;
+    this.headers = head.headers;
+    this.contentLength = head.contentLength;
+    this.remoteAddress = remoteAddress;
+    this.isEncrypted = stream.session?.encrypted === true;
+    this.isGrpc = isGrpc(head.headers);
+    this.#takesTrailers = this.isGrpc || takesTrailers(head.headers);
+    this.#stream = stream;
+    this.#callers = callers;
+    this.body = stream.endAfterHeaders ? undefined : this.#readBody(head.expectsContinue);
+    stream.on('drain', () => {
+      this.#waitingMs = undefined;
+      inNextTurn(() => this.#source?.resume());
+    });
+    stream.once('finish', () => {
+      if (!this.#hasTrailers) this.#dropRest();
+    });
+    stream.once('wantTrailers', () => {
+      stream.sendTrailers(fieldsOf(this.#trailers));
+      // They are sent in the next turn.
+      setImmediate(() => this.#dropRest());
+    });
+    // A stream that the caller has reset is only closed when its body has been read.
+    stream.once('aborted', () => this.#leave('left'));
+    stream.once('close', () => this.#leave('left'));
+  }
+
+  #readBody(expectsContinue: boolean): BodyPipe {
+    const stream = this.#stream;
+    let isHeldBack = expectsContinue;
+    const pipe = new BodyPipe(
+      (flowing) => {
+        this.#waitingMs = flowing ? this.#callers.clock.nowMs : undefined;
+        if (!flowing) {
+          stream.pause();
+          return;
+        }
+        if (isHeldBack && !stream.headersSent) stream.additionalHeaders({ ':status': 100 });
+        isHeldBack = false;
+        stream.resume();
+      },
+      () => void stream.resume(),
+    );
+    stream.on('data', (chunk: Buffer) => {
+      if (this.#waitingMs !== undefined) this.#waitingMs = this.#callers.clock.nowMs;
+      if (!pipe.push(chunk)) stream.pause();
+    });
+    let trailers: Trailers | undefined;
+    stream.once('trailers', (_fields: object, _flags: number, raw: string[]) => {
+      trailers = passableTrailers(listOf(raw));
+    });
+    stream.once('end', () => {
+      this.#waitingMs = undefined;
+      if (stream.aborted) pipe.fail(CALLER_LEFT);
+      else pipe.end(trailers);
+    });
+    return pipe;
+  }
+
+  onGone(handler: (how: 'left' | 'stalled') => void): void {
+    this.#onGone = handler;
+    if (this.#gone !== undefined) handler(this.#gone);
+  }
+
+  inform(status: number, headers: HeaderList): void {
+    // HTTP/2 has no 101 (RFC 9113, section 8.6).
+    if (status === 101 || this.#stream.closed || this.#stream.headersSent) return;
+    const fields = fieldsOf(headers.filter(([name]) => name !== 'content-length'));
+    this.#stream.additionalHeaders({ ':status': status, ...fields });
+  }
+
+  respond(status: number, headers: HeaderList, body: ByteSource | Uint8Array | undefined): void {
+    const isBytes = body === undefined || body instanceof Uint8Array;
+    if (this.#gone === 'left' || this.#stream.closed) {
+      if (!isBytes) body.cancel();
+      return;
+    }
+    const fields = fieldsOf(headers);
+    this.#head = { ':status': status > LAST_STATUS ? 500 : status, ...fields };
+    if (this.method === 'HEAD' || NO_BODY.has(status)) {
+      if (!isBytes) body.cancel();
+      this.end();
+    } else if (isBytes) {
+      if (!this.isGrpc) this.#head['content-length'] = body?.length ?? 0;
+      if (body !== undefined && body.length > 0) this.write(body);
+      this.end();
+    } else {
+      if (fields['content-length'] !== undefined) this.#left = Number(fields['content-length']);
+      this.#source = body;
+      body.start(this);
+      this.#sendHead(false);
+    }
+  }
+
+  #sendHead(isWhole: boolean): void {
+    const head = this.#head;
+    if (head === undefined || this.#stream.closed) return;
+    this.#head = undefined;
+    this.#hasTrailers = !isWhole && this.#takesTrailers && head['content-length'] === undefined;
+    this.#stream.respond(head, { endStream: isWhole, waitForTrailers: this.#hasTrailers });
+  }
+
+  write(chunk: Uint8Array): boolean {
+    this.#sendHead(false);
+    this.#left -= chunk.length;
+    if (this.#left < 0) {
+      this.abort();
+      return false;
+    }
+    const takesMore = this.#stream.write(chunk);
+    if (!takesMore) this.#waitingMs = this.#callers.clock.nowMs;
+    return takesMore;
+  }
+
+  end(trailers?: Trailers): void {
+    if (Number.isFinite(this.#left) && this.#left > 0) return this.abort();
+    this.#isOver = true;
+    this.#sendHead(trailers === undefined);
+    this.#trailers = trailers ?? [];
+    this.#stream.end();
+  }
+
+  /** The rest of an upload that was answered early is not wanted (RFC 9113, section 8.1). */
+  #dropRest(): void {
+    if (!this.#stream.readableEnded) this.#stream.close(constants.NGHTTP2_NO_ERROR);
+  }
+
+  fail(): void {
+    this.abort();
+  }
+
+  abort(): void {
+    this.#isOver = true;
+    this.#stream.close(constants.NGHTTP2_INTERNAL_ERROR);
+  }
+
+  /** Ends what has taken too long. A gRPC stream may be silent, or wait for its reader, for as long as both sides want. */
+  check(): void {
+    const { clock, options } = this.#callers;
+    if (this.isGrpc || this.#waitingMs === undefined || !clock.isOver(this.#waitingMs, options.bodyIdleMs))
+      return;
+    this.#waitingMs = undefined;
+    if (this.#stream.headersSent) return this.abort();
+    this.#leave('stalled');
+  }
+
+  #leave(how: 'left' | 'stalled'): void {
+    if (this.#gone === undefined && !this.#isOver) {
+      this.#gone = how;
+      this.#source?.cancel();
+      this.#onGone?.(how);
+    }
+    this.body?.fail(CALLER_LEFT);
+    // Node keeps a stream until somebody has read what came on it.
+    this.#stream.resume();
+  }
+}

@@ -1,0 +1,119 @@
+/** Output of sandboxes, cut into lines. The last lines are kept to explain why a sandbox ended. Both are bounded in bytes. */
+import { StringDecoder } from 'node:string_decoder';
+import type { Readable } from 'node:stream';
+import { limits } from '../lib/limits.ts';
+
+export function eachLine(
+  stream: Readable,
+  onLine: (text: string) => void,
+  maxBytes: number = limits.logLineBytes,
+): void {
+  const lines = new Lines(onLine, maxBytes);
+  eachText(
+    stream,
+    (text) => lines.add(text),
+    () => lines.end(),
+  );
+}
+
+/** In the output of a shim, what stands between them belongs to stderr: one pipe for both keeps the order of lines. */
+export const STDERR_BEGINS = '\x0e';
+export const STDERR_ENDS = '\x0f';
+// oxlint-disable-next-line no-control-regex
+const MARKS = /([\x0e\x0f])/;
+
+export function eachLineOfShim(
+  stdout: Readable,
+  onLine: (stream: 'stdout' | 'stderr', text: string) => void,
+): void {
+  const out = new Lines((text) => onLine('stdout', text), limits.logLineBytes);
+  const err = new Lines((text) => onLine('stderr', text), limits.logLineBytes);
+  let current = out;
+  const add = (text: string): void => {
+    for (const part of text.split(MARKS)) {
+      if (part === STDERR_BEGINS) current = err;
+      else if (part === STDERR_ENDS) current = out;
+      else current.add(part);
+    }
+  };
+  eachText(stdout, add, () => {
+    out.end();
+    err.end();
+  });
+}
+
+/** One chunk per sandbox is read in a turn of the event loop, so that one that writes a lot delays only itself. */
+function eachText(stream: Readable, onText: (text: string) => void, onEnd: () => void): void {
+  const decoder = new StringDecoder('utf8');
+  stream.on('data', (chunk: Buffer) => {
+    stream.pause();
+    setImmediate(() => {
+      // Without a listener the rest is not read.
+      if (stream.listenerCount('data') > 0) stream.resume();
+    });
+    onText(decoder.write(chunk));
+  });
+  stream.on('end', onEnd);
+  stream.on('error', () => undefined);
+}
+
+/** A line that is too long is passed on in pieces at once. */
+class Lines {
+  readonly #onLine: (text: string) => void;
+  readonly #maxBytes: number;
+  #rest = '';
+
+  constructor(onLine: (text: string) => void, maxBytes: number) {
+    this.#onLine = onLine;
+    this.#maxBytes = maxBytes;
+  }
+
+  add(text: string): void {
+    const lines = (this.#rest + text).split('\n');
+    this.#rest = this.#inPieces(lines.pop() ?? '');
+    for (const line of lines) this.#onLine(this.#inPieces(line));
+  }
+
+  end(): void {
+    if (this.#rest !== '') this.#onLine(this.#rest);
+    this.#rest = '';
+  }
+
+  /** @returns what is left of it */
+  #inPieces(text: string): string {
+    let left = text;
+    while (Buffer.byteLength(left) > this.#maxBytes) {
+      const piece = fitting(left, this.#maxBytes);
+      this.#onLine(piece);
+      left = left.slice(piece.length);
+    }
+    return left;
+  }
+}
+
+/** The longest prefix within that many bytes that splits no character. */
+function fitting(text: string, maxBytes: number): string {
+  let end = Math.min(text.length, maxBytes);
+  while (end > 1 && Buffer.byteLength(text.slice(0, end)) > maxBytes) end -= Math.max(1, end >> 4);
+  const last = text.charCodeAt(end - 1);
+  const splitsPair = end > 1 && last >= 0xd800 && last <= 0xdbff;
+  return text.slice(0, splitsPair ? end - 1 : end);
+}
+
+/** The last lines of one sandbox. */
+export class Tail {
+  readonly #lines: string[] = [];
+  #bytes = 0;
+
+  add(line: string): void {
+    this.#lines.push(line);
+    this.#bytes += Buffer.byteLength(line) + 1;
+    while (this.#lines.length > limits.exitLogLines || this.#bytes > limits.exitLogBytes) {
+      this.#bytes -= Buffer.byteLength(this.#lines.shift() ?? '') + 1;
+    }
+  }
+
+  toString(): string {
+    return this.#lines.join('\n');
+  }
+}

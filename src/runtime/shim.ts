@@ -1,0 +1,196 @@
+/**
+ * The program inside a JavaScript sandbox: a generic process (a stem cell), booted ahead of time, that loads one function on command. It
+ * ends when the worker closes the channel.
+ */
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import { Socket } from 'node:net';
+import { pathToFileURL } from 'node:url';
+import { inspect } from 'node:util';
+import type { Context } from '../../function.d.ts';
+import { keepRequests } from './caller-signal.ts';
+import { DrainingServer } from './draining-server.ts';
+import { noteFetchedBodies } from './fetched-bodies.ts';
+import { eachLine, STDERR_BEGINS, STDERR_ENDS } from './lines.ts';
+import { adviceFor, findApplication } from './node-application.ts';
+import {
+  CHANNEL,
+  encodeMessage,
+  type Drain,
+  type FromShim,
+  type StartModule,
+  type ToShim,
+} from './protocol.ts';
+import { warmUp } from './warm-up.ts';
+import { endEventStreams, findHandler, sendFailure, sendResponse, toRequest } from './web-handler.ts';
+import type { Handler } from './web-handler.ts';
+import type * as WebSockets from './socket-upgrade.ts';
+
+const MESSAGE_CHARACTERS = 1_000;
+/** Before the sandbox is killed. */
+const LAST_LINE_MS = 200;
+const COMMAND_BYTES = 4_194_304;
+/** All data planes connect here, and the loop accepts one connection in a turn; the system may allow less. */
+const BACKLOG = 4_096;
+const NO_HANDLER =
+  'the module exports no handler: write "export default { fetch(request, env, ctx) { … } }" or "export default function"';
+
+const channel = new Socket({ fd: CHANNEL, readable: true, writable: true });
+const pending = new Set<Promise<unknown>>();
+let server: DrainingServer | undefined;
+/** Undefined until somebody asks for a WebSocket. */
+let webSockets: typeof WebSockets | undefined;
+
+function tell(message: FromShim): void {
+  channel.write(encodeMessage(message));
+}
+
+/** stderr goes out by stdout, between marks: two pipes would lose the order of their lines. */
+function joinOutputs(): void {
+  const write = process.stdout.write.bind(process.stdout);
+  const [begin, end] = [Buffer.from(STDERR_BEGINS), Buffer.from(STDERR_ENDS)];
+  type Done = (error?: Error | null) => void;
+  const writeMarked = (
+    chunk: string | Uint8Array,
+    encoding?: BufferEncoding | Done,
+    done?: Done,
+  ): boolean => {
+    const isEncoding = typeof encoding === 'string';
+    const bytes = typeof chunk === 'string' ? Buffer.from(chunk, isEncoding ? encoding : 'utf8') : chunk;
+    return write(Buffer.concat([begin, bytes, end]), isEncoding ? done : (encoding ?? done));
+  };
+  process.stderr.write = writeMarked;
+}
+
+/** Writes to the function's own output. */
+function complain(error: unknown): void {
+  process.stderr.write(`${typeof error === 'string' ? error : inspect(error)}\n`);
+}
+
+/** The stack goes to the function's own output, so that its log has everything in order. */
+function fail(error: unknown): void {
+  complain(error);
+  const message = error instanceof Error ? `${error.name}: ${error.message}` : inspect(error);
+  tell({ kind: 'failed', message: message.slice(0, MESSAGE_CHARACTERS) });
+}
+
+async function start(command: StartModule): Promise<void> {
+  const beganMs = performance.now();
+  Object.assign(process.env, command.env);
+  let answer: Answerer | undefined;
+  try {
+    process.chdir(command.directory);
+    const module = (await import(pathToFileURL(command.module).href)) as Record<string, unknown>;
+    const application = await findApplication(module);
+    const handler = findHandler(module);
+    if (application !== undefined) answer = (incoming, response) => application(incoming, response);
+    else if (handler !== undefined) answer = answerer(handler, command);
+  } catch (error) {
+    return fail(error);
+  }
+  if (answer === undefined) return fail(new TypeError(NO_HANDLER));
+  const loadedMs = performance.now();
+  server = new DrainingServer(answer, command.isLimited, answer);
+  const { http } = server;
+  http.once('error', fail);
+  const done = (): void => {
+    http.off('error', fail);
+    const loadMicros = Math.round((loadedMs - beganMs) * 1_000);
+    const listenMicros = Math.round((performance.now() - loadedMs) * 1_000);
+    tell({ kind: 'ready', loadMicros, listenMicros });
+  };
+  http.listen({ ...command.listen, backlog: BACKLOG }, done);
+}
+
+function waitUntil(work: Promise<unknown>): void {
+  const settled = Promise.resolve(work).catch(complain);
+  pending.add(settled);
+  void settled.finally(() => pending.delete(settled));
+}
+
+function refuseUpgrade(): never {
+  throw new TypeError('upgradeWebSocket: this request does not ask for a WebSocket ("Upgrade: websocket")');
+}
+
+async function webSocketFor(incoming: IncomingMessage, head: Buffer): Promise<WebSockets.SocketUpgrade> {
+  webSockets ??= await import('./socket-upgrade.ts');
+  return new webSockets.SocketUpgrade(incoming, head, complain);
+}
+
+/** With a `head` the request asks for another protocol. */
+type Answerer = (incoming: IncomingMessage, response: ServerResponse, head?: Buffer) => void;
+
+function answerer(handler: Handler, command: StartModule): Answerer {
+  const advice = adviceFor(handler);
+  const env = Object.freeze({ ...command.env });
+  const identity = { function: command.function, sandbox: command.sandbox, generation: command.generation };
+  const answer = async (
+    incoming: IncomingMessage,
+    response: ServerResponse,
+    head?: Buffer,
+  ): Promise<void> => {
+    try {
+      const upgrade = head === undefined ? undefined : await webSocketFor(incoming, head);
+      const callId = incoming.headers['x-call-id'];
+      const context: Context = {
+        ...identity,
+        waitUntil,
+        upgradeWebSocket: upgrade?.upgradeWebSocket ?? refuseUpgrade,
+        callId: typeof callId === 'string' ? callId : '',
+      };
+      const value = await handler(toRequest(incoming, response), env, context);
+      if (upgrade?.accept(value, response) === true) server?.release(incoming.socket);
+      else await sendResponse(value, response);
+    } catch (error) {
+      // An error after the caller has left is expected, and not logged.
+      if (!response.destroyed && !incoming.socket.readableEnded) complain(error);
+      if (advice !== undefined && error instanceof TypeError) complain(advice);
+      sendFailure(error, response);
+    }
+  };
+  return (incoming, response, head) => void answer(incoming, response, head);
+}
+
+async function drain({ isInUse, withinMs, graceMs }: Drain): Promise<void> {
+  const cutOff = (): void => {
+    if (pending.size > 0)
+      complain(
+        `ctx.waitUntil: its work (${pending.size}) is cut off: it had ${Math.round(graceMs)} ms to end`,
+      );
+  };
+  setTimeout(cutOff, graceMs - Math.min(LAST_LINE_MS, graceMs / 4));
+  if (!isInUse) endEventStreams();
+  const served = untilServed();
+  await Promise.race([served, new Promise((resolve) => setTimeout(resolve, withinMs))]);
+  await webSockets?.closeSockets();
+  await served;
+  await untilSettled();
+  process.exit(0);
+}
+
+async function untilServed(): Promise<void> {
+  await server?.drain();
+  await untilSettled();
+}
+
+async function untilSettled(): Promise<void> {
+  while (pending.size > 0) await Promise.allSettled(pending);
+}
+
+keepRequests();
+noteFetchedBodies();
+joinOutputs();
+process.on('unhandledRejection', (reason) => complain(`unhandled rejection: ${inspect(reason)}`));
+// Ctrl-C at a terminal reaches the whole group; the worker decides when a sandbox ends.
+process.on('SIGINT', () => undefined);
+channel.on('error', () => process.exit(0));
+channel.on('close', () => process.exit(0));
+eachLine(
+  channel,
+  (line) => {
+    const message = JSON.parse(line) as ToShim;
+    if (message.kind === 'drain') void drain(message);
+    else start(message).catch(fail);
+  },
+  COMMAND_BYTES,
+);
+void warmUp().finally(() => tell({ kind: 'booted' }));

@@ -1,0 +1,293 @@
+/** node:http on one side, the web-standard handler `(Request) → Response` on the other; bodies stream both ways. */
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import type { Context, Env } from '../../function.d.ts';
+import { toBytes, toResponse } from './answer.ts';
+import { keep } from './caller-signal.ts';
+import { isDecodedByFetch, isEncoded, mayBeDecodedByFetch } from './codings.ts';
+import { isFetched } from './fetched-bodies.ts';
+
+/** Node's own: caller-signal.ts and functions put others in its place. */
+const { Request } = globalThis;
+
+/** Read ahead of the handler, at most about this much. */
+const BODY_BUFFER_BYTES = 65_536;
+
+/** Marks a function's failure, as opposed to a 500 that it returned; headers with `x-baton-` are the platform's. */
+export const FUNCTION_ERROR = 'x-function-error';
+
+export type Handler = (request: Request, env: Env, context: Context) => unknown;
+
+/** `export default { fetch }` or `export default function`; undefined when the module has neither. */
+export function findHandler(module: Readonly<Record<string, unknown>>): Handler | undefined {
+  const main = defaultOf(module);
+  if (typeof main === 'function') return main as Handler;
+  if (typeof main !== 'object' || main === null) return undefined;
+  const { fetch } = main as { fetch?: unknown };
+  return typeof fetch === 'function' ? (fetch as Handler).bind(main) : undefined;
+}
+
+/** A module compiled to CommonJS comes as the default of another, with its own default inside. */
+export function defaultOf({ default: main }: Readonly<Record<string, unknown>>): unknown {
+  const isCompiled = typeof main === 'object' && main !== null && '__esModule' in main && 'default' in main;
+  return isCompiled ? main.default : main;
+}
+
+export function toRequest(incoming: IncomingMessage, response: ServerResponse): Request {
+  const headers = new Headers();
+  const { rawHeaders } = incoming;
+  for (let i = 0; i + 1 < rawHeaders.length; i += 2)
+    headers.append(rawHeaders[i] ?? '', rawHeaders[i + 1] ?? '');
+  const method = incoming.method ?? 'GET';
+  const hasBody =
+    method !== 'GET' &&
+    method !== 'HEAD' &&
+    (incoming.headers['transfer-encoding'] !== undefined ||
+      Number(incoming.headers['content-length'] ?? 0) > 0);
+  const aborter = new AbortController();
+  whenLeft(response, () => aborter.abort(new Error('the caller left')));
+  const init: RequestInit & { duplex?: 'half' } = { method, headers, signal: aborter.signal };
+  if (hasBody) {
+    init.body = bodyOf(incoming, response);
+    init.duplex = 'half';
+  }
+  const request = new Request(urlOf(incoming), init);
+  response.once('close', keep(request));
+  return request;
+}
+
+/** The caller is gone, or has closed its side: the rest will not be read. `act` may be called twice. */
+function whenLeft(response: ServerResponse, act: () => void): void {
+  const { socket } = response.req;
+  if (socket.readableEnded) return act();
+  socket.once('end', act);
+  response.once('close', () => {
+    socket.off('end', act);
+    if (!response.writableFinished) act();
+  });
+}
+
+/** The path is appended to the host, never resolved against it: `//x/y` is a path, not another host. */
+function urlOf(incoming: IncomingMessage): string {
+  const target = incoming.url ?? '/';
+  const path = target.startsWith('/') ? target : '/';
+  const scheme = incoming.headers['x-forwarded-proto'] === 'https' ? 'https' : 'http';
+  const url = `${scheme}://${incoming.headers.host ?? 'localhost'}${path}`;
+  return URL.canParse(url) ? url : `http://localhost${path}`;
+}
+
+/**
+ * With backpressure. What the handler leaves unread is discarded once it has answered, because the next request follows on the connection.
+ */
+function bodyOf(incoming: IncomingMessage, response: ServerResponse): ReadableStream<Uint8Array> {
+  const discard = (): void => {
+    incoming.removeAllListeners('data');
+    incoming.resume();
+  };
+  response.once('finish', discard);
+  return new ReadableStream<Uint8Array>(
+    {
+      start(controller) {
+        let isOpen = true;
+        const finish = (end: () => void): void => {
+          if (isOpen) end();
+          isOpen = false;
+        };
+        incoming.on('data', (chunk: Buffer) => {
+          if (!isOpen) return;
+          controller.enqueue(chunk);
+          if ((controller.desiredSize ?? 0) <= 0) incoming.pause();
+        });
+        incoming.once('end', () => finish(() => controller.close()));
+        incoming.once('error', (error) => finish(() => controller.error(error)));
+        const cutOff = (): void => finish(() => controller.error(new Error('the caller left')));
+        incoming.once('close', cutOff);
+        // Its connection may stay open until the handler is done.
+        whenLeft(response, () => {
+          if (!incoming.complete) cutOff();
+        });
+        response.once('finish', () =>
+          finish(() => controller.error(new Error('the response was sent already'))),
+        );
+      },
+      pull: () => void incoming.resume(),
+      cancel: discard,
+    },
+    { highWaterMark: BODY_BUFFER_BYTES, size: (chunk) => chunk.byteLength },
+  );
+}
+
+/** Headers that concern one connection: they must not be copied from another server's response. */
+const HOP_BY_HOP = new Set([
+  'connection',
+  'keep-alive',
+  'trailer',
+  'transfer-encoding',
+  'upgrade',
+  'set-cookie',
+]);
+
+/** Headers that describe the encoded body, which fetch() has decoded. */
+const OF_ENCODED_BODY = new Set(['content-encoding', 'content-length']);
+
+function isPassedOn(name: string, answer: Response): boolean {
+  if (HOP_BY_HOP.has(name)) return false;
+  if (answer.url === '' || !OF_ENCODED_BODY.has(name)) return true;
+  const encoding = answer.headers.get('content-encoding');
+  return encoding === null || !isDecodedByFetch(encoding);
+}
+
+/** How long a head waits for a body that is said to be encoded. */
+const ENCODING_MS = 5_000;
+const EVENT_STREAM = /^text\/event-stream\b/i;
+/** Each ends one that is open, as if the function had closed it. */
+const eventStreams = new Set<() => void>();
+
+/** Their clients connect again. What has another type is left alone: it would look complete. */
+export function endEventStreams(): void {
+  for (const end of eventStreams) end();
+}
+
+export async function sendResponse(value: unknown, response: ServerResponse): Promise<void> {
+  const answer = toResponse(value);
+  const { body } = answer;
+  const isHead = response.req.method === 'HEAD';
+  // The length of a body from fetch() is right.
+  const isSure = isHead || answer.status === 304 || (answer.url !== '' && body !== null);
+  let claimed = '';
+  response.statusCode = answer.status;
+  for (const [name, text] of answer.headers) {
+    if (!isPassedOn(name, answer)) continue;
+    if (name === 'content-length' && !isSure) claimed = text;
+    else response.setHeader(name, text);
+  }
+  const cookies = answer.headers.getSetCookie();
+  if (cookies.length > 0) response.setHeader('set-cookie', cookies);
+  if (body === null || isHead) {
+    await body?.cancel();
+    response.end();
+    return;
+  }
+  // Another server's headers, but not its body.
+  if (answer.headers.has('date') && !isFetched(body)) claimed = '';
+  const reader = body.getReader();
+  const giveUp = (): void => void reader.cancel().catch(() => undefined);
+  whenLeft(response, giveUp);
+  if (EVENT_STREAM.test(answer.headers.get('content-type') ?? '')) {
+    eventStreams.add(giveUp);
+    response.once('close', () => eventStreams.delete(giveUp));
+  }
+  try {
+    await sendBody(reader, claimed, response);
+  } catch (error) {
+    giveUp();
+    throw error;
+  }
+}
+
+/**
+ * The function's content-length and content-encoding may belong to another body: `new Response(text, fetched)` copies them. A body in one
+ * piece gets its own length. A stream must match the length that the function gives, or its caller would wait for the rest.
+ */
+async function sendBody(
+  reader: ReadableStreamDefaultReader<Uint8Array>,
+  claimed: string,
+  response: ServerResponse,
+): Promise<void> {
+  const first = reader.read();
+  const isForeign = response.hasHeader('content-encoding') && !(await hasItsEncoding(first, response));
+  if (isForeign) for (const name of OF_ENCODED_BODY) response.removeHeader(name);
+  let left = Number.POSITIVE_INFINITY;
+  const holdToClaim = (): void => {
+    if (isForeign || !/^\d+$/.test(claimed) || response.headersSent) return;
+    left = Number(claimed);
+    response.setHeader('content-length', left);
+  };
+  // If a stream has no data yet, its head is sent alone, because timeouts run until the head.
+  if ((await Promise.race([first, soon()])) === undefined) {
+    const isThere = await Promise.race([
+      first.then(() => true),
+      new Promise<false>((no) => setImmediate(no, false)),
+    ]);
+    if (!isThere) {
+      holdToClaim();
+      // flushHeaders() would write them as UTF-8.
+      response.write('', 'latin1');
+    }
+  }
+  let piece = await first;
+  let next = piece.done ? undefined : reader.read();
+  // One piece is the common case: it goes out with its own length, in one write.
+  // In Node 24 a Blob ends a turn after its piece. That matters only where a wrong length would be sent.
+  const patience = claimed === '' ? soon() : nextTurn();
+  const isWhole = next === undefined || (await Promise.race([next, patience]))?.done === true;
+  if (isWhole && left === Number.POSITIVE_INFINITY) {
+    response.end(piece.done ? undefined : toBytes(piece.value));
+    return;
+  }
+  holdToClaim();
+  while (!piece.done && !response.destroyed) {
+    const bytes = toBytes(piece.value);
+    left -= bytes.length;
+    if (left < 0) break;
+    await write(response, bytes);
+    // The caller has the complete body.
+    if (left === 0) break;
+    piece = await (next ?? reader.read());
+    next = undefined;
+  }
+  if (left !== 0 && left !== Number.POSITIVE_INFINITY && !response.destroyed)
+    throw new RangeError(
+      `the body is ${left < 0 ? 'longer' : 'shorter'} than its content-length of ${claimed}`,
+    );
+  response.end();
+  void reader.cancel().catch(() => undefined);
+}
+
+/** As far as the first piece tells, if it comes soon. */
+async function hasItsEncoding(
+  first: ReturnType<ReadableStreamDefaultReader<Uint8Array>['read']>,
+  response: ServerResponse,
+): Promise<boolean> {
+  const encoding = String(response.getHeader('content-encoding'));
+  if (!mayBeDecodedByFetch(encoding)) return true;
+  let timer: NodeJS.Timeout | undefined;
+  const late = new Promise<undefined>((resolve) => {
+    timer = setTimeout(() => resolve(undefined), ENCODING_MS);
+  });
+  const begin = await Promise.race([first, late]).finally(() => clearTimeout(timer));
+  return begin === undefined || (!begin.done && isEncoded(encoding, toBytes(begin.value)));
+}
+
+/** The handler threw; the sandbox continues. A response that has begun can only be cut off. */
+export function sendFailure(error: unknown, response: ServerResponse): void {
+  if (response.headersSent) {
+    response.destroy();
+    return;
+  }
+  for (const name of response.getHeaderNames()) response.removeHeader(name);
+  response.statusCode = 500;
+  const name = error instanceof Error ? error.name : typeof error;
+  response.setHeader(FUNCTION_ERROR, /^[\w.-]{1,64}$/.test(name) ? name : 'Error');
+  response.setHeader('content-type', 'text/plain');
+  response.end('Internal Server Error\n');
+}
+
+/** Resolves after promises that are settled already. */
+async function soon(): Promise<undefined> {
+  for (let i = 0; i < 8; i++) await Promise.resolve();
+  return undefined;
+}
+
+function write(response: ServerResponse, bytes: Uint8Array): Promise<void> | undefined {
+  if (response.write(bytes) || response.destroyed) return undefined;
+  return new Promise((resolve) => {
+    const go = (): void => {
+      response.off('drain', go);
+      response.off('close', go);
+      resolve();
+    };
+    response.on('drain', go);
+    response.on('close', go);
+  });
+}

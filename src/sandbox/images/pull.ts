@@ -1,0 +1,142 @@
+/** Gets an image as an OCI layout: from its registry, or as an archive from a replica. Then unpacks it. */
+import { createHash } from 'node:crypto';
+import { readdirSync, statfsSync, statSync } from 'node:fs';
+import { mkdir, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { Readable } from 'node:stream';
+import { pipeline } from 'node:stream/promises';
+import { Unpack } from 'tar';
+import { BatonError } from '../../lib/errors.ts';
+import type { Digest } from '../../lib/ids.ts';
+import { isLoopbackRegistry, parseImageName } from './image-name.ts';
+import { limits } from '../../lib/limits.ts';
+import { COPY_AS_GZIP, skopeoError } from './skopeo.ts';
+import type { ArtifactSource } from '../../ports/artifact-peers.ts';
+import { JAIL_USERS } from '../jail/jail-users.ts';
+import { ROOTFS, recordProgram } from './image-program.ts';
+import { runTool, type ToolOptions } from './tools.ts';
+
+/** Relative names: an absolute path may have a colon, which separates the tag. */
+const LAYOUT = 'layout';
+const TAGGED = `${LAYOUT}:image`;
+
+/**
+ * @param stallMs skopeo itself waits for ever for a registry that has stopped sending
+ * @throws BatonError as {@link skopeoError}; `timeout`
+ */
+export async function pullImage(name: string, options: ToolOptions, stallMs: number): Promise<void> {
+  const { registry = '', repository = name } = parseImageName(name) ?? {};
+  const plain = isLoopbackRegistry(registry) ? ['--src-tls-verify=false'] : [];
+  const words = [...COPY_AS_GZIP, ...plain, `docker://${name}`, `oci:${TAGGED}`];
+  const stalled = new AbortController();
+  const deadline = setTimeout(() => stalled.abort(), stallMs);
+  let bytes = 0;
+  const look = setInterval(() => {
+    const before = bytes;
+    bytes = pulledBytes(options.cwd);
+    if (bytes !== before) deadline.refresh();
+  }, stallMs / 10);
+  const signal = AbortSignal.any([options.signal, stalled.signal]);
+  const { ok, stderr } = await runTool('skopeo', words, { ...options, signal }).finally(() => {
+    clearTimeout(deadline);
+    clearInterval(look);
+  });
+  if (stalled.signal.aborted)
+    throw new BatonError('timeout', `${name}: the registry has sent nothing for ${stallMs / 1_000} s`);
+  if (!ok) throw skopeoError(stderr, name, repository);
+}
+
+/**
+ * The archive is a tar of an OCI layout with one image, tagged `image`.
+ * @throws BatonError `not-found` if no source has it; `damaged`
+ */
+export async function fetchImage(
+  digest: Digest,
+  source: ArtifactSource,
+  from: readonly string[],
+  { cwd }: ToolOptions,
+): Promise<void> {
+  let last: unknown;
+  for (const base of from) {
+    const layout = join(cwd, LAYOUT);
+    await mkdir(layout);
+    try {
+      return await unpackLayout(source.fetch(base, digest), digest, layout);
+    } catch (error) {
+      last = error;
+      await rm(layout, { recursive: true, force: true });
+    }
+  }
+  throw new BatonError('not-found', `no replica gave image ${digest.slice(0, 12)}`, {
+    hint: 'a majority of replicas should hold it: baton status',
+    cause: last,
+  });
+}
+
+async function unpackLayout(
+  content: AsyncIterable<Uint8Array>,
+  digest: Digest,
+  layout: string,
+): Promise<void> {
+  const hash = createHash('sha256');
+  let bytes = 0;
+  async function* measured(): AsyncGenerator<Uint8Array> {
+    for await (const part of content) {
+      bytes += part.length;
+      if (bytes > limits.imageBytes) throw new BatonError('too-large', 'the archive is over its limit');
+      hash.update(part);
+      yield part;
+    }
+  }
+  const filter = (_path: string, entry: object): boolean =>
+    'type' in entry && (entry.type === 'File' || entry.type === 'Directory');
+  await pipeline(Readable.from(measured()), new Unpack({ cwd: layout, strict: true, filter }));
+  if (hash.digest('hex') !== digest) throw new BatonError('damaged', 'the archive fails its checksum');
+}
+
+/** The highest number of a user that Linux has. */
+const LAST_USER = 4_294_967_294;
+
+/** Users of the image become those of jails. Files of higher users, as archives of npm packages bring them, are nobody's in a jail. */
+export async function unpackImage(options: ToolOptions): Promise<void> {
+  const { first } = JAIL_USERS;
+  const map = `0:${first}:${LAST_USER - first}`;
+  const words = ['raw', 'unpack', '--uid-map', map, '--gid-map', map, '--image', TAGGED, ROOTFS];
+  const { ok, stderr } = await runTool('umoci', words, options);
+  const { cwd } = options;
+  if (!ok)
+    throw new BatonError('damaged', 'the image cannot be unpacked', {
+      cause: new Error(stderr.trim().split('\n').at(-1)?.slice(0, 1_000)),
+    });
+  try {
+    recordProgram(cwd, join(cwd, LAYOUT));
+  } catch (cause) {
+    if (cause instanceof BatonError) throw cause;
+    throw new BatonError('damaged', 'the image has no valid configuration', { cause });
+  }
+  await rm(join(cwd, LAYOUT), { recursive: true });
+}
+
+/** What has arrived of it. */
+export function pulledBytes(directory: string): number {
+  // Parts that are still being written lie in the layout itself.
+  const layout = join(directory, LAYOUT);
+  let bytes = 0;
+  for (const place of [layout, join(layout, 'blobs/sha256')]) {
+    try {
+      for (const name of readdirSync(place)) {
+        const stat = statSync(join(place, name), { throwIfNoEntry: false });
+        if (stat?.isFile() === true) bytes += stat.size;
+      }
+    } catch {
+      // Nothing has arrived yet.
+    }
+  }
+  return bytes;
+}
+
+/** Left for others on the disk. */
+export function freeBytes(directory: string): number {
+  const { bavail, bsize } = statfsSync(directory);
+  return bavail * bsize;
+}

@@ -1,0 +1,101 @@
+/** What skopeo says when it cannot get an image, as errors with a hint (https://github.com/containers/skopeo). */
+import { BatonError, type ErrorCode } from '../../lib/errors.ts';
+
+interface Cause {
+  readonly says: RegExp;
+  readonly code: ErrorCode;
+  readonly message: string;
+  /** `{registry}` and `{repository}` stand for the image's. */
+  readonly hint: string;
+}
+
+const CAUSES: readonly Cause[] = [
+  {
+    says: /no image found in (manifest list|image index)/,
+    code: 'unsupported',
+    message: 'there is none for this processor',
+    hint: 'build it for the workers’ processor, or name that with --platform',
+  },
+  {
+    says: /reading JSON file|getting username and password/,
+    code: 'unauthorized',
+    message: 'the credentials cannot be read',
+    hint: 'mend auth.json, or write it anew: skopeo login {registry}',
+  },
+  {
+    says: /unauthorized|authentication required|denied|invalid username/,
+    code: 'unauthorized',
+    message: 'the registry refuses access',
+    hint: 'log in with skopeo login {registry}, or mend the name',
+  },
+  {
+    says: /manifest unknown|name unknown|not found|no such file|no descriptor found/,
+    code: 'not-found',
+    message: 'there is no such image',
+    hint: 'skopeo list-tags docker://{repository} names the tags',
+  },
+  {
+    says: /HTTP response to HTTPS client/,
+    code: 'disconnected',
+    message: 'the registry does not speak HTTPS',
+    hint: 'allow that in /etc/containers/registries.conf: insecure = true for {registry}',
+  },
+  {
+    says: /x509|certificate/,
+    code: 'disconnected',
+    message: 'the registry’s certificate is not trusted',
+    hint: 'put its authority into /etc/containers/certs.d/{registry}/ca.crt',
+  },
+  {
+    says: /pinging container registry|dial tcp|connection refused|no such host|timeout|EOF/,
+    code: 'disconnected',
+    message: 'the registry cannot be reached',
+    hint: 'is {registry} right, and can this host reach it?',
+  },
+  {
+    says: /no space left/,
+    code: 'io',
+    message: 'the disk is full',
+    hint: 'free some of it',
+  },
+];
+
+const UNKNOWN: Omit<Cause, 'says'> = {
+  code: 'io',
+  message: 'skopeo failed',
+  hint: 'skopeo inspect says more',
+};
+
+/** Errors that say all that there is to know. */
+const EXPLAINED: ReadonlySet<ErrorCode> = new Set(['not-found', 'unauthorized', 'unsupported']);
+
+/**
+ * @param image as people wrote it
+ */
+export function skopeoError(output: string, image: string, repository: string): BatonError {
+  const said = /msg="((?:[^"\\]|\\.)*)"/.exec(output)?.[1] ?? output.trim().split('\n').at(-1) ?? '';
+  const { code, message, hint } = CAUSES.find(({ says }) => says.test(said)) ?? UNKNOWN;
+  const registry = repository.split('/')[0] ?? '';
+  // Skopeo begins with the name, and says the same several times.
+  const cause = new Error(
+    said
+      .replaceAll(String.raw`\"`, '"')
+      .replace(/^Error parsing [^"]*"[^"]*": /, '')
+      .slice(0, 500),
+  );
+  return new BatonError(code, `${image}: ${message}`, {
+    fields: { path: 'image' },
+    hint: hint.replaceAll('{registry}', registry).replaceAll('{repository}', repository),
+    ...(EXPLAINED.has(code) ? {} : { cause }),
+  });
+}
+
+/** @param program skopeo or umoci, which is not there */
+export function toolMissing(program: string): BatonError {
+  return new BatonError('unavailable', `images need ${program}, which is not installed here`, {
+    hint: `install it: apt install ${program}`,
+  });
+}
+
+/** Begins a copy for umoci, whose older versions unpack no layers of zstd. */
+export const COPY_AS_GZIP: readonly string[] = ['copy', '--quiet', '--dest-compress-format', 'gzip'];

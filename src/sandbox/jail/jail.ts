@@ -1,0 +1,337 @@
+/** The jail of one sandbox, from its empty file system to its removal. */
+import { spawn, type ChildProcess, type StdioOptions } from 'node:child_process';
+import { once } from 'node:events';
+import { closeSync, constants, openSync, writeFileSync } from 'node:fs';
+import { Socket } from 'node:net';
+import { constants as system } from 'node:os';
+import { dirname, join } from 'node:path';
+import { assert } from '../../lib/assert.ts';
+import { BatonError } from '../../lib/errors.ts';
+import { MEMORY_LIMIT_MIB } from '../../core/model/function.ts';
+import type { StartRequest } from '../../ports/sandbox-driver.ts';
+import { ROOTFS, type ImageProgram } from '../images/image-program.ts';
+import { connectedPorts } from '../process/connected-ports.ts';
+import { accepts } from '../process/connecting.ts';
+import type { Command, Place } from '../process/place.ts';
+import { textOf } from '../process/proc.ts';
+import { bundleOf, type Surroundings } from './bundle.ts';
+import type { JailCgroups } from './cgroups.ts';
+import { quoted, type Keeper } from './keeper.ts';
+import type { SandboxNetwork, SandboxNetworks } from './network.ts';
+import type { OciRuntime } from './oci-runtime.ts';
+import { JAIL_USERS } from './jail-users.ts';
+
+/** What a sandbox may write to /tmp and to the function's directory. */
+const WRITABLE_MIB = 512;
+/** Where the function's files are, inside. */
+const APP = '/app';
+const FILES = 'files';
+/** Until a stem cell has its function. */
+const UNUSED = { memoryLimitMiB: MEMORY_LIMIT_MIB, cpuMillis: 50 };
+/** The status of a shell or a runtime whose process was ended by a signal is that signal's number and this. */
+const ENDED_BY_SIGNAL = 128;
+const LOOK_AGAIN_MS = 50;
+/**
+ * The first process of a jail inherits orphans (pid_namespaces(7)). A shell reaps them while it waits for its command; under most programs
+ * they would stay zombies, until no process could start. It outlasts SIGTERM, and does not write how the command ended.
+ */
+const INIT = ['/bin/sh', '-c', 'trap : TERM; exec 4>&2 2>/dev/null; (exec "$@" 2>&4 4>&-); exit', 'init'];
+
+/** What the jails of a worker have in common. */
+export interface JailSite {
+  readonly runtime: OciRuntime;
+  readonly keeper: Keeper;
+  readonly networks: SandboxNetworks;
+  /** Where data planes of other hosts reach this one. */
+  readonly host: string | undefined;
+  readonly mark: Readonly<Record<string, string>>;
+  /** A folder with contents only inside the keeper's namespace. */
+  readonly mounts: string;
+  /** The root for what is not an image. */
+  readonly root: string;
+  readonly cgroups: JailCgroups;
+  /** Gives files to the users inside. In a jail the host's users are nobody, and nobody could write there. */
+  own(directory: string): Promise<void>;
+}
+
+/** Where a function's files are, inside. gVisor keeps a shared directory open, so it sees only what is later mounted below one. */
+export function directoryInside({ isGvisor }: OciRuntime): string {
+  return isGvisor ? join(APP, FILES) : APP;
+}
+
+export class Jail implements Place {
+  readonly #id: string;
+  readonly #site: JailSite;
+  readonly #network: SandboxNetwork;
+  /** Its bundle, among the keeper's mounts. */
+  readonly #folder: string;
+  /** A shell that becomes the runtime, which waits for the jail's first process and ends with its status. */
+  #runtime: ChildProcess | undefined;
+  #hasRun = false;
+  #memoryLimitMiB = MEMORY_LIMIT_MIB;
+  /** Ports on which an image may listen instead of $PORT. */
+  #exposed: readonly number[] = [];
+  /** The one of them on which it does. */
+  #redirectedTo: number | undefined;
+  #stopSignal: NodeJS.Signals = 'SIGTERM';
+  /** An image has its own first process, as under a container engine. */
+  #hasInit = false;
+  #isAnnounced = false;
+  #wasKilled = false;
+  #isOver = false;
+
+  constructor(id: string, site: JailSite, network: SandboxNetwork) {
+    this.#id = id;
+    this.#site = site;
+    this.#network = network;
+    this.#folder = join(site.mounts, id);
+  }
+
+  /**
+   * Makes a cgroup, an empty file system, and pipes for what the sandbox writes. Links in `run` lead nowhere: data planes connect to a socket
+   * there, and would follow a link in its place to any socket of the host.
+   */
+  async furnish(): Promise<void> {
+    const { keeper, cgroups } = this.#site;
+    cgroups.make(this.#id);
+    cgroups.limit(this.#id, UNUSED);
+    const folder = quoted(this.#folder);
+    await keeper.runBeside(
+      `umask 022 && mount -t tmpfs -o X-mount.mkdir,mode=711,size=${WRITABLE_MIB}m baton ${folder} && cd ${folder} && ` +
+        `mkdir -m 1777 tmp shm && mkdir -p app/${FILES} upper work run && mkfifo -m 666 out err && : >in && ` +
+        'mount -t tmpfs -o mode=755,size=1m,nosymfollow baton run && ' +
+        `chown ${JAIL_USERS.first}:${JAIL_USERS.first} upper run tmp shm`,
+    );
+    await once(this.#spawnShell(), 'spawn');
+  }
+
+  /** Ahead of the start, because it takes milliseconds to fork a process as large as the worker. */
+  #spawnShell(): ChildProcess {
+    const { keeper, mark, runtime, cgroups } = this.#site;
+    const [file = '', ...args] = keeper.enter(['/bin/sh']);
+    const [stdout, stderr] = [outputBy(this.#own('out')), outputBy(this.#own('err'))];
+    try {
+      const stdio: StdioOptions = ['pipe', stdout.writer, stderr.writer, 'pipe'];
+      const shell = spawn(file, args, {
+        cwd: '/',
+        env: { PATH: keeper.path, ...mark },
+        stdio,
+        detached: true,
+      });
+      shell.stdin?.on('error', () => undefined);
+      if (runtime.inheritsCgroup) shell.stdin?.write(cgroups.entry(this.#id));
+      this.#runtime = Object.assign(shell, { stdout: stdout.reader, stderr: stderr.reader });
+      return shell;
+    } finally {
+      for (const { writer } of [stdout, stderr]) closeSync(writer);
+    }
+  }
+
+  async bring({ artifactDir, spec }: StartRequest): Promise<void> {
+    const { keeper, networks } = this.#site;
+    const files = spec.runtime === 'image' ? join(artifactDir, ROOTFS) : artifactDir;
+    if (spec.runtime !== 'image') await this.#site.own(files);
+    // A relative path, since colons and commas mean something among these options.
+    const layers = `lowerdir=.,upperdir=${this.#folder}/upper,workdir=${this.#folder}/work`;
+    // An image may have a device file for any device of the host.
+    const options = `nodev,${layers}`;
+    await Promise.all([
+      keeper.run(
+        `cd ${quoted(files)} && mount -cin -t overlay -o ${quoted(options)} baton ${quoted(this.#files)} && cd /`,
+      ),
+      this.#limit(spec),
+      spec.egress === 'none' ? networks.shut(this.#network) : undefined,
+    ]);
+  }
+
+  async #limit({ memoryLimitMiB = MEMORY_LIMIT_MIB, resources }: StartRequest['spec']): Promise<void> {
+    this.#memoryLimitMiB = memoryLimitMiB;
+    try {
+      this.#site.cgroups.limit(this.#id, { memoryLimitMiB, cpuMillis: resources.cpuMillis });
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== 'EBUSY') throw error;
+      throw new BatonError(
+        'trial-failed',
+        `Node alone needs more memory, and memoryLimitMiB is ${memoryLimitMiB}`,
+      );
+    }
+  }
+
+  /** Where the function's files are mounted, or an image's root. */
+  get #files(): string {
+    return join(this.#folder, 'app', FILES);
+  }
+
+  /** A file of its bundle, as this process reaches it. */
+  #own(name: string): string {
+    return this.#site.keeper.fromOutside(join(this.#folder, name));
+  }
+
+  run(command: Command): ChildProcess {
+    const shell = this.#runtime;
+    assert(shell !== undefined && !this.#hasRun, 'a furnished jail has one first process');
+    if ((shell.exitCode ?? shell.signalCode) !== null)
+      throw new BatonError('io', 'its jail was killed while it waited');
+    this.#hasRun = true;
+    const { argv, env, cwd, hasChannel, image } = command;
+    const { runtime } = this.#site;
+    this.#exposed = image?.ports ?? [];
+    this.#stopSignal = signalNamed(image?.stopSignal);
+    const options = ['--pid-file', join(this.#folder, 'pid'), '--bundle', this.#folder, this.#id];
+    this.#hasInit = image === undefined;
+    const { outside, inside } = runtime.run(options, this.#hasInit ? [...INIT, ...argv] : argv, hasChannel);
+    const first = { args: inside, env, cwd, ...(image && { user: image.user }) };
+    writeFileSync(this.#own('config.json'), JSON.stringify(bundleOf(first, this.#surroundings(image))));
+    // An empty file, and not the host's /dev/null: crun gives stdin to the user inside.
+    shell.stdin?.end(`exec <${quoted(join(this.#folder, 'in'))} ${outside}\n`);
+    return shell;
+  }
+
+  #surroundings(image: ImageProgram | undefined): Surroundings {
+    const { root, cgroups, runtime } = this.#site;
+    const common = {
+      network: this.#network.path,
+      cgroup: cgroups.pathOf(this.#id),
+      isGvisor: runtime.isGvisor,
+    };
+    const memory = { '/dev/shm': join(this.#folder, 'shm') };
+    if (image === undefined) {
+      const files = runtime.isGvisor ? dirname(this.#files) : this.#files;
+      const shared = {
+        ...memory,
+        '/tmp': join(this.#folder, 'tmp'),
+        '/run': join(this.#folder, 'run'),
+        [APP]: files,
+      };
+      // The sandbox's own directories would hide a Node that is installed below one of them.
+      const isHidden = /^\/(?:tmp|run)\//.test(process.execPath);
+      const node = isHidden && { [process.execPath]: join(root, process.execPath) };
+      return { ...common, root, isRootWritable: false, shared: { ...shared, ...node } };
+    }
+    const names = ['hosts', 'hostname', 'resolv.conf'].map((name) => [`/etc/${name}`, `${root}/etc/${name}`]);
+    // gVisor gives the limit as the size of its memory.
+    const limits = !runtime.isGvisor && cgroups.share(this.#id);
+    const shared = { ...memory, ...limits, ...Object.fromEntries(names) };
+    return { ...common, root: this.#files, isRootWritable: true, shared };
+  }
+
+  /** The jail's first process, or gVisor's kernel, as the host sees it; the others end with it. */
+  get #first(): number | undefined {
+    return Number(textOf(this.#own('pid'))) || undefined;
+  }
+
+  socket(): { readonly inside: string; readonly outside: string } {
+    return { inside: '/run/http', outside: this.#own('run/http') };
+  }
+
+  takePort(): Promise<number> {
+    this.#isAnnounced = true;
+    return Promise.resolve(this.#network.port);
+  }
+
+  async findListener(port: number): Promise<string | undefined> {
+    const { address } = this.#network;
+    if (await accepts(address, port)) return this.#site.host ?? address;
+    for (const exposed of this.#exposed) {
+      if (exposed === port || !(await accepts(address, exposed))) continue;
+      await this.#site.networks.redirect(this.#network, exposed);
+      this.#exposed = [];
+      this.#redirectedTo = exposed;
+      return this.findListener(port);
+    }
+    return undefined;
+  }
+
+  async isConnected(port: number): Promise<boolean> {
+    return (await connectedPorts(`/proc/${this.#first ?? 0}`)).has(this.#redirectedTo ?? port);
+  }
+
+  signal(wanted: NodeJS.Signals): void {
+    const signal = wanted === 'SIGTERM' ? this.#stopSignal : wanted;
+    if (signal === 'SIGKILL') this.#wasKilled = true;
+    if (this.#isOver) return;
+    const { runtime, keeper } = this.#site;
+    const isForGroup = this.#hasInit && signal !== 'SIGKILL';
+    if (runtime.isGvisor && signal !== 'SIGKILL') {
+      const kill = runtime.command('kill', ...(isForGroup ? ['--all'] : []), this.#id, signal);
+      // It fails if the sandbox has ended.
+      return void keeper.runBeside(kill).catch(() => undefined);
+    }
+    const first = this.#first;
+    // Before there is one, the runtime's process group is all there is.
+    const target = first === undefined ? -(this.#runtime?.pid ?? 0) : isForGroup ? -first : first;
+    if (target === 0) return;
+    try {
+      process.kill(target, signal);
+    } catch {
+      // It has ended.
+    }
+    if (target > 0 && signal !== 'SIGKILL') this.#endIfDeaf(target, signal);
+  }
+
+  /**
+   * The kernel keeps a signal from the first process of a PID namespace if its action is the default one (pid_namespaces(7)). Some programs,
+   * Node among them, handle it, and then send it to themselves again with the default action.
+   */
+  #endIfDeaf(first: number, signal: NodeJS.Signals): void {
+    if (hasDefaultAction(first, signal)) this.signal('SIGKILL');
+    else if (!this.#isOver) setTimeout(() => this.#endIfDeaf(first, signal), LOOK_AGAIN_MS).unref();
+  }
+
+  usedMiB(): number {
+    return this.#site.cgroups.usedMiB(this.#id);
+  }
+
+  explain(code: number | null, signal: NodeJS.Signals | null): string {
+    const number = (code ?? 0) - ENDED_BY_SIGNAL;
+    const inside = Object.entries(system.signals).find(([, value]) => value === number)?.[0];
+    // A runtime that manages the cgroup has removed it, with the kernel's count.
+    const mayBeMemory = !this.#site.runtime.inheritsCgroup || !Number.isFinite(this.usedMiB());
+    if (inside === 'SIGKILL' && !this.#wasKilled && mayBeMemory)
+      return `SIGKILL, most likely for want of memory: memoryLimitMiB is ${this.#memoryLimitMiB}`;
+    return signal ?? inside ?? `exit ${code ?? '?'}`;
+  }
+
+  async close(): Promise<void> {
+    this.#isOver = true;
+    const { keeper, cgroups, networks, runtime } = this.#site;
+    const folder = quoted(this.#folder);
+    if (!this.#hasRun) this.#runtime?.stdin?.end();
+    // A runtime that ends by itself has removed what it made.
+    const wasCutOff = this.#hasRun && this.#runtime?.exitCode === null;
+    const removal = keeper.runBeside(
+      `${wasCutOff ? runtime.command('delete', '--force', this.#id) : ''}
+${cgroups.removal(this.#id)}
+umount -cl ${folder}; rmdir ${folder}`,
+    );
+    // Without its shell, the worker is ending, and the kernel removes everything.
+    const removed = removal
+      .catch(() => undefined)
+      .then(() => networks.release(this.#network, this.#isAnnounced));
+    // Otherwise no process is left, and callers wait to hear why.
+    if (wasCutOff) await removed;
+  }
+}
+
+/**
+ * A named pipe. Many programs open /dev/stdout, which the kernel refuses where it is a socket (ENXIO of open(2)), as Node's own pipes are.
+ */
+function outputBy(path: string): { readonly reader: Socket; readonly writer: number } {
+  const fd = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
+  return { reader: new Socket({ fd, readable: true, writable: false }), writer: openSync(path, 'w') };
+}
+
+/** Images name it `SIGQUIT`, `QUIT` or `3`. */
+function signalNamed(text = 'SIGTERM'): NodeJS.Signals {
+  const known = Object.entries(system.signals) as [NodeJS.Signals, number][];
+  const found = known.find(([name, number]) => [name, name.slice(3), String(number)].includes(text));
+  return found?.[0] ?? 'SIGTERM';
+}
+
+/** False: the process handles or ignores the signal, or has ended (proc_pid_status(5)). */
+function hasDefaultAction(pid: number, signal: NodeJS.Signals): boolean {
+  const bit = BigInt(system.signals[signal] - 1);
+  const lines = textOf(`/proc/${pid}/status`).matchAll(/^Sig(?:Ign|Cgt):\s*([\da-f]+)$/gm);
+  const masks = Array.from(lines, ([, mask]) => BigInt(`0x${mask}`));
+  return masks.length > 0 && masks.every((mask) => ((mask >> bit) & 1n) === 0n);
+}

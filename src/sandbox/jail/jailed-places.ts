@@ -1,0 +1,165 @@
+/**
+ * A jail for each sandbox, made by an OCI runtime: namespaces and a control group of its own, no privileges, and a file system that holds
+ * the host's programs and the function's files. What a sandbox writes is kept in memory that counts as its own.
+ *
+ *   JA1  what is mounted for jails is mounted by the keeper, so it goes when the worker does;
+ *   JA2  a place belongs to one sandbox, and nothing of it is used again.
+ */
+import { chmodSync, mkdirSync, statSync } from 'node:fs';
+import { basename, delimiter, dirname, join } from 'node:path';
+import { Guardian, MARK } from '../process/guardian.ts';
+import type { Place, PlaceOptions, Places } from '../process/place.ts';
+import { PortCursor } from '../process/ports.ts';
+import { SHIM } from '../process/stem-cells.ts';
+import { findHome } from './cgroup-home.ts';
+import { JailCgroups } from './cgroups.ts';
+import { directoryInside, Jail, type JailSite } from './jail.ts';
+import { Keeper, quoted } from './keeper.ts';
+import { REST_MS, SandboxNetworks } from './network.ts';
+import { OciRuntime } from './oci-runtime.ts';
+import { makeRoot } from './root.ts';
+import { JAIL_USERS } from './jail-users.ts';
+
+/** For programs, beside those of the processes that wait for a function. */
+const SPARE_NETWORKS = 2;
+/** The worker's programs, inside. */
+const PROGRAMS = '/baton';
+/** Bits of a file's mode. */
+const OTHER_USERS = 0o007;
+
+export interface JailOptions extends PlaceOptions {
+  /** The OCI runtime: a name on the PATH, or a file. */
+  readonly runtime: string;
+  readonly stemCells: number;
+}
+
+export class JailedPlaces implements Places, JailSite {
+  readonly isolates = true;
+  readonly isolation: string;
+  readonly mark: Readonly<Record<string, string>>;
+  readonly runtime: OciRuntime;
+  readonly host: string | undefined;
+  readonly listenHost = '0.0.0.0';
+  readonly keeper: Keeper;
+  readonly networks: SandboxNetworks;
+  readonly mounts: string;
+  readonly cgroups: JailCgroups;
+  readonly #guardian: Guardian;
+  /** Artifacts whose files are being given to the users inside. */
+  readonly #owning = new Map<string, Promise<unknown>>();
+  #prepared: Promise<void> | undefined;
+  /** Furnished ahead, for the next start. Undefined inside: that failed. */
+  #spare: Promise<Jail | undefined> | undefined;
+  #rest: NodeJS.Timeout | undefined;
+  #count = 0;
+
+  constructor(options: JailOptions) {
+    const home = findHome();
+    this.keeper = new Keeper();
+    this.isolation = `jail (${options.runtime})`;
+    mkdirSync(options.directory, { recursive: true });
+    // It has the code of all functions, and may lie in a directory that jails share, such as /usr/src/app.
+    chmodSync(options.directory, statSync(options.directory).mode & ~OTHER_USERS);
+    this.#guardian = new Guardian(options);
+    this.mark = { [MARK]: this.#guardian.mark };
+    this.mounts = join(this.#guardian.sockets, 'mounts');
+    this.runtime = new OciRuntime(options.runtime, join(this.mounts, 'state'));
+    this.cgroups = new JailCgroups(this.keeper, home, this.#guardian.mark);
+    this.host = options.host;
+    this.networks = new SandboxNetworks({
+      ...options,
+      callerUrl: options.callerUrl,
+      listenHost: options.listenHost,
+      keeper: this.keeper,
+      keep: options.stemCells + SPARE_NETWORKS,
+      ports: new PortCursor(options.directory, options.ports, options.clock, options.random),
+    });
+  }
+
+  get callerUrl(): string | undefined {
+    return this.networks.callerUrl;
+  }
+
+  get root(): string {
+    return join(this.mounts, 'root');
+  }
+
+  prepare(): Promise<void> {
+    this.#prepared ??= this.#prepare();
+    return this.#prepared;
+  }
+
+  async #prepare(): Promise<void> {
+    await this.#guardian.sweepEarlierIncarnations();
+    // The users inside must be able to pass.
+    chmodSync(this.#guardian.sockets, 0o711);
+    mkdirSync(this.mounts, { mode: 0o711 });
+    const mounts = quoted(this.mounts);
+    // systemd-tmpfiles removes old directories in /tmp unless they are locked (tmpfiles.d(5)). The host sees this one as empty.
+    await this.keeper.run(`command exec 7<${mounts} && flock -s 7`);
+    await this.keeper.run(
+      `umask 022 && mount -t tmpfs -o mode=711 baton ${mounts} && mount --make-shared ${mounts} && mkdir ${quoted(this.root)}`,
+    );
+    await this.cgroups.prepare();
+    await this.cgroups.sweep(this.#guardian.endedIncarnations());
+    await this.networks.prepare();
+    const path = [process.env['PATH'] ?? '', dirname(process.execPath)].join(delimiter);
+    const { resolvConf, callerHosts } = this.networks;
+    const addShim = `cp ${quoted(SHIM)} ${quoted(join(this.root, PROGRAMS))}`;
+    await this.keeper.run(`${makeRoot(this.root, { path, resolvConf, callerHosts })} && ${addShim}`);
+    // Sandboxes have lost their networks, and no other can start: the process ends, for its supervisor to start it again.
+    this.keeper.onLost((error) => {
+      throw error;
+    });
+    this.#rest = setTimeout(
+      () => void (this.#spare ??= this.#furnished().catch(() => undefined)),
+      REST_MS,
+    ).unref();
+  }
+
+  async open(): Promise<Place> {
+    await this.prepare();
+    const spare = this.#spare;
+    this.#spare = undefined;
+    this.#rest?.refresh();
+    return (await spare) ?? this.#furnished();
+  }
+
+  async #furnished(): Promise<Jail> {
+    // gVisor takes an id for the beginning of one, and names sockets of the host by it.
+    const id = `${++this.#count}-${this.#guardian.mark.slice(-8)}`;
+    const jail = new Jail(id, this, await this.networks.take());
+    try {
+      await jail.furnish();
+    } catch (error) {
+      await jail.close();
+      throw error;
+    }
+    return jail;
+  }
+
+  programAt(file: string): string {
+    return join(PROGRAMS, basename(file));
+  }
+
+  directoryOf(): string {
+    return directoryInside(this.runtime);
+  }
+
+  async own(artifactDir: string): Promise<void> {
+    const { first } = JAIL_USERS;
+    const current = this.#owning.get(artifactDir);
+    if (current !== undefined || statSync(artifactDir).uid === first) return void (await current);
+    const change = this.keeper.runBeside(`chown -hR ${first}:${first} ${quoted(artifactDir)}`);
+    this.#owning.set(artifactDir, change);
+    await change.finally(() => this.#owning.delete(artifactDir));
+  }
+
+  async close(): Promise<void> {
+    clearTimeout(this.#rest);
+    await this.networks.close();
+    await this.#spare;
+    await this.#guardian.release();
+    await this.keeper.close();
+  }
+}

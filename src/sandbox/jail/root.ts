@@ -1,0 +1,97 @@
+/**
+ * The root file system of jails that run the host's own programs: what programs need of the host, read-only, and nothing else of it.
+ */
+import { existsSync, lstatSync, readdirSync, readlinkSync, statSync } from 'node:fs';
+import { homedir } from 'node:os';
+import { delimiter, dirname, isAbsolute, join, resolve } from 'node:path';
+import { quoted } from './keeper.ts';
+import { JAIL_USERS } from './jail-users.ts';
+
+/** Where distributions keep programs and their libraries. */
+const SYSTEM = ['/usr', '/bin', '/sbin', '/lib', '/lib32', '/lib64', '/libx32', '/nix/store', '/gnu/store'];
+/** What programs read in /etc, none of which is secret. */
+const CONFIGURATION =
+  /^(?:alternatives|ca-certificates|crypto-policies|fonts|ld\.so\..*|localtime|magic|mime\.types|nsswitch\.conf|pki|protocols|services|ssl|terminfo|timezone|(?:java|python).*)$/;
+/** Version managers keep what the programs on a PATH need beside the directory on it. */
+const BESIDE_PROGRAMS = ['lib', 'lib64', 'libexec', 'share', 'versions', 'version', 'plugins'];
+const PROGRAMS = /^(?:bin|sbin|shims)$/;
+
+export interface RootOptions {
+  /** Of the worker's programs. */
+  readonly path: string;
+  readonly resolvConf: string;
+  /** Lines for /etc/hosts. */
+  readonly callerHosts: string;
+}
+
+/** Shell commands that make the tree in `root`, an empty directory. */
+export function makeRoot(root: string, { path, resolvConf, callerHosts }: RootOptions): string {
+  const own = path
+    .split(delimiter)
+    .filter(isAbsolute)
+    .map((folder) => resolve(folder))
+    .filter((folder) => !isOfSystem(folder));
+  const places = [...SYSTEM, ...own.flatMap(programsAt)];
+  const etc = readdirSync('/etc').filter((name) => CONFIGURATION.test(name));
+  const { first } = JAIL_USERS;
+  const texts = {
+    hosts: `127.0.0.1 localhost sandbox\n${callerHosts}`,
+    hostname: 'sandbox\n',
+    'resolv.conf': resolvConf,
+    passwd: `root:x:0:0:root:/app:/bin/sh\nnobody:x:65534:65534:nobody:/:/bin/false\nsandbox:x:${first}:${first}::/app:/bin/sh\n`,
+    group: 'root:x:0:\nnogroup:x:65534:\n',
+  };
+  return [
+    `cd ${quoted(root)}`,
+    'mkdir -p app baton dev/shm etc proc run sys tmp var',
+    'ln -s /tmp var/tmp',
+    ...Object.entries(texts).map(([name, text]) => `printf %s ${quoted(text)} > etc/${name}`),
+    ...withoutNested([...places, ...etc.map((name) => join('/etc', name))]).map((place) =>
+      share(root, place),
+    ),
+    readOnlyBelow(root),
+    'cd /',
+  ].join(' && ');
+}
+
+/**
+ * `rbind,ro` leaves the mounts below a directory writable. mountinfo has a space in a path as `\040`, for which printf wants `\0040`. The
+ * remount fails for a mount that another one covers.
+ */
+function readOnlyBelow(root: string): string {
+  return String.raw`below=$(cd ${quoted(root)} && pwd -P) && sed 's/\\/\\0/g' /proc/self/mountinfo | while read -r _ _ _ _ point options _; do
+  case $options in ro*) continue ;; esac
+  point=$(printf %b "$point")
+  case $point in "$below"/*) mount -o remount,bind,ro "$point" || true ;; esac
+done`;
+}
+
+function isOfSystem(folder: string): boolean {
+  return SYSTEM.some((place) => folder === place || folder.startsWith(`${place}/`));
+}
+
+function programsAt(folder: string): readonly string[] {
+  const above = dirname(folder);
+  // In a home, `share` has a person's data.
+  const isPersonal = above === homedir() || above.endsWith('/.local');
+  const beside = BESIDE_PROGRAMS.filter((name) => !isPersonal || name !== 'share');
+  return PROGRAMS.test(folder.slice(above.length + 1))
+    ? [folder, ...beside.map((name) => join(above, name)), join(above, 'bin')]
+    : [folder];
+}
+
+function withoutNested(places: readonly string[]): readonly string[] {
+  const there = [...new Set(places)].filter((place) => existsSync(place));
+  return there.filter((place) => !there.some((other) => place.startsWith(`${other}/`)));
+}
+
+function share(root: string, place: string): string {
+  const inside = quoted(join(root, place));
+  const make = `mkdir -p ${quoted(join(root, dirname(place)))}`;
+  // Links of the system lead to other shared places. One on the PATH may lead anywhere, so its target is mounted in its place.
+  const isKept = isOfSystem(place) || dirname(place) === '/etc';
+  if (isKept && lstatSync(place).isSymbolicLink())
+    return `${make} && ln -sfn ${quoted(readlinkSync(place))} ${inside}`;
+  const target = statSync(place).isDirectory() ? `mkdir -p ${inside}` : `touch ${inside}`;
+  return `${make} && ${target} && mount -o rbind,ro ${quoted(place)} ${inside}`;
+}

@@ -1,0 +1,178 @@
+/**
+ * No process of a sandbox survives its worker, however the worker ends. A small shell script waits at the other end of a pipe; when the
+ * worker is gone, it kills every process with the worker's mark.
+ *
+ *   GU1  every process of a sandbox has the mark in its environment, and so have its children, also those that leave the process group or session;
+ *   GU2  where a cgroup can be made, it also has the children that clear their environment;
+ *   GU3  each incarnation of a worker has its own mark, so the guardian of an earlier one cannot kill sandboxes of a later one or of
+ *        another worker. An incarnation whose guardian runs is left alone, even under the same directory: many containers use the same
+ *        path.
+ */
+import { spawn, type ChildProcess } from 'node:child_process';
+import { createHash, randomBytes } from 'node:crypto';
+import { mkdirSync, readdirSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import type { Logger } from '../../ports/system.ts';
+import { cgroupMembers, cgroupsLike, makeCgroup, removeCgroup } from './cgroup.ts';
+import { commandLines, killWhere } from './proc.ts';
+
+export const MARK = 'BATON_WORKER_LIFE';
+/** Short, because a mark and a sandbox's id of up to 63 characters have to follow it in a socket's path. */
+const SOCKETS = tmpdir().length > 9 ? '/tmp' : tmpdir();
+
+/**
+ * $1 mark, $2 cgroup folder or "", $3 folder of sockets. It ignores signals that a terminal sends to the whole group. A process between
+ * fork and exec does not have its mark yet, so the search ends only after it finds nothing twice. A cgroup can be removed only after the
+ * last of its processes has been reaped.
+ */
+const SCRIPT = `trap '' INT TERM HUP QUIT PIPE
+while read -r _; do :; done
+rounds=0
+quiet=0
+while [ $rounds -lt 200 ] && [ $quiet -lt 2 ]; do
+  rounds=$((rounds+1))
+  pids=$(grep -lsz "^${MARK}=$1\\$" /proc/[0-9]*/environ 2>/dev/null | cut -d/ -f3)
+  [ -n "$2" ] && pids="$pids $(cat "$2"/cgroup.procs 2>/dev/null)"
+  if [ -z "$(echo $pids)" ]; then
+    quiet=$((quiet+1))
+    sleep 0.03 2>/dev/null || sleep 1
+  else
+    quiet=0
+    kill -9 $pids 2>/dev/null
+  fi
+done
+rm -rf "$3"
+rounds=0
+while [ -d "$2" ] && [ $rounds -lt 100 ] && ! rmdir "$2" 2>/dev/null; do
+  rounds=$((rounds+1))
+  sleep 0.03 2>/dev/null || sleep 1
+done`;
+
+/** The guardian's name in argv; its mark follows. */
+const GUARDIAN = 'baton-guardian';
+
+export interface GuardianOptions {
+  /** The worker's own directory. Its hash is the part of the mark that all incarnations share. */
+  readonly directory: string;
+  readonly logger?: Logger | undefined;
+}
+
+export class Guardian {
+  /** Value of {@link MARK}: the worker's directory, hashed, and the incarnation. */
+  readonly mark: string;
+  /** Folder of this incarnation's sockets, removed at its end. Its name is short: paths of sockets are limited to about a hundred bytes. */
+  readonly sockets: string;
+  readonly #options: GuardianOptions;
+  readonly #directoryMark: string;
+  readonly #cgroup: string | undefined;
+  #shell: ChildProcess;
+  #isReleased = false;
+  /** Sandboxes whose remaining processes the next search looks for. */
+  #wanted = new Set<string>();
+  #walk: Promise<void> | undefined;
+
+  constructor(options: GuardianOptions) {
+    this.#options = options;
+    this.#directoryMark = createHash('sha256').update(resolve(options.directory)).digest('hex').slice(0, 10);
+    this.mark = `${this.#directoryMark}.${randomBytes(4).toString('hex')}`;
+    this.sockets = join(SOCKETS, `baton-${this.mark}`);
+    this.#cgroup = makeCgroup(`baton-${this.mark}`);
+    this.#shell = this.#watch();
+    mkdirSync(this.sockets, { mode: 0o700 });
+  }
+
+  /** argv that runs `command` inside the cgroup, before its first instruction. */
+  wrap(command: readonly string[]): readonly string[] {
+    if (this.#cgroup === undefined) return command;
+    const enter = 'echo $$ > "$1/cgroup.procs" 2>/dev/null; shift; exec "$@"';
+    return ['/bin/sh', '-c', enter, 'baton-sandbox', this.#cgroup, ...command];
+  }
+
+  /** Tells by its mark whether an incarnation was one in this directory, and has no guardian any more (GU3). */
+  endedIncarnations(): (mark: string) => boolean {
+    const guarded = new Set([this.mark, ...commandLines().map((argv) => argv[argv.indexOf(GUARDIAN) + 1])]);
+    return (mark) => mark.startsWith(`${this.#directoryMark}.`) && !guarded.has(mark);
+  }
+
+  /** Kills processes that an earlier incarnation in this directory left behind, if its guardian was killed too. */
+  async sweepEarlierIncarnations(): Promise<void> {
+    const isOver = this.endedIncarnations();
+    await killWhere((variable) => isOver(variable(MARK) ?? ''));
+    for (const { folder, name } of cgroupsLike('baton-')) {
+      if (!isOver(name.slice('baton-'.length))) continue;
+      for (const pid of cgroupMembers(folder)) killOne(pid);
+      removeCgroup(folder);
+    }
+    for (const name of readdirSync(SOCKETS))
+      if (name.startsWith('baton-') && isOver(name.slice('baton-'.length)))
+        rmSync(join(SOCKETS, name), { recursive: true, force: true });
+  }
+
+  /**
+   * Kills every process of one sandbox, also those that left its process group. Calls during a search share the next one: many sandboxes
+   * that end together cost two searches.
+   */
+  async sweepSandbox(sandbox: string): Promise<void> {
+    this.#wanted.add(sandbox);
+    const current = this.#walk;
+    if (current !== undefined) {
+      await current;
+      if (!this.#wanted.has(sandbox)) return;
+    }
+    this.#walk ??= this.#sweepWanted().finally(() => (this.#walk = undefined));
+    await this.#walk;
+  }
+
+  async #sweepWanted(): Promise<void> {
+    // Sandboxes that end in the same turn share the search.
+    await new Promise<void>((next) => setImmediate(next));
+    const wanted = this.#wanted;
+    this.#wanted = new Set();
+    await killWhere(
+      (variable) => wanted.has(variable('BATON_SANDBOX') ?? '') && variable(MARK) === this.mark,
+    );
+  }
+
+  /** The worker ends in an orderly way: the guardian sees the end of the pipe and cleans up. */
+  async release(): Promise<void> {
+    this.#isReleased = true;
+    const shell = this.#shell;
+    if (shell.exitCode !== null || shell.signalCode !== null || shell.pid === undefined) return;
+    await new Promise<void>((done) => {
+      shell.once('exit', () => done());
+      shell.ref();
+      shell.stdin?.end();
+    });
+  }
+
+  #watch(): ChildProcess {
+    const shell = spawn('/bin/sh', ['-c', SCRIPT, GUARDIAN, this.mark, this.#cgroup ?? '', this.sockets], {
+      stdio: ['pipe', 'ignore', 'ignore'],
+      detached: true,
+      cwd: '/',
+      env: { PATH: [process.env['PATH'], '/usr/bin', '/bin'].filter(Boolean).join(':') },
+    });
+    shell.once('error', (error) => {
+      this.#options.logger?.error({ error: error.message }, 'no guardian: sandboxes may outlive this worker');
+    });
+    shell.stdin?.on('error', () => undefined);
+    // Without a guardian the worker could leave orphans, so a killed one is replaced.
+    shell.once('exit', () => {
+      if (this.#isReleased) return;
+      this.#options.logger?.warn({}, 'the guardian was killed; another takes its place');
+      this.#shell = this.#watch();
+    });
+    shell.unref();
+    (shell.stdin as unknown as { unref?: () => void } | null)?.unref?.();
+    return shell;
+  }
+}
+
+function killOne(pid: number): void {
+  try {
+    process.kill(pid, 'SIGKILL');
+  } catch {
+    // It went by itself.
+  }
+}

@@ -1,0 +1,83 @@
+/** Where the processes of a sandbox run: as plain processes of this host (plain-places.ts), or in a jail each (../jail/jailed-places.ts). */
+import type { ChildProcess } from 'node:child_process';
+import type { SandboxId } from '../../lib/ids.ts';
+import type { StartRequest } from '../../ports/sandbox-driver.ts';
+import type { Clock, Logger, Random } from '../../ports/system.ts';
+import type { ImageProgram } from '../images/image-program.ts';
+import type { PortRange } from './ports.ts';
+
+export interface PlaceOptions {
+  /** The worker's own. */
+  readonly directory: string;
+  /** For programs, and for all sandboxes when `host` is given; ranges of workers on one host must not overlap. */
+  readonly ports: PortRange;
+  /** Where data planes of other hosts reach this one; undefined: unix sockets and loopback. */
+  readonly host: string | undefined;
+  /** The one address on which sandboxes listen where `host` is given; undefined: all of this host's. */
+  readonly listenHost?: string | undefined;
+  /** Where functions call each other; they have it as `BATON_URL`. */
+  readonly callerUrl?: string | undefined;
+  /** For people: why functions are not isolated. */
+  readonly isolation?: string | undefined;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly logger?: Logger | undefined;
+}
+
+export interface Places {
+  /** For people: what keeps a sandbox from its host and its neighbours. */
+  readonly isolation: string;
+  readonly isolates: boolean;
+  /** By this variable and its value the worker knows its processes. */
+  readonly mark: Readonly<Record<string, string>>;
+  /** Where functions call each other, as their processes reach it. */
+  readonly callerUrl: string | undefined;
+  /** What they are told as $HOST. */
+  readonly listenHost: string;
+  /** Idempotent. */
+  prepare(): Promise<void>;
+  /** A place for one sandbox. */
+  open(): Promise<Place>;
+  /** The path by which processes find this program of the worker. */
+  programAt(file: string): string;
+  /** Where the processes find the files of a function. */
+  directoryOf(artifactDir: string): string;
+  /** Removes everything, and kills what is left. */
+  close(): Promise<void>;
+}
+
+export interface Command {
+  readonly argv: readonly string[];
+  readonly env: Readonly<Record<string, string>>;
+  /** As the process sees it. */
+  readonly cwd: string;
+  /** Whether it has a pipe to the worker as file descriptor 3. */
+  readonly hasChannel: boolean;
+  /** Of a container image; undefined: the files are those of {@link Places.directoryOf}. */
+  readonly image?: ImageProgram;
+}
+
+export interface Place {
+  /** Brings the files of a function, and limits what it uses. A process that waits for its function runs already. */
+  bring(request: StartRequest): Promise<void>;
+  /** Called once. */
+  run(command: Command): ChildProcess;
+  /** The path of a unix socket: as its process sees it, and as data planes do once the process runs. */
+  socket(sandbox: SandboxId): { readonly inside: string; readonly outside: string };
+  /** One port for this sandbox alone. */
+  takePort(): Promise<number>;
+  /**
+   * The host by which data planes reach what listens on that port; undefined: nothing does yet.
+   * @throws BatonError `trial-failed` if it listens where data planes do not reach it
+   */
+  findListener(port: number): Promise<string | undefined>;
+  isConnected(port: number): Promise<boolean>;
+  /** Signals the process and its children. */
+  signal(signal: NodeJS.Signals): void;
+  /** Its memory, if the kernel counts it. Infinite once the kernel has killed a process in it for want of memory. */
+  usedMiB?(): number;
+  /** Why the process ended. */
+  explain(code: number | null, signal: NodeJS.Signals | null): string;
+  /** After the process has ended: kills what is left of the sandbox, and frees what it had. */
+  close(sandbox: SandboxId | undefined): Promise<void>;
+}

@@ -1,0 +1,145 @@
+/** Plain processes of this host. Nothing keeps them from it but the operating system's users. */
+import { spawn, type ChildProcess } from 'node:child_process';
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { assert } from '../../lib/assert.ts';
+import { BatonError } from '../../lib/errors.ts';
+import type { SandboxId } from '../../lib/ids.ts';
+import { connectedPorts } from './connected-ports.ts';
+import { accepts } from './connecting.ts';
+import { Guardian, MARK } from './guardian.ts';
+import { isLoopback, listensOnLoopbackAlone } from './listeners.ts';
+import type { Command, Place, PlaceOptions, Places } from './place.ts';
+import { PortCursor } from './ports.ts';
+
+const EVERYWHERE = '0.0.0.0';
+
+export class PlainPlaces implements Places {
+  readonly isolates = false;
+  readonly isolation: string;
+  readonly mark: Readonly<Record<string, string>>;
+  readonly callerUrl: string | undefined;
+  readonly host: string | undefined;
+  readonly listenHost: string;
+  /** Where a port must be free. */
+  readonly portHost: string;
+  readonly guardian: Guardian;
+  readonly ports: PortCursor;
+  #connected: Promise<ReadonlySet<number>> | undefined;
+
+  constructor(options: PlaceOptions) {
+    const { directory, ports, host, listenHost, callerUrl, clock, random, logger } = options;
+    this.isolation = options.isolation ?? 'none; programs use the host’s network';
+    this.host = host;
+    this.portHost = listenHost ?? EVERYWHERE;
+    this.listenHost = host === undefined ? '127.0.0.1' : this.portHost;
+    this.guardian = new Guardian({ directory, logger });
+    this.ports = new PortCursor(directory, ports, clock, random);
+    this.mark = { [MARK]: this.guardian.mark };
+    this.callerUrl = callerUrl;
+  }
+
+  prepare(): Promise<void> {
+    return this.guardian.sweepEarlierIncarnations();
+  }
+
+  open(): Promise<Place> {
+    return Promise.resolve(new PlainPlace(this));
+  }
+
+  programAt(file: string): string {
+    return file;
+  }
+
+  directoryOf(artifactDir: string): string {
+    return artifactDir;
+  }
+
+  /** Sandboxes that are drained together share one look. */
+  connected(): Promise<ReadonlySet<number>> {
+    this.#connected ??= connectedPorts('/proc').finally(() => (this.#connected = undefined));
+    return this.#connected;
+  }
+
+  close(): Promise<void> {
+    return this.guardian.release();
+  }
+}
+
+class PlainPlace implements Place {
+  readonly #places: PlainPlaces;
+  #child: ChildProcess | undefined;
+  #port: number | undefined;
+
+  constructor(places: PlainPlaces) {
+    this.#places = places;
+  }
+
+  bring(): Promise<void> {
+    return Promise.resolve();
+  }
+
+  run({ argv, env, cwd, hasChannel }: Command): ChildProcess {
+    assert(this.#child === undefined, 'a place has one process');
+    const [file = '', ...args] = this.#places.guardian.wrap(argv);
+    this.#child = spawn(file, args, {
+      cwd,
+      env,
+      stdio: ['ignore', 'pipe', 'pipe', ...(hasChannel ? ['pipe' as const] : [])],
+      detached: true,
+    });
+    return this.#child;
+  }
+
+  socket(sandbox: SandboxId): { readonly inside: string; readonly outside: string } {
+    const path = join(this.#places.guardian.sockets, sandbox);
+    return { inside: path, outside: path };
+  }
+
+  async takePort(): Promise<number> {
+    this.#port ??= await this.#places.ports.take(this.#places.portHost);
+    return this.#port;
+  }
+
+  async findListener(port: number): Promise<string | undefined> {
+    const { host, listenHost, portHost } = this.#places;
+    const listensOn = portHost === EVERYWHERE ? '127.0.0.1' : portHost;
+    if (await accepts(listensOn, port)) {
+      const isReachable = host === undefined || isLoopback(host) || !listensOnLoopbackAlone(port);
+      if (isReachable) return host ?? listensOn;
+      throw new BatonError(
+        'trial-failed',
+        `the function listens on ${listensOn}:${port}, where other hosts do not reach it, and not on $HOST:$PORT (${listenHost}:${port})`,
+      );
+    }
+    // Some programs listen on `localhost` whatever HOST says, and that may be this address alone. Other hosts cannot reach it.
+    return host === undefined && (await accepts('::1', port)) ? '[::1]' : undefined;
+  }
+
+  async isConnected(port: number): Promise<boolean> {
+    return (await this.#places.connected()).has(port);
+  }
+
+  signal(signal: NodeJS.Signals): void {
+    const pid = this.#child?.pid;
+    if (pid === undefined) return;
+    try {
+      process.kill(-pid, signal);
+    } catch {
+      // The group is empty.
+    }
+  }
+
+  explain(code: number | null, signal: NodeJS.Signals | null): string {
+    return signal ?? `exit ${code ?? '?'}`;
+  }
+
+  async close(sandbox: SandboxId | undefined): Promise<void> {
+    this.signal('SIGKILL');
+    if (sandbox !== undefined) {
+      await this.#places.guardian.sweepSandbox(sandbox);
+      rmSync(this.socket(sandbox).outside, { force: true });
+    }
+    if (this.#port !== undefined) this.#places.ports.release(this.#port);
+  }
+}

@@ -1,0 +1,337 @@
+/**
+ * Sandboxes as processes: JavaScript modules in pre-booted shims on a unix socket each, and programs that listen on $PORT. What is around
+ * the processes is up to their place (place.ts).
+ *
+ *   PD1  an address belongs to one sandbox alone: a socket named by its id, or a port that was unused for ten minutes (R7);
+ *   PD2  each start ends in exactly one exit, whatever happens in between;
+ *   PD3  nothing of a sandbox survives it, and no sandbox survives the worker (guardian.ts).
+ */
+import type { ChildProcess } from 'node:child_process';
+import { mkdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { assert } from '../../lib/assert.ts';
+import { BatonError, explain } from '../../lib/errors.ts';
+import type { SandboxId } from '../../lib/ids.ts';
+import { MEMORY_LIMIT_MIB, type SandboxSpec } from '../../core/model/function.ts';
+import type { SandboxAddress, StartStage } from '../../core/model/sandbox.ts';
+import type {
+  LogLine,
+  SandboxExit,
+  SandboxDriver,
+  StartedSandbox,
+  StartRequest,
+} from '../../ports/sandbox-driver.ts';
+import { commonEnvironment, needsFreshProcess, ownEnvironment } from './environment.ts';
+import { MemoryWatch } from './memory-watch.ts';
+import { listenersOf } from './listeners.ts';
+import type { Place, PlaceOptions, Places } from './place.ts';
+import { PlainPlaces } from './plain-places.ts';
+import { callerVariable, environmentOf, programOf, tmpVariable } from './program-command.ts';
+import { isReady, statusAt } from './readiness.ts';
+import { SandboxLifecycle } from './sandbox-lifecycle.ts';
+import { SHIM, StemCells, type Cell } from './stem-cells.ts';
+
+const START_TIMEOUT_MS = 10_000;
+/** A program that starts is looked at after this part of the time that it has taken so far. */
+const READY_POLL_SHARE = 1 / 25;
+const MAX_READY_POLL_MS = 50;
+const IN_USE_POLL_MS = 50;
+/** The part of a drain's grace that is left for a program's own work at SIGTERM, or for the closing of sockets. */
+const LAST_WORD_MS = 1_000;
+
+export interface ProcessDriverOptions extends PlaceOptions {
+  readonly stemCells: number;
+  /** From the call of start to the first accepted connection. */
+  readonly startTimeoutMs?: number;
+  /** Programs write stderr to the pipe of stdout: lines keep their order, and their stream is not known. */
+  readonly mergesOutput?: boolean;
+}
+
+/** A running sandbox. */
+interface Running {
+  readonly lifecycle: SandboxLifecycle;
+  /** Rejects when the sandbox ends, so that a start does not wait for it in vain. */
+  readonly ended: Promise<never>;
+  place: Place | undefined;
+  /** The shim of a JavaScript sandbox. */
+  cell: Cell | undefined;
+  port: number | undefined;
+  /** The last answer of a program at the path that its function names as `ready`. */
+  status?: number;
+}
+
+export function processDriver(options: ProcessDriverOptions): SandboxDriver {
+  return new ProcessDriver(options, new PlainPlaces(options));
+}
+
+export class ProcessDriver implements SandboxDriver {
+  readonly name = 'process';
+  readonly isolation: string;
+  readonly isolates: boolean;
+  readonly needsArtifacts = true;
+  readonly #options: ProcessDriverOptions;
+  readonly #startTimeoutMs: number;
+  readonly #places: Places;
+  readonly #cells: StemCells;
+  readonly #memory = new MemoryWatch();
+  readonly #running = new Map<SandboxId, Running>();
+  #isClosed = false;
+  #onExit: (exit: SandboxExit) => void = () => undefined;
+  #onLog: (line: LogLine) => void = () => undefined;
+
+  constructor(options: ProcessDriverOptions, places: Places) {
+    this.#options = options;
+    this.#startTimeoutMs = options.startTimeoutMs ?? START_TIMEOUT_MS;
+    mkdirSync(options.directory, { recursive: true });
+    this.#places = places;
+    this.isolation = places.isolation;
+    this.isolates = places.isolates;
+    this.#cells = new StemCells({
+      keep: options.stemCells,
+      clock: options.clock,
+      env: { ...commonEnvironment(), ...tmpVariable(places), ...this.#places.mark },
+      shim: this.#places.programAt(SHIM),
+      open: () => this.#places.open(),
+    });
+  }
+
+  async prepare(): Promise<void> {
+    await this.#places.prepare();
+    await this.#cells.fill();
+  }
+
+  onExit(handler: (exit: SandboxExit) => void): void {
+    this.#onExit = handler;
+  }
+
+  onLog(handler: (line: LogLine) => void): void {
+    this.#onLog = handler;
+  }
+
+  /** If the start fails, its exit is reported before the rejection, with the same reason. */
+  async start(request: StartRequest): Promise<StartedSandbox> {
+    const running = this.#begin(request.sandbox);
+    const { lifecycle, ended } = running;
+    let timer: NodeJS.Timeout | undefined;
+    const isModule = request.spec.runtime === 'javascript';
+    const late = new Promise<never>((_resolve, reject) => {
+      const fail = (): void => {
+        const what = isModule ? 'did not load' : this.#howFarItCame(running, request.spec);
+        reject(new BatonError('trial-failed', `the function ${what} within ${this.#startTimeoutMs} ms`));
+      };
+      timer = setTimeout(fail, this.#startTimeoutMs);
+    });
+    try {
+      const work = isModule ? this.#startModule(request, running) : this.#startProgram(request, running);
+      return await Promise.race([work, ended, late]);
+    } catch (error) {
+      lifecycle.end(explain(error));
+      const { log } = await lifecycle.over;
+      const code = error instanceof BatonError ? error.code : 'trial-failed';
+      const message = error instanceof Error ? error.message : String(error);
+      throw new BatonError(code, message, { fields: { log } });
+    } finally {
+      clearTimeout(timer);
+      this.#cells.refill();
+    }
+  }
+
+  #begin(id: SandboxId): Running {
+    assert(!this.#running.has(id), 'a sandbox is started once');
+    const { clock } = this.#options;
+    const lifecycle = new SandboxLifecycle(id, { clock, onLog: (line) => this.#onLog(line) });
+    const ended = lifecycle.over.then(({ reason }): never => {
+      const code = lifecycle.wasEnded ? 'canceled' : 'trial-failed';
+      throw new BatonError(code, `it ended while it started: ${reason}`);
+    });
+    ended.catch(() => undefined);
+    const running: Running = { lifecycle, ended, place: undefined, cell: undefined, port: undefined };
+    this.#running.set(id, running);
+    void this.#reportEnd(running);
+    if (this.#isClosed) lifecycle.end('the worker stopped');
+    return running;
+  }
+
+  async #reportEnd(running: Running): Promise<void> {
+    const exit = await running.lifecycle.over;
+    this.#running.delete(exit.sandbox);
+    this.#onExit(exit);
+  }
+
+  async #startModule(request: StartRequest, running: Running): Promise<StartedSandbox> {
+    const { clock, host } = this.#options;
+    const { sandbox, name, spec, generation, isLimited } = request;
+    const beganMs = clock.now();
+    const directory = this.#places.directoryOf(request.artifactDir);
+    const isFresh = needsFreshProcess(request);
+    const furnish = (place: Place): Promise<void> => place.bring(request);
+    const cell = isFresh
+      ? await this.#cells.boot({ env: environmentOf(request, this.#places), cwd: directory, furnish })
+      : await this.#cells.take();
+    if (!this.#settle(running, cell.place)) return running.ended;
+    running.cell = cell;
+    running.lifecycle.adopt(cell.child, 'shim');
+    this.#limitMemory(running, cell.child, spec);
+    if (host !== undefined) running.port = await cell.place.takePort();
+    await cell.booted.catch(() => running.ended);
+    if (!isFresh) await furnish(cell.place);
+    const bootedMs = clock.now();
+    const socket = cell.place.socket(sandbox);
+    cell.send({
+      kind: 'start',
+      module: join(directory, spec.entry),
+      directory,
+      listen:
+        running.port === undefined
+          ? { path: socket.inside }
+          : { host: this.#places.listenHost, port: running.port },
+      env: { ...callerVariable(this.#places), ...ownEnvironment({ ...request, artifactDir: directory }) },
+      isLimited,
+      function: name,
+      sandbox,
+      generation,
+    });
+    const answer = await cell.answered;
+    if (answer.kind === 'failed') throw new BatonError('trial-failed', answer.message);
+    const stages: StartStage[] = [
+      { name: 'boot', micros: Math.round((bootedMs - beganMs) * 1_000) },
+      { name: 'load', micros: answer.loadMicros },
+      { name: 'listen', micros: answer.listenMicros },
+    ];
+    const address: SandboxAddress =
+      running.port === undefined ? `unix:${socket.outside}` : `tcp:${host}:${running.port}`;
+    return { address, pid: cell.child.pid ?? 0, stages };
+  }
+
+  async #startProgram(request: StartRequest, running: Running): Promise<StartedSandbox> {
+    const { clock } = this.#options;
+    const beganMs = clock.now();
+    const place = await this.#places.open();
+    if (!this.#settle(running, place)) return running.ended;
+    const port = await place.takePort();
+    running.port = port;
+    const { command, suspicion } = programOf(request, this.#places, port);
+    await place.bring(request);
+    if (running.lifecycle.isEnding) return running.ended;
+    const merged = ['/bin/sh', '-c', 'exec "$@" 2>&1', 'baton-program', ...command.argv];
+    const child = place.run(this.#options.mergesOutput ? { ...command, argv: merged } : command);
+    let isStarting = true;
+    running.lifecycle.adopt(child, 'program', (how) =>
+      isStarting ? `${how} before it listened on $PORT${suspicion()}` : how,
+    );
+    this.#limitMemory(running, child, request.spec);
+    const spawnedMs = clock.now();
+    const host = await this.#untilListening(running.lifecycle, place, port);
+    if (host !== undefined) await this.#untilReady(running, host, request.spec);
+    isStarting = false;
+    if (host === undefined || running.lifecycle.isEnding) return running.ended;
+    const stages: StartStage[] = [
+      { name: 'spawn', micros: Math.round((spawnedMs - beganMs) * 1_000) },
+      { name: 'listen', micros: Math.round((clock.now() - spawnedMs) * 1_000) },
+    ];
+    return { address: `tcp:${host}:${port}`, pid: child.pid ?? 0, stages };
+  }
+
+  /** @returns false: the sandbox has ended meanwhile, and the place is closed */
+  #settle(running: Running, place: Place): boolean {
+    if (running.lifecycle.isEnding) {
+      place.signal('SIGKILL');
+      void place.close(undefined);
+      return false;
+    }
+    running.place = place;
+    running.lifecycle.settle(place);
+    return true;
+  }
+
+  /** @returns the host under which data planes reach the program; undefined: it has ended */
+  async #untilListening(
+    lifecycle: SandboxLifecycle,
+    place: Place,
+    port: number,
+  ): Promise<string | undefined> {
+    const beganMs = this.#options.clock.now();
+    while (!lifecycle.isEnding) {
+      const host = await place.findListener(port);
+      if (host !== undefined) return host;
+      await this.#pause(beganMs);
+    }
+    return undefined;
+  }
+
+  async #untilReady(running: Running, host: string, { ready }: SandboxSpec): Promise<void> {
+    const { lifecycle, port } = running;
+    if (ready === undefined || port === undefined) return;
+    const beganMs = this.#options.clock.now();
+    while (!lifecycle.isEnding) {
+      running.status = await statusAt(host, port, ready);
+      if (isReady(running.status)) return;
+      await this.#pause(beganMs);
+    }
+  }
+
+  #pause(beganMs: number): Promise<void> {
+    const ms = Math.min(MAX_READY_POLL_MS, (this.#options.clock.now() - beganMs) * READY_POLL_SHARE);
+    return new Promise((resolve) => setTimeout(resolve, ms));
+  }
+
+  #limitMemory({ lifecycle, place }: Running, { pid }: ChildProcess, spec: SandboxSpec): void {
+    if (pid === undefined) return;
+    const limitMiB = spec.memoryLimitMiB ?? MEMORY_LIMIT_MIB;
+    const onOver = (usedMiB: number): void => {
+      const amount = Number.isFinite(usedMiB) ? `${Math.ceil(usedMiB)} MiB of` : 'too much';
+      lifecycle.punish(`it used ${amount} memory, and memoryLimitMiB is ${limitMiB}`);
+    };
+    void lifecycle.over.then(this.#memory.add({ pid, limitMiB, count: place?.usedMiB?.bind(place), onOver }));
+  }
+
+  /** For a program that is late. */
+  #howFarItCame({ lifecycle, port, status }: Running, { ready }: SandboxSpec): string {
+    if (status !== undefined)
+      return `answered ${status === 0 ? 'nothing' : status} at ${ready}, and no 2xx or 3xx`;
+    const places = listenersOf(lifecycle.id);
+    if (places.length === 0) return 'did not listen on $HOST:$PORT';
+    const told = places.some((place) => place.port === port)
+      ? `$HOST:$PORT (${this.#places.listenHost}:${port})`
+      : `$PORT (${port})`;
+    const own = places.slice(0, 3).map((place) => `${place.host}:${place.port}`);
+    return `listens on ${own.join(', ')}, and did not listen on ${told}`;
+  }
+
+  drain(sandbox: SandboxId, graceMs: number, isInUse = false): void {
+    const running = this.#running.get(sandbox);
+    if (running === undefined) return;
+    const withinMs = graceMs - Math.min(LAST_WORD_MS, graceMs / 2);
+    running.lifecycle.endAfter(graceMs);
+    if (running.cell !== undefined) running.cell.send({ kind: 'drain', isInUse, withinMs, graceMs });
+    else if (isInUse) void this.#endUnused(running, withinMs);
+    else running.lifecycle.signal('SIGTERM');
+  }
+
+  /**
+   * Most programs end at SIGTERM at once, even during a request. Data planes close their connections after the last request, so this
+   * waits for that.
+   */
+  async #endUnused({ lifecycle, place, port }: Running, withinMs: number): Promise<void> {
+    const { clock } = this.#options;
+    const endMs = clock.now() + withinMs;
+    while (place !== undefined && port !== undefined && !lifecycle.isEnding && clock.now() < endMs) {
+      if (!(await place.isConnected(port))) break;
+      await new Promise((resolve) => setTimeout(resolve, IN_USE_POLL_MS));
+    }
+    if (!lifecycle.isEnding) lifecycle.signal('SIGTERM');
+  }
+
+  kill(sandbox: SandboxId): void {
+    this.#running.get(sandbox)?.lifecycle.end('killed');
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    this.#cells.close();
+    const lifecycles = [...this.#running.values()].map(({ lifecycle }) => lifecycle);
+    for (const lifecycle of lifecycles) lifecycle.end('the worker stopped');
+    await Promise.all(lifecycles.map(({ over }) => over));
+    await this.#places.close();
+  }
+}

@@ -1,0 +1,77 @@
+/** What runs a program: a command in the function's files, or a container image. */
+import { BatonError } from '../../lib/errors.ts';
+import type { StartRequest } from '../../ports/sandbox-driver.ts';
+import { imageProgram } from '../images/image-program.ts';
+import { fullEnvironment, ownEnvironment, withAddress } from './environment.ts';
+import type { Command, Places } from './place.ts';
+import { foreignBuild, obstacleTo, type ProgramFile } from './program-file.ts';
+
+export interface Program {
+  readonly command: Command;
+  /** What may have ended it before it listened; empty: nothing is known. */
+  readonly suspicion: () => string;
+}
+
+/** @throws BatonError `trial-failed` if it cannot run */
+export function programOf(request: StartRequest, places: Places, port: number): Program {
+  return request.spec.runtime === 'image'
+    ? inImage(request, places, port)
+    : inArtifact(request, places, port);
+}
+
+/** All variables of a new process. */
+export function environmentOf(
+  request: StartRequest,
+  places: Places,
+  defaults: Command['env'] = {},
+): Command['env'] {
+  const inside = { ...request, artifactDir: places.directoryOf(request.artifactDir) };
+  return fullEnvironment(inside, {
+    ...callerVariable(places),
+    ...tmpVariable(places),
+    ...defaults,
+    ...places.mark,
+  });
+}
+
+export function callerVariable({ callerUrl }: Places): Command['env'] {
+  return callerUrl === undefined ? {} : { BATON_URL: callerUrl };
+}
+
+/** The worker's own TMPDIR does not exist in a jail. */
+export function tmpVariable({ isolates }: Places): Command['env'] {
+  return isolates ? { TMPDIR: '/tmp' } : {};
+}
+
+function inArtifact(request: StartRequest, places: Places, port: number): Program {
+  const env: Command['env'] = {
+    // Without this, Python buffers kilobytes of output to a pipe.
+    ...environmentOf(request, places, { PYTHONUNBUFFERED: '1', HOST: places.listenHost }),
+    PORT: String(port),
+  };
+  const argv = withAddress(request.spec.command, env);
+  const file: ProgramFile = { command: argv, directory: request.artifactDir, path: env['PATH'] ?? '' };
+  const obstacle = obstacleTo(file);
+  if (obstacle !== undefined) throw new BatonError('trial-failed', obstacle);
+  const cwd = places.directoryOf(request.artifactDir);
+  return { command: { argv, env, cwd, hasChannel: false }, suspicion: () => foreignBuild(file) };
+}
+
+function inImage(request: StartRequest, places: Places, port: number): Program {
+  const image = imageProgram(request.artifactDir, request.spec.command);
+  const own = Object.fromEntries(
+    image.env.map((variable) => [variable.replace(/=.*/s, ''), variable.replace(/^[^=]*=/, '')]),
+  );
+  const env: Command['env'] = {
+    ...callerVariable(places),
+    ...own,
+    ...ownEnvironment({ ...request, artifactDir: own['HOME'] ?? '/' }),
+    ...places.mark,
+    PORT: String(port),
+  };
+  const argv = withAddress(image.argv, env);
+  return {
+    command: { argv, env, cwd: image.workingDirectory, hasChannel: false, image },
+    suspicion: () => '',
+  };
+}

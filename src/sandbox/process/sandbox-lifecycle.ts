@@ -1,0 +1,129 @@
+/** One sandbox from the call of start to its one exit (PD2), with or without a process in between. */
+import type { ChildProcess } from 'node:child_process';
+import { once } from 'node:events';
+import { Readable } from 'node:stream';
+import type { SandboxId } from '../../lib/ids.ts';
+import type { LogLine, SandboxExit } from '../../ports/sandbox-driver.ts';
+import type { Clock } from '../../ports/system.ts';
+import { eachLine, eachLineOfShim, Tail } from '../../runtime/lines.ts';
+import type { Place } from './place.ts';
+
+/** How long to wait for output that a process outside the sandbox still holds open. */
+const LAST_WORDS_MS = 500;
+
+export interface LifecycleOptions {
+  readonly clock: Clock;
+  readonly onLog: (line: LogLine) => void;
+}
+
+export class SandboxLifecycle {
+  readonly id: SandboxId;
+  /** Resolves once, when nothing of the sandbox is left. */
+  readonly over: Promise<SandboxExit>;
+  readonly #options: LifecycleOptions;
+  readonly #tail = new Tail();
+  #report: (exit: SandboxExit) => void = () => undefined;
+  #child: ChildProcess | undefined;
+  #place: Place | undefined;
+  #killTimer: NodeJS.Timeout | undefined;
+  /** Why it was ended, if this driver did that. */
+  #why = '';
+  #isItsFault = false;
+  #isEnding = false;
+
+  constructor(id: SandboxId, options: LifecycleOptions) {
+    this.id = id;
+    this.#options = options;
+    this.over = new Promise((resolve) => (this.#report = resolve));
+  }
+
+  /** No process may be given to it any more. */
+  get isEnding(): boolean {
+    return this.#isEnding;
+  }
+
+  /** This driver ended it, and not for what it did. */
+  get wasEnded(): boolean {
+    return this.#why !== '' && !this.#isItsFault;
+  }
+
+  /** From now on the place ends with the sandbox. It has no process yet. */
+  settle(place: Place): void {
+    this.#place = place;
+  }
+
+  /**
+   * From now on the sandbox ends with this process.
+   * @param describe makes the reason of how it ended by itself
+   */
+  adopt(child: ChildProcess, kind: 'shim' | 'program', describe = (how: string): string => how): void {
+    this.#child = child;
+    const drained = this.#collect(child, kind === 'shim');
+    const ended = (how: string): void => void this.#finish(describe(how), drained);
+    child.once('error', (error) => ended(error.message));
+    const explain = (code: number | null, signal: NodeJS.Signals | null): string =>
+      this.#place?.explain(code, signal) ?? '';
+    child.once('exit', (code, signal) => ended(explain(code, signal)));
+    // The process may have ended before it was taken from the pool.
+    if (child.exitCode !== null || child.signalCode !== null)
+      ended(explain(child.exitCode, child.signalCode));
+    else if (child.pid === undefined) setImmediate(ended, 'it could not be spawned');
+  }
+
+  signal(signal: NodeJS.Signals): void {
+    this.#place?.signal(signal);
+  }
+
+  /** Kills it at once, for what it did. */
+  punish(why: string): void {
+    this.#isItsFault = this.#why === '';
+    this.end(why);
+  }
+
+  /** Kills it at once. The first reason is reported; only that of a drain is replaced. */
+  end(why: string): void {
+    if (this.#why === '' || this.#why === 'drained') this.#why = why;
+    if (this.#child === undefined) void this.#finish(why, Promise.resolve());
+    else if (!this.#isEnding) this.signal('SIGKILL');
+  }
+
+  endAfter(graceMs: number): void {
+    if (this.#child === undefined) return this.end('drained');
+    if (this.#why === '') this.#why = 'drained';
+    clearTimeout(this.#killTimer);
+    this.#killTimer = setTimeout(() => this.end('killed after drain'), graceMs);
+    this.#killTimer.unref();
+  }
+
+  #collect(child: ChildProcess, isShim: boolean): Promise<void> {
+    const add = (stream: LogLine['stream'], text: string): void => {
+      this.#tail.add(text);
+      this.#options.onLog({ sandbox: this.id, wallMs: this.#options.clock.wall(), stream, text });
+    };
+    // Undefined if the process ran out of descriptors.
+    const { stdout, stderr } = child as Partial<ChildProcess>;
+    if (stdout && isShim) eachLineOfShim(stdout, add);
+    else if (stdout) eachLine(stdout, (text) => add('stdout', text));
+    if (stderr) eachLine(stderr, (text) => add('stderr', text));
+    const outputs = [stdout, stderr].filter((output) => output instanceof Readable);
+    return Promise.all(outputs.map((output) => once(output, 'close'))).then(() => undefined);
+  }
+
+  async #finish(how: string, drained: Promise<void>): Promise<void> {
+    if (this.#isEnding) return;
+    this.#isEnding = true;
+    clearTimeout(this.#killTimer);
+    const child = this.#child;
+    await this.#place?.close(this.id);
+    if (child !== undefined) {
+      let timer: NodeJS.Timeout | undefined;
+      const late = new Promise<void>((resolve) => (timer = setTimeout(resolve, LAST_WORDS_MS)));
+      await Promise.race([drained, late]);
+      clearTimeout(timer);
+      child.stdout?.destroy();
+      child.stderr?.destroy();
+    }
+    const reason = this.#why === '' ? how : this.#why;
+    this.#report({ sandbox: this.id, reason, log: this.#tail.toString() });
+  }
+}

@@ -1,0 +1,200 @@
+/** Generic JavaScript processes, booted ahead: a cold start takes one and costs a module load, not a boot. */
+import type { ChildProcess } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { Socket } from 'node:net';
+import { availableParallelism } from 'node:os';
+import { dirname } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { StemCellDemand } from '../../core/worker/stem-cell-demand.ts';
+import type { Clock } from '../../ports/system.ts';
+import { eachLine } from '../../runtime/lines.ts';
+import type { Command, Place } from './place.ts';
+import {
+  CHANNEL,
+  decodeFromShim,
+  encodeMessage,
+  type FromShim,
+  type ToShim,
+} from '../../runtime/protocol.ts';
+
+const at = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
+/** One file if it is built; the second path is for code that runs from its sources. */
+export const SHIM: string =
+  ['../../../processes/shim.cjs', '../../runtime/shim.js'].map(at).find(existsSync) ??
+  at('../../runtime/shim.ts');
+
+const REST_MS = 1_000;
+const BOOTS_AT_ONCE = Math.ceil(availableParallelism() / 2);
+
+type Answer = Exclude<FromShim, { kind: 'booted' }>;
+
+export class Cell {
+  readonly place: Place;
+  readonly child: ChildProcess;
+  /** Rejects if the process ends first. */
+  readonly booted: Promise<void>;
+  readonly ended: Promise<unknown>;
+  /** The answer to the start; it stays pending if the process ends first, which its owner notices. */
+  readonly answered: Promise<Answer>;
+  readonly #channel: Socket | undefined;
+  #boot: () => void = () => undefined;
+  #answer: (answer: Answer) => void = () => undefined;
+
+  constructor(place: Place, child: ChildProcess) {
+    this.place = place;
+    this.child = child;
+    // If descriptors ran out there are no pipes, despite the types; an `error` event follows.
+    const channel = (child.stdio as ChildProcess['stdio'] | undefined)?.[CHANNEL];
+    this.#channel = channel instanceof Socket ? channel : undefined;
+    this.booted = new Promise((resolve, reject) => {
+      this.#boot = resolve;
+      child.once('exit', (code, signal) => reject(new Error(`it ended: ${signal ?? `exit ${code ?? '?'}`}`)));
+      child.once('error', reject);
+    });
+    this.booted.catch(() => undefined);
+    this.ended = new Promise((resolve) => child.once('exit', resolve).once('error', resolve));
+    this.answered = new Promise((resolve) => (this.#answer = resolve));
+    if (this.#channel !== undefined) eachLine(this.#channel, (line) => this.#receive(line));
+    child.once('exit', () => this.#channel?.destroy());
+  }
+
+  #receive(line: string): void {
+    const message = decodeFromShim(line);
+    if (message === undefined) return;
+    if (message.kind === 'booted') return this.#boot();
+    this.#answer(message);
+    // SP1: further output of the function to this pipe is not read.
+    this.#channel?.removeAllListeners('data').pause();
+  }
+
+  /** For one that has no function. */
+  async discard(): Promise<void> {
+    this.place.signal('SIGKILL');
+    await this.ended;
+    await this.place.close(undefined);
+  }
+
+  send(message: ToShim): void {
+    this.#channel?.write(encodeMessage(message));
+  }
+}
+
+export interface StemCellOptions {
+  /** At least; more after many starts. */
+  readonly keep: number;
+  readonly clock: Clock;
+  readonly env: Command['env'];
+  /** The path of {@link SHIM} inside a place. */
+  readonly shim: string;
+  readonly open: () => Promise<Place>;
+}
+
+/** Of a process for one function. Its variables may name its files, which Node reads before the shim runs. */
+export interface OwnStart extends Pick<Command, 'env' | 'cwd'> {
+  readonly furnish: (place: Place) => Promise<void>;
+}
+
+export class StemCells {
+  readonly #options: StemCellOptions;
+  readonly #demand: StemCellDemand;
+  #cells: Cell[] = [];
+  /** Cells whose place is not open yet. */
+  #opening = 0;
+  /** Those, and the others that have not booted yet. */
+  #booting = 0;
+  #rest: NodeJS.Timeout | undefined;
+  #closed = false;
+
+  constructor(options: StemCellOptions) {
+    this.#options = options;
+    this.#demand = new StemCellDemand(options.keep);
+  }
+
+  /** Resolves when the pool is full and booted, as far as that can be. */
+  async fill(): Promise<void> {
+    await Promise.all(Array.from({ length: this.#lacking(this.#options.keep) }, () => this.#add()));
+  }
+
+  /** A booted cell where there is one, otherwise one that boots now. */
+  async take(): Promise<Cell> {
+    this.#demand.onStart(this.#options.clock.now());
+    return this.#cells.shift() ?? this.boot();
+  }
+
+  /**
+   * Called when a start is over. A boot takes a whole core for a while, which the new sandbox needs for its first requests: cells that
+   * the present rate does not need boot after REST_MS without a start.
+   */
+  refill(): void {
+    this.#growTo(this.#demand.needed(this.#options.clock.now()));
+    this.#resizeLater();
+  }
+
+  #resizeLater(): void {
+    clearTimeout(this.#rest);
+    if (!this.#closed) this.#rest = setTimeout(() => this.#resize(), REST_MS).unref();
+  }
+
+  #resize(): void {
+    const { clock, keep } = this.#options;
+    const wanted = this.#demand.wanted(clock.now());
+    for (const cell of this.#cells.splice(wanted)) void cell.discard();
+    this.#growTo(wanted);
+    if (wanted > keep || this.#booting > 0) this.#resizeLater();
+  }
+
+  #lacking(count: number): number {
+    return this.#closed ? 0 : Math.max(0, count - this.#cells.length - this.#opening);
+  }
+
+  #growTo(count: number): void {
+    while (this.#booting < BOOTS_AT_ONCE && this.#lacking(count) > 0)
+      void this.#add().then((hasBooted) => hasBooted && this.#growTo(count));
+  }
+
+  /** @returns false: there is no room for a process now. That affects no start, and is tried again later */
+  async #add(): Promise<boolean> {
+    this.#opening++;
+    this.#booting++;
+    try {
+      const cell = await this.boot().finally(() => this.#opening--);
+      this.#cells.push(cell);
+      if (this.#closed) cell.place.signal('SIGKILL');
+      void cell.ended.then(() => this.#forget(cell));
+      await cell.booted;
+      return true;
+    } catch {
+      return false;
+    } finally {
+      this.#booting--;
+    }
+  }
+
+  #forget(cell: Cell): void {
+    if (!this.#cells.includes(cell)) return;
+    this.#cells = this.#cells.filter((other) => other !== cell);
+    void cell.place.close(undefined);
+  }
+
+  close(): void {
+    this.#closed = true;
+    clearTimeout(this.#rest);
+    for (const { place } of this.#cells) place.signal('SIGKILL');
+  }
+
+  async boot(own?: OwnStart): Promise<Cell> {
+    const place = await this.#options.open();
+    const { shim } = this.#options;
+    const { env, cwd } = own ?? { env: this.#options.env, cwd: dirname(shim) };
+    const sources = shim.endsWith('.ts') ? ['--import', createRequire(shim).resolve('tsx')] : [];
+    const argv = [process.execPath, ...sources, '--enable-source-maps', '--no-warnings', shim];
+    try {
+      await own?.furnish(place);
+      return new Cell(place, place.run({ argv, env, cwd, hasChannel: true }));
+    } catch (error) {
+      void place.close(undefined);
+      throw error;
+    }
+  }
+}

@@ -1,0 +1,127 @@
+import { createServer, type AddressInfo } from 'node:net';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { PortCursor, QUARANTINE_MS } from '../../../src/sandbox/process/ports.ts';
+import { prng } from '../../../src/lib/prng.ts';
+import { freeRange } from '../../fixtures/free-range.ts';
+import { manualClock, temporaryDirectory } from './fixtures.ts';
+
+const HOST = '127.0.0.1';
+
+describe('ports for programs', () => {
+  test('a port rests for ten minutes after its release, however long it was in use', async () => {
+    const clock = manualClock();
+    const cursor = new PortCursor(temporaryDirectory(), await freeRange(2), clock, prng('rest'));
+    const first = await cursor.take(HOST);
+    const second = await cursor.take(HOST);
+    expect(new Set([first, second]).size).toBe(2);
+
+    clock.advance(QUARANTINE_MS * 3);
+    cursor.release(first);
+    clock.advance(QUARANTINE_MS - 1);
+    await expect(cursor.take(HOST)).rejects.toMatchObject({ code: 'no-capacity' });
+    clock.advance(1);
+    expect(await cursor.take(HOST)).toBe(first);
+  });
+
+  test('a port that no data plane was told can be given out again at once', async () => {
+    const cursor = new PortCursor(temporaryDirectory(), await freeRange(1), manualClock(), prng('untold'));
+    const port = await cursor.take(HOST);
+    cursor.release(port, false);
+    expect(await cursor.take(HOST)).toBe(port);
+  });
+
+  test('a port in use is never given out a second time', async () => {
+    const clock = manualClock();
+    const cursor = new PortCursor(temporaryDirectory(), await freeRange(1), clock, prng('once'));
+    await cursor.take(HOST);
+    clock.advance(QUARANTINE_MS * 100);
+    await expect(cursor.take(HOST)).rejects.toMatchObject({ code: 'no-capacity' });
+  });
+
+  test('takes that overlap get different ports', async () => {
+    const cursor = new PortCursor(temporaryDirectory(), await freeRange(100), manualClock(), prng('overlap'));
+    const ports = await Promise.all(Array.from({ length: 40 }, () => cursor.take(HOST)));
+    expect(new Set(ports).size).toBe(40);
+  });
+
+  test('a restarted worker gives out none that its earlier incarnations may have used lately', async () => {
+    const directory = temporaryDirectory();
+    const clock = manualClock();
+    const range = await freeRange(400);
+    const given = new Set<number>();
+    for (let life = 0; life < 4; life++) {
+      const cursor = new PortCursor(directory, range, clock, prng(`life ${life}`));
+      for (let i = 0; i < 50; i++) {
+        const port = await cursor.take(HOST);
+        expect(given).not.toContain(port);
+        given.add(port);
+        cursor.release(port);
+      }
+      clock.advance(60_000);
+    }
+    expect(given.size).toBe(200);
+  });
+
+  test.each([1, 2, 3, 4, 5, 6])(
+    'one that was in use for an hour before a restart rests after it (%i)',
+    async (seed) => {
+      const directory = temporaryDirectory();
+      const range = await freeRange(96);
+      const clock = manualClock();
+      const before = new PortCursor(directory, range, clock, prng(seed));
+      const longRunning = await before.take(HOST);
+      // Many laps later the blocks of all others have been forgotten and named again, the last at a place that differs.
+      for (let lap = 0; lap < 5; lap++) {
+        const taken: number[] = [];
+        for (let i = 0; i < 40 + 8 * seed; i++) taken.push(await before.take(HOST));
+        for (const port of taken) before.release(port);
+        clock.advance(QUARANTINE_MS);
+      }
+      const after = new PortCursor(directory, range, clock, prng(seed));
+      const all: number[] = [];
+      await expect(
+        (async () => {
+          for (;;) all.push(await after.take(HOST));
+        })(),
+      ).rejects.toMatchObject({ code: 'no-capacity' });
+      expect(all).not.toContain(longRunning);
+      clock.advance(QUARANTINE_MS);
+      const later: number[] = [];
+      for (let i = 0; i < 96 - all.length; i++) later.push(await after.take(HOST));
+      expect(later).toContain(longRunning);
+    },
+  );
+
+  test.each(['127.0.0.1', '::1'])('a port that somebody else listens on, at %s, is skipped', async (host) => {
+    const squatter = createServer();
+    const fault = await new Promise<unknown>((ready) =>
+      squatter.once('error', ready).listen({ host, port: 0 }, () => ready(undefined)),
+    );
+    // This machine has no IPv6.
+    if (fault !== undefined) return;
+    onTestFinished(() => void squatter.close());
+    const { port } = squatter.address() as AddressInfo;
+    const cursor = new PortCursor(
+      temporaryDirectory(),
+      { from: port, to: port },
+      manualClock(),
+      prng('squatter'),
+    );
+    await expect(cursor.take('0.0.0.0')).rejects.toMatchObject({ code: 'no-capacity' });
+  });
+
+  test.each(['', 'nonsense', '42', 'null', '{"next":-1,"blocks":[]}', '{"next":1e9,"blocks":"x"}'])(
+    'a file that says %j is as good as none',
+    async (text) => {
+      const directory = temporaryDirectory();
+      writeFileSync(join(directory, 'port-cursor'), text);
+      const range = await freeRange(64);
+      const cursor = new PortCursor(directory, range, manualClock(), prng('damage'));
+      const port = await cursor.take(HOST);
+      expect(port).toBeGreaterThanOrEqual(range.from);
+      expect(port).toBeLessThanOrEqual(range.to);
+    },
+  );
+});
