@@ -25,7 +25,7 @@ export interface Context {
   ): { readonly socket: Socket; readonly response: Response };
 }
 
-/** `export default { fetch } satisfies Handler`, or a function alone. It returns a `Response`, or what makes one (docs/spec.md). */
+/** `export default { fetch } satisfies Handler`, or a function alone. It returns a `Response`, or what makes one (docs/reference/function-keys.md). */
 export type Handler =
   | ((request: Request, env: Env, context: Context) => unknown)
   | { fetch(request: Request, env: Env, context: Context): unknown };

@@ -1,5 +1,5 @@
 /**
- * `npm run chaos -- --scenario NAME | --all …`: faults on clusters of real processes (docs/chaos.md). Exit codes: 0 everything
+ * `npm run chaos -- --scenario NAME | --all …`: faults on clusters of real processes (docs/internals/chaos.md). Exit codes: 0 everything
  * held, 1 something did not or a run broke, 2 wrong usage, 130 interrupted.
  */
 import { join } from 'node:path';

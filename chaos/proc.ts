@@ -141,7 +141,7 @@ const STARTED_WITH = ['config.json', 'nats.conf', 'proxies.json'] as const;
 
 /**
  * Command lines of everything that belongs to the cluster of this directory: processes that name it, guardians, and sandboxes,
- * which carry the mark of their worker's directory (docs/adr/0006).
+ * which carry the mark of their worker's directory (docs/internals/adr/0006).
  */
 export function processesOf(directory: string, ids: readonly string[]): string[] {
   // Compared by how they were started: an editor that has a log open does not count.

@@ -1,4 +1,4 @@
-# Workers that start each sandbox in a jail (docs/isolation.md). They have the rights of root on the host.
+# Workers that start each sandbox in a jail (docs/operate/isolation.md). They have the rights of root on the host.
 #
 #   node dist/cluster/deployment/cli.js compose --isolation jail
 #   docker compose -f deploy/compose.yaml -f deploy/compose.jails.yaml up -d

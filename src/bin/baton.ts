@@ -38,7 +38,7 @@ const terminal: Terminal = isToFile ? { ...streams, out: outToFile } : streams;
 
 /** The processes' code is only loaded when it is run, so that other commands start fast. */
 function addProcessCommands(program: Command): void {
-  const config = ['--config <file>', 'its configuration file (docs/configuration.md)'] as const;
+  const config = ['--config <file>', 'its configuration file (docs/reference/configuration.md)'] as const;
   const dev = program
     .command('dev')
     .description('run functions in one local process, and deploy them again when their files change')
@@ -116,7 +116,7 @@ Examples:
       const { bootstrap } = await import('./processes/offline.ts');
       terminal.out(`${await bootstrap(flags.config, flags.replica)}\n`);
       terminal.err(
-        'if a cluster of this name ran before, first stop its workers and data planes and empty their stateDir (docs/backup.md)\n',
+        'if a cluster of this name ran before, first stop its workers and data planes and empty their stateDir (docs/operate/backup.md)\n',
       );
     });
   program
@@ -129,7 +129,7 @@ Examples:
         throw usage(
           '--force',
           'missing',
-          'recovery may lose acknowledged registrations; read docs/operations.md, then pass --force',
+          'recovery may lose acknowledged registrations; read docs/operate/hosts.md, then pass --force',
         );
       const { recover } = await import('./processes/offline.ts');
       terminal.out(`${await recover(flags.config)}\n`);

@@ -30,7 +30,7 @@ type Wrapped = (
 
 /**
  * Makes V8 compile all code when it is loaded, and keep it. Otherwise a replica would compile most of the leader's code during a failover
- * (docs/adr/0012-compiled-when-loaded.md).
+ * (docs/internals/adr/0012-compiled-when-loaded.md).
  */
 export function compileWhatIsLoaded(): void {
   for (const flag of ['--no-lazy', '--no-flush-bytecode']) setFlagsFromString(flag);

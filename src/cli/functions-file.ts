@@ -49,7 +49,7 @@ export async function functionsIn(file: string): Promise<readonly Described[]> {
   const described = yamlDocuments(await readTextInput(file), source).flatMap(({ where, content }) =>
     entriesOf(content, where).map((entry) => describe(entry.content, entry.where, base, ownPath)),
   );
-  if (described.length === 0) throw usage(source, 'no documents', 'see docs/spec.md');
+  if (described.length === 0) throw usage(source, 'no documents', 'see docs/reference/function-keys.md');
   return described;
 }
 
@@ -77,7 +77,8 @@ function entriesOf(content: unknown, where: string): readonly Entry[] {
 
 /** @param ownPath what the document describes if it has no path */
 function describe(content: unknown, where: string, base: string, ownPath: string | undefined): Described {
-  if (!isMap(content)) throw usage(where, 'not a function document', 'write KEY: value, as in docs/spec.md');
+  if (!isMap(content))
+    throw usage(where, 'not a function document', 'write KEY: value, as in docs/reference/function-keys.md');
   const written = Object.fromEntries(Object.entries(content).filter(([key]) => !isExtension(key)));
   const { path: given, ...document } = canonicalDocument(written, `${where}: `, ['path']) as Record<
     string,

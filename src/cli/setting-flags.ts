@@ -34,7 +34,7 @@ export function addSettingOptions(command: Command): Command {
     .option('--env-file <file>', 'environment variables, a line each; may be repeated', collect)
     .option(
       '--set <key=value>',
-      'any other key of docs/spec.md, also selector.disk=ssd; KEY- restores the default; may be repeated',
+      'any other key of docs/reference/function-keys.md, also selector.disk=ssd; KEY- restores the default; may be repeated',
       collect,
     );
 }

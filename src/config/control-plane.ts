@@ -98,7 +98,7 @@ export interface ControlPlaneFile {
 
 const memberField = z.strictObject({ id: replicaField, grpc: addressField, http: addressField });
 
-/** Its keys, defaults and ranges; docs/configuration.md is held to them. */
+/** Its keys, defaults and ranges; docs/reference/configuration.md is held to them. */
 export function controlPlaneSchema(context: ParseContext): z.ZodType<ControlPlaneFile> {
   return z
     .strictObject({

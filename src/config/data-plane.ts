@@ -75,7 +75,7 @@ function certificatesField(context: ParseContext): z.ZodType<readonly KeyPairFil
 export const DEFAULT_DOMAIN = 'baton.localhost';
 const DOMAIN = /^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$/;
 
-/** Its keys, defaults and ranges; docs/configuration.md is held to them. */
+/** Its keys, defaults and ranges; docs/reference/configuration.md is held to them. */
 export function dataPlaneSchema(context: ParseContext): z.ZodType<DataPlaneFile> {
   return z
     .strictObject({

@@ -104,7 +104,7 @@ function memoryBytes(): number {
   return Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY);
 }
 
-/** Its keys, defaults and ranges; docs/configuration.md is held to them. */
+/** Its keys, defaults and ranges; docs/reference/configuration.md is held to them. */
 export function workerSchema(context: ParseContext): z.ZodType<WorkerFile> {
   return z
     .strictObject({

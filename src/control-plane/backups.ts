@@ -1,4 +1,4 @@
-/** Reads one state of this replica for a backup, and proposes the entries of a restore (docs/backup.md). */
+/** Reads one state of this replica for a backup, and proposes the entries of a restore (docs/operate/backup.md). */
 import type { BackupBackend, BackupPart } from '../api/server/backend.ts';
 import { canonical } from '../core/metadata/canonical.ts';
 import { backupEntries, hasEntry } from '../core/metadata/restore.ts';

@@ -1,4 +1,4 @@
-/** A replica's metrics, each with its description. docs/metrics.md says how to use them. */
+/** A replica's metrics, each with its description. docs/reference/metrics.md says how to use them. */
 import type { Metric } from '../api/server/backend.ts';
 import type { ReconstructionView } from '../core/leader/types.ts';
 import type { RaftStatus } from '../core/raft/types.ts';

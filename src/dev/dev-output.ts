@@ -4,7 +4,7 @@ import type { ApiClient } from '../api/client/client.ts';
 import type { Terminal } from '../cli/terminal.ts';
 
 const LOG_EVERY_MS = 150;
-/** By kind of event (docs/events.md). */
+/** By kind of event (docs/reference/events.md). */
 const ENDS: Readonly<Record<string, string>> = {
   'sandbox-gone': 'its process ended by itself',
   'start-failed': 'its process did not start',

@@ -31,7 +31,7 @@ export interface StoreIdentity {
   readonly incarnationMs: number;
   /**
    * False for a replica that was started on an empty or damaged directory: it votes for nobody until it has rejoined
-   * (docs/adr/0005-raft-lite.md), and then only in terms above `votesAboveTerm`.
+   * (docs/internals/adr/0005-raft-lite.md), and then only in terms above `votesAboveTerm`.
    */
   readonly voter: boolean;
   readonly votesAboveTerm: number;

@@ -1,6 +1,6 @@
 /**
  * The version of the bus protocol. Every payload begins with a mark and the sender's version, except the empty payloads of probes and their
- * answers. Two successive versions can run together (docs/protocol.md).
+ * answers. Two successive versions can run together (docs/internals/protocol.md).
  */
 
 /** Rises with every release that changes messages. One version adds reading a new form, the next one sends it. */

@@ -33,7 +33,7 @@ export const COMMAND_VERSION = 3;
 
 /**
  * The lowest version that can apply the command. A command with a new kind or a new field needs the next version, and is only proposed once
- * every member has announced that version (docs/adr/0015-two-versions-side-by-side.md).
+ * every member has announced that version (docs/internals/adr/0015-two-versions-side-by-side.md).
  */
 export function commandVersionOf(command: ProposedCommand): number {
   switch (command.kind) {

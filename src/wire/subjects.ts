@@ -1,6 +1,6 @@
 /**
  * All subjects of the bus. They begin with `baton.<clusterId>.`. The last token is the sender, which NATS permissions enforce
- * (docs/protocol.md). Ids are DNS labels (lib/ids), so they contain no wildcard and no dot.
+ * (docs/internals/protocol.md). Ids are DNS labels (lib/ids), so they contain no wildcard and no dot.
  */
 import type { ClusterId, DataPlaneId, ReplicaId, WorkerId } from '../lib/ids.ts';
 

@@ -1,4 +1,4 @@
-/** The machines of docs/operations.md: hosts that boot Debian with systemd and sshd, and the operator's, with a checkout. */
+/** The machines of docs/operate/hosts.md: hosts that boot Debian with systemd and sshd, and the operator's, with a checkout. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Machine } from './machine.ts';
@@ -16,7 +16,7 @@ echo "* $(cat /etc/ssh/ssh_host_ed25519_key.pub)" >/root/.ssh/known_hosts`;
 
 /** The commands of the manual, by the heading above them. */
 export const MANUAL: ReadonlyMap<string, string> = new Map(
-  readFileSync(join(CHECKOUT, 'docs/operations.md'), 'utf8')
+  readFileSync(join(CHECKOUT, 'docs/operate/hosts.md'), 'utf8')
     .split(/^##+ /m)
     .flatMap((section) => {
       const blocks = section.match(/(?<=^```sh\n).*?(?=^```)/gms);

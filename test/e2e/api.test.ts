@@ -215,7 +215,9 @@ describe('the API', () => {
     }
     for (const { url } of cluster.view.dataPlanes)
       expect((await http(`${url}/metrics`)).body).toContain('baton_data_plane_requests_total');
-    const documented = tableRows('docs/metrics.md', 'Metric').map(({ Metric, Type }) => `${Metric} ${Type}`);
+    const documented = tableRows('docs/reference/metrics.md', 'Metric').map(
+      ({ Metric, Type }) => `${Metric} ${Type}`,
+    );
     const planes = cluster.view.dataPlanes.map(({ url }) => url);
     for (const url of [...cluster.view.replicas.map((replica) => replica.http), ...planes]) {
       const { body } = await http(`${url}/metrics`);

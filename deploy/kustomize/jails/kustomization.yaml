@@ -1,4 +1,4 @@
-# Workers that start each sandbox in a jail (docs/isolation.md). They have the rights of root on their nodes.
+# Workers that start each sandbox in a jail (docs/operate/isolation.md). They have the rights of root on their nodes.
 #
 #   node dist/cluster/deployment/cli.js kubernetes --isolation jail
 #   kubectl apply -k deploy/kustomize/jails          instead of: kubectl apply -f deploy/kubernetes/

@@ -1,5 +1,5 @@
 /**
- * Parses the function documents that users write (docs/spec.md) into specifications. Files, HTTP and gRPC use the same validation. Every error
+ * Parses the function documents that users write (docs/reference/function-keys.md) into specifications. Files, HTTP and gRPC use the same validation. Every error
  * names the path of the field, what is allowed and the fix.
  */
 import { z } from 'zod';
@@ -165,7 +165,7 @@ export function parseFunctionDocument(document: unknown, where = ''): FunctionDe
       result.error,
       where,
       'document',
-      'docs/spec.md lists the keys, their ranges and defaults',
+      'docs/reference/function-keys.md lists the keys, their ranges and defaults',
     );
   const parsed = result.data;
   const problem = problemOf(parsed);

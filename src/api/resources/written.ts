@@ -62,7 +62,8 @@ function canonicalMap(written: Entries, keys: Readonly<Record<string, KeySchema>
         throw invalidField(
           path,
           'no such key',
-          keyHint(key, Object.keys(keys)) ?? 'docs/spec.md lists the keys, their ranges and defaults',
+          keyHint(key, Object.keys(keys)) ??
+            'docs/reference/function-keys.md lists the keys, their ranges and defaults',
         );
     }
   }

@@ -41,7 +41,7 @@ export class FunctionService {
 
   async put(request: api.PutFunctionRequest, by: ApiToken): Promise<api.PutFunctionReply> {
     if (request.function === undefined)
-      throw invalidField('function', 'missing', 'send a function document (docs/spec.md)');
+      throw invalidField('function', 'missing', 'send a function document (docs/reference/function-keys.md)');
     const { origin = '' } = request;
     if (origin.length > MAX_ORIGIN_CHARS)
       throw invalidField(

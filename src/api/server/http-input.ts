@@ -73,7 +73,11 @@ export function routingOf(body: unknown): Pick<RouteFunctionRequest, 'traffic' |
 /** Adds the name in the path to the function document. */
 export function namedDocument(body: unknown, name: string): unknown {
   if (body === null || typeof body !== 'object' || Array.isArray(body))
-    throw invalidField('body', 'a function document is missing', 'send JSON with the keys of docs/spec.md');
+    throw invalidField(
+      'body',
+      'a function document is missing',
+      'send JSON with the keys of docs/reference/function-keys.md',
+    );
   const given = (body as { name?: unknown }).name;
   if (given !== undefined && given !== name)
     throw invalidField(

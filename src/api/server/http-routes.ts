@@ -179,7 +179,7 @@ export const routes: readonly Route[] = [
     query: [
       { name: 'after', description: 'seq of the last answer: returns only later events' },
       { name: 'afterTerm', description: 'term of the last answer; use together with after' },
-      { name: 'kind', description: 'only of this kind (docs/events.md); may be repeated' },
+      { name: 'kind', description: 'only of this kind (docs/reference/events.md); may be repeated' },
       { name: 'function', description: 'only about this function' },
       { name: 'limit', description: 'how many of the latest events' },
       ...PAGE,

@@ -1,4 +1,4 @@
-/** Who may do what (docs/access.md). A new method does not compile without its line here. */
+/** Who may do what (docs/operate/tokens.md). A new method does not compile without its line here. */
 import { hasRole, reaches, type ApiToken, type Role } from '../../core/model/token.ts';
 import { BatonError } from '../../lib/errors.ts';
 import { functionName, type FunctionName } from '../../lib/ids.ts';

@@ -2,7 +2,7 @@
  * The service layer of the public API. gRPC and HTTP/JSON call the same methods with the same messages. A replica that does not lead forwards
  * calls that need the leader, at most once.
  *
- * The leader looks up named tokens, so that a new or revoked one counts at once on every replica (docs/adr/0028-the-leader-checks-tokens.md).
+ * The leader looks up named tokens, so that a new or revoked one counts at once on every replica (docs/internals/adr/0028-the-leader-checks-tokens.md).
  * A `secret` is that of a named token; undefined: the caller has all rights.
  */
 import { ROOT, type ApiToken } from '../../core/model/token.ts';

@@ -17,7 +17,7 @@ interface ApplyFlags {
 export function addApplyCommand(program: Command, terminal: Terminal): void {
   program
     .command('apply')
-    .description('create or update functions from YAML documents (keys: docs/spec.md)')
+    .description('create or update functions from YAML documents (keys: docs/reference/function-keys.md)')
     .requiredOption('-f, --file <file...>', 'files, or directories of YAML files; - reads standard input')
     .option('--platform <platform>', PLATFORM_HELP)
     .option('--no-trial', 'register without trial starts')

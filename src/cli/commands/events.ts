@@ -29,7 +29,7 @@ export function addEventsCommand(program: Command, terminal: Terminal): void {
     .description('list what the leader did and why, oldest first')
     .option('-f, --follow', 'print new events as they happen')
     .option('-n, --lines <n>', 'only the latest (all that are held; 10 with --follow)', wholeNumber('-n'))
-    .option('--kind <kind[,kind]>', 'only of these kinds (docs/events.md); may be repeated', kinds)
+    .option('--kind <kind[,kind]>', 'only of these kinds (docs/reference/events.md); may be repeated', kinds)
     .option('--function <name>', 'only about this function')
     .addHelpText(
       'after',

@@ -1,4 +1,4 @@
-/** `baton token create|list|revoke`: who may do what (docs/access.md). */
+/** `baton token create|list|revoke`: who may do what (docs/operate/tokens.md). */
 import { Option, type Command } from 'commander';
 import { ROLES, type Token } from '../../api/client/client.ts';
 import { Context } from '../context.ts';

@@ -1,6 +1,6 @@
 /**
  * The decision of Knative's pod autoscaler, from averages to a scale, as published (pkg/autoscaler/scaling/autoscaler.go).
- * docs/adr/0008 lists the differences.
+ * docs/internals/adr/0008 lists the differences.
  *
  *   KP1  panic begins when the panic window wants the threshold times what is ready, and ends a whole stable window after it
  *        last did; while it lasts the scale never falls. With a concurrency limit, panic also begins when there are more requests

@@ -1,4 +1,4 @@
-/** The kinds of a leader's events. docs/events.md describes each; a test compares the two. */
+/** The kinds of a leader's events. docs/reference/events.md describes each; a test compares the two. */
 export const EVENT_KINDS = [
   'leading',
   'stepped-down',

@@ -1,4 +1,4 @@
-/** API tokens: a role, and the function names that it applies to (docs/access.md). */
+/** API tokens: a role, and the function names that it applies to (docs/operate/tokens.md). */
 import type { Digest } from '../../lib/ids.ts';
 
 /** Each may do all that those before it may. */

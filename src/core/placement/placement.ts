@@ -1,5 +1,5 @@
 /**
- * Which worker starts a sandbox: filter, then score (docs/adr/0009-placement.md).
+ * Which worker starts a sandbox: filter, then score (docs/internals/adr/0009-placement.md).
  *
  *   PL1  a worker is never given more than its capacity; requests are reservations, not measurements;
  *   PL2  nothing is placed on a worker that is cordoned, does not report, or lacks a label of the selector;

@@ -1,6 +1,6 @@
 /**
  * Raft-lite: Raft with a fixed membership and a small replicated state, for busy machines and a lossy bus
- * (docs/adr/0005-raft-lite.md). Synchronous and deterministic: inputs change state, takeReady() says what to do.
+ * (docs/internals/adr/0005-raft-lite.md). Synchronous and deterministic: inputs change state, takeReady() says what to do.
  */
 import { limits } from '../../lib/limits.ts';
 import type { ReplicaId } from '../../lib/ids.ts';

@@ -1,4 +1,4 @@
-/** Runs every command of docs/operations.md as it stands there, on three hosts with systemd, and breaks things in between. */
+/** Runs every command of docs/operate/hosts.md as it stands there, on three hosts with systemd, and breaks things in between. */
 import assert from 'node:assert/strict';
 import { PORTS } from '../../../cluster/deployment/site.ts';
 import { Host, MANUAL, newServer, operatorsMachine } from '../hosts.ts';

@@ -1,7 +1,7 @@
 /**
  * Everything that a command can say, with the first command version that knows it, counted from the first release whose replicas speak to
  * each other. Whatever is added takes the next version here and in `commandVersionOf`, and nothing is taken away
- * (docs/adr/0015-two-versions-side-by-side.md).
+ * (docs/internals/adr/0015-two-versions-side-by-side.md).
  */
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';

@@ -92,7 +92,9 @@ describe('a function document', () => {
   });
 
   it('is documented in every key', () => {
-    const rows = tableRows('docs/spec.md', 'Key').flatMap(({ Key = '' }) => Key.split(', '));
+    const rows = tableRows('docs/reference/function-keys.md', 'Key').flatMap(({ Key = '' }) =>
+      Key.split(', '),
+    );
     expect(rows.toSorted()).toEqual([...keys, 'path'].toSorted());
   });
 

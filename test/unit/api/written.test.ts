@@ -108,9 +108,9 @@ describe('a written document', () => {
     ['evn', 'write env'],
     ['port', 'omit it: a program listens on the port in $PORT'],
     ['labels', 'write selector'],
-    ['path', 'docs/spec.md lists the keys, their ranges and defaults'],
+    ['path', 'docs/reference/function-keys.md lists the keys, their ranges and defaults'],
     ['// a comment', 'begin a comment with #'],
-    ['colour', 'docs/spec.md lists the keys, their ranges and defaults'],
+    ['colour', 'docs/reference/function-keys.md lists the keys, their ranges and defaults'],
   ])('has no key %s: %s', (key, hint) => {
     expect(explained({ [key]: 1 })).toBe(`${key}: no such key — ${hint}`);
   });

@@ -92,10 +92,16 @@ functions:
     ['name: a\n', 'document 1: path: missing — say where the code is: path: ./hello.ts'],
     ['name: a\npth: hello.js\n', 'document 1: pth: no such key — write path'],
     ['name: a\nsource: hello.js\n', 'document 1: source: no such key — write path'],
-    ['just text', 'document 1: not a function document — write KEY: value, as in docs/spec.md'],
-    ['- name: a', 'document 1: not a function document — write KEY: value, as in docs/spec.md'],
+    [
+      'just text',
+      'document 1: not a function document — write KEY: value, as in docs/reference/function-keys.md',
+    ],
+    [
+      '- name: a',
+      'document 1: not a function document — write KEY: value, as in docs/reference/function-keys.md',
+    ],
     ['min: 1\nfunctions: []', 'document 1: min: not beside functions — write it in each function'],
-    ['', 'no documents — see docs/spec.md'],
+    ['', 'no documents — see docs/reference/function-keys.md'],
     ['```yaml\nname: a\n```\n', 'line 1: ``` is a fence of Markdown — remove its lines'],
     [
       'name: a\n<<<<<<< HEAD\nmin: 1\n=======\nmin: 2\n>>>>>>> b\n',

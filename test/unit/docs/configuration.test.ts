@@ -1,4 +1,4 @@
-/** docs/configuration.md against the schemas of the files: every key, with its default and range. */
+/** docs/reference/configuration.md against the schemas of the files: every key, with its default and range. */
 import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
 import { controlPlaneSchema } from '../../../src/config/control-plane.ts';
@@ -37,8 +37,10 @@ function keysOf(node: Node, told: ReadonlySet<string>, path = ''): ReadonlyMap<s
   );
 }
 
-describe.each(files)('docs/configuration.md: $title', ({ title, schema }) => {
-  const rows = new Map(tableRows('docs/configuration.md', title).map((row) => [row[title] ?? '', row]));
+describe.each(files)('docs/reference/configuration.md: $title', ({ title, schema }) => {
+  const rows = new Map(
+    tableRows('docs/reference/configuration.md', title).map((row) => [row[title] ?? '', row]),
+  );
   const keys = keysOf(
     z.toJSONSchema(schema, { unrepresentable: 'any', io: 'input' }) as Node,
     new Set(rows.keys()),

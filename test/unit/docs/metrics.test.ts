@@ -1,4 +1,4 @@
-/** docs/metrics.md against what processes export. */
+/** docs/reference/metrics.md against what processes export. */
 import { Registry } from 'prom-client';
 import { describe, expect, it } from 'vitest';
 import { processMetrics } from '../../../src/api/server/metrics.ts';
@@ -12,7 +12,7 @@ interface Exported {
   readonly labels: string;
 }
 
-const documented = tableRows('docs/metrics.md', 'Metric').map((row): Exported => ({
+const documented = tableRows('docs/reference/metrics.md', 'Metric').map((row): Exported => ({
   name: row['Metric'] ?? '',
   type: row['Type'] ?? '',
   labels: row['Labels'] ?? '',
@@ -48,7 +48,7 @@ const FIGURES: ReplicaFigures = {
   },
 };
 
-describe('docs/metrics.md', () => {
+describe('docs/reference/metrics.md', () => {
   it('lists what a replica that leads exports, with type and labels', () => {
     const exported = [...replicaMetrics(FIGURES), ...processMetrics()].map(({ name, type, samples }) => ({
       name,
@@ -62,7 +62,7 @@ describe('docs/metrics.md', () => {
 
   it('says of which of them only a leader has', () => {
     const all = new Set(replicaMetrics({ ...FIGURES, leader: undefined }).map(({ name }) => name));
-    const rows = tableRows('docs/metrics.md', 'Metric').filter(({ Metric = '' }) =>
+    const rows = tableRows('docs/reference/metrics.md', 'Metric').filter(({ Metric = '' }) =>
       /^baton_(?!data_plane_)/.test(Metric),
     );
     const leaders = rows.filter(({ Meaning = '' }) => Meaning.startsWith('leader: '));
@@ -96,7 +96,7 @@ describe('docs/metrics.md', () => {
   });
 
   it('says of each what it means', () => {
-    for (const row of tableRows('docs/metrics.md', 'Metric'))
+    for (const row of tableRows('docs/reference/metrics.md', 'Metric'))
       expect(row['Meaning'], row['Metric']).not.toBe('');
   });
 });

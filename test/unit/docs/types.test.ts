@@ -50,7 +50,7 @@ it("the README's own handler compiles under strict", () => {
   expect(complaints(handler)).toBe('');
 });
 
-it('a function alone is a handler, and its context has what docs/spec.md says', () => {
+it('a function alone is a handler, and its context has what docs/reference/function-keys.md says', () => {
   expect(complaints(ECHO)).toBe('');
 });
 

@@ -1,4 +1,4 @@
-/** A label of an invariant means one thing: it is defined once, in the header of a file or in docs/testing.md, and whoever cites one finds it. */
+/** A label of an invariant means one thing: it is defined once, in the header of a file or in docs/internals/testing.md, and whoever cites one finds it. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -9,7 +9,7 @@ const FOLDERS = ['src', 'chaos', 'test', 'bench', 'cluster', 'docs'];
 /** Generated code. */
 const SKIPPED = /^src\/wire\/gen\//;
 
-/** A line of a file's header, or a row of the table in docs/testing.md. */
+/** A line of a file's header, or a row of the table in docs/internals/testing.md. */
 const DEFINITION = /^(?: \* {3}|\| )([A-Z]{1,3}\d{1,2}) {2,}\S/gm;
 const COMMENT = /\/\*[^]*?\*\/|(?<!:)\/\/.*/g;
 const LABEL = /(?<![\w$/.-])[A-Z]{1,3}\d{1,2}(?![\w$/-])/g;

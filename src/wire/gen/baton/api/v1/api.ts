@@ -112,7 +112,7 @@ export interface Resources {
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
-/** Keys and defaults: docs/spec.md. */
+/** Keys and defaults: docs/reference/function-keys.md. */
 export interface FunctionDocument {
   readonly name: string;
   readonly runtime?:
@@ -381,7 +381,7 @@ export interface Percentiles {
 export interface ColdStart {
   readonly msAgo: number;
   readonly totalMs: number;
-  /** By stage: queue, placement, command, start, travel, dispatch (docs/operations.md). They add up to the total. */
+  /** By stage: queue, placement, command, start, travel, dispatch (docs/operate/monitoring.md). They add up to the total. */
   readonly stagesMs: { [key: string]: number };
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
@@ -569,7 +569,7 @@ export interface ListEventsRequest {
   /** The cursor of the answer before; zeroes: from the beginning. Without a term, `after` is a seq of the replica that leads now. */
   readonly after: number;
   readonly afterTerm: number;
-  /** Empty: all. docs/events.md lists them. */
+  /** Empty: all. docs/reference/events.md lists them. */
   readonly kinds: readonly string[];
   /** Only what is about this function. */
   readonly function: string;
@@ -8729,7 +8729,7 @@ export const BatonService = {
     responseSerialize: (value: NoteUploadReply): Buffer => Buffer.from(NoteUploadReply.encode(value).finish()),
     responseDeserialize: (value: Buffer): NoteUploadReply => NoteUploadReply.decode(value),
   },
-  /** Who may do what: docs/access.md. */
+  /** Who may do what: docs/operate/tokens.md. */
   createToken: {
     path: "/baton.api.v1.Baton/CreateToken" as const,
     requestStream: false as const,
@@ -8767,7 +8767,7 @@ export const BatonService = {
     responseSerialize: (value: Token): Buffer => Buffer.from(Token.encode(value).finish()),
     responseDeserialize: (value: Buffer): Token => Token.decode(value),
   },
-  /** The file of docs/backup.md, in pieces. */
+  /** The file of docs/operate/backup.md, in pieces. */
   backup: {
     path: "/baton.api.v1.Baton/Backup" as const,
     requestStream: false as const,
@@ -8833,13 +8833,13 @@ export interface BatonServer extends UntypedServiceImplementation {
   uploadArtifact: handleClientStreamingCall<ArtifactChunk, Artifact>;
   /** Between replicas: tells the leader that a token has uploaded an artifact, and so may deploy it. */
   noteUpload: handleUnaryCall<NoteUploadRequest, NoteUploadReply>;
-  /** Who may do what: docs/access.md. */
+  /** Who may do what: docs/operate/tokens.md. */
   createToken: handleUnaryCall<CreateTokenRequest, CreateTokenReply>;
   listTokens: handleUnaryCall<ListTokensRequest, ListTokensReply>;
   revokeToken: handleUnaryCall<RevokeTokenRequest, RevokeTokenReply>;
   /** The token of this call. */
   getCaller: handleUnaryCall<GetCallerRequest, Token>;
-  /** The file of docs/backup.md, in pieces. */
+  /** The file of docs/operate/backup.md, in pieces. */
   backup: handleServerStreamingCall<BackupRequest, BackupChunk>;
   /** Between replicas: the leader notes a backup in its events, and says how new its state must be. */
   beginBackup: handleUnaryCall<BackupRequest, BeginBackupReply>;
@@ -9150,7 +9150,7 @@ export interface BatonClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: NoteUploadReply) => void,
   ): ClientUnaryCall;
-  /** Who may do what: docs/access.md. */
+  /** Who may do what: docs/operate/tokens.md. */
   createToken(
     request: CreateTokenRequest,
     callback: (error: ServiceError | null, response: CreateTokenReply) => void,
@@ -9212,7 +9212,7 @@ export interface BatonClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: Token) => void,
   ): ClientUnaryCall;
-  /** The file of docs/backup.md, in pieces. */
+  /** The file of docs/operate/backup.md, in pieces. */
   backup(request: BackupRequest, options?: Partial<CallOptions>): ClientReadableStream<BackupChunk>;
   backup(
     request: BackupRequest,
