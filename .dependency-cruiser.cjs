@@ -67,7 +67,7 @@ module.exports = {
     rule(
       'packaging-is-local',
       packaging,
-      [lib, config, ...apiClient, imageName, `${sandbox}images/skopeo`, `${cli}flags`],
+      [lib, config, ...apiClient, imageName, `${sandbox}images/skopeo`],
       'it turns files into artifacts, and needs no cluster',
     ),
     {

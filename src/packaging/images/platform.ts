@@ -1,7 +1,6 @@
 /** The system and processor that an image is to be for: as the workers'. */
 import { BatonError } from '../../lib/errors.ts';
 import { imageArchitecture } from '../../sandbox/images/image-name.ts';
-import { usage } from '../../cli/flags.ts';
 
 /** Of what `skopeo inspect` writes. */
 export interface BuiltFor {
@@ -23,7 +22,10 @@ export function platformOf(written: string | undefined): Platform {
   const text = written ?? `linux/${imageArchitecture(process.arch)}`;
   const [, wanted, variant] = /^linux\/([a-z0-9]+)(?:\/(v\d))?$/.exec(text) ?? [];
   if (wanted === undefined)
-    throw usage('--platform', `${JSON.stringify(text)} is not one of workers`, 'write one like linux/arm64');
+    throw new BatonError('invalid-argument', `--platform: ${JSON.stringify(text)} is not a worker platform`, {
+      fields: { path: '--platform' },
+      hint: 'use OS/ARCHITECTURE, such as linux/arm64',
+    });
   return {
     flags: [
       ...['--override-os', 'linux', '--override-arch', wanted],

@@ -1,8 +1,8 @@
 /** Finds the digest of an image in its registry: from then on a function runs exactly that, wherever its tag moves. */
+import { BatonError } from '../../lib/errors.ts';
 import { digest } from '../../lib/ids.ts';
 import { isLoopbackRegistry, parseImageName, pinnedImage } from '../../sandbox/images/image-name.ts';
 import { skopeoError } from '../../sandbox/images/skopeo.ts';
-import { usage } from '../../cli/flags.ts';
 import type { Packaged } from '../packaged.ts';
 import type { BuiltFor, Platform } from './platform.ts';
 import { runSkopeo } from './run-skopeo.ts';
@@ -23,10 +23,13 @@ export async function registryImage(
 ): Promise<Packaged> {
   const name = parseImageName(written);
   if (name === undefined)
-    throw usage(
-      'image',
-      `${JSON.stringify(written.slice(0, 80))} is not an image's name`,
-      'write one like nginx:1.27, registry.example/app:2 or oci:DIRECTORY',
+    throw new BatonError(
+      'invalid-argument',
+      `image: ${JSON.stringify(written.slice(0, 80))} is not an image's name`,
+      {
+        fields: { path: 'image' },
+        hint: 'write one like nginx:1.27, registry.example/app:2 or oci:DIRECTORY',
+      },
     );
   const { registry, repository, tag = 'latest' } = name;
   const wanted = name.digest === undefined ? `${repository}:${tag}` : pinnedImage(repository, name.digest);

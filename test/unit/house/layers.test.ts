@@ -44,6 +44,9 @@ describe('the layer check', () => {
   test.each([
     ['core importing an adapter', 'src/core/raft/x.ts', 'core-is-pure'],
     ['a role importing an adapter', 'src/worker/x.ts', 'worker-knows-no-adapter'],
+    ['the proxy importing an adapter', 'src/proxy/server/x.ts', 'proxy-implements-ports'],
+    ['a sandbox driver importing the bus', 'src/sandbox/jail/x.ts', 'sandbox-implements-ports'],
+    ['packaging importing an adapter', 'src/packaging/x.ts', 'packaging-is-local'],
     ['a port importing an adapter', 'src/ports/x.ts', 'ports-are-interfaces'],
     ['the command line importing an adapter', 'src/cli/commands/x.ts', 'cli-is-a-client'],
   ])('refuses %s', (_, path, ruleName) => {
@@ -51,6 +54,17 @@ describe('the layer check', () => {
     const out = plant({ ...target, [path]: `export { y } from '${up}/adapters/nats/y.ts';\n` });
     expect(out).toContain(`error ${ruleName}: ${path}`);
   });
+
+  test.each(['worker/y.ts', 'sandbox/process/y.ts', 'core/worker/y.ts'])(
+    'refuses the runtime importing %s',
+    (path) => {
+      const out = plant({
+        [`src/${path}`]: 'export const y: number = 1;\n',
+        'src/runtime/x.ts': `export { y } from '../${path}';\n`,
+      });
+      expect(out).toContain('error runtime-imports-no-worker: src/runtime/x.ts');
+    },
+  );
 
   test('refuses a node: import in core', () => {
     const out = plant({ 'src/core/raft/x.ts': "export { readFileSync } from 'node:fs';\n" });
