@@ -40,7 +40,7 @@ export interface LogSettings {
 export const LOG_LEVELS = ['debug', 'info', 'warn', 'error'] as const;
 export type LogLevel = (typeof LOG_LEVELS)[number];
 
-const LABEL_HINT = 'use 1 to 63 of a-z, 0-9 and "-", beginning and ending with a letter or digit';
+const LABEL_HINT = 'use 1 to 63 characters from a-z, 0-9 and "-", beginning and ending with a letter or digit';
 
 function label<T>(brand: (text: string) => T): z.ZodType<T> {
   return z
@@ -63,10 +63,10 @@ export interface LabelSetting {
 /** `{ disk: ssd }`, sorted by name. */
 export const labelsField: z.ZodType<readonly LabelSetting[]> = z
   .record(
-    z.string().refine(isLabelKey, { message: 'not the name of a label', params: { hint: LABEL_KEY_HINT } }),
+    z.string().refine(isLabelKey, { message: 'not a valid label name', params: { hint: LABEL_KEY_HINT } }),
     z
       .string()
-      .refine(isLabelValue, { message: 'not the value of a label', params: { hint: LABEL_VALUE_HINT } }),
+      .refine(isLabelValue, { message: 'not a valid label value', params: { hint: LABEL_VALUE_HINT } }),
   )
   .transform((labels) =>
     Object.entries(labels)
@@ -75,7 +75,7 @@ export const labelsField: z.ZodType<readonly LabelSetting[]> = z
   )
   .refine((labels) => labels.length <= limits.labels, {
     message: `more than ${limits.labels} labels`,
-    params: { hint: 'give fewer' },
+    params: { hint: 'remove some labels' },
   });
 
 const HOST = /^[A-Za-z0-9]([A-Za-z0-9.-]{0,251}[A-Za-z0-9])?$/;
@@ -121,16 +121,16 @@ function isBaseUrl(text: string, protocols: readonly string[]): boolean {
 }
 
 const natsUrlField = z.string().refine((text) => isBaseUrl(text, ['nats:', 'tls:']), {
-  message: 'not the URL of a NATS server',
-  params: { hint: 'write nats://HOST:PORT; user and password have keys of their own' },
+  message: 'not a NATS server URL',
+  params: { hint: 'write nats://HOST:PORT; set the credentials in nats.user and nats.password' },
 });
 
 /** Sent in headers and written into the configuration of NATS: printable, no blank, no quote, and long enough to resist guessing. */
 export const secretField: z.ZodType<string> = z
   .string()
   .refine((text) => /^[A-Za-z0-9._~+/=-]{16,256}$/.test(text), {
-    message: 'not a usable secret',
-    params: { hint: 'use 16 to 256 of A-Z, a-z, 0-9 and . _ ~ + / = -' },
+    message: 'not a valid secret',
+    params: { hint: 'use 16 to 256 characters from A-Z, a-z, 0-9 and . _ ~ + / = -' },
   });
 
 export const natsShape: {

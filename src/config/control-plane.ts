@@ -148,7 +148,7 @@ export function controlPlaneSchema(context: ParseContext): z.ZodType<ControlPlan
 function relations(file: ControlPlaneFile, context: z.core.$RefinementCtx): void {
   const { members, raft, leader } = file;
   if (members.length !== 1 && members.length !== 3 && members.length !== 5)
-    complain(context, ['members'], `${members.length} replicas`, 'give 3 or 5 (or 1 for development)');
+    complain(context, ['members'], `${members.length} replicas`, 'list 3 or 5 (or 1 for development)');
   if (!members.some((member) => member.id === file.replica))
     complain(
       context,
@@ -160,7 +160,7 @@ function relations(file: ControlPlaneFile, context: z.core.$RefinementCtx): void
   members.forEach((member, i) => {
     for (const key of ['id', 'grpc', 'http'] as const) {
       if (seen.has(member[key]))
-        complain(context, ['members', i, key], `${member[key]} is there twice`, 'give each its own');
+        complain(context, ['members', i, key], `${member[key]} is listed twice`, 'use a different value for each member');
       seen.add(member[key]);
     }
   });
@@ -168,19 +168,19 @@ function relations(file: ControlPlaneFile, context: z.core.$RefinementCtx): void
     complain(
       context,
       ['raft', 'heartbeatMs'],
-      'too slow',
-      'at least three heartbeats must fit raft.electionTimeoutMs',
+      'too long',
+      'use at most a third of raft.electionTimeoutMs',
     );
   if (leader.workerHeartbeatMs * 2 > leader.suspicionMs)
-    complain(context, ['leader', 'suspicionMs'], 'too short', 'at least two worker heartbeats must fit');
+    complain(context, ['leader', 'suspicionMs'], 'too short', 'use at least twice leader.workerHeartbeatMs');
   if (leader.beaconMs * 3 > leader.leaseMs)
-    complain(context, ['leader', 'leaseMs'], 'too short', 'at least three beacons must fit');
+    complain(context, ['leader', 'leaseMs'], 'too short', 'use at least three times leader.beaconMs');
   for (const key of ['grpc', 'http'] as const) {
     if (!isLoopback(file[key].host) && file.tokens.api === undefined) {
       complain(
         context,
         ['tokens', 'api'],
-        `missing, while ${key} listens on ${file[key].host}`,
+        `required because ${key} listens on ${file[key].host}`,
         'set tokens.api, or listen on 127.0.0.1',
       );
     }

@@ -108,7 +108,7 @@ export function dataPlaneSchema(context: ParseContext): z.ZodType<DataPlaneFile>
         complain(
           refinement,
           ['peer', 'port'],
-          'is the port of caller too',
+          'same as caller.port',
           'give each listener its own port',
         );
     });

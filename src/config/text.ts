@@ -11,7 +11,7 @@ const BYTE_ORDER_MARKS: readonly (readonly [encoding: string, mark: readonly num
 /** First characters of formats that have text in them, but are no text files. */
 const FORMATS: Readonly<Record<string, string>> = {
   '{\\rtf': 'a rich text document',
-  'PK\u0003\u0004': 'an archive, or a document of Word or Excel',
+  'PK\u0003\u0004': 'an archive, or a Word or Excel document',
 };
 
 /** @throws BatonError `invalid-argument` if the file cannot be read */

@@ -84,7 +84,7 @@ export const ISOLATIONS = ['auto', 'jail', 'none'] as const;
 export type Isolation = (typeof ISOLATIONS)[number];
 
 const ociRuntimeField = z.string().refine((text) => /^(?:[\w.-]{1,64}|\/.{1,4095})$/.test(text), {
-  message: 'not a program',
+  message: 'not a program name or absolute path',
   params: { hint: 'write crun, runc, runsc, or an absolute path' },
 });
 
@@ -145,20 +145,20 @@ export function workerSchema(context: ParseContext): z.ZodType<WorkerFile> {
     })
     .superRefine((file, refinement) => {
       if (file.runtime !== 'simulated' && file.fleet !== undefined)
-        complain(refinement, ['fleet'], 'only with the simulated runtime', 'start one process per worker');
+        complain(refinement, ['fleet'], 'requires the simulated runtime', 'start one process per worker');
       if (file.runtime === 'simulated' && file.isolation === 'jail')
-        complain(refinement, ['isolation'], 'simulated sandboxes have no jails', 'leave it out');
+        complain(refinement, ['isolation'], 'simulated sandboxes have no jails', 'remove this key');
       if (file.ports.from < 1_024 || file.ports.to < file.ports.from)
-        complain(refinement, ['ports'], 'not a range of ports', 'give from ≥ 1024 and to ≥ from');
+        complain(refinement, ['ports'], 'not a valid port range', 'set from ≥ 1024 and to ≥ from');
       if (file.callerUrl?.startsWith('tls:') === true && file.tls === undefined)
         complain(
           refinement,
           ['callerUrl'],
-          'tls:// only with tls',
-          'give tls, or an http:// or https:// URL',
+          'a tls:// URL requires tls',
+          'set tls, or use an http:// or https:// URL',
         );
       if (file.listenHost !== undefined && file.host === undefined)
-        complain(refinement, ['listenHost'], 'only with host', 'give host, or leave listenHost out');
+        complain(refinement, ['listenHost'], 'requires host', 'set host, or remove listenHost');
     });
 }
 

@@ -46,7 +46,7 @@ export async function archive(directory: string, entries: readonly Entry[]): Pro
     if (bytes > limits.artifactBytes) {
       throw new BatonError('too-large', `the artifact is over ${limits.artifactBytes / 1_048_576} MiB`, {
         fields: { path: 'path' },
-        hint: 'name in .batonignore what the function does not need at run time',
+        hint: 'add files that the function does not need at run time to .batonignore',
       });
     }
     hash.update(chunk);

@@ -56,7 +56,7 @@ export class BinaryModules {
     const content = readFileSync(path);
     if (!LIBRARIES.some((magic) => content.toString('hex', 0, 4).startsWith(magic)))
       return {
-        errors: [{ text: `${basename(path)} is not a native addon that was built`, detail: NOT_BUILT }],
+        errors: [{ text: `${basename(path)} is not a compiled native addon`, detail: NOT_BUILT }],
       };
     const name = `${createHash('sha256').update(content).digest('hex').slice(0, 16)}${extname(path)}`;
     this.addons.set(name, path);

@@ -84,11 +84,11 @@ export function filesBeside(files: readonly string[], root: string): FilesBeside
       const place = join('.', path).replace(/^\/+|\/+$/g, '');
       if (place.startsWith('..'))
         notices.push(
-          `${shown} reads ${path}, which is not packaged: it has to be below the module’s directory`,
+          `${shown} reads ${path}, which is not packaged: it must be inside the module’s directory`,
         );
       else if ((found.get(place) ?? source) !== source)
         notices.push(
-          `${shown} reads ${path}, which is not packaged: another module reads another file of that name`,
+          `${shown} reads ${path}, which is not packaged: another module reads a different file with the same name`,
         );
       else found.set(place, source);
     };
@@ -96,7 +96,7 @@ export function filesBeside(files: readonly string[], root: string): FilesBeside
     for (const path of pathsOf(reads.fromRoot)) add(path, root);
     if (reads.unknown.test(text))
       notices.push(
-        `${shown} reads files next to itself by names that are made at run time, and they are not packaged: name their directory, as in join(__dirname, 'data', name)`,
+        `${shown} reads files next to itself by names computed at run time, so they are not packaged: write their directory as a literal, as in join(__dirname, 'data', name)`,
       );
   }
   return { found, notices };

@@ -82,7 +82,7 @@ function hasOwnPackages(directory: string): boolean {
 function nothingToRun(shown: string, directory: string, { main }: ProjectManifest): Error {
   if (typeof main === 'string' && main !== '')
     return invalidPath(
-      `${shown}: "main" in package.json names ${JSON.stringify(main)}, where nothing is`,
+      `${shown}: "main" in package.json names ${JSON.stringify(main)}, which does not exist`,
       'correct it, or add an index.js',
     );
   const files = new Set(readdirSync(directory));
@@ -90,6 +90,6 @@ function nothingToRun(shown: string, directory: string, { main }: ProjectManifes
   return invalidPath(
     `${shown}: nothing to run in this directory`,
     build?.[1] ??
-      'add an index.ts, index.js or main.py, a "main" in package.json, or say how to run it after "--"',
+      'add an index.ts, index.js or main.py, a "main" in package.json, or give the start command after "--"',
   );
 }

@@ -80,7 +80,7 @@ async function packageSource(
   if ((source.stat.mode & 0o111) === 0)
     throw invalidPath(
       `${path}: neither a module (${MODULE_EXTENSIONS.join(' ')}), a Python script nor an executable`,
-      'make it executable, or say how to run it after "--": baton deploy DIR -- ./serve --fast',
+      'make it executable, or give the start command after "--": baton deploy DIR -- ./serve --fast',
     );
   return packageProgram(path, source, fileCommand(basename(source.path)));
 }
@@ -131,7 +131,7 @@ async function packageProgram(
   }
   if (holdsCluster(actual))
     throw invalidPath(
-      `${shown}: a local cluster's directory, with its secrets`,
+      `${shown}: this is a local cluster's directory and contains its secrets`,
       'move the function to a directory of its own',
     );
   const [program = ''] = command;

@@ -47,7 +47,7 @@ export function pythonStart(directory: string, only?: string): PythonStart | und
   const isListed =
     existsSync(join(directory, 'requirements.txt')) && missing.every((name) => listed.includes(name));
   const install = `${environment === undefined ? 'python3 -m venv .venv && .venv' : environment}/bin/pip install ${isListed ? '-r requirements.txt' : missing.join(' ')}`;
-  const notices = missing.length === 0 ? [] : [`${missing.join(', ')} not installed; do it with: ${install}`];
+  const notices = missing.length === 0 ? [] : [`${missing.join(', ')} not installed; run: ${install}`];
   const command = run.isScript ? [python, run.line] : ['sh', '-c', `exec ${python} ${run.line}`];
   return { command, notices };
 }

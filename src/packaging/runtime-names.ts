@@ -49,7 +49,7 @@ export function namedPackages(
     if (matches !== undefined || isGuarded(file, location.line)) continue;
     const place = owner === undefined ? basename(file) : `${owner.name}/${relative(owner.directory, file)}`;
     notices.add(
-      `${place}:${location.line} loads a module by a name that is made at run time: it finds only packages whose names stand in the function’s own code`,
+      `${place}:${location.line} loads a module by a name computed at run time: only packages named in the function’s own code are available`,
     );
   }
   return { found: [...found], notices: [...notices] };

@@ -62,7 +62,7 @@ class Walk implements Tree {
     return [...this.#sizes].flatMap(([name, bytes]) =>
       bytes < LARGE_BYTES
         ? []
-        : `${name} is packaged, with ${Math.round(bytes / MIB)} MiB; if it is not needed, a line "/${name}/" in .batonignore leaves it out`,
+        : `${name} adds ${Math.round(bytes / MIB)} MiB to the artifact; to exclude it, add the line "/${name}/" to .batonignore`,
     );
   }
 
@@ -94,11 +94,11 @@ class Walk implements Tree {
     }
     if (this.entries.length <= limits.unpackedFiles && this.#bytes <= limits.unpackedBytes) return;
     const part = parts.at(-1)?.path ?? '';
-    const linked = part === '' ? '' : `, with what the link ${part} leads to`;
+    const linked = part === '' ? '' : `, including the target of the link ${part}`;
     const most = `${limits.unpackedFiles} files or ${limits.unpackedBytes / 1_048_576} MiB`;
     throw new BatonError('too-large', `${this.#shown}: over ${most}${linked}`, {
       fields: { path: 'path' },
-      hint: 'name in .batonignore what the function does not need at run time',
+      hint: 'add files that the function does not need at run time to .batonignore',
     });
   }
 
@@ -109,7 +109,7 @@ class Walk implements Tree {
     const refused = (why: string): BatonError =>
       invalidPath(
         `${join(this.#shown, path)}: a link to ${text}, ${why}`,
-        'remove it, or let it lead to what the function needs',
+        'remove the link, or point it at the files that the function needs',
       );
     let end: string;
     try {
@@ -126,7 +126,7 @@ class Walk implements Tree {
       return this.#push(parts, { path, stat, target: relative(dirname(path), inArtifact) || '.' });
     }
     if (parts.some(({ directory }) => contains(end, directory)))
-      throw refused('which holds the function itself');
+      throw refused('which contains the function itself');
     const followed = statSync(end);
     if (followed.isDirectory()) {
       this.followedDirectories.push(end);
@@ -140,8 +140,8 @@ class Walk implements Tree {
 
 function explained(error: unknown): string {
   const { code } = error as NodeJS.ErrnoException;
-  if (code === 'ELOOP') return 'which leads back to the link';
-  return code === 'EACCES' ? 'which you may not read' : 'where nothing is';
+  if (code === 'ELOOP') return 'which is a link loop';
+  return code === 'EACCES' ? 'which you have no permission to read' : 'which does not exist';
 }
 
 /** The direct target of a link, which may be a link itself. Links in its directory are resolved. */

@@ -51,7 +51,7 @@ export function findFiles(named: readonly VariableFile[], directory: string): Fo
     if (own !== undefined) paths.add(own);
     else if (!IN_JAILS.test(path))
       notices.push(
-        `${variable} names ${path}, which is not packaged, so a jail or another host does not have it: name a file beside the code, as ./NAME`,
+        `${variable} names ${path}, which is not packaged, so it is missing in a jail or on another host: use a file next to the code, as ./NAME`,
       );
   }
   return { directory, paths: [...paths], notices };

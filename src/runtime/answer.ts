@@ -9,7 +9,7 @@ const { Blob, FormData, Headers, ReadableStream, Response, URLSearchParams } = g
 /** @throws TypeError that names a value which callers cannot get */
 export function toResponse(value: unknown): Response {
   if (value instanceof Response) {
-    if (value.bodyUsed) throw new TypeError('the handler returned a Response whose body was read already');
+    if (value.bodyUsed) throw new TypeError('the handler returned a Response whose body was already read');
     return value;
   }
   if (value === undefined || value === null) return new Response(null, { status: 204 });
@@ -121,7 +121,7 @@ function fromServer(message: IncomingMessage): Response {
 
 function toJson(value: unknown): Response {
   if (isNativeError(value) || value instanceof Error)
-    throw new TypeError(`the handler returned a ${value.name}, and did not throw it`, { cause: value });
+    throw new TypeError(`the handler returned a ${value.name} instead of throwing it`, { cause: value });
   const isOwnForm = typeof (Object(value) as { toJSON?: unknown }).toJSON === 'function';
   const text = isOwnForm || !isMisread(value) ? JSON.stringify(value) : undefined;
   // JSON has that for a Map, a Promise and others whose content it does not see.
@@ -143,7 +143,7 @@ function nameOf(value: unknown): string {
   if (typeof value === 'number') return String(value);
   if (typeof value !== 'object' || value === null) return `a ${typeof value}`;
   const name: unknown = value.constructor?.name;
-  return typeof name === 'string' && name !== '' ? `an object of class ${name}` : 'an object without content';
+  return typeof name === 'string' && name !== '' ? `an object of class ${name}` : 'an object with no class name';
 }
 
 /** @param piece of a stream that the handler returned */
@@ -152,5 +152,5 @@ export function toBytes(piece: unknown): Uint8Array {
   if (typeof piece === 'string') return Buffer.from(piece);
   if (isAnyArrayBuffer(piece)) return new Uint8Array(piece);
   if (ArrayBuffer.isView(piece)) return new Uint8Array(piece.buffer, piece.byteOffset, piece.byteLength);
-  throw new TypeError(`a stream that the handler returned gave ${nameOf(piece)}, and not text or bytes`);
+  throw new TypeError(`the stream returned by the handler produced ${nameOf(piece)} instead of text or bytes`);
 }

@@ -28,6 +28,6 @@ const TAKES_RESPONSE = /^[^(]*\(\s*\w+\s*,\s*res(?:ponse)?\b/;
 /** For the log of a function that failed; undefined: its parameters are others. */
 export function adviceFor(handler: (...given: never[]) => unknown): string | undefined {
   return TAKES_RESPONSE.test(String(handler))
-    ? 'the handler takes (request, response), as for Node, but gets (request, env, ctx): write "export default createServer(handler)", with createServer from "node:http"'
+    ? 'the handler has Node’s (request, response) signature, but is called with (request, env, ctx): write "export default createServer(handler)", with createServer from "node:http"'
     : undefined;
 }

@@ -108,7 +108,7 @@ function waitUntil(work: Promise<unknown>): void {
 }
 
 function refuseUpgrade(): never {
-  throw new TypeError('upgradeWebSocket: this request does not ask for a WebSocket ("Upgrade: websocket")');
+  throw new TypeError('upgradeWebSocket: this request is not a WebSocket upgrade ("Upgrade: websocket")');
 }
 
 async function webSocketFor(incoming: IncomingMessage, head: Buffer): Promise<WebSockets.SocketUpgrade> {
@@ -154,7 +154,7 @@ async function drain({ isInUse, withinMs, graceMs }: Drain): Promise<void> {
   const cutOff = (): void => {
     if (pending.size > 0)
       complain(
-        `ctx.waitUntil: its work (${pending.size}) is cut off: it had ${Math.round(graceMs)} ms to end`,
+        `ctx.waitUntil: pending work (${pending.size}) is aborted: it did not finish within ${Math.round(graceMs)} ms`,
       );
   };
   setTimeout(cutOff, graceMs - Math.min(LAST_LINE_MS, graceMs / 4));

@@ -45,8 +45,8 @@ export class SocketUpgrade {
   ): { readonly socket: FunctionSocket; readonly response: Response } => {
     const { upgrade, 'sec-websocket-protocol': offered = '' } = this.#incoming.headers;
     if (upgrade?.toLowerCase() !== 'websocket')
-      throw new TypeError(`the caller asks for ${upgrade}, not for a WebSocket`);
-    if (this.#given !== undefined) throw new TypeError('this request has its WebSocket already');
+      throw new TypeError(`the caller requested an upgrade to ${upgrade}, not to WebSocket`);
+    if (this.#given !== undefined) throw new TypeError('this request was already upgraded');
     if (protocol !== undefined) {
       const protocols = offered.split(',').map((each) => each.trim());
       if (!protocols.includes(protocol))
@@ -84,7 +84,7 @@ export class SocketUpgrade {
       opened.once('close', () => open.delete(opened));
       socket.attach(opened);
     });
-    if (!isOpen) socket.refuse(new Error('the caller has left, or its request for a WebSocket is malformed'));
+    if (!isOpen) socket.refuse(new Error('the caller disconnected, or its WebSocket handshake is malformed'));
     return true;
   }
 }

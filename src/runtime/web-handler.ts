@@ -45,7 +45,7 @@ export function toRequest(incoming: IncomingMessage, response: ServerResponse): 
     (incoming.headers['transfer-encoding'] !== undefined ||
       Number(incoming.headers['content-length'] ?? 0) > 0);
   const aborter = new AbortController();
-  whenLeft(response, () => aborter.abort(new Error('the caller left')));
+  whenLeft(response, () => aborter.abort(new Error('the caller disconnected')));
   const init: RequestInit & { duplex?: 'half' } = { method, headers, signal: aborter.signal };
   if (hasBody) {
     init.body = bodyOf(incoming, response);
@@ -100,14 +100,14 @@ function bodyOf(incoming: IncomingMessage, response: ServerResponse): ReadableSt
         });
         incoming.once('end', () => finish(() => controller.close()));
         incoming.once('error', (error) => finish(() => controller.error(error)));
-        const cutOff = (): void => finish(() => controller.error(new Error('the caller left')));
+        const cutOff = (): void => finish(() => controller.error(new Error('the caller disconnected')));
         incoming.once('close', cutOff);
         // Its connection may stay open until the handler is done.
         whenLeft(response, () => {
           if (!incoming.complete) cutOff();
         });
         response.once('finish', () =>
-          finish(() => controller.error(new Error('the response was sent already'))),
+          finish(() => controller.error(new Error('the response was already sent'))),
         );
       },
       pull: () => void incoming.resume(),

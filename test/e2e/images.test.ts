@@ -111,14 +111,14 @@ describe.skipIf(missing !== '')(`an image${missing && `: ${missing}`}`, () => {
     expect((await deploy()).stdout).toContain('local, generation 1');
     expect((await deploy()).stdout).toContain('local, unchanged');
     expect(await refusal(`docker-archive:${layout}/index.json`)).toMatch(
-      /: it cannot be read: .* — write oci:DIRECTORY/,
+      /: cannot read the image: .* — write oci:DIRECTORY/,
     );
   });
 
   it('that a worker cannot start is refused with the worker’s advice', async () => {
     await registry.push('high:1', { config: { User: '70000' } });
     expect(await refusal(`${registry.address}/high:1`)).toContain(
-      'a jail has no user above 65535; give USER in its Dockerfile a number below 65536',
+      'jails support no user ID above 65535; set USER in its Dockerfile to a number below 65536',
     );
   });
 
@@ -127,16 +127,16 @@ describe.skipIf(missing !== '')(`an image${missing && `: ${missing}`}`, () => {
     await registry.push('app:windows', { os: 'windows' });
     await guarded.push('app:1');
     expect(await refusal(`${registry.address}/app:windows`)).toBe(
-      'baton: HOST/app:windows: it is for windows, not for linux — build it for Linux\n',
+      'baton: HOST/app:windows: built for windows, not for linux — build it for Linux\n',
     );
     expect(await refusal(`${registry.address}/app:none`)).toBe(
-      'baton: HOST/app:none: there is no such image — skopeo list-tags docker://HOST/app names the tags\n',
+      'baton: HOST/app:none: there is no such image — skopeo list-tags docker://HOST/app lists the tags\n',
     );
     expect(await refusal(`${registry.address}/app:other`)).toBe(
-      `baton: HOST/app:other: it is for s390x, not for ${imageArchitecture(process.arch)} — build it for the workers’ processor, or name theirs with --platform\n`,
+      `baton: HOST/app:other: built for s390x, not for ${imageArchitecture(process.arch)} — build it for the workers’ architecture, or select that with --platform\n`,
     );
     expect(await refusal(`${guarded.address}/app:1`)).toBe(
-      'baton: HOST/app:1: the registry refuses access — log in with skopeo login HOST, or mend the name\n',
+      'baton: HOST/app:1: the registry denied access — log in with skopeo login HOST, or correct the image name\n',
     );
     logIn('secret');
     expect(

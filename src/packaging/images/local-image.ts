@@ -87,7 +87,7 @@ async function uncompressed(written: string, path: string, directory: string): P
   try {
     await pipeline(createReadStream(path), createGunzip(), createWriteStream(plain));
   } catch (cause) {
-    throw new BatonError('invalid-argument', `${written}: it cannot be read`, {
+    throw new BatonError('invalid-argument', `${written}: cannot read the image`, {
       fields: { path: 'image' },
       cause,
     });
@@ -131,7 +131,7 @@ function tooLarge(written: string): BatonError {
     `${written}: over ${limits.imageBytes / MIB} MiB, with compressed layers`,
     {
       fields: { path: 'image' },
-      hint: 'push it to a registry, and name it there: that has no limit',
+      hint: 'push it to a registry and deploy it from there; registry images have no size limit',
     },
   );
 }
@@ -143,9 +143,9 @@ function unreadable(written: string, output: string): BatonError {
   if (error.code === 'not-found')
     return new BatonError('invalid-argument', `${written}: there is no such image`, {
       fields,
-      hint: 'mend its path or its tag',
+      hint: 'check the path and the tag',
     });
-  return new BatonError('invalid-argument', `${written}: it cannot be read`, {
+  return new BatonError('invalid-argument', `${written}: cannot read the image`, {
     fields,
     hint: 'write oci:DIRECTORY[:TAG], oci-archive:FILE[:TAG] or docker-archive:FILE[:NAME:TAG]',
     cause: error.cause,

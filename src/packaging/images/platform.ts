@@ -15,7 +15,7 @@ export interface Platform {
   readonly demand: (image: string, builtFor: BuiltFor) => void;
 }
 
-export const PLATFORM_HELP = 'of images: linux/arm64, or another that workers have (linux, this processor)';
+export const PLATFORM_HELP = 'image platform of the workers, such as linux/arm64 (default: linux on this machine’s architecture)';
 
 /** @param written linux/arm64; undefined: Linux on this machine's processor */
 export function platformOf(written: string | undefined): Platform {
@@ -33,14 +33,14 @@ export function platformOf(written: string | undefined): Platform {
     ],
     demand(image, { Os: system, Architecture: architecture }) {
       if (system !== 'linux' && system !== '')
-        throw new BatonError('unsupported', `${image}: it is for ${system}, not for linux`, {
+        throw new BatonError('unsupported', `${image}: built for ${system}, not for linux`, {
           fields: { path: 'image' },
           hint: 'build it for Linux',
         });
       if (architecture === wanted || architecture === '') return;
-      throw new BatonError('unsupported', `${image}: it is for ${architecture}, not for ${wanted}`, {
+      throw new BatonError('unsupported', `${image}: built for ${architecture}, not for ${wanted}`, {
         fields: { path: 'image' },
-        hint: 'build it for the workers’ processor, or name theirs with --platform',
+        hint: 'build it for the workers’ architecture, or select that with --platform',
       });
     },
   };

@@ -25,10 +25,10 @@ export async function registryImage(
   if (name === undefined)
     throw new BatonError(
       'invalid-argument',
-      `image: ${JSON.stringify(written.slice(0, 80))} is not an image's name`,
+      `image: ${JSON.stringify(written.slice(0, 80))} is not a valid image name`,
       {
         fields: { path: 'image' },
-        hint: 'write one like nginx:1.27, registry.example/app:2 or oci:DIRECTORY',
+        hint: 'use a name like nginx:1.27, registry.example/app:2 or oci:DIRECTORY',
       },
     );
   const { registry, repository, tag = 'latest' } = name;

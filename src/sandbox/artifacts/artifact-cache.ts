@@ -179,8 +179,8 @@ export class ArtifactCache implements UnpackedArtifacts {
         last = error;
       }
     }
-    throw new BatonError('not-found', `no replica gave artifact ${digest.slice(0, 12)}`, {
-      hint: 'a majority of replicas should hold it: baton status',
+    throw new BatonError('not-found', `no replica could provide artifact ${digest.slice(0, 12)}`, {
+      hint: 'a majority of replicas should have it; check them with baton status',
       cause: last,
     });
   }
@@ -195,7 +195,7 @@ export class ArtifactCache implements UnpackedArtifacts {
       if (await isThere(directory)) return;
       if (cause instanceof BatonError && cause.code === 'too-large') throw cause;
       throw new BatonError('damaged', 'the artifact cannot be unpacked', {
-        hint: 'it must be a gzip tar; baton deploy makes one',
+        hint: 'it must be a gzip tar; baton deploy creates one',
         cause,
       });
     }
@@ -214,7 +214,7 @@ export class ArtifactCache implements UnpackedArtifacts {
         files++;
         if (bytes > this.#limits.bytes || files > this.#limits.files) {
           // A thrown error could not be caught: tar also calls this from its own callbacks.
-          unpack.abort(new BatonError('too-large', `the artifact unpacks to too much at ${path}`));
+          unpack.abort(new BatonError('too-large', `the unpacked artifact exceeds the size or file limit at ${path}`));
           return false;
         }
         if (!('type' in entry) || entry.type !== 'SymbolicLink') return true;
@@ -235,7 +235,7 @@ export class ArtifactCache implements UnpackedArtifacts {
 async function makeLinks(directory: string, links: ReadonlyMap<string, string>): Promise<void> {
   for (const path of links.keys()) {
     if (!path.startsWith(resolve(directory) + sep))
-      throw new BatonError('damaged', `a link lies outside the artifact: ${path}`);
+      throw new BatonError('damaged', `a link is outside the artifact: ${path}`);
     await mkdir(dirname(path), { recursive: true });
   }
   for (const [path, target] of links) await symlink(target, path);

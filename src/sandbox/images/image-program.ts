@@ -96,7 +96,7 @@ export function imageProgram(directory: string, command: readonly string[]): Ima
   if (argv.length === 0)
     throw new BatonError(
       'trial-failed',
-      'the image has neither an Entrypoint nor a Cmd: give the function a command',
+      'the image has neither an Entrypoint nor a Cmd: set a command for the function',
     );
   return { ...program, argv };
 }

@@ -94,7 +94,7 @@ export class ImageStore {
 
   /** Pulls that are underway end. */
   close(): void {
-    this.#closing.abort(new BatonError('canceled', 'the worker is ending'));
+    this.#closing.abort(new BatonError('canceled', 'the worker is stopping'));
   }
 
   #count(digest: Digest, change: 1 | -1): void {
@@ -179,7 +179,7 @@ export class ImageStore {
     const timer = setInterval(() => {
       // Not `cwd`: this may run once more after that is renamed or removed.
       if (freeBytes(this.#options.directory) < limits.diskReserveBytes)
-        full.abort(new BatonError('io', `the worker’s disk has no room for image ${shown}`));
+        full.abort(new BatonError('io', `the worker has too little disk space for image ${shown}`));
       if (performance.now() < tellMs) return;
       waitMs = Math.min(2 * waitMs, MAX_TOLD_MS);
       tellMs = performance.now() + waitMs;
@@ -206,7 +206,7 @@ export class ImageStore {
       if (!this.#has(digest)) continue;
       for (const { onRemoved } of listeners) onRemoved(digest);
       await this.#remove(digest);
-      logger.info({ digest }, 'image removed, to make room');
+      logger.info({ digest }, 'image removed to free disk space');
     }
   }
 }

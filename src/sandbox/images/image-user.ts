@@ -45,8 +45,8 @@ const hasMember = (members: string | undefined, name: string): boolean =>
 function idOf(text: string, what: string, written: string): number {
   const isNumber = /^\d+$/.test(text);
   if (isNumber && Number(text) < JAIL_USERS.count) return Number(text);
-  const why = isNumber ? `a jail has no ${what} above ${JAIL_USERS.count - 1}` : `has no such ${what}`;
+  const why = isNumber ? `jails support no ${what} ID above ${JAIL_USERS.count - 1}` : `has no such ${what}`;
   throw new BatonError('not-found', `the image runs as ${written}, and ${why}`, {
-    hint: 'give USER in its Dockerfile a number below 65536, or a name in its /etc/passwd',
+    hint: 'set USER in its Dockerfile to a number below 65536, or to a name in its /etc/passwd',
   });
 }

@@ -67,8 +67,8 @@ export async function fetchImage(
       await rm(layout, { recursive: true, force: true });
     }
   }
-  throw new BatonError('not-found', `no replica gave image ${digest.slice(0, 12)}`, {
-    hint: 'a majority of replicas should hold it: baton status',
+  throw new BatonError('not-found', `no replica could provide image ${digest.slice(0, 12)}`, {
+    hint: 'a majority of replicas should have it; check them with baton status',
     cause: last,
   });
 }
@@ -83,7 +83,7 @@ async function unpackLayout(
   async function* measured(): AsyncGenerator<Uint8Array> {
     for await (const part of content) {
       bytes += part.length;
-      if (bytes > limits.imageBytes) throw new BatonError('too-large', 'the archive is over its limit');
+      if (bytes > limits.imageBytes) throw new BatonError('too-large', 'the archive exceeds the size limit');
       hash.update(part);
       yield part;
     }
@@ -91,7 +91,7 @@ async function unpackLayout(
   const filter = (_path: string, entry: object): boolean =>
     'type' in entry && (entry.type === 'File' || entry.type === 'Directory');
   await pipeline(Readable.from(measured()), new Unpack({ cwd: layout, strict: true, filter }));
-  if (hash.digest('hex') !== digest) throw new BatonError('damaged', 'the archive fails its checksum');
+  if (hash.digest('hex') !== digest) throw new BatonError('damaged', 'the archive does not match its checksum');
 }
 
 /** The highest number of a user that Linux has. */

@@ -13,57 +13,57 @@ const CAUSES: readonly Cause[] = [
   {
     says: /no image found in (manifest list|image index)/,
     code: 'unsupported',
-    message: 'there is none for this processor',
-    hint: 'build it for the workers’ processor, or name that with --platform',
+    message: 'no image for this CPU architecture',
+    hint: 'build it for the workers’ architecture, or select that with --platform',
   },
   {
     says: /reading JSON file|getting username and password/,
     code: 'unauthorized',
     message: 'the credentials cannot be read',
-    hint: 'mend auth.json, or write it anew: skopeo login {registry}',
+    hint: 'fix auth.json, or recreate it: skopeo login {registry}',
   },
   {
     says: /unauthorized|authentication required|denied|invalid username/,
     code: 'unauthorized',
-    message: 'the registry refuses access',
-    hint: 'log in with skopeo login {registry}, or mend the name',
+    message: 'the registry denied access',
+    hint: 'log in with skopeo login {registry}, or correct the image name',
   },
   {
     says: /manifest unknown|name unknown|not found|no such file|no descriptor found/,
     code: 'not-found',
     message: 'there is no such image',
-    hint: 'skopeo list-tags docker://{repository} names the tags',
+    hint: 'skopeo list-tags docker://{repository} lists the tags',
   },
   {
     says: /HTTP response to HTTPS client/,
     code: 'disconnected',
-    message: 'the registry does not speak HTTPS',
-    hint: 'allow that in /etc/containers/registries.conf: insecure = true for {registry}',
+    message: 'the registry does not support HTTPS',
+    hint: 'allow plain HTTP in /etc/containers/registries.conf: insecure = true for {registry}',
   },
   {
     says: /x509|certificate/,
     code: 'disconnected',
     message: 'the registry’s certificate is not trusted',
-    hint: 'put its authority into /etc/containers/certs.d/{registry}/ca.crt',
+    hint: 'put its CA certificate in /etc/containers/certs.d/{registry}/ca.crt',
   },
   {
     says: /pinging container registry|dial tcp|connection refused|no such host|timeout|EOF/,
     code: 'disconnected',
     message: 'the registry cannot be reached',
-    hint: 'is {registry} right, and can this host reach it?',
+    hint: 'check that {registry} is correct and reachable from this host',
   },
   {
     says: /no space left/,
     code: 'io',
     message: 'the disk is full',
-    hint: 'free some of it',
+    hint: 'free some disk space',
   },
 ];
 
 const UNKNOWN: Omit<Cause, 'says'> = {
   code: 'io',
   message: 'skopeo failed',
-  hint: 'skopeo inspect says more',
+  hint: 'run skopeo inspect for details',
 };
 
 /** Errors that say all that there is to know. */

@@ -152,7 +152,7 @@ export class Jail implements Place {
       if ((error as NodeJS.ErrnoException).code !== 'EBUSY') throw error;
       throw new BatonError(
         'trial-failed',
-        `Node alone needs more memory, and memoryLimitMiB is ${memoryLimitMiB}`,
+        `Node itself needs more memory than the limit: memoryLimitMiB is ${memoryLimitMiB}`,
       );
     }
   }
@@ -171,7 +171,7 @@ export class Jail implements Place {
     const shell = this.#runtime;
     assert(shell !== undefined && !this.#hasRun, 'a furnished jail has one first process');
     if ((shell.exitCode ?? shell.signalCode) !== null)
-      throw new BatonError('io', 'its jail was killed while it waited');
+      throw new BatonError('io', 'the jail was killed before the function started');
     this.#hasRun = true;
     const { argv, env, cwd, hasChannel, image } = command;
     const { runtime } = this.#site;
@@ -288,7 +288,7 @@ export class Jail implements Place {
     // A runtime that manages the cgroup has removed it, with the kernel's count.
     const mayBeMemory = !this.#site.runtime.inheritsCgroup || !Number.isFinite(this.usedMiB());
     if (inside === 'SIGKILL' && !this.#wasKilled && mayBeMemory)
-      return `SIGKILL, most likely for want of memory: memoryLimitMiB is ${this.#memoryLimitMiB}`;
+      return `SIGKILL, probably out of memory: memoryLimitMiB is ${this.#memoryLimitMiB}`;
     return signal ?? inside ?? `exit ${code ?? '?'}`;
   }
 

@@ -8,7 +8,7 @@ import { BatonError } from '../../lib/errors.ts';
 
 /** Precedes the status of a command in the shell's output. */
 const ENDED = '\x1e';
-const HAS_ENDED = 'the shell that mounts for sandboxes has ended';
+const HAS_ENDED = 'the shell that manages sandbox mounts has exited';
 const OUTPUT_CHARACTERS = 2_000;
 
 /**

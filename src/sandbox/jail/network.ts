@@ -99,12 +99,12 @@ export class SandboxNetworks {
     const missing = (await keeper.run(MISSING_PROGRAMS)).split('\n').filter(Boolean);
     if (missing.length > 0) {
       const hint = 'install iproute2, nftables and util-linux';
-      throw new BatonError('unsupported', `networks of sandboxes need ${missing.join(', ')}`, { hint });
+      throw new BatonError('unsupported', `sandbox networks need ${missing.join(', ')}`, { hint });
     }
     const [foreign = ''] = (await keeper.run(FOREIGN_ROUTES)).split('\n');
     if (foreign !== '') {
-      const hint = 'give the other network different addresses';
-      throw new BatonError('unsupported', `a route of this host has addresses of sandboxes: ${foreign}`, {
+      const hint = 'move the other network to a different address range';
+      throw new BatonError('unsupported', `a route on this host overlaps the sandbox address range: ${foreign}`, {
         hint,
       });
     }
@@ -166,7 +166,7 @@ export class SandboxNetworks {
     } catch (error) {
       logger?.warn(
         { callerUrl, error: explain(error) },
-        'callerUrl has no IPv4 address; functions may not reach it',
+        'callerUrl has no IPv4 address; functions may be unable to reach it',
       );
       return { url: callerUrl, hosts: '', services: [] };
     }
@@ -193,9 +193,9 @@ export class SandboxNetworks {
       // Another worker of this host may have ended as the last one before these rules were there.
       await keeper.run(startForwarding(uplinks));
     } catch (error) {
-      throw new BatonError('unsupported', 'this host does not take the packet rules of sandboxes', {
+      throw new BatonError('unsupported', 'cannot install the sandbox firewall rules on this host', {
         cause: error,
-        hint: 'it needs Linux 5.12, nftables 1.0 and the right to change its network (CAP_NET_ADMIN)',
+        hint: 'it needs Linux 5.12, nftables 1.0 and the CAP_NET_ADMIN capability',
       });
     }
   }
@@ -228,7 +228,7 @@ export class SandboxNetworks {
       }
       await this.#removeEnded();
     } catch (error) {
-      this.#options.logger?.warn({ error: explain(error) }, 'no network for another sandbox');
+      this.#options.logger?.warn({ error: explain(error) }, 'cannot create a sandbox network');
       for (const { reject } of this.#waiting.splice(0)) reject(error);
     }
   }
@@ -270,7 +270,7 @@ export class SandboxNetworks {
     try {
       await this.#options.keeper.runBeside(script);
     } catch (error) {
-      throw new BatonError('io', `no network for sandboxes: ${explain(error)}`);
+      throw new BatonError('io', `cannot set up sandbox networking: ${explain(error)}`);
     }
   }
 }

@@ -154,13 +154,13 @@ export class Guardian {
       env: { PATH: [process.env['PATH'], '/usr/bin', '/bin'].filter(Boolean).join(':') },
     });
     shell.once('error', (error) => {
-      this.#options.logger?.error({ error: error.message }, 'no guardian: sandboxes may outlive this worker');
+      this.#options.logger?.error({ error: error.message }, 'cannot start the guardian process: sandboxes may outlive this worker');
     });
     shell.stdin?.on('error', () => undefined);
     // Without a guardian the worker could leave orphans, so a killed one is replaced.
     shell.once('exit', () => {
       if (this.#isReleased) return;
-      this.#options.logger?.warn({}, 'the guardian was killed; another takes its place');
+      this.#options.logger?.warn({}, 'the guardian process was killed; starting a new one');
       this.#shell = this.#watch();
     });
     shell.unref();

@@ -109,7 +109,7 @@ class PlainPlace implements Place {
       if (isReachable) return host ?? listensOn;
       throw new BatonError(
         'trial-failed',
-        `the function listens on ${listensOn}:${port}, where other hosts do not reach it, and not on $HOST:$PORT (${listenHost}:${port})`,
+        `the function listens on ${listensOn}:${port}, which other hosts cannot reach, instead of $HOST:$PORT (${listenHost}:${port})`,
       );
     }
     // Some programs listen on `localhost` whatever HOST says, and that may be this address alone. Other hosts cannot reach it.

@@ -69,7 +69,7 @@ export class PortCursor {
     }
     throw new BatonError('no-capacity', 'no port is free for another program', {
       fields: { path: 'ports' },
-      hint: 'widen ports in the worker’s configuration',
+      hint: 'widen the ports range in the worker’s configuration',
     });
   }
 

@@ -142,7 +142,7 @@ export class ProcessDriver implements SandboxDriver {
     const lifecycle = new SandboxLifecycle(id, { clock, onLog: (line) => this.#onLog(line) });
     const ended = lifecycle.over.then(({ reason }): never => {
       const code = lifecycle.wasEnded ? 'canceled' : 'trial-failed';
-      throw new BatonError(code, `it ended while it started: ${reason}`);
+      throw new BatonError(code, `the function exited during startup: ${reason}`);
     });
     ended.catch(() => undefined);
     const running: Running = { lifecycle, ended, place: undefined, cell: undefined, port: undefined };
@@ -280,7 +280,7 @@ export class ProcessDriver implements SandboxDriver {
     const limitMiB = spec.memoryLimitMiB ?? MEMORY_LIMIT_MIB;
     const onOver = (usedMiB: number): void => {
       const amount = Number.isFinite(usedMiB) ? `${Math.ceil(usedMiB)} MiB of` : 'too much';
-      lifecycle.punish(`it used ${amount} memory, and memoryLimitMiB is ${limitMiB}`);
+      lifecycle.punish(`it used ${amount} memory; memoryLimitMiB is ${limitMiB}`);
     };
     void lifecycle.over.then(this.#memory.add({ pid, limitMiB, count: place?.usedMiB?.bind(place), onOver }));
   }
@@ -288,14 +288,14 @@ export class ProcessDriver implements SandboxDriver {
   /** For a program that is late. */
   #howFarItCame({ lifecycle, port, status }: Running, { ready }: SandboxSpec): string {
     if (status !== undefined)
-      return `answered ${status === 0 ? 'nothing' : status} at ${ready}, and no 2xx or 3xx`;
+      return `returned ${status === 0 ? 'no response' : status} at ${ready}, and no 2xx or 3xx`;
     const places = listenersOf(lifecycle.id);
     if (places.length === 0) return 'did not listen on $HOST:$PORT';
     const told = places.some((place) => place.port === port)
       ? `$HOST:$PORT (${this.#places.listenHost}:${port})`
       : `$PORT (${port})`;
     const own = places.slice(0, 3).map((place) => `${place.host}:${place.port}`);
-    return `listens on ${own.join(', ')}, and did not listen on ${told}`;
+    return `listens on ${own.join(', ')}, but did not listen on ${told}`;
   }
 
   drain(sandbox: SandboxId, graceMs: number, isInUse = false): void {

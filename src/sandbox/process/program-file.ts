@@ -19,7 +19,7 @@ export interface ProgramFile {
 export function obstacleTo({ command: [name = ''], directory, path }: ProgramFile): string | undefined {
   const file = locate(name, directory, path);
   if (file === undefined)
-    return name.includes('/') ? `there is no ${name}` : `there is no program ${name} on the worker's PATH`;
+    return name.includes('/') ? `${name} does not exist` : `there is no program ${name} on the worker's PATH`;
   if (statSync(file).isDirectory()) return `${name} is a directory`;
   if (!isExecutable(file)) return `${name} is not executable: chmod +x ${name}`;
   const head = headOf(file);
@@ -32,7 +32,7 @@ export function obstacleTo({ command: [name = ''], directory, path }: ProgramFil
   if (interpreter === '') return undefined;
   if (interpreter.endsWith('\r') || argument.endsWith('\r')) {
     const line = `#!${interpreter} ${argument}`.trim();
-    return `the first line of ${name}, "${line}", ends in a carriage return, as on Windows, and no interpreter has that name: save the file with Unix line ends`;
+    return `the first line of ${name}, "${line}", ends in a carriage return, as on Windows, and no interpreter has that name: save the file with Unix line endings`;
   }
   if (!existsSync(join(isAbsolute(interpreter) ? '/' : directory, interpreter)))
     return `the first line of ${name} names ${interpreter}, which is not on the worker`;
@@ -100,7 +100,7 @@ export function foreignBuild({ command: [name = ''], directory, path }: ProgramF
 }
 
 function systemOf(head: string): string | undefined {
-  if (head.startsWith('\x7fELF')) return `linux ${MACHINES[head.charCodeAt(18)] ?? 'of another processor'}`;
+  if (head.startsWith('\x7fELF')) return `linux ${MACHINES[head.charCodeAt(18)] ?? 'on another CPU architecture'}`;
   if (head.startsWith('MZ')) return 'win32';
   return /^(?:\xcf\xfa\xed\xfe|\xca\xfe\xba\xbe)/.test(head) ? 'darwin' : undefined;
 }

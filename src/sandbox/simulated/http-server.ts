@@ -57,7 +57,7 @@ export function simulatedHttpServer(): SimulatedServer {
     const listener = createServer((socket) => responder.serve(socket));
     const path = join(directory, sandbox);
     return new Promise((resolve, reject) => {
-      const abandon = (): void => reject(new BatonError('canceled', 'killed while it started'));
+      const abandon = (): void => reject(new BatonError('canceled', 'killed during startup'));
       listening.set(sandbox, { responder, listener, abandon });
       listener.once('error', (cause) => {
         reject(new BatonError('io', `cannot listen on ${path}`, { fields: { path }, cause }));

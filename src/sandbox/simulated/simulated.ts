@@ -67,7 +67,7 @@ export class SimulatedDriver implements SandboxDriver {
   }
 
   #refuseEnded(sandbox: SandboxId): void {
-    if (!this.#sandboxes.has(sandbox)) throw new BatonError('canceled', 'killed while it started');
+    if (!this.#sandboxes.has(sandbox)) throw new BatonError('canceled', 'killed during startup');
   }
 
   drain(sandbox: SandboxId, graceMs: number): void {

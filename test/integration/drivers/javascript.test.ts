@@ -300,7 +300,7 @@ export default {
     await call(address);
     bench.driver.drain(id, 800);
     await oneExit(id);
-    expect(bench.textOf(id)).toEqual(['ctx.waitUntil: its work (1) is cut off: it had 800 ms to end']);
+    expect(bench.textOf(id)).toEqual(['ctx.waitUntil: pending work (1) is aborted: it did not finish within 800 ms']);
   });
 
   test.each([

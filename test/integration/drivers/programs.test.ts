@@ -246,11 +246,11 @@ describe('a program that cannot serve', () => {
       try {
         const astray = { 'program.mjs': source.replace('Number(process.env.PORT)', '0') };
         await expect(impatient.begin(astray, RUN_NODE_PROGRAM).started).rejects.toThrow(
-          /listens on 127\.0\.0\.1:\d+, and did not listen on \$PORT \(\d+\) within 1500 ms/,
+          /listens on 127\.0\.0\.1:\d+, but did not listen on \$PORT \(\d+\) within 1500 ms/,
         );
         const local = { 'program.mjs': source.replace('process.env.HOST', "'127.0.0.1'") };
         await expect(remote.begin(local, RUN_NODE_PROGRAM).started).rejects.toThrow(
-          /listens on 127\.0\.0\.1:\d+, where other hosts do not reach it, and not on \$HOST:\$PORT/,
+          /listens on 127\.0\.0\.1:\d+, which other hosts cannot reach, instead of \$HOST:\$PORT/,
         );
       } finally {
         await impatient.remove();
@@ -300,7 +300,7 @@ describe('a program with a path for its readiness', () => {
     const impatient = await makeBench({ stemCells: 0, ports: await freeRange(5), startTimeoutMs: 1_000 });
     try {
       await expect(impatient.begin(slow('404'), spec).started).rejects.toThrow(
-        'the function answered 404 at /ready, and no 2xx or 3xx within 1000 ms',
+        'the function returned 404 at /ready, and no 2xx or 3xx within 1000 ms',
       );
     } finally {
       await impatient.remove();

@@ -218,7 +218,7 @@ describe('a function that is asked for a WebSocket', () => {
     await vi.waitFor(
       () =>
         expect(bench.textOf(sandbox.id)[0]).toMatch(
-          /^TypeError: upgradeWebSocket: this request does not ask/,
+          /^TypeError: upgradeWebSocket: this request is not a WebSocket upgrade/,
         ),
       WAIT,
     );

@@ -175,7 +175,7 @@ describe.skipIf(missing !== '')(`a worker's images${missing && `: ${missing}`}`,
     archive = () => [Buffer.from('something else')];
     const damaged = digest('b'.repeat(64));
     await expect(store.ensure(damaged, ['http://replica'], archived)).rejects.toThrow(
-      'no replica gave image',
+      'no replica could provide image',
     );
   });
 
@@ -184,7 +184,7 @@ describe.skipIf(missing !== '')(`a worker's images${missing && `: ${missing}`}`,
     const place = await store.ensure(image, [], wanted(image));
     expect(statSync(join(place, 'rootfs/srv/says')).uid).toBe(JAIL_USERS.first + 1_516_583_083);
     const high = await push('app:1', { config: { User: '1000680000' } });
-    await expect(store.ensure(high, [], wanted(high))).rejects.toThrow('a jail has no user above 65535');
+    await expect(store.ensure(high, [], wanted(high))).rejects.toThrow('jails support no user ID above 65535');
   });
 
   it('run their Cmd alone if their Entrypoint is one empty word', async () => {

@@ -41,7 +41,7 @@ describe.skipIf(missing !== '')(`an image on the disk${missing && `: ${missing}`
   it('that is there and cannot be read is refused with the reason', async () => {
     const two = `oci:${directory}/two`;
     for (const tag of ['a', 'b']) copyTo(`${two}:${tag}`);
-    expect(await packed(two).catch(explain)).toContain('it cannot be read: more than one image');
+    expect(await packed(two).catch(explain)).toContain('cannot read the image: more than one image');
     expect(await packed(`${two}:c`).catch(explain)).toContain('there is no such image');
   });
 

@@ -162,7 +162,7 @@ describe.runIf(canIsolate)('a jail', () => {
     onTestFinished(() => impatient.remove());
     await impatient.driver.prepare();
     await expect(impatient.start(listeningOn('::1'), RUN_NODE_PROGRAM)).rejects.toThrow(
-      /listens on \[::1\]:(\d+), and did not listen on \$HOST:\$PORT \(0\.0\.0\.0:\1\)/,
+      /listens on \[::1\]:(\d+), but did not listen on \$HOST:\$PORT \(0\.0\.0\.0:\1\)/,
     );
   });
 

@@ -99,7 +99,7 @@ describe('a function document', () => {
     [
       'in a document of Word',
       () => 'PK\u0003\u0004\u0014',
-      'an archive, or a document of Word or Excel — save it as plain text',
+      'an archive, or a Word or Excel document — save it as plain text',
     ],
     [
       'with typographic quotes',

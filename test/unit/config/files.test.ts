@@ -98,12 +98,12 @@ describe('a control plane’s file', () => {
     [
       'a secret that is none',
       { ...controlPlane, nats: { ...nats, password: 'short' } },
-      'nats.password: not a usable secret',
+      'nats.password: not a valid secret',
     ],
     [
       'heartbeats that are too slow',
       { ...controlPlane, raft: { heartbeatMs: 200 } },
-      'raft.heartbeatMs: too slow',
+      'raft.heartbeatMs: too long',
     ],
     [
       'a suspicion that is too short',
@@ -117,7 +117,7 @@ describe('a control plane’s file', () => {
   it('demands a token where others can reach the API', () => {
     const open = { ...controlPlane, http: { host: '0.0.0.0', port: 7101 } };
     expect(() => loadControlPlaneFile(file(open))).toThrow(
-      'tokens.api: missing, while http listens on 0.0.0.0',
+      'tokens.api: required because http listens on 0.0.0.0',
     );
     const guarded = { ...open, tokens: { ...controlPlane.tokens, api: SECRET } };
     expect(loadControlPlaneFile(file(guarded)).tokens.api).toBe(SECRET);
@@ -142,7 +142,7 @@ describe('a data plane’s file', () => {
 
   it('gives each listener an address of its own', () => {
     expect(() => loadDataPlaneFile(file({ ...dataPlane, peer: loopback }))).toThrow(
-      'peer.port: is the port of caller too',
+      'peer.port: same as caller.port',
     );
   });
 });
@@ -156,7 +156,7 @@ describe('a worker’s file', () => {
       { name: 'zone', value: 'a' },
     ]);
     expect(() => loadWorkerFile(labelled, ['disk'])).toThrow('--label: "disk" is not a label');
-    expect(() => loadWorkerFile(labelled, ['disk=a b'])).toThrow('--label: disk: not the value of a label');
+    expect(() => loadWorkerFile(labelled, ['disk=a b'])).toThrow('--label: disk: not a valid label value');
   });
 
   it('takes this machine for its capacity', () => {
@@ -167,7 +167,7 @@ describe('a worker’s file', () => {
 
   it('runs more than one worker in a process only where nothing real runs', () => {
     const fleet = { ...worker, fleet: 3 };
-    expect(() => loadWorkerFile(file(fleet))).toThrow('fleet: only with the simulated runtime');
+    expect(() => loadWorkerFile(file(fleet))).toThrow('fleet: requires the simulated runtime');
     expect(loadWorkerFile(file({ ...fleet, runtime: 'simulated' })).fleet).toBe(3);
     expect(() => loadWorkerFile(file({ ...fleet, runtime: 'simulated', fleet: 1_000_000 }))).toThrow('fleet');
     expect(fleetIds('w1', 3)).toEqual(['w1-1', 'w1-2', 'w1-3']);
@@ -175,15 +175,15 @@ describe('a worker’s file', () => {
 
   it.each([
     [{ runtime: 'docker' }, 'runtime: not an allowed value'],
-    [{ ports: { from: 30_000, to: 20_000 } }, 'ports: not a range of ports'],
+    [{ ports: { from: 30_000, to: 20_000 } }, 'ports: not a valid port range'],
     [{ capacity: { sandboxes: 1_000_000 } }, 'capacity.sandboxes'],
     [{ startTimeoutMs: 0 }, 'startTimeoutMs'],
     [{ isolation: 'docker' }, 'isolation: not an allowed value'],
     [{ isolation: 'jail', runtime: 'simulated' }, 'isolation: simulated sandboxes have no jails'],
     [{ ociRuntime: 'bin/crun' }, 'ociRuntime: not a program'],
-    [{ listenHost: '10.0.0.7' }, 'listenHost: only with host'],
+    [{ listenHost: '10.0.0.7' }, 'listenHost: requires host'],
     [{ labels: { '-disk': 'ssd' } }, 'labels.-disk'],
-    [{ labels: { disk: 'a b' } }, 'labels.disk: not the value of a label'],
+    [{ labels: { disk: 'a b' } }, 'labels.disk: not a valid label value'],
   ])('refuses %j', (keys, message) => {
     expect(() => loadWorkerFile(file({ ...worker, ...keys }))).toThrow(message);
   });

@@ -119,10 +119,10 @@ describe('a link that is deployed', () => {
   });
 
   it.each([
-    ['gone.py', 'where nothing is'],
-    ['link', 'which leads back to the link'],
-    ['../..', 'which holds the function itself'],
-    ['/', 'which holds the function itself'],
+    ['gone.py', 'which does not exist'],
+    ['link', 'which is a link loop'],
+    ['../..', 'which contains the function itself'],
+    ['/', 'which contains the function itself'],
   ])('to %s is refused by name', async (target, why) => {
     link('fn/sub/link', target);
     await expect(packageFunction(at('fn'))).rejects.toThrow(
@@ -135,7 +135,7 @@ describe('a link that is deployed', () => {
     file('huge/disk');
     truncateSync(at('huge/disk'), 1_073_741_825);
     await expect(packageFunction(at('fn'))).rejects.toThrow(
-      `${at('fn')}: over 50000 files or 1024 MiB, with what the link huge leads to`,
+      `${at('fn')}: over 50000 files or 1024 MiB, including the target of the link huge`,
     );
   });
 });

@@ -67,7 +67,7 @@ module.exports = () => [at('en'), at('en.js'), at('de')];`,
   it('is told of where nothing is known of it', async () => {
     folder.write({ 'index.js': 'export default () => require(process.env.DRIVER);' });
     expect((await packageFunction(folder.path)).notices).toEqual([
-      'index.js:1 loads a module by a name that is made at run time: it finds only packages whose names stand in the function’s own code',
+      'index.js:1 loads a module by a name computed at run time: only packages named in the function’s own code are available',
     ]);
   });
 });
@@ -146,7 +146,7 @@ describe('a native addon', () => {
   it('that is none is refused, with the way out', async () => {
     folder.write({ 'index.js': 'import a from "./a.node"; export default () => a;', 'a.node': 'x' });
     await expect(packageFunction(folder.path)).rejects.toMatchObject({
-      message: expect.stringContaining('a.node is not a native addon that was built (index.js:1:') as string,
+      message: expect.stringContaining('a.node is not a compiled native addon (index.js:1:') as string,
       hint: `build it, or run the function as a program: baton deploy ${folder.path} -- node index.js`,
     });
   });
@@ -212,7 +212,7 @@ export default () => [read(new URL('./a/one.txt', import.meta.url)), read(join(_
 export default ({ url }) => readFileSync(join(__dirname, url), 'utf8');`,
     });
     expect((await packageFunction(folder.path)).notices).toEqual([
-      "index.js reads files next to itself by names that are made at run time, and they are not packaged: name their directory, as in join(__dirname, 'data', name)",
+      "index.js reads files next to itself by names computed at run time, so they are not packaged: write their directory as a literal, as in join(__dirname, 'data', name)",
     ]);
   });
 
@@ -223,7 +223,7 @@ export default ({ url }) => readFileSync(join(__dirname, url), 'utf8');`,
 export default () => readFileSync(new URL('../secret.txt', import.meta.url), 'utf8');`,
     });
     expect((await packageFunction(folder.at('fn'))).notices).toEqual([
-      'index.js reads ../secret.txt, which is not packaged: it has to be below the module’s directory',
+      'index.js reads ../secret.txt, which is not packaged: it must be inside the module’s directory',
     ]);
   });
 });
@@ -247,7 +247,7 @@ describe('the first module of a directory', () => {
   it('is asked for where "main" names nothing', async () => {
     folder.write({ 'package.json': '{"main": "./gone.js"}' });
     await expect(packageFunction(folder.path)).rejects.toThrow(
-      `${folder.path}: "main" in package.json names "./gone.js", where nothing is`,
+      `${folder.path}: "main" in package.json names "./gone.js", which does not exist`,
     );
   });
 

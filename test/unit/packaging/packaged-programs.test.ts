@@ -83,14 +83,14 @@ describe('a Python application', () => {
   ])('says what installs the missing packages of %s', async (file, text, what) => {
     folder.write({ ...environment('flask'), 'app.py': FLASK, [file]: text });
     expect((await packageFunction(folder.path)).notices).toEqual([
-      `redis not installed; do it with: .venv/bin/pip install ${what}`,
+      `redis not installed; run: .venv/bin/pip install ${what}`,
     ]);
   });
 
   it('says what installs its server', async () => {
     folder.write({ ...environment('fastapi'), 'main.py': FASTAPI });
     expect((await packageFunction(folder.path)).notices).toEqual([
-      'uvicorn not installed; do it with: .venv/bin/pip install uvicorn',
+      'uvicorn not installed; run: .venv/bin/pip install uvicorn',
     ]);
   });
 });
@@ -223,7 +223,7 @@ describe('a script whose first line names no interpreter', () => {
     ],
     [
       '\uFEFF#!/bin/sh\necho',
-      'its first line begins with a byte order mark, so that its interpreter is not found',
+      'its first line begins with a byte order mark, so its interpreter is not found',
     ],
   ])('is refused: %j', async (text, message) => {
     folder.write({ 'fn/run': text });
@@ -254,7 +254,7 @@ describe('.batonignore', () => {
     folder.write({ 'main.py': '', 'node_modules/big': '', '.batonignore': '' });
     truncateSync(folder.at('node_modules/big'), 21 * 1_048_576);
     expect((await packageFunction(folder.path)).notices).toEqual([
-      'node_modules is packaged, with 21 MiB; if it is not needed, a line "/node_modules/" in .batonignore leaves it out',
+      'node_modules adds 21 MiB to the artifact; to exclude it, add the line "/node_modules/" to .batonignore',
     ]);
   });
 });

@@ -33,7 +33,7 @@ it.each(['/home/ada/ca.pem', '../above.pem', 'missing.pem'])(
   async (path) => {
     const named = variableFiles({ NODE_EXTRA_CA_CERTS: path, SSL_CERT_FILE: '/etc/ssl/cert.pem' });
     expect((await packageFunction(folder.at('app'), [], named)).notices).toEqual([
-      `NODE_EXTRA_CA_CERTS names ${path}, which is not packaged, so a jail or another host does not have it: name a file beside the code, as ./NAME`,
+      `NODE_EXTRA_CA_CERTS names ${path}, which is not packaged, so it is missing in a jail or on another host: use a file next to the code, as ./NAME`,
     ]);
   },
 );

@@ -83,7 +83,7 @@ describe('a handler’s value', () => {
     ['a Map', () => new Map([['a', 1]]), 'an object of class Map'],
     ['a Request', () => new Request('http://x/'), 'an object of class Request'],
     ['a server', () => createServer(), 'an object of class Server'],
-    ['an error', () => new RangeError('secret'), 'a RangeError, and did not throw it'],
+    ['an error', () => new RangeError('secret'), 'a RangeError instead of throwing it'],
     ['a stream of objects', () => Readable.from([{ a: 1 }]), 'an object of class Object'],
   ])('%s is a failure that says so in the log', async (_name, make, said) => {
     const failed = vi.fn<(error: unknown) => void>();

@@ -42,7 +42,7 @@ describe('a program’s file', () => {
     mkdirSync(join(directory, 'run'));
     const path = '/usr/bin:/bin';
     expect(obstacleTo({ command: ['./run'], directory, path })).toBe('./run is a directory');
-    expect(obstacleTo({ command: ['./walk'], directory, path })).toBe('there is no ./walk');
+    expect(obstacleTo({ command: ['./walk'], directory, path })).toBe('./walk does not exist');
     expect(obstacleTo({ command: ['no-such-program'], directory, path })).toBe(
       "there is no program no-such-program on the worker's PATH",
     );
