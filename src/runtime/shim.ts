@@ -6,8 +6,8 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import { Socket } from 'node:net';
 import { pathToFileURL } from 'node:url';
 import { inspect } from 'node:util';
-import type { Context } from '../../function.d.ts';
 import { keepRequests } from './caller-signal.ts';
+import { contextFactory } from './context.ts';
 import { DrainingServer } from './draining-server.ts';
 import { noteFetchedBodies } from './fetched-bodies.ts';
 import { eachLine, STDERR_BEGINS, STDERR_ENDS } from './lines.ts';
@@ -107,10 +107,6 @@ function waitUntil(work: Promise<unknown>): void {
   void settled.finally(() => pending.delete(settled));
 }
 
-function refuseUpgrade(): never {
-  throw new TypeError('upgradeWebSocket: this request is not a WebSocket upgrade ("Upgrade: websocket")');
-}
-
 async function webSocketFor(incoming: IncomingMessage, head: Buffer): Promise<WebSockets.SocketUpgrade> {
   webSockets ??= await import('./socket-upgrade.ts');
   return new webSockets.SocketUpgrade(incoming, head, complain);
@@ -122,7 +118,7 @@ type Answerer = (incoming: IncomingMessage, response: ServerResponse, head?: Buf
 function answerer(handler: Handler, command: StartModule): Answerer {
   const advice = adviceFor(handler);
   const env = Object.freeze({ ...command.env });
-  const identity = { function: command.function, sandbox: command.sandbox, generation: command.generation };
+  const contextOf = contextFactory(command, waitUntil);
   const answer = async (
     incoming: IncomingMessage,
     response: ServerResponse,
@@ -130,13 +126,7 @@ function answerer(handler: Handler, command: StartModule): Answerer {
   ): Promise<void> => {
     try {
       const upgrade = head === undefined ? undefined : await webSocketFor(incoming, head);
-      const callId = incoming.headers['x-call-id'];
-      const context: Context = {
-        ...identity,
-        waitUntil,
-        upgradeWebSocket: upgrade?.upgradeWebSocket ?? refuseUpgrade,
-        callId: typeof callId === 'string' ? callId : '',
-      };
+      const context = contextOf(incoming, upgrade);
       const value = await handler(toRequest(incoming, response), env, context);
       if (upgrade?.accept(value, response) === true) server?.release(incoming.socket);
       else await sendResponse(value, response);

@@ -1,0 +1,26 @@
+/** Builds `ctx`, the third argument of a handler. Its public type is `Context` in function.d.ts. */
+import type { IncomingMessage } from 'node:http';
+import type { Context } from '../../function.d.ts';
+import type { StartModule } from './protocol.ts';
+import type { SocketUpgrade } from './socket-upgrade.ts';
+
+/** @param upgrade undefined unless the request asks for a protocol upgrade */
+type ContextFactory = (incoming: IncomingMessage, upgrade: SocketUpgrade | undefined) => Context;
+
+/** Called once per sandbox. The returned function runs for every request. */
+export function contextFactory(command: StartModule, waitUntil: Context['waitUntil']): ContextFactory {
+  const identity = { function: command.function, sandbox: command.sandbox, generation: command.generation };
+  return (incoming, upgrade) => {
+    const callId = incoming.headers['x-call-id'];
+    return {
+      ...identity,
+      waitUntil,
+      upgradeWebSocket: upgrade?.upgradeWebSocket ?? refuseUpgrade,
+      callId: typeof callId === 'string' ? callId : '',
+    };
+  };
+}
+
+function refuseUpgrade(): never {
+  throw new TypeError('upgradeWebSocket: this request is not a WebSocket upgrade ("Upgrade: websocket")');
+}
