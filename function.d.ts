@@ -1,36 +1,51 @@
 /**
- * What a function's module may use: `import type { Context, Handler } from 'baton'`. `Request` and `Response` are those of Node or of the
- * browser's library, whichever the project has.
+ * Types for JavaScript and TypeScript functions: `import type { Context, Handler } from 'baton'`.
+ * `Request` and `Response` come from your project's Node or DOM types.
  */
 
-/** The function's variables. */
+/** The function's environment variables: the second argument of a handler. */
 export type Env = Readonly<Record<string, string>>;
 
+/** Request context: the third argument of a handler, usually named `ctx`. */
 export interface Context {
+  /** The function's name. */
   readonly function: string;
+  /** The ID of the sandbox (the instance of the function) that handles this request. */
   readonly sandbox: string;
-  /** Of the function, when its revision was made. */
+  /** The function's generation at the time this revision was created. */
   readonly generation: number;
-  /** The caller's `x-call-id`, or a new one. It is in the answer and in the platform's log. */
+  /** The request's `x-call-id` header, generated if the caller sent none. It also appears in the response and in baton's logs. */
   readonly callId: string;
-  /** For work that goes on after the response. */
+  /**
+   * Registers background work that continues after the response. A graceful shutdown of the sandbox waits for it until the grace period
+   * ends. A rejection is written to the function's log.
+   */
   waitUntil(work: Promise<unknown>): void;
-  /** As in Deno: return the `response`, and the `socket` opens. */
+  /**
+   * Accepts a WebSocket upgrade, like `Deno.upgradeWebSocket`. The `socket` opens once the handler returns the `response`.
+   * @throws TypeError if the request is not a WebSocket upgrade
+   */
   upgradeWebSocket(
     request: Request,
     options?: {
-      /** One of those that the caller offers. */
+      /** The subprotocol to use. It must be one that the caller offered in `Sec-WebSocket-Protocol`. */
       readonly protocol?: string;
     },
   ): { readonly socket: Socket; readonly response: Response };
 }
 
-/** `export default { fetch } satisfies Handler`, or a function alone. It returns a `Response`, or what makes one (docs/reference/function-keys.md). */
+/**
+ * The default export of a function's module: an object with a `fetch` method, or a plain function. It returns a `Response`, a string,
+ * bytes, a stream, or an object to send as JSON, or a promise of one of these.
+ *
+ * @example
+ * export default { fetch: (request, env, ctx) => new Response('hello') } satisfies Handler;
+ */
 export type Handler =
   | ((request: Request, env: Env, context: Context) => unknown)
   | { fetch(request: Request, env: Env, context: Context): unknown };
 
-/** The standard `WebSocket`, which not every version of Node's types has. */
+/** The standard `WebSocket` interface, declared here because some versions of Node's types lack it. */
 export interface Socket extends EventTarget {
   readonly url: string;
   readonly protocol: string;

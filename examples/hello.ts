@@ -1,17 +1,16 @@
 /** A web-standard handler in TypeScript: `baton deploy examples/hello.ts`. */
-interface Context {
-  readonly sandbox: string;
-  readonly callId: string;
-}
+import type { Handler } from 'baton';
 
-export default {
-  async fetch(request: Request, env: Record<string, string>, context: Context): Promise<Response> {
+const hello: Handler = {
+  async fetch(request, env, ctx) {
     const name = new URL(request.url).searchParams.get('name') ?? 'world';
     const said = request.method === 'POST' ? await request.text() : '';
     return Response.json({
       message: `${env['GREETING'] ?? 'hello'}, ${name}`,
       ...(said === '' ? {} : { said }),
-      sandbox: context.sandbox,
+      sandbox: ctx.sandbox,
     });
   },
 };
+
+export default hello;

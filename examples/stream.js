@@ -1,4 +1,4 @@
-/** Streams lines as they are made: `baton deploy examples/stream.js`, then `curl -N …/function/stream?lines=5`. */
+/** Streams a response line by line: `baton deploy examples/stream.js`, then `curl -N …/function/stream?lines=5`. */
 const pause = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 
 export default function stream(request) {

@@ -1,4 +1,4 @@
-"""Any program that listens on $PORT is a function: baton deploy examples/python --name python."""
+"""Any program that listens on $PORT can be a function: baton deploy examples/python --name python."""
 
 import json
 import os
