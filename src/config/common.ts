@@ -40,7 +40,8 @@ export interface LogSettings {
 export const LOG_LEVELS = ['debug', 'info', 'warn', 'error'] as const;
 export type LogLevel = (typeof LOG_LEVELS)[number];
 
-const LABEL_HINT = 'use 1 to 63 characters from a-z, 0-9 and "-", beginning and ending with a letter or digit';
+const LABEL_HINT =
+  'use 1 to 63 characters from a-z, 0-9 and "-", beginning and ending with a letter or digit';
 
 function label<T>(brand: (text: string) => T): z.ZodType<T> {
   return z

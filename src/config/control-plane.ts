@@ -160,17 +160,17 @@ function relations(file: ControlPlaneFile, context: z.core.$RefinementCtx): void
   members.forEach((member, i) => {
     for (const key of ['id', 'grpc', 'http'] as const) {
       if (seen.has(member[key]))
-        complain(context, ['members', i, key], `${member[key]} is listed twice`, 'use a different value for each member');
+        complain(
+          context,
+          ['members', i, key],
+          `${member[key]} is listed twice`,
+          'use a different value for each member',
+        );
       seen.add(member[key]);
     }
   });
   if (raft.heartbeatMs * 3 > raft.electionTimeoutMs)
-    complain(
-      context,
-      ['raft', 'heartbeatMs'],
-      'too long',
-      'use at most a third of raft.electionTimeoutMs',
-    );
+    complain(context, ['raft', 'heartbeatMs'], 'too long', 'use at most a third of raft.electionTimeoutMs');
   if (leader.workerHeartbeatMs * 2 > leader.suspicionMs)
     complain(context, ['leader', 'suspicionMs'], 'too short', 'use at least twice leader.workerHeartbeatMs');
   if (leader.beaconMs * 3 > leader.leaseMs)

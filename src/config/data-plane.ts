@@ -105,12 +105,7 @@ export function dataPlaneSchema(context: ParseContext): z.ZodType<DataPlaneFile>
     .superRefine((file, refinement) => {
       const { caller, peer } = file;
       if (caller.port !== 0 && caller.port === peer.port && caller.host === peer.host)
-        complain(
-          refinement,
-          ['peer', 'port'],
-          'same as caller.port',
-          'give each listener its own port',
-        );
+        complain(refinement, ['peer', 'port'], 'same as caller.port', 'give each listener its own port');
     });
 }
 

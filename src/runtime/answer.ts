@@ -143,7 +143,9 @@ function nameOf(value: unknown): string {
   if (typeof value === 'number') return String(value);
   if (typeof value !== 'object' || value === null) return `a ${typeof value}`;
   const name: unknown = value.constructor?.name;
-  return typeof name === 'string' && name !== '' ? `an object of class ${name}` : 'an object with no class name';
+  return typeof name === 'string' && name !== ''
+    ? `an object of class ${name}`
+    : 'an object with no class name';
 }
 
 /** @param piece of a stream that the handler returned */
@@ -152,5 +154,7 @@ export function toBytes(piece: unknown): Uint8Array {
   if (typeof piece === 'string') return Buffer.from(piece);
   if (isAnyArrayBuffer(piece)) return new Uint8Array(piece);
   if (ArrayBuffer.isView(piece)) return new Uint8Array(piece.buffer, piece.byteOffset, piece.byteLength);
-  throw new TypeError(`the stream returned by the handler produced ${nameOf(piece)} instead of text or bytes`);
+  throw new TypeError(
+    `the stream returned by the handler produced ${nameOf(piece)} instead of text or bytes`,
+  );
 }

@@ -15,7 +15,8 @@ export interface Platform {
   readonly demand: (image: string, builtFor: BuiltFor) => void;
 }
 
-export const PLATFORM_HELP = 'image platform of the workers, such as linux/arm64 (default: linux on this machine’s architecture)';
+export const PLATFORM_HELP =
+  'image platform of the workers, such as linux/arm64 (default: linux on this machine’s architecture)';
 
 /** @param written linux/arm64; undefined: Linux on this machine's processor */
 export function platformOf(written: string | undefined): Platform {

@@ -214,7 +214,9 @@ export class ArtifactCache implements UnpackedArtifacts {
         files++;
         if (bytes > this.#limits.bytes || files > this.#limits.files) {
           // A thrown error could not be caught: tar also calls this from its own callbacks.
-          unpack.abort(new BatonError('too-large', `the unpacked artifact exceeds the size or file limit at ${path}`));
+          unpack.abort(
+            new BatonError('too-large', `the unpacked artifact exceeds the size or file limit at ${path}`),
+          );
           return false;
         }
         if (!('type' in entry) || entry.type !== 'SymbolicLink') return true;

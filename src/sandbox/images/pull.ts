@@ -91,7 +91,8 @@ async function unpackLayout(
   const filter = (_path: string, entry: object): boolean =>
     'type' in entry && (entry.type === 'File' || entry.type === 'Directory');
   await pipeline(Readable.from(measured()), new Unpack({ cwd: layout, strict: true, filter }));
-  if (hash.digest('hex') !== digest) throw new BatonError('damaged', 'the archive does not match its checksum');
+  if (hash.digest('hex') !== digest)
+    throw new BatonError('damaged', 'the archive does not match its checksum');
 }
 
 /** The highest number of a user that Linux has. */

@@ -104,9 +104,13 @@ export class SandboxNetworks {
     const [foreign = ''] = (await keeper.run(FOREIGN_ROUTES)).split('\n');
     if (foreign !== '') {
       const hint = 'move the other network to a different address range';
-      throw new BatonError('unsupported', `a route on this host overlaps the sandbox address range: ${foreign}`, {
-        hint,
-      });
+      throw new BatonError(
+        'unsupported',
+        `a route on this host overlaps the sandbox address range: ${foreign}`,
+        {
+          hint,
+        },
+      );
     }
     const names = nameServersOf(await keeper.run('cat /etc/resolv.conf || true'));
     this.#resolvConf = names.resolvConf;

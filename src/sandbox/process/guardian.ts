@@ -154,7 +154,10 @@ export class Guardian {
       env: { PATH: [process.env['PATH'], '/usr/bin', '/bin'].filter(Boolean).join(':') },
     });
     shell.once('error', (error) => {
-      this.#options.logger?.error({ error: error.message }, 'cannot start the guardian process: sandboxes may outlive this worker');
+      this.#options.logger?.error(
+        { error: error.message },
+        'cannot start the guardian process: sandboxes may outlive this worker',
+      );
     });
     shell.stdin?.on('error', () => undefined);
     // Without a guardian the worker could leave orphans, so a killed one is replaced.

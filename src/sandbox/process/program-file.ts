@@ -100,7 +100,8 @@ export function foreignBuild({ command: [name = ''], directory, path }: ProgramF
 }
 
 function systemOf(head: string): string | undefined {
-  if (head.startsWith('\x7fELF')) return `linux ${MACHINES[head.charCodeAt(18)] ?? 'on another CPU architecture'}`;
+  if (head.startsWith('\x7fELF'))
+    return `linux ${MACHINES[head.charCodeAt(18)] ?? 'on another CPU architecture'}`;
   if (head.startsWith('MZ')) return 'win32';
   return /^(?:\xcf\xfa\xed\xfe|\xca\xfe\xba\xbe)/.test(head) ? 'darwin' : undefined;
 }

@@ -49,7 +49,9 @@ export class Cell {
     this.#channel = channel instanceof Socket ? channel : undefined;
     this.booted = new Promise((resolve, reject) => {
       this.#boot = resolve;
-      child.once('exit', (code, signal) => reject(new Error(`the runtime process exited: ${signal ?? `exit ${code ?? '?'}`}`)));
+      child.once('exit', (code, signal) =>
+        reject(new Error(`the runtime process exited: ${signal ?? `exit ${code ?? '?'}`}`)),
+      );
       child.once('error', reject);
     });
     this.booted.catch(() => undefined);

@@ -300,7 +300,9 @@ export default {
     await call(address);
     bench.driver.drain(id, 800);
     await oneExit(id);
-    expect(bench.textOf(id)).toEqual(['ctx.waitUntil: pending work (1) is aborted: it did not finish within 800 ms']);
+    expect(bench.textOf(id)).toEqual([
+      'ctx.waitUntil: pending work (1) is aborted: it did not finish within 800 ms',
+    ]);
   });
 
   test.each([

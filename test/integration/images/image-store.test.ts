@@ -184,7 +184,9 @@ describe.skipIf(missing !== '')(`a worker's images${missing && `: ${missing}`}`,
     const place = await store.ensure(image, [], wanted(image));
     expect(statSync(join(place, 'rootfs/srv/says')).uid).toBe(JAIL_USERS.first + 1_516_583_083);
     const high = await push('app:1', { config: { User: '1000680000' } });
-    await expect(store.ensure(high, [], wanted(high))).rejects.toThrow('jails support no user ID above 65535');
+    await expect(store.ensure(high, [], wanted(high))).rejects.toThrow(
+      'jails support no user ID above 65535',
+    );
   });
 
   it('run their Cmd alone if their Entrypoint is one empty word', async () => {
