@@ -19,7 +19,7 @@ const streams = commandLine.terminal;
 function onOutputError(cause: unknown): never {
   // A reader may stop early (baton get … | head). That is no error.
   if ((cause as NodeJS.ErrnoException).code === 'EPIPE') process.exit(0);
-  streams.err(renderError(new BatonError('io', 'the output is not complete', { cause })));
+  streams.err(renderError(new BatonError('io', 'cannot write the complete output', { cause })));
   process.exit(1);
 }
 
@@ -38,27 +38,30 @@ const terminal: Terminal = isToFile ? { ...streams, out: outToFile } : streams;
 
 /** The processes' code is only loaded when it is run, so that other commands start fast. */
 function addProcessCommands(program: Command): void {
-  const config = ['--config <file>', 'its configuration file (docs/reference/configuration.md)'] as const;
+  const config = ['--config <file>', 'configuration file (docs/reference/configuration.md)'] as const;
   const dev = program
     .command('dev')
-    .description('run functions in one local process, and deploy them again when their files change')
-    .argument('[path]', 'a module, a program or a directory (the next baton.yaml, here or above)')
-    .argument('[command...]', 'after --: how to run a program')
+    .description('run functions in one local process, and redeploy them when their files change')
+    .argument(
+      '[path]',
+      'a module, a program or a directory (default: the nearest baton.yaml in this or a parent directory)',
+    )
+    .argument('[command...]', 'after --: the command that starts a program')
     .option(
       '--name <name>',
-      'name of the function (that of the file or directory); or which one of baton.yaml',
+      'function name, or the function to select from baton.yaml (default: the base name of the path)',
     )
-    .option('--port <n>', 'port of the data plane (any free one)', wholeNumber('--port'))
+    .option('--port <n>', 'port of the data plane (default: any free port)', wholeNumber('--port'))
     .option(
       '--trusted-proxy <address>',
-      'a proxy in front, or a range, whose X-Forwarded headers count; may be repeated',
+      'trust X-Forwarded headers from this IP address or range; repeatable',
       addressRanges('--trusted-proxy'),
     );
   addSettingOptions(dev)
     .addHelpText(
       'after',
       `
-A .env beside baton.yaml or the code is read too.
+A .env file next to baton.yaml or the code is loaded automatically.
 
 Examples:
   baton dev examples/hello.ts
@@ -67,14 +70,15 @@ Examples:
     )
     .action(async (_path: string, _argv: string[], flags: DevFlags, command: Command) => {
       const { port = 0 } = flags;
-      if (port > 65_535) throw usage('--port', `${port} is not a port`, 'give one up to 65535, or omit it');
+      if (port > 65_535)
+        throw usage('--port', `${port} is not a port`, 'use a port up to 65535, or omit the flag');
       const { runDev } = await import('../dev/dev.ts');
       await runDev(command, flags, terminal);
     });
   program
     .command('doctor')
-    .description('show whether functions can be isolated on this host, and what to install for that')
-    .option('--oci-runtime <program>', 'what starts jails: crun, runc, runsc or a path (crun)')
+    .description('check whether this host can isolate functions, and list missing packages')
+    .option('--oci-runtime <program>', 'OCI runtime for jails: crun, runc, runsc or a path (default: crun)')
     .action(async (flags: { ociRuntime?: string }, command: Command) => {
       const { runDoctor } = await import('./processes/doctor.ts');
       await runDoctor(command, flags.ociRuntime ?? 'crun', terminal);
@@ -109,8 +113,8 @@ Examples:
     });
   program
     .command('bootstrap')
-    .description('create the data directory of a replica of a new cluster')
-    .requiredOption('--replica <id>', 'which replica this is')
+    .description('initialize the data directory of a replica in a new cluster')
+    .requiredOption('--replica <id>', 'replica ID; must match the configuration file')
     .requiredOption(...config)
     .action(async (flags: { replica: string; config: string }) => {
       const { bootstrap } = await import('./processes/offline.ts');

@@ -19,7 +19,7 @@ export function misplacedIn(text: string): Misplaced | undefined {
   const [space] = SPACE.exec(text) ?? [];
   if (space !== undefined) {
     const kind = NON_BREAKING.test(space) ? 'non-breaking' : 'wide';
-    return { character: space, what: `a ${kind} space (${codeOf(space)}) in place of an ordinary one` };
+    return { character: space, what: `a ${kind} space (${codeOf(space)}) instead of a regular space` };
   }
   const [invisible] = INVISIBLE.exec(text) ?? [];
   if (invisible !== undefined)
@@ -27,7 +27,7 @@ export function misplacedIn(text: string): Misplaced | undefined {
   const [quote] = TYPOGRAPHIC_QUOTE.exec(text) ?? [];
   return quote === undefined
     ? undefined
-    : { character: quote, what: `typographic quotes (${quote}) in place of "` };
+    : { character: quote, what: `typographic quotes (${quote}) instead of "` };
 }
 
 function codeOf(character: string): string {

@@ -61,7 +61,7 @@ export class Context {
     throw usage(
       '--server',
       'this command works on a local cluster only',
-      'omit it; --dir names the directory of a local cluster',
+      'remove it; use --dir to select a local cluster',
     );
   }
 
@@ -71,7 +71,7 @@ export class Context {
     if (existsSync(join(this.directory, CLUSTER_FILE))) return loadLocalCluster(this.directory);
     const shown = this.directory === DEFAULT_DIRECTORY ? './.baton or above' : this.directory;
     throw new BatonError('not-found', `no cluster in ${shown}`, {
-      hint: 'start one: baton up; or name one with --dir, BATON_DIR or --server',
+      hint: 'start one with baton up, or select one with --dir, BATON_DIR or --server',
     });
   }
 
@@ -97,7 +97,11 @@ export class Context {
 
   #servers(replica: string | undefined): readonly string[] {
     if (replica !== undefined)
-      throw usage('--replica', 'names a replica of a local cluster', 'with --server, name its address there');
+      throw usage(
+        '--replica',
+        'works on a local cluster only',
+        'pass the address of the replica to --server instead',
+      );
     const servers = this.#flags.server ?? [];
     for (const server of servers) {
       if (!/^.+:\d{1,5}$/.test(server))
@@ -152,7 +156,7 @@ function localServers(cluster: LocalCluster, replica: string | undefined): reado
   const chosen = cluster.replicas.find(({ id }) => id === replica);
   if (chosen === undefined) {
     const known = cluster.replicas.map(({ id }) => id).join(', ');
-    throw usage('--replica', `no replica ${replica}`, `there are ${known}`);
+    throw usage('--replica', `no replica ${replica}`, `available: ${known}`);
   }
   return [address(chosen)];
 }

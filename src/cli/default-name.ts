@@ -34,8 +34,8 @@ function nameFrom(shown: string, text: string): string {
   if (isLabel(name)) return name;
   throw usage(
     '--name',
-    `none given, and ${JSON.stringify(shown)} gives no valid one`,
-    'give --name with 1 to 63 of a-z, 0-9 and "-"',
+    `missing, and no valid name can be derived from ${JSON.stringify(shown)}`,
+    'pass --name with 1 to 63 characters from a-z, 0-9 and "-"',
   );
 }
 

@@ -32,13 +32,13 @@ export function parseVariables(text: string, source: string): Readonly<Record<st
       if (quoted !== null) length = beginning.length + quoted[0].length;
     } else if (!/^\s*(#|$)/.test(line)) {
       // The line is not shown: it may hold a secret.
-      const what = misplacedIn(line.split('=', 1)[0] ?? '')?.what ?? 'not a variable';
+      const what = misplacedIn(line.split('=', 1)[0] ?? '')?.what ?? 'not a variable assignment';
       throw invalid(
         text,
         at,
         source,
         what,
-        'write NAME=VALUE, the name in letters, digits and "_"; or # before a comment',
+        'write NAME=VALUE with a name of letters, digits and "_", or start a comment with #',
       );
     }
     at += length + 1;
@@ -53,7 +53,7 @@ function plain(written: string): string {
 
 /** @param value without valid quotes */
 function problemOf(value: string): string | undefined {
-  if (QUOTE.test(value) || TYPOGRAPHIC_QUOTE.test(value)) return 'no valid quotes';
+  if (QUOTE.test(value) || TYPOGRAPHIC_QUOTE.test(value)) return 'invalid quoting';
   return misplacedIn(value)?.what;
 }
 

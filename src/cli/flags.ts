@@ -11,7 +11,7 @@ export function usage(flag: string, message: string, hint: string): BatonError {
 export function wholeNumber(flag: string): (text: string) => number {
   return (text) => {
     if (/^\d{1,12}$/.test(text)) return Number(text);
-    throw usage(flag, `${JSON.stringify(text)} is not a whole number`, 'give 0 or a positive whole number');
+    throw usage(flag, `${JSON.stringify(text)} is not a whole number`, 'use 0 or a positive whole number');
   };
 }
 
@@ -20,7 +20,7 @@ export function percentage(flag: string): (text: string) => number {
   return (text) => {
     const [, amount] = /^(\d{1,3})%?$/.exec(text) ?? [];
     if (amount !== undefined && Number(amount) <= 100) return Number(amount);
-    throw usage(flag, `${JSON.stringify(text)} is not a percentage`, 'give a whole number from 0 to 100');
+    throw usage(flag, `${JSON.stringify(text)} is not a percentage`, 'use a whole number from 0 to 100');
   };
 }
 
@@ -29,7 +29,7 @@ export function duration(flag: string): (text: string) => number {
   return (text) => {
     const ms = millisecondsOf(text);
     if (ms !== undefined) return ms;
-    throw usage(flag, `${JSON.stringify(text)} is not a time`, 'give one like 500ms, 60s or 5m');
+    throw usage(flag, `${JSON.stringify(text)} is not a duration`, 'use a value such as 500ms, 60s or 5m');
   };
 }
 

@@ -39,7 +39,12 @@ export function projectFileIn(directory: string): string | undefined {
 export async function functionsIn(file: string): Promise<readonly Described[]> {
   if (file !== '-' && existsSync(file) && statSync(file).isDirectory()) {
     const files = readdirSync(file).filter((name) => YAML_EXTENSIONS.includes(extname(name)));
-    if (files.length === 0) throw usage(file, 'no YAML file in this directory', 'name another, or a file');
+    if (files.length === 0)
+      throw usage(
+        file,
+        'no YAML file in this directory',
+        'pass a YAML file, or a directory that contains one',
+      );
     const described = await Promise.all(files.toSorted().map((name) => functionsIn(join(file, name))));
     return described.flat();
   }
@@ -64,11 +69,15 @@ function entriesOf(content: unknown, where: string): readonly Entry[] {
   const { functions, ...others } = content;
   const other = Object.keys(others).find((key) => !isExtension(key));
   if (other !== undefined)
-    throw usage(`${where}: ${other}`, 'not beside functions', 'write it in each function');
+    throw usage(`${where}: ${other}`, 'not allowed next to functions', 'move it into each function');
   if (Array.isArray(functions))
     return functions.map((item: unknown, i) => ({ where: `${where}, function ${i + 1}`, content: item }));
   if (!isMap(functions))
-    throw usage(`${where}: functions`, 'not a list', 'write - path: ./hello.ts for each');
+    throw usage(
+      `${where}: functions`,
+      'not a list',
+      'write one item per function, such as - path: ./hello.ts',
+    );
   return Object.entries(functions).map(([name, item]) => ({
     where: `${where}, function ${name}`,
     content: isMap(item) ? { name, ...item } : item === '' ? { name } : item,
@@ -87,7 +96,7 @@ function describe(content: unknown, where: string, base: string, ownPath: string
   const { image } = document;
   if (typeof image === 'string') {
     if (given !== undefined)
-      throw usage(`${where}: image`, 'given together with path', 'leave one of them out');
+      throw usage(`${where}: image`, 'cannot be combined with path', 'remove one of them');
     return {
       document: { name: imageFunctionName(image), ...document },
       path: undefined,
@@ -98,9 +107,10 @@ function describe(content: unknown, where: string, base: string, ownPath: string
   if (document['artifact'] !== undefined && given === undefined)
     return { document, path: undefined, base, where: `${where}: ` };
   if (given !== undefined && typeof given !== 'string')
-    throw usage(`${where}: path`, 'not a text', 'write path: ./hello.ts');
+    throw usage(`${where}: path`, 'not a string', 'write path: ./hello.ts');
   const path = given === undefined || given === '' ? ownPath : resolve(base, given);
-  if (path === undefined) throw usage(`${where}: path`, 'missing', 'say where the code is: path: ./hello.ts');
+  if (path === undefined)
+    throw usage(`${where}: path`, 'missing', 'set the location of the code, such as path: ./hello.ts');
   return { document: { name: defaultName(path), ...document }, path, base, where: `${where}: ` };
 }
 

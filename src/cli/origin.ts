@@ -39,6 +39,6 @@ export async function confirmReplacement(
   const answer = await terminal.ask(`${was}; replace it? [y/N] `);
   if (/^y(es)?$/i.test(answer.trim())) return;
   throw new BatonError('canceled', `${name} was not changed`, {
-    hint: 'give it another name with --name, or answer with --yes',
+    hint: 'choose another name with --name, or confirm with --yes',
   });
 }

@@ -16,10 +16,10 @@ export interface ProgramOptions {
 const EXAMPLES = `
 Examples:
   baton up --detach                      start a local cluster
-  baton deploy examples/hello.ts         make a function
+  baton deploy examples/hello.ts         deploy a function
   baton invoke hello '?name=you'         call it
-  baton status                           see who leads
-  baton down                             end the cluster
+  baton status                           check the health of the cluster
+  baton down                             stop the cluster
 `;
 
 /** @param argv the arguments; if they start a process of a cluster, the other commands are not loaded */
@@ -37,18 +37,20 @@ export async function makeProgram(options: ProgramOptions, argv: readonly string
 
 function emptyProgram({ terminal, version }: ProgramOptions): Command {
   return new Command('baton')
-    .description('functions on a highly available cluster')
+    .description('run functions on a highly available cluster')
     .version(version)
-    .option('--dir <dir>', 'directory of a local cluster (BATON_DIR, or the next .baton, here or above)')
     .option(
-      '--server <host:port>',
-      'gRPC address of a replica of any other cluster; may be repeated',
-      collect,
+      '--dir <dir>',
+      'directory of a local cluster (default: BATON_DIR, or the nearest .baton in this or a parent directory)',
     )
-    .option('--token <token>', 'for clusters that require one (BATON_TOKEN)')
-    .option('--certs <dir>', 'for clusters with TLS: holds ca.crt, tls.crt and tls.key (BATON_CERTS)')
-    .option('-o, --output <format>', 'table, wide, json or yaml')
-    .option('--json', 'the same as -o json')
+    .option('--server <host:port>', 'gRPC address of a replica, for a remote cluster; repeatable', collect)
+    .option('--token <token>', 'API token (default: BATON_TOKEN)')
+    .option(
+      '--certs <dir>',
+      'directory with ca.crt, tls.crt and tls.key, for a cluster with TLS (default: BATON_CERTS)',
+    )
+    .option('-o, --output <format>', 'output format: table, wide, json or yaml (default: table)')
+    .option('--json', 'same as -o json')
     .addHelpText('after', EXAMPLES)
     .showSuggestionAfterError(true)
     .configureOutput({ writeOut: (text) => terminal.out(text), writeErr: (text) => terminal.err(text) })

@@ -29,7 +29,7 @@ export function pathAndCommand(of: Command): { path: string | undefined; command
   const after = dashes < 0 ? 0 : rawArgs.length - dashes - 1;
   const [, extra = ''] = words;
   if (after === 0 && /^\w+=/.test(extra))
-    throw usage('--env', `${extra} stands alone`, `write --env ${extra}`);
+    throw usage('--env', `missing before ${extra}`, `write --env ${extra}`);
   return words.length > after
     ? { path: words[0], command: words.slice(1) }
     : { path: undefined, command: words };
@@ -49,8 +49,8 @@ export function targetOf(path: string | undefined): Target {
   if (path !== undefined) return { kind: 'code', path };
   throw usage(
     'PATH',
-    'missing, and there is no baton.yaml here or above',
-    'name a module, a program or a directory',
+    'missing, and no baton.yaml was found in this or a parent directory',
+    'pass a module, a program or a directory',
   );
 }
 
@@ -71,7 +71,7 @@ export async function projectFunctions(file: string, overrides: Overrides): Prom
     throw usage('--name', `missing: ${basename(file)} has several functions`, `choose one of ${names}`);
   }
   const chosen = all.filter(({ document }) => document.name === name);
-  if (chosen.length === 0) throw usage('--name', `no ${name} in ${file}`, `there are ${names}`);
+  if (chosen.length === 0) throw usage('--name', `no ${name} in ${file}`, `available: ${names}`);
   return chosen.map((described) => overridden(described, overrides));
 }
 

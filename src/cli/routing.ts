@@ -19,7 +19,7 @@ export function sharesOf(texts: readonly string[]): readonly Share[] {
   });
   const total = shares.reduce((sum, { percent }) => sum + percent, 0);
   if (shares.length === 0 || total === 100) return shares;
-  throw usage('SHARE', `${texts.join(' ')} is ${total}% in total`, 'give percentages that add up to 100');
+  throw usage('SHARE', `${texts.join(' ')} is ${total}% in total`, 'the percentages must add up to 100');
 }
 
 /** `next=4` */
@@ -35,7 +35,7 @@ export function trafficOf(fn: FunctionMessage, shares: readonly Share[]): Record
   for (const { which, percent } of shares) {
     const number = numberOf(fn, which);
     if (traffic[number] !== undefined)
-      throw usage('SHARE', `revision ${number} has two of them`, 'give each revision one percentage');
+      throw usage('SHARE', `revision ${number} is listed twice`, 'list each revision once');
     traffic[number] = percent;
   }
   return traffic;
@@ -53,5 +53,5 @@ export function numberOf(fn: FunctionMessage, which: string): number {
 export function unknownRevision({ name, tags, revisions }: FunctionMessage, which: string): BatonError {
   const what = /^\d+$/.test(which) ? `revision ${which}` : `tag ${JSON.stringify(which)}`;
   const known = [...revisions.map(({ number }) => number), ...Object.keys(tags)].join(', ');
-  return new BatonError('not-found', `${name} has no ${what}`, { hint: `there are ${known}` });
+  return new BatonError('not-found', `${name} has no ${what}`, { hint: `available: ${known}` });
 }

@@ -19,22 +19,26 @@ export function addSettingOptions(command: Command): Command {
   return command
     .option(
       '--concurrency <n>',
-      'concurrency limit: requests in flight per sandbox, 0 for none',
+      'concurrency limit: requests in flight per sandbox, 0 for no limit',
       wholeNumber('--concurrency'),
     )
-    .option('--target <n>', 'desired requests in flight per sandbox', wholeNumber('--target'))
+    .option('--target <n>', 'autoscaling target: requests in flight per sandbox', wholeNumber('--target'))
     .option('--min <n>', 'minimum number of sandboxes', wholeNumber('--min'))
-    .option('--max <n>', 'maximum number of sandboxes, 0 for no bound', wholeNumber('--max'))
+    .option('--max <n>', 'maximum number of sandboxes, 0 for no limit', wholeNumber('--max'))
     .option(
       '--timeout <time>',
-      'from the request to the response head: 30s, or milliseconds',
+      'time limit for the response headers: a duration such as 30s, or milliseconds',
       milliseconds('--timeout'),
     )
-    .option('--env <key=value>', 'environment variable; KEY- unsets it; may be repeated', collect)
-    .option('--env-file <file>', 'environment variables, a line each; may be repeated', collect)
+    .option('--env <key=value>', 'set an environment variable; KEY- unsets it; repeatable', collect)
+    .option(
+      '--env-file <file>',
+      'read environment variables from a file of KEY=VALUE lines; repeatable',
+      collect,
+    )
     .option(
       '--set <key=value>',
-      'any other key of docs/reference/function-keys.md, also selector.disk=ssd; KEY- restores the default; may be repeated',
+      'set any other key (docs/reference/function-keys.md), such as selector.disk=ssd; KEY- restores the default; repeatable',
       collect,
     );
 }

@@ -21,12 +21,12 @@ const DERIVED: Readonly<Record<string, string>> = {
   traffic: 'use --traffic',
   tag: 'use --tag',
   command: 'write it after "--": baton deploy DIR -- ./serve --fast',
-  path: 'give it as the argument',
+  path: 'pass it as the argument',
   image: 'use --image',
-  runtime: 'omit it: it follows from the path',
-  artifact: 'omit it: it is made from the path',
-  artifactBytes: 'omit it: it follows from the path',
-  entry: 'omit it: it follows from the path',
+  runtime: 'omit it: it is derived from the path',
+  artifact: 'omit it: it is built from the path',
+  artifactBytes: 'omit it: it is derived from the path',
+  entry: 'omit it: it is derived from the path',
 };
 
 /** @throws BatonError `invalid-argument` that names the flag, or the line of a file */
@@ -78,7 +78,7 @@ function settingOf(text: string): readonly Change[] {
     return [{ key, inner: name === '' ? undefined : name, value }];
   }
   if (inner === '' && hasKeys(outer))
-    throw usage('--set', `${outer} has keys of its own`, `write ${outer}.KEY=VALUE`);
+    throw usage('--set', `${outer} has nested keys`, `write ${outer}.KEY=VALUE`);
   const written = canonicalDocument({ [outer]: inner === '' ? value : { [inner]: value } });
   return Object.entries(written as Record<string, unknown>).flatMap(([key, canonical]): Change[] =>
     typeof canonical === 'object' && canonical !== null

@@ -19,19 +19,19 @@ export interface YamlDocument {
 
 /** Lines that are no YAML, but are left in files. */
 const FOREIGN_LINES: readonly (readonly [line: RegExp, what: string, hint: string])[] = [
-  [/^```/m, '``` is a fence of Markdown', 'remove its lines'],
-  [/^<{7} /m, 'a merge conflict', 'keep one side, and remove the marks'],
-  [/^[ \t]*\/[/*]/m, 'a comment of JavaScript', 'begin it with #, or remove it'],
+  [/^```/m, '``` is a Markdown code fence', 'remove the fence lines'],
+  [/^<{7} /m, 'a merge conflict', 'keep one side, and remove the conflict markers'],
+  [/^[ \t]*\/[/*]/m, 'a JavaScript comment', 'start it with #, or remove it'],
 ];
 
 const HINTS: Readonly<Record<string, string>> = {
-  DUPLICATE_KEY: 'leave one of them out',
+  DUPLICATE_KEY: 'remove one of them',
   TAB_AS_INDENT: 'indent with spaces',
   BLOCK_AS_IMPLICIT_KEY: 'check the indentation, and put a value with ": " in quotes',
   MULTILINE_IMPLICIT_KEY: 'check the indentation, and that each key ends with ": "',
   BAD_SCALAR_START: 'put the text in quotes',
   BAD_DQ_ESCAPE: "write \\\\ for \\, or put the text in single quotes: 'C:\\work'",
-  MISSING_CHAR: 'close each quote and bracket; a typographic quote closes none',
+  MISSING_CHAR: 'close every quote and bracket; a typographic quote does not close a string',
 };
 
 /**
@@ -83,7 +83,7 @@ function explained({ code, message, linePos, pos }: YAMLParseError, text: string
   const line = linePos === undefined ? '' : `line ${linePos[0].line}: `;
   if (code === 'DUPLICATE_KEY') {
     const [key = ''] = /^[^:\s]*/.exec(text.slice(pos[0])) ?? [];
-    return `${line}${key} is there twice`;
+    return `${line}${key} is defined twice`;
   }
   const [first = ''] = message.split(/ at line \d+|\n/);
   return `${line}not valid YAML: ${first}`;
@@ -99,7 +99,7 @@ function plainValue(parsed: Document, where: string, source: string): unknown {
     throw invalid(
       `${where}: unresolved alias ${alias}`,
       source,
-      'set its anchor before it, in the same document, or put the text in quotes',
+      'define its anchor earlier in the same document, or put the text in quotes',
     );
   }
 }

@@ -6,8 +6,8 @@ import type { Terminal } from '../cli/terminal.ts';
 const LOG_EVERY_MS = 150;
 /** By kind of event (docs/reference/events.md). */
 const ENDS: Readonly<Record<string, string>> = {
-  'sandbox-gone': 'its process ended by itself',
-  'start-failed': 'its process did not start',
+  'sandbox-gone': 'process exited unexpectedly',
+  'start-failed': 'process failed to start',
 };
 
 export function followLogs(client: ApiClient, name: string, terminal: Terminal, signal: AbortSignal): void {

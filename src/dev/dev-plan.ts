@@ -51,7 +51,10 @@ export class DevPlan {
     this.#files = [...this.#files, ...dotenv];
     const images = described
       .filter(isImage)
-      .map(({ document }) => `${document.name} is not run here: it is an image; baton up and deploy run it`);
+      .map(
+        ({ document }) =>
+          `${document.name} is skipped: baton dev does not run images; use baton up and baton deploy`,
+      );
     const variables = new Map<string, Readonly<Record<string, string>>>();
     const taken = dotenv.flatMap((file) => {
       try {
@@ -63,7 +66,7 @@ export class DevPlan {
         return [
           renderError(error)
             .trimEnd()
-            .replace(/^baton/, 'variables not read'),
+            .replace(/^baton/, 'variables not loaded'),
         ];
       }
     });

@@ -46,7 +46,7 @@ export class SourceWatch {
       this.#watchers.set(folder, watcher);
     } catch (cause) {
       throw new BatonError('io', `cannot watch ${folder} for changes`, {
-        hint: 'too many watches? raise fs.inotify.max_user_watches',
+        hint: 'if the watch limit is reached, raise fs.inotify.max_user_watches',
         cause,
       });
     }

@@ -8,7 +8,12 @@ type Mistake = readonly [what: string, code: number, args: readonly string[], me
 
 /** The last ones need a function `greeter` with two revisions. */
 export const MISTAKES: readonly Mistake[] = [
-  ['a time that is none', 2, ['drain', 'w1', '--timeout', '60'], /--timeout: "60" is not a time — give one/],
+  [
+    'a time that is none',
+    2,
+    ['drain', 'w1', '--timeout', '60'],
+    /--timeout: "60" is not a duration — use a value/,
+  ],
   ['an unknown flag', 2, ['deploy', example('hello.ts'), '--colour', 'red'], /unknown option '--colour'/],
   [
     'a name that is none',
@@ -25,10 +30,10 @@ export const MISTAKES: readonly Mistake[] = [
   ['a path that is not there', 1, ['deploy', '/no/such/path.ts'], /no such file or directory/],
   ['a key that is none', 1, ['deploy', example('hello.ts'), '--set', 'speed=9'], /speed: no such key/],
   [
-    'a key that has keys of its own',
+    'a key that has nested keys',
     2,
     ['deploy', example('hello.ts'), '--set', 'selector=ssd'],
-    /--set: selector has keys of its own — write selector\.KEY=VALUE/,
+    /--set: selector has nested keys — write selector\.KEY=VALUE/,
   ],
   [
     'a value out of range',
@@ -49,7 +54,7 @@ export const MISTAKES: readonly Mistake[] = [
     'an unknown kind of event',
     2,
     ['events', '--kind', 'scaled,grown'],
-    /--kind: "grown" is not a kind of event/,
+    /--kind: "grown" is not an event kind/,
   ],
   ['a shell that is none', 2, ['completion', 'tcsh'], /"tcsh" is not a supported shell/],
   ['a format that is none', 2, ['get', 'functions', '-o', 'xml'], /is not a format/],
@@ -58,7 +63,7 @@ export const MISTAKES: readonly Mistake[] = [
     'a revision that is none',
     1,
     ['traffic', 'greeter', '9=100'],
-    /greeter has no revision 9 — there are 1, 2/,
+    /greeter has no revision 9 — available: 1, 2/,
   ],
   ['percentages that do not add up', 2, ['traffic', 'greeter', '1=50'], /1=50 is 50% in total/],
   [

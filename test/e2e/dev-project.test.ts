@@ -64,14 +64,14 @@ describe('baton dev in a project', () => {
 
   it('says how a process ended that was not told to', async () => {
     for (const way of ['exit', 'kill']) await http(`${hello}/${way}`, { method: 'POST' });
-    expect(await dev.line('hello: its process ended by itself: exit')).toMatch(/: exit 3;/);
-    expect(await dev.line('hello: its process ended by itself: SIG')).toMatch(/: SIGKILL;/);
+    expect(await dev.line('hello: process exited unexpectedly: exit')).toMatch(/: exit 3;/);
+    expect(await dev.line('hello: process exited unexpectedly: SIG')).toMatch(/: SIGKILL;/);
   });
 
   it('says what is wrong with .env, and how to mend it', async () => {
     write('.env', 'GREETING: edited\n');
-    expect(await dev.line('variables not read')).toBe(
-      'variables not read: ../.env, line 1: not a variable — write NAME=VALUE, the name in letters, digits and "_"; or # before a comment',
+    expect(await dev.line('variables not loaded')).toBe(
+      'variables not loaded: ../.env, line 1: not a variable assignment — write NAME=VALUE with a name of letters, digits and "_", or start a comment with #',
     );
   });
 

@@ -20,7 +20,7 @@ export function beginProcess(
 ): Process {
   const logger = systemLogger(level, fields);
   const onFatal = (error: Error): void => {
-    logger.error({ err: error, error: explain(error) }, 'this process cannot go on');
+    logger.error({ err: error, error: explain(error) }, 'fatal error; exiting');
     // Exit without cleaning up: everything acknowledged is already durable, and the process may be in a wrong state.
     setImmediate(() => process.exit(1));
   };

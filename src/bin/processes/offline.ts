@@ -11,10 +11,10 @@ export async function bootstrap(path: string, replica: string): Promise<string> 
   if (replicaId(replica, '--replica') !== file.replica) {
     throw new BatonError(
       'invalid-argument',
-      `--replica: the file is of replica ${file.replica}, not ${replica}`,
+      `--replica: the configuration file is for replica ${file.replica}, not ${replica}`,
       {
         fields: { path: '--replica' },
-        hint: 'name the replica in the file: this check prevents a bootstrap of the wrong one',
+        hint: 'pass the replica ID from the file; this check prevents bootstrapping the wrong replica',
       },
     );
   }
@@ -26,13 +26,13 @@ export async function bootstrap(path: string, replica: string): Promise<string> 
     throw new BatonError(
       'already-exists',
       isWhole
-        ? `${file.dataDir} holds a replica already`
-        : `${file.dataDir} holds parts of a replica (damaged: ${opened.what})`,
+        ? `${file.dataDir} already contains a replica`
+        : `${file.dataDir} contains incomplete replica data (damaged: ${opened.what})`,
       {
         fields: { path: 'dataDir' },
         hint: isWhole
-          ? 'bootstrap only new clusters; a replica that lost its directory is simply started and rejoins'
-          : 'after a bootstrap that was interrupted, delete it and bootstrap again; in a cluster that has run, start the replica and it rejoins',
+          ? 'bootstrap only new clusters; if a replica lost its directory, start it and it rejoins'
+          : 'after an interrupted bootstrap, delete the directory and bootstrap again; in an existing cluster, start the replica and it rejoins',
       },
     );
   }
@@ -60,7 +60,7 @@ export async function recover(path: string): Promise<string> {
     await store.close();
     throw new BatonError(
       'not-bootstrapped',
-      `${file.dataDir} holds nothing to recover from (${opened.kind})`,
+      `${file.dataDir} contains no data to recover from (${opened.kind})`,
       {
         fields: { path: 'dataDir' },
         hint: 'copy the data directory of the best surviving replica here first, then recover on a majority of replicas',
@@ -76,5 +76,5 @@ export async function recover(path: string): Promise<string> {
     votesAboveTerm: 0,
   });
   await store.close();
-  return `replica ${file.replica} votes again under epoch ${epoch}; do the same on a majority before starting them, until each says epoch ${epoch}`;
+  return `replica ${file.replica} is a voter again in epoch ${epoch}; before starting any replica, repeat this on a majority until each reports epoch ${epoch}`;
 }

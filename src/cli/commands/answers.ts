@@ -63,7 +63,7 @@ export async function oneByOne<
       const { code, message, fields, hint, cause } = error;
       throw new BatonError(
         code,
-        `${item.where}${message}${before === '' ? '' : ` (${done} before that: ${before})`}`,
+        `${item.where}${message}${before === '' ? '' : ` (${done} before the error: ${before})`}`,
         { fields, cause, ...(hint === undefined ? {} : { hint }) },
       );
     }

@@ -20,7 +20,7 @@ export function addApplyCommand(program: Command, terminal: Terminal): void {
     .description('create or update functions from YAML documents (keys: docs/reference/function-keys.md)')
     .requiredOption('-f, --file <file...>', 'files, or directories of YAML files; - reads standard input')
     .option('--platform <platform>', PLATFORM_HELP)
-    .option('--no-trial', 'register without trial starts')
+    .option('--no-trial', 'skip the trial starts, which check that each function starts')
     .option('-y, --yes', 'replace functions that were deployed from elsewhere without asking')
     .action(async (flags: ApplyFlags, command: Command) => apply(new Context(terminal, command), flags));
 }

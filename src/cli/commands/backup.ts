@@ -16,13 +16,13 @@ const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 export function addBackupCommands(program: Command, terminal: Terminal): void {
   program
     .command('backup')
-    .description('write functions, their code and tokens to a file')
-    .argument('<file>', 'replaced once the backup is complete; it holds environment variables')
+    .description('back up functions, their code and API tokens to a file')
+    .argument('<file>', 'output file, replaced when the backup is complete; contains environment variables')
     .action((path: string, _flags: object, command: Command) => backup(new Context(terminal, command), path));
   program
     .command('restore')
-    .description('bring a backup into a new cluster; may be repeated')
-    .argument('<file>', 'written by baton backup')
+    .description('restore a backup into a new cluster; safe to run again')
+    .argument('<file>', 'a file written by baton backup')
     .action((path: string, _flags: object, command: Command) =>
       restore(new Context(terminal, command), path),
     );
@@ -31,7 +31,7 @@ export function addBackupCommands(program: Command, terminal: Terminal): void {
 async function backup(context: Context, path: string): Promise<void> {
   demandFile(path);
   const target = existsSync(path) ? realpathSync(path) : path;
-  if (!existsSync(dirname(target))) throw usage('FILE', `no directory ${dirname(target)}`, 'make it first');
+  if (!existsSync(dirname(target))) throw usage('FILE', `no directory ${dirname(target)}`, 'create it first');
   const beside = join(dirname(target), `.baton-backup-${randomUUID()}`);
   const onSignal = (signal: NodeJS.Signals): void => {
     rmSync(beside, { force: true });
@@ -77,7 +77,7 @@ async function download(context: Context, path: string): Promise<BackupContents>
 
 async function restore(context: Context, path: string): Promise<void> {
   demandFile(path);
-  if (!existsSync(path)) throw usage('FILE', `no file ${path}`, 'name one that baton backup wrote');
+  if (!existsSync(path)) throw usage('FILE', `no file ${path}`, 'pass a file written by baton backup');
   const progress = nowAndThen(context);
   const file = await open(path);
   try {
@@ -95,7 +95,11 @@ async function restore(context: Context, path: string): Promise<void> {
 
 function demandFile(path: string): void {
   if (path === '' || path === '-' || statSync(path, { throwIfNoEntry: false })?.isFile() === false)
-    throw usage('FILE', `${JSON.stringify(path)} is not a regular file`, 'name one, such as baton.backup');
+    throw usage(
+      'FILE',
+      `${JSON.stringify(path)} is not a regular file`,
+      'pass a file name, such as baton.backup',
+    );
 }
 
 const megabytes = (bytes: number): string => `${Math.round(bytes / 1e6)} MB`;

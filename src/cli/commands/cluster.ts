@@ -44,18 +44,22 @@ interface UpFlags {
 export function addClusterCommands(program: Command, terminal: Terminal, self: readonly string[]): void {
   program
     .command('up')
-    .description('start a local cluster of real processes, or its missing processes')
+    .description('start a local cluster, or restart its stopped processes')
     .option('--detach', 'return once the cluster is ready; baton down stops it')
-    .option('--supervise', 'restart processes that end')
-    .option('--tls', 'make a private authority, and speak TLS everywhere')
-    .option('--replicas <n>', 'control-plane replicas: 1, 3 or 5 (3)', wholeNumber('--replicas'))
-    .option('--data-planes <n>', 'data planes (2)', wholeNumber('--data-planes'))
-    .option('--workers <n>', 'workers (2)', wholeNumber('--workers'))
-    .option('--nats <n>', 'NATS servers: 1, 3 or 5 (1)', wholeNumber('--nats'))
-    .option('--runtime <name>', 'process or simulated (process)')
-    .option('--isolation <how>', 'auto, jail or none: whether functions run in jails (auto)')
-    .option('--start-ms <n>', 'simulated: mean start latency (10)', wholeNumber('--start-ms'))
-    .option('--base-port <n>', 'first port to use (any free ports)', wholeNumber('--base-port'))
+    .option('--supervise', 'restart processes that exit')
+    .option('--tls', 'create a private certificate authority and use TLS for all connections')
+    .option('--replicas <n>', 'control-plane replicas: 1, 3 or 5 (default: 3)', wholeNumber('--replicas'))
+    .option('--data-planes <n>', 'number of data planes (default: 2)', wholeNumber('--data-planes'))
+    .option('--workers <n>', 'number of workers (default: 2)', wholeNumber('--workers'))
+    .option('--nats <n>', 'NATS servers: 1, 3 or 5 (default: 1)', wholeNumber('--nats'))
+    .option('--runtime <name>', 'sandbox runtime: process or simulated (default: process)')
+    .option('--isolation <mode>', 'whether functions run in jails: auto, jail or none (default: auto)')
+    .option(
+      '--start-ms <n>',
+      'mean start latency of simulated sandboxes, in milliseconds (default: 10)',
+      wholeNumber('--start-ms'),
+    )
+    .option('--base-port <n>', 'first port to use (default: any free ports)', wholeNumber('--base-port'))
     .addHelpText(
       'after',
       '\nExamples:\n  baton up --detach\n  baton up --dir /tmp/c --workers 4 --runtime simulated --start-ms 50\n',
@@ -72,14 +76,14 @@ export function addClusterCommands(program: Command, terminal: Terminal, self: r
       const stopped = await down(context.directory);
       context.value(
         { stopped },
-        () => `stopped ${stopped.length === 0 ? 'nothing: it was down' : stopped.join(', ')}\n`,
+        () => `stopped ${stopped.length === 0 ? 'nothing: already stopped' : stopped.join(', ')}\n`,
       );
     });
 
   program
     .command('start')
-    .description('start single processes of a local cluster')
-    .argument('<id...>', 'such as r1, dp2, w1, n1')
+    .description('start individual processes of a local cluster')
+    .argument('<id...>', 'process IDs, such as r1, dp2, w1 or n1')
     .action(async (ids: string[], _flags: object, command: Command) => {
       const context = new Context(terminal, command);
       context.demandLocal();
@@ -90,19 +94,19 @@ export function addClusterCommands(program: Command, terminal: Terminal, self: r
 
   program
     .command('stop')
-    .description('stop single processes of a local cluster')
-    .argument('<id...>', 'such as r1, dp2, w1, n1')
+    .description('stop individual processes of a local cluster')
+    .argument('<id...>', 'process IDs, such as r1, dp2, w1 or n1')
     .action(async (ids: string[], _flags: object, command: Command) => {
       const context = new Context(terminal, command);
       context.demandLocal();
       context.localCluster();
       const stopped = await stop(context.directory, ids);
-      context.value({ stopped }, () => `stopped ${stopped.join(', ') || 'nothing: it was down'}\n`);
+      context.value({ stopped }, () => `stopped ${stopped.join(', ') || 'nothing: already stopped'}\n`);
     });
 
   program
     .command('supervise', { hidden: true })
-    .description('restart processes that end, until stopped')
+    .description('restart processes that exit, until stopped')
     .action(async (_flags: object, command: Command) => {
       const context = new Context(terminal, command);
       const stopping = new AbortController();
@@ -119,14 +123,14 @@ function topologyOf(flags: UpFlags): TopologyOptions {
     throw usage(
       '--runtime',
       `${JSON.stringify(runtime)} is not a runtime`,
-      'use process or simulated; for jails there is --isolation',
+      'use process or simulated; for jails, use --isolation',
     );
   const isolation = ISOLATIONS.find((known) => known === flags.isolation);
   if (flags.isolation !== isolation)
     throw usage(
       '--isolation',
-      `${JSON.stringify(flags.isolation)} is no way to isolate functions`,
-      'use jail, none, or auto: jails where this host allows them',
+      `${JSON.stringify(flags.isolation)} is not an isolation mode`,
+      'use jail, none or auto (jails if this host supports them)',
     );
   return {
     replicas: flags.replicas ?? topologyDefaults.replicas,
@@ -148,7 +152,7 @@ async function runUp(context: Context, flags: UpFlags, self: readonly string[]):
   checkTopology(options);
   const directory = resolve(context.directory);
   if (context.isAbove)
-    context.progress(`using the cluster in ${context.directory}; --dir .baton makes one here`);
+    context.progress(`using the cluster in ${context.directory}; use --dir .baton to create one here`);
   if (hasCluster(directory)) demandSameTopology(flags, loadLocalCluster(directory));
   const stopping = new AbortController();
   for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(name, () => stopping.abort());
@@ -160,9 +164,9 @@ async function runUp(context: Context, flags: UpFlags, self: readonly string[]):
     if (flags.detach === true && flags.supervise === true) startSupervisor(directory, self);
     context.value(view, () => renderView(view));
     if (view.certs !== undefined && context.format === 'table')
-      context.progress(`callers trust the cluster's authority: curl --cacert ${view.certs}/ca.crt`);
+      context.progress(`clients must trust the cluster's CA certificate: curl --cacert ${view.certs}/ca.crt`);
     if (flags.detach === true) return;
-    if (context.format === 'table') context.terminal.err('Ctrl-C ends it\n');
+    if (context.format === 'table') context.terminal.err('press Ctrl-C to stop the cluster\n');
     isDown = await stayUp(directory, flags.supervise === true, stopping, context.progress);
   } catch (error) {
     if (!wasRunning) await cleanUp(context, directory);

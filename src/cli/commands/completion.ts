@@ -20,7 +20,7 @@ const SCRIPTS: Readonly<Record<Shell, (model: Model) => string>> = {
 export function addCompletionCommands(program: Command, terminal: Terminal): void {
   program
     .command('completion')
-    .description('print a script that completes commands, options and names')
+    .description('print a shell completion script')
     .argument('<shell>', SHELLS.join(', '))
     .addHelpText(
       'after',
@@ -35,7 +35,7 @@ export function addCompletionCommands(program: Command, terminal: Terminal): voi
   program
     .command('complete-names', { hidden: true })
     .description(
-      'print the names of a kind, one per line, for completion; nothing if the cluster does not answer',
+      'print the names of a kind, one per line, for completion; prints nothing if the cluster is unreachable',
     )
     .argument('<kind>')
     .action(async (kind: string, _flags: object, command: Command) => {

@@ -33,30 +33,37 @@ export function addDeployCommand(program: Command, terminal: Terminal): void {
     .description('deploy a module, a program or a directory as a function')
     .argument(
       '[path]',
-      'a .ts or .js module, a Python script, an executable, or a directory of one (the next baton.yaml, here or above)',
+      'a .ts or .js module, a Python script, an executable, or a directory that contains one (default: the nearest baton.yaml in this or a parent directory)',
     )
-    .argument('[command...]', 'after --: how to run a program')
-    .option('--name <name>', 'name of the function (the file’s base name); or which one of baton.yaml')
+    .argument('[command...]', 'after --: the command that starts a program')
+    .option(
+      '--name <name>',
+      'function name, or the function to select from baton.yaml (default: the base name of the path)',
+    )
     .option(
       '--image <image>',
-      'a container image instead of a path: nginx:1.27, oci:DIRECTORY, docker-archive:FILE',
+      'deploy a container image instead of a path: nginx:1.27, oci:DIRECTORY, docker-archive:FILE',
     )
     .option('--platform <platform>', PLATFORM_HELP)
-    .option('--replica <id>', 'call this replica of a local cluster');
+    .option('--replica <id>', 'send the request to this replica of a local cluster');
   addSettingOptions(command)
-    .option('--traffic <percent>', 'share of the requests for this revision (100)', percentage('--traffic'))
+    .option(
+      '--traffic <percent>',
+      'percentage of requests for this revision (default: 100)',
+      percentage('--traffic'),
+    )
     .option('--tag <tag>', 'make this revision callable as NAME--TAG')
     .option(
       '--if-generation <n>',
-      'only if it is at this generation; 0: only if it is new',
+      'fail unless the function is at this generation; 0: unless it is new',
       wholeNumber('--if-generation'),
     )
-    .option('--no-trial', 'register without a trial start')
+    .option('--no-trial', 'skip the trial start, which checks that the function starts')
     .option('-y, --yes', 'replace a function that was deployed from elsewhere without asking')
     .addHelpText(
       'after',
       `
-Settings of an existing function stay until they are changed or unset. With a baton.yaml they are what the file says.
+An existing function keeps its settings until you change or unset them. With a baton.yaml, the file defines all settings.
 
 Examples:
   baton deploy examples/hello.ts
@@ -97,7 +104,11 @@ async function deployTarget(
   const { image } = flags;
   if (image !== undefined) {
     if (path !== undefined)
-      throw usage('--image', `given together with ${path}`, 'leave that out; a command stands after --');
+      throw usage(
+        '--image',
+        `cannot be combined with the path ${path}`,
+        'remove the path; put a command after --',
+      );
     const { packageImage } = await import('../../packaging/images/package-image.ts');
     const packaged = await packageImage(image, overrides.command, platformOf(flags.platform));
     return [await deployPackaged(context, packaged, imageFunctionName(image), undefined, overrides, flags)];
@@ -156,7 +167,7 @@ function tell(context: Context, reply: PutFunctionReply, { document }: Described
   tellTrial(context, reply);
   warnLaggards(context, name, laggards);
   if (Number(document['traffic'] ?? 100) < (traffic[revision] ?? 0))
-    context.progress(`${name}: this revision gets all traffic, because there is no other one`);
+    context.progress(`${name}: this revision gets all traffic, because it is the only one`);
 }
 
 type Answer = Omit<PutFunctionReply, 'specIndex' | 'trialSkipped'> & {

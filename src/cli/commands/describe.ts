@@ -86,9 +86,9 @@ function shownEvent({ wallMs, kind: event, subject, message }: Event): object {
 }
 
 const RULES: Readonly<Record<string, string>> = {
-  idle: 'there are no requests',
+  idle: 'no requests',
   stable: 'the average over the stable window',
-  panic: 'the panic window, which asks for much more than there is',
+  panic: 'the panic window, whose load far exceeds the current capacity',
 };
 
 /** The rule that decided, the load, the limits, what delays the decision, and the last change. */
@@ -96,15 +96,15 @@ function scaleText(fn: FunctionRow, scale: ScaleReport | undefined): Record<stri
   const { ready, starting, desired } = fn;
   const is = `${ready} ready and ${starting} starting of ${desired} wanted`;
   if (scale?.decision === undefined)
-    return { is, 'decided by': 'nothing: it was idle since this leader came' };
+    return { is, 'decided by': 'nothing: idle since this leader was elected' };
   const { decision, beginsWith, waitingFor, change } = scale;
   const { rule, wanted, bound, stableLoad, panicLoad, target } = decision;
-  const stable = `${amount(stableLoad)} at once over ${duration(decision.stableWindowMs)}`;
+  const stable = `average concurrency ${amount(stableLoad)} over ${duration(decision.stableWindowMs)}`;
   const panic = `${amount(panicLoad)} in the panic window`;
   return {
     is,
     'decided by': `${RULES[rule] ?? rule}, ${duration(decision.msAgo)} ago`,
-    load: `${stable}, ${panic}; ${amount(target)} for each sandbox asks for ${wanted}`,
+    load: `${stable}, ${panic}; target ${amount(target)} per sandbox: ${wanted} ${wanted === 1 ? 'sandbox' : 'sandboxes'}`,
     ...(decision.panicLeftMs === undefined ? {} : { panic: `another ${duration(decision.panicLeftMs)}` }),
     ...(bound === undefined ? {} : { 'held by': bound.text }),
     ...(beginsWith === 0 ? {} : { 'begins with': beginsWith }),

@@ -20,22 +20,25 @@ interface DrainFlags {
 export function addDrainCommand(program: Command, terminal: Terminal): void {
   program
     .command('drain')
-    .description('move the sandboxes of a worker to other workers, and place no new ones there')
-    .argument('<worker>')
+    .description('cordon a worker and move its sandboxes to other workers')
+    .argument('<worker>', 'worker ID')
     .option(
       '--timeout <time>',
-      'how long to wait until no sandbox is left (60s)',
+      'how long to wait for the drain to finish',
       duration('--timeout'),
       DEFAULT_TIMEOUT_MS,
     )
-    .option('--no-wait', 'return at once; the drain continues until the worker is cordoned or uncordoned')
+    .option('--no-wait', 'return immediately; the drain continues until the worker is cordoned or uncordoned')
     .action(async (worker: string, { timeout, wait }: DrainFlags, command: Command) => {
       const context = new Context(terminal, command);
       const drain = await context.withClient(async (client) => {
         const begun = await client.call('drainWorker', { worker });
         return wait ? watch(context, client, begun, timeout) : begun;
       });
-      context.value(shown(drain), () => `${worker} ${wait ? 'drained' : `drains: ${progress(drain)}`}\n`);
+      context.value(
+        shown(drain),
+        () => `${worker} ${wait ? 'drained' : `is draining: ${progress(drain)}`}\n`,
+      );
     });
 }
 
@@ -84,8 +87,8 @@ function ended({ worker, phase }: Drain): BatonError {
     return new BatonError('unavailable', `worker ${worker} is dead: its sandboxes are gone`, {
       hint: 'they are replaced on other workers; baton get sandboxes lists them',
     });
-  return new BatonError('conflict', `the drain of ${worker} was ended`, {
-    hint: 'by baton cordon or uncordon; baton drain starts it again',
+  return new BatonError('conflict', `the drain of ${worker} was canceled`, {
+    hint: 'baton cordon or uncordon cancels a drain; run baton drain to restart it',
   });
 }
 
@@ -96,7 +99,7 @@ function late(drain: Drain, timeoutMs: number): BatonError {
     `${worker} is not drained after ${timeoutMs / 1_000} s: ${progress(drain)}`,
     {
       fields: { worker, left, moving, finishing, waiting },
-      hint: `the drain continues; baton drain ${worker} waits again, baton uncordon ${worker} ends it`,
+      hint: `the drain continues; baton drain ${worker} waits again, baton uncordon ${worker} cancels it`,
     },
   );
 }

@@ -26,11 +26,15 @@ interface EventFlags {
 export function addEventsCommand(program: Command, terminal: Terminal): void {
   program
     .command('events')
-    .description('list what the leader did and why, oldest first')
+    .description('list cluster events, oldest first')
     .option('-f, --follow', 'print new events as they happen')
-    .option('-n, --lines <n>', 'only the latest (all that are held; 10 with --follow)', wholeNumber('-n'))
-    .option('--kind <kind[,kind]>', 'only of these kinds (docs/reference/events.md); may be repeated', kinds)
-    .option('--function <name>', 'only about this function')
+    .option(
+      '-n, --lines <n>',
+      'show only the last n events (default: all retained events; 10 with --follow)',
+      wholeNumber('-n'),
+    )
+    .option('--kind <kind[,kind]>', 'filter by kind (docs/reference/events.md); repeatable', kinds)
+    .option('--function <name>', 'filter by function')
     .addHelpText(
       'after',
       `\nKinds: ${EVENT_KINDS.join(', ')}\n\nExamples:\n  baton events -f --kind scaled,no-capacity\n  baton events --function hello -n 20\n`,
@@ -39,7 +43,7 @@ export function addEventsCommand(program: Command, terminal: Terminal): void {
       const context = new Context(terminal, command);
       if (flags.follow === true) return follow(context, flags);
       const { rows } = await context.withClient((client) => ask(client, flags, BEGINNING, flags.lines));
-      context.rows(rows, columns, 'no such event under this leader');
+      context.rows(rows, columns, 'no matching events since this leader was elected');
     });
 }
 
@@ -47,11 +51,7 @@ function kinds(text: string, before: readonly string[] = []): readonly string[] 
   const given = text.split(',').map((kind) => kind.trim());
   for (const kind of given)
     if (!(EVENT_KINDS as readonly string[]).includes(kind))
-      throw usage(
-        '--kind',
-        `${JSON.stringify(kind)} is not a kind of event`,
-        `use ${EVENT_KINDS.join(', ')}`,
-      );
+      throw usage('--kind', `${JSON.stringify(kind)} is not an event kind`, `use ${EVENT_KINDS.join(', ')}`);
   return [...before, ...given];
 }
 
@@ -101,7 +101,8 @@ async function follow(context: Context, flags: EventFlags): Promise<void> {
         return undefined;
       });
       waits = page === undefined;
-      if (page?.missed === true) context.progress('some events are missing: a leader holds only the latest');
+      if (page?.missed === true)
+        context.progress('some events are missing: the leader retains only the most recent ones');
     }
   });
 }

@@ -23,7 +23,7 @@ function addDeleteCommand(program: Command, terminal: Terminal): void {
   program
     .command('delete')
     .description('delete functions')
-    .argument('<name...>')
+    .argument('<name...>', 'function names')
     .action(async (names: string[], _flags: object, command: Command) => {
       const context = new Context(terminal, command);
       const wanted = names.map((name) => ({ name: functionName(name), where: '' }));

@@ -7,7 +7,7 @@ import { Context } from '../context.ts';
 import { pairsText } from './answers.ts';
 import { describe } from './describe.ts';
 import { addEventsCommand } from './events.ts';
-import { functionRow, kindOf, only, type FunctionRow, type Kind } from './kinds.ts';
+import { functionRow, KIND_WORDS, kindOf, only, type FunctionRow, type Kind } from './kinds.ts';
 import { workerState, type Column } from '../output.ts';
 import type { Terminal } from '../terminal.ts';
 
@@ -15,8 +15,8 @@ export function addInspectCommands(program: Command, terminal: Terminal): void {
   program
     .command('get')
     .description('list functions, workers, sandboxes, data-planes or replicas')
-    .argument('<kind>')
-    .argument('[name]', 'only this one')
+    .argument('<kind>', KIND_WORDS.join(', '))
+    .argument('[name]', 'show only this object')
     .addHelpText(
       'after',
       '\nExamples:\n  baton get functions\n  baton get sandboxes -o json\n  baton get workers -o wide\n',
@@ -31,7 +31,7 @@ export function addInspectCommands(program: Command, terminal: Terminal): void {
     .command('describe')
     .description('show the details of a function, worker, sandbox, data plane or replica')
     .argument('<kind-or-name>', 'a kind, or the name of a function')
-    .argument('[name]')
+    .argument('[name]', 'name or ID of the object, after a kind')
     .action(async (first: string, second: string | undefined, _flags: object, command: Command) => {
       const context = new Context(terminal, command);
       const kind = second === undefined ? 'functions' : kindOf(first);

@@ -23,17 +23,17 @@ export function addInvokeCommand(program: Command, terminal: Terminal): void {
     .command('invoke')
     .description('call a function through a data plane')
     .argument('<name>', 'NAME; or NAME--TAG or NAME--REVISION to call one revision')
-    .argument('[path]', 'path and query below the function', '/')
-    .option('-X, --method <method>', 'GET, or POST with data')
+    .argument('[path]', 'request path and query string', '/')
+    .option('-X, --method <method>', 'HTTP method (default: GET, or POST with --data)')
     .option(
       '-d, --data <text>',
-      'request body; @FILE reads a file, @- standard input; parts are joined by &',
+      'request body; @FILE reads a file, @- standard input; repeated values are joined with &',
       collect,
     )
-    .option('--data-binary <text>', 'the same as --data', collect)
-    .option('-H, --header <name:value>', 'request header; "NAME;" has no value; may be repeated', collect)
-    .option('--data-plane <id>', 'through this data plane')
-    .option('-i, --include', 'show status and headers')
+    .option('--data-binary <text>', 'same as --data', collect)
+    .option('-H, --header <name:value>', 'request header; "NAME;" sends an empty value; repeatable', collect)
+    .option('--data-plane <id>', 'send the request through this data plane')
+    .option('-i, --include', 'print the response status and headers')
     .action(async (name: string, path: string, flags: InvokeFlags, command: Command) =>
       invoke(new Context(terminal, command), name, path, flags),
     );
@@ -55,8 +55,10 @@ async function dataPlaneUrls(context: Context, wanted: string | undefined): Prom
   if (urls.length > 0) return urls;
   const known = planes.map(({ id }) => id).join(', ');
   throw wanted === undefined
-    ? new BatonError('unavailable', 'no data plane is live', { hint: 'baton status names what is missing' })
-    : usage('--data-plane', `no data plane ${wanted}`, `there are ${known}`);
+    ? new BatonError('unavailable', 'no data plane is live', {
+        hint: 'run baton status to see which processes are down',
+      })
+    : usage('--data-plane', `no data plane ${wanted}`, `available: ${known}`);
 }
 
 /** Tries the next data plane only if the connection was refused: then the request was not seen. */
@@ -67,9 +69,9 @@ async function firstAnswer<T>(bases: readonly string[], ask: (base: string) => P
     } catch (cause) {
       const isRefused = cause instanceof Error && 'code' in cause && cause.code === 'ECONNREFUSED';
       if (isRefused && i < bases.length - 1) continue;
-      throw new BatonError('unavailable', `no answer from the data plane at ${base}`, {
+      throw new BatonError('unavailable', `no response from the data plane at ${base}`, {
         cause,
-        hint: 'baton status',
+        hint: 'check the cluster with baton status',
       });
     }
   }
@@ -83,10 +85,14 @@ function headerOf(text: string): readonly string[] {
     throw usage(
       '-H',
       `${JSON.stringify(text)} is not NAME:VALUE`,
-      'write NAME:VALUE, or "NAME;" for no value',
+      'write NAME:VALUE, or "NAME;" for an empty value',
     );
   if (/[^\t -~\u0080-\u00ff]/.test(value))
-    throw usage('-H', `${name} has characters that headers cannot have`, 'send them in the body');
+    throw usage(
+      '-H',
+      `${name} contains characters that are not allowed in a header`,
+      'send them in the body',
+    );
   return separator === ':' && value.trim() === '' ? [] : [name, value.trim()];
 }
 
@@ -129,7 +135,8 @@ async function invoke(context: Context, name: string, path: string, flags: Invok
   for await (const chunk of response.body) context.terminal.out(chunk as Buffer);
   if (response.statusCode >= 400) {
     const reason = response.headers['x-baton-error'];
-    const who = reason === undefined ? `${name} itself answered` : `the platform answered ${String(reason)}:`;
+    const who =
+      reason === undefined ? `function ${name} returned` : `the platform returned ${String(reason)}:`;
     throw new BatonError('unavailable', `${who} ${response.statusCode}`);
   }
 }

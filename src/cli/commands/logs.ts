@@ -27,10 +27,10 @@ export function addLogsCommand(program: Command, terminal: Terminal): void {
   program
     .command('logs')
     .description('print the output of a function’s sandboxes')
-    .argument('[name]', 'a function')
+    .argument('[name]', 'function name')
     .option('-f, --follow', 'print new lines as they are written')
-    .option('--sandbox <id>', 'only this sandbox')
-    .option('--tail <n>', 'only the last lines', wholeNumber('--tail'))
+    .option('--sandbox <id>', 'show only the output of this sandbox')
+    .option('--tail <n>', 'show only the last n lines', wholeNumber('--tail'))
     .action(async (name: string | undefined, flags: LogFlags, command: Command) =>
       logs(new Context(terminal, command), name ?? '', flags),
     );
@@ -38,15 +38,15 @@ export function addLogsCommand(program: Command, terminal: Terminal): void {
 
 export async function logs(context: Context, name: string, flags: LogFlags): Promise<void> {
   const { sandbox = '' } = flags;
-  if (name === '' && sandbox === '')
-    throw usage('NAME', 'missing', 'name a function, or a sandbox with --sandbox');
+  if (name === '' && sandbox === '') throw usage('NAME', 'missing', 'pass a function name, or --sandbox ID');
   const request = { function: name === '' ? '' : functionName(name), sandbox, cursors: [], limit: 0 };
   await context.withClient(async (client) => {
     const { rows, dropped, cursors, more } = await held(client, request);
     show(context, rows.slice(Math.max(0, rows.length - (flags.tail ?? rows.length))));
-    if (dropped > 0) context.progress(`${dropped} older lines are gone`);
+    if (dropped > 0) context.progress(`${dropped} older lines were discarded`);
     if (flags.follow === true) return follow(context, client, { ...request, cursors });
-    if (more) context.progress('there are newer lines: --follow shows them, --sandbox those of one sandbox');
+    if (more)
+      context.progress('output truncated: use --follow for newer lines, or --sandbox for one sandbox');
   });
 }
 
@@ -81,7 +81,8 @@ async function follow(context: Context, client: ApiClient, from: LogRequest): Pr
   let request = from;
   let waits = false;
   const take = (page: GetLogsReply): void => {
-    if (page.dropped > 0) context.progress('some lines are missing: a worker holds only the latest');
+    if (page.dropped > 0)
+      context.progress('some lines are missing: a worker retains only the most recent ones');
     show(context, page.rows);
     request = { ...request, cursors: page.cursors };
     waits = false;
@@ -94,7 +95,7 @@ async function follow(context: Context, client: ApiClient, from: LogRequest): Pr
       return;
     } catch (error) {
       if (!mayPass(error)) throw error;
-      if (!waits) context.progress('no replica answers or there is no leader; waiting');
+      if (!waits) context.progress('cannot reach a leader; retrying');
       waits = true;
       await delay(RETRY_MS, undefined, { signal }).catch(() => undefined);
     }

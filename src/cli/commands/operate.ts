@@ -21,7 +21,7 @@ export function addOperateCommands(program: Command, terminal: Terminal): void {
     program
       .command(name)
       .description(on ? 'stop placing sandboxes on a worker' : 'allow placing sandboxes on a worker again')
-      .argument('<worker>')
+      .argument('<worker>', 'worker ID')
       .action(async (worker: string, _flags: object, command: Command) => {
         const context = new Context(terminal, command);
         const reply = await context.withClient((client) => client.call('setCordon', { worker, on }));
@@ -34,7 +34,7 @@ export function addOperateCommands(program: Command, terminal: Terminal): void {
   program
     .command('transfer-leadership')
     .description('transfer leadership to another replica')
-    .argument('[replica]', 'the next leader (the successor that the leader has chosen)')
+    .argument('[replica]', 'the new leader (default: the successor chosen by the current leader)')
     .action(async (replica: string | undefined, _flags: object, command: Command) => {
       const context = new Context(terminal, command);
       const reply = await context.withClient((client) =>
@@ -42,7 +42,7 @@ export function addOperateCommands(program: Command, terminal: Terminal): void {
       );
       context.value(
         { leader: reply.leader, term: reply.term },
-        () => `${reply.leader} leads term ${reply.term}\n`,
+        () => `${reply.leader} is the leader in term ${reply.term}\n`,
       );
     });
 
@@ -53,7 +53,7 @@ export function addOperateCommands(program: Command, terminal: Terminal): void {
       .allowUnknownOption()
       .action(() => {
         throw new BatonError('unsupported', `${feature}: not supported yet`, {
-          hint: 'baton --help lists what is',
+          hint: 'run baton --help for the available commands',
         });
       });
   }

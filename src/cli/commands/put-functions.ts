@@ -39,7 +39,7 @@ function demandDistinct(described: readonly Described[]): void {
   const seen = new Set<unknown>();
   for (const { document, where } of described) {
     if (seen.has(document.name) && !isRouted(document))
-      throw usage(`${where}name`, `${document.name} is there twice`, 'give each function a name of its own');
+      throw usage(`${where}name`, `${document.name} is defined twice`, 'give each function a unique name');
     seen.add(document.name);
   }
 }

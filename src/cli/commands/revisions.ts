@@ -20,7 +20,7 @@ export function addRevisionCommands(program: Command, terminal: Terminal): void 
   program
     .command('revisions')
     .description('list the revisions of a function with their changes and traffic')
-    .argument('<name>')
+    .argument('<name>', 'function name')
     .action(async (name: string, _flags: object, command: Command) => {
       const context = new Context(terminal, command);
       const fn = await context.withClient((client) => read(client, functionName(name)));
@@ -29,12 +29,16 @@ export function addRevisionCommands(program: Command, terminal: Terminal): void 
 
   program
     .command('traffic')
-    .description('set which revisions get the requests, in percent')
-    .argument('<name>')
+    .description('split the traffic of a function between its revisions')
+    .argument('<name>', 'function name')
     .argument('[share...]', 'REVISION=PERCENT, 100 in total; REVISION is a number, a tag or latest')
-    .option('--tag <tag=revision>', 'make this revision callable as NAME--TAG; may be repeated', collect)
-    .option('--untag <tag>', 'remove a tag; may be repeated', collect)
-    .option('--if-generation <n>', 'only if it is at this generation', wholeNumber('--if-generation'))
+    .option('--tag <tag=revision>', 'make this revision callable as NAME--TAG; repeatable', collect)
+    .option('--untag <tag>', 'remove a tag; repeatable', collect)
+    .option(
+      '--if-generation <n>',
+      'fail unless the function is at this generation',
+      wholeNumber('--if-generation'),
+    )
     .addHelpText(
       'after',
       '\nExamples:\n  baton traffic hello 3=90 4=10\n  baton traffic hello latest=100\n  baton traffic hello --tag next=4 --untag old\n',
@@ -45,10 +49,18 @@ export function addRevisionCommands(program: Command, terminal: Terminal): void 
 
   program
     .command('rollback')
-    .description('give all traffic to an earlier revision')
-    .argument('<name>')
-    .option('--to <n>', 'this revision (the one that had the most traffic before)', wholeNumber('--to'))
-    .option('--if-generation <n>', 'only if it is at this generation', wholeNumber('--if-generation'))
+    .description('route all traffic to an earlier revision')
+    .argument('<name>', 'function name')
+    .option(
+      '--to <n>',
+      'target revision (default: the one that previously had the most traffic)',
+      wholeNumber('--to'),
+    )
+    .option(
+      '--if-generation <n>',
+      'fail unless the function is at this generation',
+      wholeNumber('--if-generation'),
+    )
     .action(async (name: string, flags: { to?: number; ifGeneration?: number }, command: Command) => {
       const context = new Context(terminal, command);
       answer(
@@ -87,7 +99,11 @@ async function route(
   const shares = sharesOf(texts);
   const tagged = tag.map((text) => pairOf('--tag', text, 'TAG=REVISION', 'next=4'));
   if (shares.length + tagged.length + untag.length === 0)
-    throw usage('SHARE', 'nothing to change', `write 3=90 4=10, --tag or --untag; baton revisions ${name}`);
+    throw usage(
+      'SHARE',
+      'nothing to change',
+      `pass shares such as 3=90 4=10, --tag or --untag; baton revisions ${name} lists the revisions`,
+    );
   const reply = await context.withClient(async (client) => {
     const fn = await read(client, name);
     for (const old of untag) if (!Object.hasOwn(fn.tags, old)) throw unknownRevision(fn, old);

@@ -9,7 +9,7 @@ import type { Terminal } from '../terminal.ts';
 export function addStatusCommand(program: Command, terminal: Terminal): void {
   program
     .command('status')
-    .description('show the leader, replicas, data planes, workers and functions')
+    .description('show the health of the cluster: leader, replicas, data planes, workers and functions')
     .action(async (_flags: object, command: Command) => runStatus(new Context(terminal, command)));
 }
 
@@ -117,15 +117,15 @@ function shownReconstruction(of: Reconstruction): ReconstructionShown {
 
 const CAUSES: Readonly<Record<string, string>> = {
   advisory: 'NATS reported that the previous leader disconnected',
-  probe: 'the previous leader did not answer a probe',
-  timeout: 'there was no heartbeat from a leader',
+  probe: 'the previous leader did not respond to a probe',
+  timeout: 'elected after a heartbeat timeout',
   transfer: 'leadership was transferred',
 };
 
 /** One line: the age of the term, the cause of the election, and the progress of reconstruction. */
 function termLine(term: number, of: ReconstructionShown): string {
   const ms = (value: number): string => `${Math.round(value)} ms`;
-  const election = of.electionMs === undefined ? '' : `, could act ${ms(of.electionMs)} later`;
+  const election = of.electionMs === undefined ? '' : `, election took ${ms(of.electionMs)}`;
   const stages = [
     of.firstWorkerMs === undefined ? 'no worker known yet' : `first worker after ${ms(of.firstWorkerMs)}`,
     `${of.reportedWorkers} of ${of.knownWorkers} reported${of.allReportedMs === undefined ? '' : ` after ${ms(of.allReportedMs)}`}`,

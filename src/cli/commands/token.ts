@@ -8,9 +8,9 @@ import type { Terminal } from '../terminal.ts';
 
 const HELP = `
 Roles:
-  view      reads all but the values of environment variables
-  deploy    also deploys, routes, rolls back and deletes functions
-  operate   also cordons, drains and transfers leadership; without a prefix: tokens, backup and restore
+  view      read everything except the values of environment variables
+  deploy    view, plus deploy, route, roll back and delete functions
+  operate   deploy, plus cordon, drain and transfer leadership; without a prefix, also manage tokens, back up and restore
 
 Examples:
   baton token create ci --role deploy --prefix shop- > ci.token
@@ -38,9 +38,9 @@ export function addTokenCommands(program: Command, terminal: Terminal): void {
   token
     .command('create')
     .description('create a token and print its secret, once')
-    .argument('<name>', 'shown in the events of its changes')
-    .addOption(new Option('--role <role>', 'what it may do').choices(ROLES).makeOptionMandatory())
-    .option('--prefix <prefix>', 'only functions whose names begin with this')
+    .argument('<name>', 'token name; events show it as the author of a change')
+    .addOption(new Option('--role <role>', 'permissions of the token').choices(ROLES).makeOptionMandatory())
+    .option('--prefix <prefix>', 'restrict the token to functions whose names start with this prefix')
     .action((name: string, flags: CreateFlags, command: Command) =>
       create(new Context(terminal, command), name, flags),
     );
@@ -51,12 +51,12 @@ export function addTokenCommands(program: Command, terminal: Terminal): void {
       const context = new Context(terminal, command);
       const { rows } = await context.withClient((client) => client.call('listTokens', {}));
       if (context.format === 'json' || context.format === 'yaml') context.value({ rows }, () => '');
-      else context.rows(rows, columns, 'no tokens: baton token create makes one');
+      else context.rows(rows, columns, 'no tokens; create one: baton token create');
     });
   token
     .command('revoke')
-    .description('end a token at once')
-    .argument('<name>')
+    .description('revoke a token immediately')
+    .argument('<name>', 'token name')
     .action(async (name: string, _flags: object, command: Command) => {
       const context = new Context(terminal, command);
       const reply = await context.withClient((client) => client.revokeToken(name));
@@ -66,7 +66,8 @@ export function addTokenCommands(program: Command, terminal: Terminal): void {
 
 async function create(context: Context, name: string, { role, prefix }: CreateFlags): Promise<void> {
   // An unset variable in a script must not make a token for all functions.
-  if (prefix === '') throw usage('--prefix', 'empty', 'give one, or omit the flag for all functions');
+  if (prefix === '')
+    throw usage('--prefix', 'empty', 'pass a prefix, or omit the flag to allow all functions');
   const reply = await context.withClient((client) =>
     client.createToken({ name, role, prefix: prefix ?? '' }),
   );
@@ -74,6 +75,6 @@ async function create(context: Context, name: string, { role, prefix }: CreateFl
   context.progress(`token ${name} created; its secret is not shown again`);
   if ((context.token ?? context.localCluster()?.tokens.api) === undefined)
     context.progress(
-      'this cluster has no tokens.api: callers on its machine that send no token keep all rights',
+      'tokens.api is not set in this cluster: local clients without a token still have full access',
     );
 }

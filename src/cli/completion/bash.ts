@@ -2,8 +2,8 @@ import type { Model } from './model.ts';
 import { shellTables } from './tables.ts';
 
 export function bashScript(model: Model): string {
-  return `# Completion of baton for bash. Load it now: source <(baton completion bash)
-# and for good: baton completion bash > ~/.local/share/bash-completion/completions/baton
+  return `# bash completion for baton. Load it now: source <(baton completion bash)
+# Install it: baton completion bash > ~/.local/share/bash-completion/completions/baton
 
 ${shellTables(model)}
 # Bash splits words at ':' and '=' too. Here HOST:PORT is one word again, and --name=value two.

@@ -2,8 +2,8 @@ import { KIND_ALIASES } from '../commands/kinds.ts';
 import { WORDS, type CommandModel, type Model, type OptionModel, type Values } from './model.ts';
 
 export function fishScript(model: Model): string {
-  return `# Completion of baton for fish. Load it now: baton completion fish | source
-# and for good: baton completion fish > ~/.config/fish/completions/baton.fish
+  return `# fish completion for baton. Load it now: baton completion fish | source
+# Install it: baton completion fish > ~/.config/fish/completions/baton.fish
 
 # The words before the one that is typed, without options and their values.
 function __baton_typed

@@ -3,8 +3,8 @@ import { shellTables } from './tables.ts';
 
 export function zshScript(model: Model): string {
   return `#compdef baton
-# Completion of baton for zsh. Load it now: source <(baton completion zsh)
-# and for good: baton completion zsh > a file _baton in a directory of $fpath
+# zsh completion for baton. Load it now: source <(baton completion zsh)
+# Install it: save the output as _baton in a directory of $fpath
 
 ${shellTables(model)}
 __baton_ask() {

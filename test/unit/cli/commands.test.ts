@@ -82,7 +82,7 @@ describe('a change of several functions that fails on the way', () => {
         : Promise.resolve({ name, uid: 1, laggards: [] }),
     );
     const { code, err } = await baton('delete', 'a', 'typo', 'b', ...SERVER);
-    expect([code, err]).toEqual([1, 'baton: no function typo (deleted before that: a)\n']);
+    expect([code, err]).toEqual([1, 'baton: no function typo (deleted before the error: a)\n']);
   });
 
   it('says what was applied, and which document was not', async () => {
@@ -97,7 +97,7 @@ describe('a change of several functions that fails on the way', () => {
       `name: ${name}\nartifact: ${'a'.repeat(64)}\nentry: index.mjs\n`;
     writeFileSync(file, ['a', 'b', 'c'].map(document).join('---\n'));
     const { err } = await baton('apply', '-f', file, ...SERVER);
-    expect(err).toBe(`baton: ${file}, document 2: full (applied before that: a)\n`);
+    expect(err).toBe(`baton: ${file}, document 2: full (applied before the error: a)\n`);
   });
 });
 
@@ -171,6 +171,6 @@ describe('a call', () => {
 
   it('goes to no other than the one that was named', async () => {
     const { code, err } = await baton('invoke', 'hello', '--data-plane', 'dp1', ...SERVER);
-    expect([code, err]).toEqual([1, expect.stringContaining('no answer from the data plane')]);
+    expect([code, err]).toEqual([1, expect.stringContaining('no response from the data plane')]);
   });
 });

@@ -77,8 +77,10 @@ describe('the name of a function without --name', () => {
     expect(() => defaultName(at)).toThrow(
       expect.objectContaining({
         code: 'invalid-argument',
-        message: expect.stringMatching(/^--name: none given, and ".*" gives no valid one$/) as string,
-        hint: 'give --name with 1 to 63 of a-z, 0-9 and "-"',
+        message: expect.stringMatching(
+          /^--name: missing, and no valid name can be derived from ".*"$/,
+        ) as string,
+        hint: 'pass --name with 1 to 63 characters from a-z, 0-9 and "-"',
       }),
     );
   });

@@ -34,13 +34,13 @@ describe('a file of variables', () => {
   it.each([
     ['A=1\nB: 2', '.env, line 2: not a variable'],
     ['A', '.env, line 1: not a variable'],
-    ['A="b', '.env, line 1: the value of A has no valid quotes'],
-    ['A=«b»', '.env, line 1: the value of A has no valid quotes'],
+    ['A="b', '.env, line 1: the value of A has invalid quoting'],
+    ['A=«b»', '.env, line 1: the value of A has invalid quoting'],
     ['A=b\u200b', '.env, line 1: the value of A has an invisible character (U+200B)'],
     ['A=b\u2028B=c', '.env, line 1: the value of A has an invisible character (U+2028)'],
     ['\u200bA=b', '.env, line 1: an invisible character (U+200B)'],
     ['A=b\n\u001a', '.env, line 2: an invisible character (U+001A)'],
-    ['A="1\n2"\nB="x"y', '.env, line 3: the value of B has no valid quotes'],
+    ['A="1\n2"\nB="x"y', '.env, line 3: the value of B has invalid quoting'],
   ])('%j is refused with its line', (text, message) => {
     expect(() => parseVariables(text, '.env')).toThrow(message);
   });

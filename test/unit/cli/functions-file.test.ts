@@ -89,7 +89,7 @@ functions:
   });
 
   it.each([
-    ['name: a\n', 'document 1: path: missing — say where the code is: path: ./hello.ts'],
+    ['name: a\n', 'document 1: path: missing — set the location of the code, such as path: ./hello.ts'],
     ['name: a\npth: hello.js\n', 'document 1: pth: no such key — write path'],
     ['name: a\nsource: hello.js\n', 'document 1: source: no such key — write path'],
     [
@@ -100,32 +100,32 @@ functions:
       '- name: a',
       'document 1: not a function document — write KEY: value, as in docs/reference/function-keys.md',
     ],
-    ['min: 1\nfunctions: []', 'document 1: min: not beside functions — write it in each function'],
+    ['min: 1\nfunctions: []', 'document 1: min: not allowed next to functions — move it into each function'],
     ['', 'no documents — see docs/reference/function-keys.md'],
-    ['```yaml\nname: a\n```\n', 'line 1: ``` is a fence of Markdown — remove its lines'],
+    ['```yaml\nname: a\n```\n', 'line 1: ``` is a Markdown code fence — remove the fence lines'],
     [
       'name: a\n<<<<<<< HEAD\nmin: 1\n=======\nmin: 2\n>>>>>>> b\n',
-      'line 2: a merge conflict — keep one side, and remove the marks',
+      'line 2: a merge conflict — keep one side, and remove the conflict markers',
     ],
     ['name: a\nenv: { A: !secret b }\n', 'line 2: !secret is an unknown tag — put the text in quotes'],
     [
       'name: a\npath: @home\n',
       'line 2: not valid YAML: Plain value cannot start with reserved character @ — put the text in quotes',
     ],
-    ['name: a\nname: b\n', 'line 2: name is there twice — leave one of them out'],
+    ['name: a\nname: b\n', 'line 2: name is defined twice — remove one of them'],
     [
       'name: a\npath: x: y\n',
       'line 2: not valid YAML: Nested mappings are not allowed in compact mappings — check the indentation, and put a value with ": " in quotes',
     ],
     [
       'env: &e { A: 1 }\nname: a\npath: hello.js\n---\nenv: *e',
-      'document 2: unresolved alias e — set its anchor before it, in the same document, or put the text in quotes',
+      'document 2: unresolved alias e — define its anchor earlier in the same document, or put the text in quotes',
     ],
     [
       'name: a\npath: hello.js\nenv: { A: null }',
       'document 1: env.A: null is not text — write "" for an empty one, "null" for the word',
     ],
-    ['// exported\n{"name":"a"}', 'line 1: a comment of JavaScript — begin it with #, or remove it'],
+    ['// exported\n{"name":"a"}', 'line 1: a JavaScript comment — start it with #, or remove it'],
   ])('with a mistake is refused in one line: %j', async (text, message) => {
     const place = /^(line|document)/.test(message) ? 'all.yaml, ' : 'all.yaml: ';
     expect(await refusal(text)).toBe(`${place}${message}`);

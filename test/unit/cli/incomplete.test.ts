@@ -23,7 +23,7 @@ function help(to: string): { status: number | null; stderr: string } {
 }
 
 it.each(['> /dev/full', `> ${join(folder, 'help')}`])('fails with %s', (to) => {
-  const stderr = expect.stringMatching(/^baton: the output is not complete: .*\n$/) as string;
+  const stderr = expect.stringMatching(/^baton: cannot write the complete output: .*\n$/) as string;
   expect(help(to)).toEqual({ status: 1, stderr });
 });
 

@@ -41,7 +41,10 @@ it('ends, and says that there is more', async () => {
     Promise.resolve(page(afterOf(request), true));
   const { lines, notes } = await said({ call, followLogs: undefined } as never, { tail: 1 });
   expect(lines).toEqual(['256']);
-  expect(notes).toEqual(['5 older lines are gone', expect.stringContaining('there are newer lines')]);
+  expect(notes).toEqual([
+    '5 older lines were discarded',
+    expect.stringContaining('output truncated: use --follow'),
+  ]);
 });
 
 it('goes on where it was when a replica is lost', async () => {
@@ -66,7 +69,7 @@ it('says while it follows that lines are gone', async () => {
     },
   };
   const { notes } = await said(client as never, { follow: true });
-  expect(notes).toEqual(['some lines are missing: a worker holds only the latest']);
+  expect(notes).toEqual(['some lines are missing: a worker retains only the most recent ones']);
 });
 
 it('prints each line as a YAML document where YAML is asked for', async () => {

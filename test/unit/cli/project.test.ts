@@ -130,21 +130,21 @@ describe('a project file', () => {
     });
     expect(await baton('deploy', '--name', 'wep')).toMatchObject({
       code: 2,
-      err: 'baton: --name: no wep in baton.yaml — there are api, web\n',
+      err: 'baton: --name: no wep in baton.yaml — available: api, web\n',
     });
   });
 
   it('has no two functions of one name', async () => {
     write('baton.yaml', 'path: api.py\n---\nname: api\npath: api.py\nmin: 1\n');
     expect((await baton('deploy')).err).toBe(
-      'baton: baton.yaml, document 2: name: api is there twice — give each function a name of its own\n',
+      'baton: baton.yaml, document 2: name: api is defined twice — give each function a unique name\n',
     );
   });
 
   it('is missed in one line', async () => {
     expect(await baton('deploy')).toMatchObject({
       code: 2,
-      err: 'baton: PATH: missing, and there is no baton.yaml here or above — name a module, a program or a directory\n',
+      err: 'baton: PATH: missing, and no baton.yaml was found in this or a parent directory — pass a module, a program or a directory\n',
     });
   });
 });
@@ -192,7 +192,7 @@ describe('a .env beside a function', () => {
 it.each([
   [['deploy', 'api.py', '—min', '1'], '--min: written with a typographic dash — write --min'],
   [['get', 'functions', '–o', 'json'], '-o: written with a typographic dash — write -o'],
-  [['deploy', 'api.py', '--env', 'A=1', 'B=2'], '--env: B=2 stands alone — write --env B=2'],
+  [['deploy', 'api.py', '--env', 'A=1', 'B=2'], '--env: missing before B=2 — write --env B=2'],
 ])('%j is refused, and not taken for a program to run', async (argv, message) => {
   expect(await baton(...argv)).toEqual({ code: 2, out: '', err: `baton: ${message}\n` });
 });

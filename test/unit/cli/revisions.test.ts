@@ -129,7 +129,7 @@ describe('a second deployment', () => {
 
   it.each([
     [['--env', 'A'], '--env: "A" is neither KEY=VALUE nor KEY-'],
-    [['--set', 'selector=ssd'], '--set: selector has keys of its own'],
+    [['--set', 'selector=ssd'], '--set: selector has nested keys'],
     [['--set', 'traffic=1'], '--set: traffic cannot be set here — use --traffic'],
     [['--traffic', '101'], '--traffic: "101" is not a percentage'],
   ])('is refused with %j', async (flags, message) => {
@@ -229,10 +229,10 @@ describe('traffic', () => {
 
   it.each([
     [2, ['3'], 'SHARE: "3" is not REVISION=PERCENT — write 3=90 4=10'],
-    [2, ['2=90', '3=5'], 'SHARE: 2=90 3=5 is 95% in total — give percentages that add up to 100'],
-    [2, ['3=50', 'next=50'], 'SHARE: revision 3 has two of them'],
+    [2, ['2=90', '3=5'], 'SHARE: 2=90 3=5 is 95% in total — the percentages must add up to 100'],
+    [2, ['3=50', 'next=50'], 'SHARE: revision 3 is listed twice'],
     [2, [], 'SHARE: nothing to change'],
-    [1, ['7=100'], 'hello has no revision 7 — there are 1, 2, 3, next'],
+    [1, ['7=100'], 'hello has no revision 7 — available: 1, 2, 3, next'],
     [1, ['constructor=100'], 'hello has no tag "constructor"'],
     [1, ['--untag', 'old'], 'hello has no tag "old"'],
     [1, ['--tag', '7=3'], 'tags: "7" is not a valid tag'],
@@ -246,5 +246,5 @@ describe('traffic', () => {
 it('a first version has all the traffic, and says so to who asked for less; a tag has an address', async () => {
   const { out, err } = await deploy('--traffic', '10', '--tag', 'next');
   expect(out).toMatch(/http:\/\/dp\/function\/hello\n {2}http:\/\/dp\/function\/hello--next\n$/);
-  expect(err).toBe('hello: this revision gets all traffic, because there is no other one\n');
+  expect(err).toBe('hello: this revision gets all traffic, because it is the only one\n');
 });

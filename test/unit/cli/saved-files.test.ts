@@ -78,17 +78,17 @@ describe('a function document', () => {
     [
       'with non-breaking spaces',
       (text) => text.replaceAll(' ', '\u00a0'),
-      'line 1: a non-breaking space (U+00A0) in place of an ordinary one — replace it, or put the text in quotes',
+      'line 1: a non-breaking space (U+00A0) instead of a regular space — replace it, or put the text in quotes',
     ],
     [
       'indented with non-breaking spaces',
       (text) => text.replaceAll('  ', '\u00a0\u00a0'),
-      'line 4: a non-breaking space (U+00A0) in place of an ordinary one — replace it, or put the text in quotes',
+      'line 4: a non-breaking space (U+00A0) instead of a regular space — replace it, or put the text in quotes',
     ],
     [
       'with ideographic spaces',
       (text) => text.replaceAll(': ', ':\u3000'),
-      'line 1: a wide space (U+3000) in place of an ordinary one — replace it, or put the text in quotes',
+      'line 1: a wide space (U+3000) instead of a regular space — replace it, or put the text in quotes',
     ],
     [
       'with the line separators of a word processor',
@@ -104,7 +104,7 @@ describe('a function document', () => {
     [
       'with typographic quotes',
       (text) => text.replace(GREETING, `“${GREETING}”`),
-      'line 4: typographic quotes (“) in place of " — replace it, or put the text in quotes',
+      'line 4: typographic quotes (“) instead of " — replace it, or put the text in quotes',
     ],
     [
       'indented with tabs',
@@ -143,7 +143,7 @@ describe('a file of variables', () => {
     [
       'with typographic quotes',
       (text) => text.replaceAll('"', '“'),
-      'line 1: the value of GREETING has no valid quotes — write GREETING="VALUE"',
+      'line 1: the value of GREETING has invalid quoting — write GREETING="VALUE"',
     ],
   ])('is refused %s', async (_how, save, message) => {
     expect(await refusal(read(save(VARIABLES)))).toBe(message);

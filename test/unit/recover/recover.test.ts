@@ -45,10 +45,12 @@ async function identityOf(id: string): Promise<StoreIdentity> {
 
 it('gives a higher epoch each time, and its own name to a copy: the one that is behind comes to the same', async () => {
   await bootstrap(configOf('r1'), 'r1');
-  expect(await recover(configOf('r1'))).toMatch(/r1 votes again under epoch 2; .* until each says epoch 2$/);
+  expect(await recover(configOf('r1'))).toMatch(
+    /r1 is a voter again in epoch 2; .* until each reports epoch 2$/,
+  );
   cpSync(dataOf('r1'), dataOf('r2'), { recursive: true });
-  expect(await recover(configOf('r2'))).toMatch(/r2 votes again under epoch 3; /);
-  expect(await recover(configOf('r1'))).toMatch(/r1 votes again under epoch 3; /);
+  expect(await recover(configOf('r2'))).toMatch(/r2 is a voter again in epoch 3; /);
+  expect(await recover(configOf('r1'))).toMatch(/r1 is a voter again in epoch 3; /);
   for (const id of ['r1', 'r2'])
     expect(await identityOf(id)).toMatchObject({ replica: id, epoch: 3, voter: true });
 });
@@ -57,13 +59,13 @@ it('a bootstrap that was interrupted says how to begin again; one that was not i
   await bootstrap(configOf('r1'), 'r1');
   await expect(bootstrap(configOf('r1'), 'r1')).rejects.toMatchObject({
     code: 'already-exists',
-    message: expect.stringMatching(/holds a replica already$/),
+    message: expect.stringMatching(/already contains a replica$/),
   });
   // Written last.
   rmSync(join(logDirectory(dataOf('r1')), 'identity'));
   await expect(bootstrap(configOf('r1'), 'r1')).rejects.toMatchObject({
     code: 'already-exists',
-    message: expect.stringMatching(/holds parts of a replica \(damaged: identity\)$/),
-    hint: expect.stringMatching(/interrupted, delete it and bootstrap again/),
+    message: expect.stringMatching(/contains incomplete replica data \(damaged: identity\)$/),
+    hint: expect.stringMatching(/interrupted bootstrap, delete the directory and bootstrap again/),
   });
 });

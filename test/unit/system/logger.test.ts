@@ -51,7 +51,7 @@ it('its last lines get out before it ends', () => {
   const { status, stdout } = began(program, 'pipe');
   const lines = stdout.trimEnd().split('\n');
   expect([status, lines.length]).toEqual([1, 301]);
-  expect(stdout).toContain('this process cannot go on');
+  expect(stdout).toContain('fatal error; exiting');
 });
 
 it('goes on where it was when there is room again', () => {
