@@ -60,7 +60,8 @@ async function serves(isJailed = true): Promise<void> {
 
 async function fromNothing(): Promise<void> {
   for (const host of hosts) await step(`${host.address} boots`, () => host.boot());
-  for (const heading of ['Make the files', 'Install', 'Hand out the files', 'Start']) await follow(heading);
+  for (const heading of ['Generate the configuration', 'Install', 'Copy the configuration', 'Start'])
+    await follow(heading);
   session += manual('Connect');
   await step('the cluster is whole', () => untilWhole(operator, hosts.length));
   const answers = (await follow('Call a function')).match(/(?<=")hello, \w+/g);
@@ -90,7 +91,7 @@ async function renew(): Promise<void> {
   const before = await pids();
   await follow('Renew the certificates');
   await assert.rejects(showNewOnes, /AssertionError/);
-  await follow('Hand out the files');
+  await follow('Copy the configuration');
   await step('all processes show their new certificates, without a restart', async () => {
     await eventually(showNewOnes);
     await onAll('systemctl reload baton-nats');
