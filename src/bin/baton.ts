@@ -133,7 +133,7 @@ Examples:
         throw usage(
           '--force',
           'missing',
-          'recovery may lose acknowledged registrations; read docs/operate/hosts.md, then pass --force',
+          'recovery may lose acknowledged registrations; read docs/operate/backup.md, then pass --force',
         );
       const { recover } = await import('./processes/offline.ts');
       terminal.out(`${await recover(flags.config)}\n`);

@@ -15,9 +15,9 @@ import { senderOf } from '../../wire/subjects.ts';
 /** Messages of further senders are ignored without a warning. */
 const MAX_WARNINGS = 100;
 const OLDER =
-  'messages of an older version of baton are ignored: restart that process with the new version (docs/operate/hosts.md, "An upgrade")';
+  'messages of an older version of baton are ignored: restart that process with the new version (docs/operate/upgrade.md)';
 const NEWER =
-  'messages of a newer version of baton are ignored: restart this process with the new version (docs/operate/hosts.md, "An upgrade")';
+  'messages of a newer version of baton are ignored: restart this process with the new version (docs/operate/upgrade.md)';
 
 /** @param own another version than that of this build, for tests */
 export function versionedBus(

@@ -11,7 +11,7 @@ export interface StartTimes {
   readonly start: number;
 }
 
-/** The stages add up to the time from the request's arrival to its dispatch. docs/operate/hosts.md explains them. */
+/** The stages add up to the time from the request's arrival to its dispatch. docs/operate/monitoring.md explains them. */
 export interface ColdStart {
   /** From the request's arrival until the demand was sent. */
   readonly queue: number;
