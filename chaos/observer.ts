@@ -100,7 +100,7 @@ export class Observer {
 
   #hearDataPlane(id: string, { message, fields }: LogLine): void {
     const incarnation = this.#incarnation(id, message);
-    if (message === 'fence believed') this.#acted('data-plane', incarnation, fenceOf(fields));
+    if (message === 'fence accepted') this.#acted('data-plane', incarnation, fenceOf(fields));
   }
 
   #acted(kind: string, participant: string, fence: SeenFence): void {
@@ -116,7 +116,7 @@ export class Observer {
   #hearWorker(id: string, line: LogLine): void {
     const record = this.workers.get(id);
     if (line.message === LAUNCHED) record?.begin();
-    if (line.message === 'command obeyed') this.#acted('worker', id, fenceOf(line.fields));
+    if (line.message === 'command accepted') this.#acted('worker', id, fenceOf(line.fields));
     record?.hear(line);
   }
 }

@@ -62,13 +62,13 @@ export class Records {
         this.#terms.set(term, Math.min(this.#terms.get(term) ?? Infinity, numberOf(line, 'atMs')));
         this.#roles.set(id, { role: textOf(line, 'role'), term });
         return;
-      case 'leading: the no-op of this term is applied':
+      case 'leading: first entry of this term applied':
         this.#leading.set(term, timelineOf(id, line));
         return;
       case 'the first cold start of this term':
         this.#timelines.set(term, timelineOf(id, line));
         return;
-      case 'fence believed':
+      case 'fence accepted':
         this.#hearing(id, term).heardMs = numberOf(line, 'atMs');
         return this.#acted(id, line);
       case 'the first new sandbox of this term':
@@ -77,7 +77,7 @@ export class Records {
           sandboxMs: numberOf(line, 'atMs'),
         });
         return;
-      case 'command obeyed':
+      case 'command accepted':
         return this.#acted(id, line);
       default:
     }

@@ -81,7 +81,7 @@ async function open(path: string): Promise<ControlPlane> {
 async function untilLeading(controlPlane: ControlPlane): Promise<void> {
   const deadline = performance.now() + LEAD_WAIT_MS;
   while (controlPlane.leader().kind !== 'self') {
-    if (performance.now() > deadline) throw new BatonError('no-leader', 'this replica does not lead');
+    if (performance.now() > deadline) throw new BatonError('no-leader', 'this replica is not the leader');
     await delay(5);
   }
 }

@@ -7,7 +7,7 @@ import type { Stage } from '../stage.ts';
 import { until } from '../until.ts';
 
 const REJOIN_TIMEOUT_MS = 30_000;
-const WITHOUT_VOTE = 'starting without a vote';
+const WITHOUT_VOTE = 'starting as a non-voter';
 
 /** kill -9, delete everything it stored, start: it must join without a vote, and regain it. */
 export async function wipeDisk(stage: Stage, id: string): Promise<string> {

@@ -37,7 +37,7 @@ export async function fillDisk(stage: Stage, id: string): Promise<string> {
     await until(`${id} votes again`, REJOIN_TIMEOUT_MS, stage.signal, async () => {
       return (await stage.status(id))?.voter === true;
     });
-    if (stage.logSince(id, freed).includes('without a vote'))
+    if (stage.logSince(id, freed).includes('starting as a non-voter'))
       throw new BatonError('damaged', `${id}: the full disk damaged its log: ${stage.logEnd(id)}`);
     await stage.kill(id);
     space.settle();

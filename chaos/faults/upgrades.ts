@@ -7,7 +7,7 @@ import { equalHashes } from '../views.ts';
 
 const FOLLOW_TIMEOUT_MS = 30_000;
 const GONE_TIMEOUT_MS = 10_000;
-const REFUSAL = 'not every replica is known to understand this request yet';
+const REFUSAL = 'not every replica has reported support for this request yet';
 const HALT = /entry \d+ cannot be applied by this version/;
 
 /**

@@ -28,21 +28,21 @@ export class WorkerRecord {
     if (id === '') return;
     const known = this.#sandboxes.get(id);
     switch (line.message) {
-      case 'sandbox starts': {
+      case 'starting sandbox': {
         const name = textOf(line, 'function');
         this.starts.set(name, (this.starts.get(name) ?? 0) + 1);
         this.#sandboxes.set(id, { id, function: name, state: 'starting', pid: 0 });
         return;
       }
-      case 'sandbox is up':
+      case 'sandbox ready':
         if (known?.state !== 'starting') return;
         this.#sandboxes.set(id, { ...known, state: 'ready', pid: Number(line.fields['pid']) });
         return;
-      case 'command obeyed':
+      case 'command accepted':
         if (known === undefined || !['drain', 'kill'].includes(textOf(line, 'command'))) return;
         this.#sandboxes.set(id, { ...known, state: 'draining' });
         return;
-      case 'sandbox is gone':
+      case 'sandbox exited':
         if (this.#sandboxes.delete(id)) this.ends.push({ id, reason: textOf(line, 'reason') });
         return;
       default:

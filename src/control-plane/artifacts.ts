@@ -128,7 +128,7 @@ export class Artifacts {
       return stored;
     } catch (error) {
       if (isBatonError(error, 'io'))
-        this.#ports.logger.warn({ digest: expected, error: explain(error) }, 'artifact not stored');
+        this.#ports.logger.warn({ digest: expected, error: explain(error) }, 'cannot store artifact');
       throw error;
     }
   }
@@ -173,7 +173,7 @@ export class Artifacts {
     if (named.length === 0) return;
     this.#ports.logger.error(
       { artifacts, count: named.length },
-      'no replica has these artifacts, which functions name: upload them again',
+      'functions refer to artifacts that no replica has: upload them again',
     );
   }
 
@@ -187,7 +187,10 @@ export class Artifacts {
         await this.hold(digest, member.http);
       } catch (error) {
         failed.push({ member, error });
-        this.#ports.logger.debug({ digest, member: member.id, error: explain(error) }, 'artifact not pulled');
+        this.#ports.logger.debug(
+          { digest, member: member.id, error: explain(error) },
+          'cannot fetch artifact from other replicas',
+        );
       }
     }
     return failed;
@@ -256,7 +259,7 @@ export class Artifacts {
     try {
       return new Set(store.list().map(({ digest }) => digest));
     } catch (error) {
-      logger.warn({ error: explain(error) }, 'artifacts not swept');
+      logger.warn({ error: explain(error) }, 'cannot remove unused artifacts');
       // Which artifacts functions named meanwhile was not recorded.
       this.#touchedMs.clear();
       this.#bornMs = clock.now();
@@ -283,9 +286,9 @@ export class Artifacts {
       try {
         await store.remove(digest);
         this.#touchedMs.delete(digest);
-        logger.info({ digest }, 'artifact removed: no function names it');
+        logger.info({ digest }, 'removed unused artifact');
       } catch (error) {
-        logger.warn({ digest, error: explain(error) }, 'artifact not removed');
+        logger.warn({ digest, error: explain(error) }, 'cannot remove artifact');
       }
     }
     // A majority holds each named artifact. This replica may not belong to it, or its copy was damaged.
@@ -304,7 +307,7 @@ function notStored(digest: Digest, failed: readonly Failure[], members: number):
   if (2 * (members - unclear.length) <= members) return tooFew(unclear);
   return new BatonError('not-found', `artifact ${digest} is not stored`, {
     fields: { path: 'artifact' },
-    hint: 'upload it first; artifacts that no function names go after an hour',
+    hint: 'upload it first; unused artifacts are deleted after an hour',
   });
 }
 
@@ -313,14 +316,18 @@ function tooFew(failed: readonly Failure[]): BatonError {
     isBatonError(error, 'disconnected') || isBatonError(error, 'timeout');
   const missing = failed.filter(isSilent).map(({ member }) => member.id);
   const refused = failed.filter((failure) => !isSilent(failure));
-  const why = refused.map(({ member, error }) => `${member.id} says "${explain(error)}"`);
-  if (missing.length > 0) why.push(`no answer from ${missing.join(', ')}`);
-  return new BatonError('no-quorum', `the artifact is not on a majority: ${why.join('; ')}`, {
-    fields: { missing },
-    hint:
-      refused.length === 0
-        ? 'start the missing replicas (baton status names them) and deploy again'
-        : 'mend what the replicas say (their logs say more) and deploy again',
-    cause: failed[0]?.error,
-  });
+  const why = refused.map(({ member, error }) => `${member.id} returned "${explain(error)}"`);
+  if (missing.length > 0) why.push(`no response from ${missing.join(', ')}`);
+  return new BatonError(
+    'no-quorum',
+    `the artifact was not stored on a majority of replicas: ${why.join('; ')}`,
+    {
+      fields: { missing },
+      hint:
+        refused.length === 0
+          ? 'start the missing replicas (baton status lists them) and deploy again'
+          : "fix these errors (see the replicas' logs) and deploy again",
+      cause: failed[0]?.error,
+    },
+  );
 }

@@ -75,7 +75,10 @@ export class Compaction {
         if (!isBatonError(error, 'no-capacity')) return this.#events.onFailed(error);
         // The next snapshot is tried after the usual number of commands.
         this.#running = false;
-        this.#ports.logger.error({ error: explain(error) }, 'the log stays long: free space on this disk');
+        this.#ports.logger.error(
+          { error: explain(error) },
+          'cannot compact the Raft log: free some space on this disk',
+        );
       },
     );
   }

@@ -142,7 +142,7 @@ export class ControlPlane implements ControlPlaneBackend {
         return undefined;
       },
       (error: unknown) => {
-        this.#ports.logger.warn({ error: explain(error) }, 'artifacts not collected');
+        this.#ports.logger.warn({ error: explain(error) }, 'artifact garbage collection failed');
         retry();
       },
     );
@@ -310,12 +310,12 @@ export class ControlPlane implements ControlPlaneBackend {
   /** Nobody leads: says which replicas are missing, as far as this one can tell. */
   noLeader(): BatonError {
     const missing = this.#replica.missing();
-    return new BatonError('no-leader', 'no replica leads now', {
+    return new BatonError('no-leader', 'the cluster has no leader', {
       fields: { missing },
       hint:
         missing.length === 0
-          ? 'an election is under way; try again'
-          : `not heard lately: ${missing.join(', ')}`,
+          ? 'an election is in progress; try again'
+          : `unreachable replicas: ${missing.join(', ')}`,
     });
   }
 

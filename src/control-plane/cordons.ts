@@ -34,8 +34,8 @@ export class Cordons {
       return now?.on === wanted.on && now.drain === wanted.drain;
     };
     if (await this.#host.until(TIMEOUT_MS, isConfirmed)) return;
-    throw new BatonError('timeout', `worker ${worker} has not confirmed it`, {
-      hint: 'it is told again while this leader leads; baton get workers shows what it says',
+    throw new BatonError('timeout', `worker ${worker} has not confirmed the change`, {
+      hint: "the current leader keeps retrying; run baton get workers to see the worker's state",
     });
   }
 
@@ -57,12 +57,14 @@ export class Cordons {
     });
     if (isTold) return leader;
     if (leader.isReconciled) throw noWorker(worker);
-    throw new BatonError('not-synced', `this leader has not heard of worker ${worker} yet`, {
-      hint: 'it is new, and hears its workers one after the other; try again',
+    throw new BatonError('not-synced', `the leader has no report from worker ${worker} yet`, {
+      hint: 'the leader was just elected and is still collecting worker reports; try again',
     });
   }
 }
 
 function noWorker(worker: WorkerId): BatonError {
-  return new BatonError('not-found', `no worker ${worker}`, { hint: 'baton get workers lists them' });
+  return new BatonError('not-found', `no worker ${worker}`, {
+    hint: 'run baton get workers to list the workers',
+  });
 }

@@ -25,7 +25,7 @@ export class DropCounter {
       if (count === 1)
         this.#logger.warn(
           { kind, from, error: explain(error) },
-          'message dropped; further ones are only counted',
+          'message dropped; further drops are counted but not logged',
         );
     }
   }

@@ -10,6 +10,14 @@ export type HintSource = 'advisory' | 'probe';
 /** `timeout`: there was no hint; `transfer`: the leader handed leadership over. */
 type Cause = HintSource | 'timeout' | 'transfer';
 
+/** The wording in the `leading` event. */
+export const CAUSES: Readonly<Record<Cause, string>> = {
+  advisory: 'the previous leader disconnected from NATS',
+  probe: 'a failed probe of the previous leader',
+  timeout: 'a heartbeat timeout',
+  transfer: 'a leadership transfer',
+};
+
 /**
  * gone: the hint came; campaign: PreVotes are requested; candidacy: votes are requested; own-vote: it is durable; elected; no-op: applied;
  * beacon: sent; hello, demand: the first of each has arrived; placed: the first create is sent; endpoint: data planes are told of it.

@@ -16,18 +16,25 @@ export async function transferLeadership(
   until: (timeoutMs: number, condition: () => boolean) => Promise<boolean>,
 ): Promise<{ leader: ReplicaId | ''; term: number }> {
   const before = raft.status();
-  if (before.role !== 'leader') throw new BatonError('not-leader', 'this replica does not lead');
+  if (before.role !== 'leader') throw new BatonError('not-leader', 'this replica is not the leader');
   const target = to === '' ? before.successor : to;
   if (target === before.id) return { leader: before.id, term: before.term };
   if (target === '' || !raft.transferLeadership(target))
-    throw new BatonError('unavailable', `leadership cannot go to ${target === '' ? 'anybody' : target} now`, {
-      hint: 'the replica must be running, have a vote, and no other transfer may be under way',
-    });
+    throw new BatonError(
+      'unavailable',
+      `cannot transfer leadership to ${target === '' ? 'any replica' : target} now`,
+      {
+        hint: 'the target must be a running, voting replica, and no other transfer may be in progress',
+      },
+    );
   const moved = await until(
     TRANSFER_MS,
     () => raft.status().leader !== '' && raft.status().leader !== before.id,
   );
   const after = raft.status();
-  if (!moved) throw new BatonError('timeout', `leadership stayed with ${before.id}`, { hint: 'try again' });
+  if (!moved)
+    throw new BatonError('timeout', `leadership was not transferred: ${before.id} is still the leader`, {
+      hint: 'try again',
+    });
   return { leader: after.leader, term: after.term };
 }

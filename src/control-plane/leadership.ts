@@ -32,7 +32,7 @@ import { unreachable } from '../lib/assert.ts';
 import type { ControlPlaneConfig, ControlPlanePorts } from './config.ts';
 import type { DropCounter } from './drop-counter.ts';
 import type { EventLog } from './event-log.ts';
-import type { FailoverTimeline } from './failover-timeline.ts';
+import { CAUSES, type FailoverTimeline } from './failover-timeline.ts';
 import type { LeaderFigures } from './metrics.ts';
 import { FunctionFeed } from './function-feed.ts';
 import { newLeader } from './new-leader.ts';
@@ -121,8 +121,8 @@ export class Leadership {
     this.#beacon();
     const { epoch, term } = this.fence;
     const { summary, electionMs = 0 } = this.#timeline;
-    logger.info({ epoch, term, ...summary }, 'leading: the no-op of this term is applied');
-    const message = `term ${term}, ${Math.round(electionMs)} ms after the ${summary.cause}`;
+    logger.info({ epoch, term, ...summary }, 'leading: first entry of this term applied');
+    const message = `term ${term}, elected in ${Math.round(electionMs)} ms after ${CAUSES[summary.cause]}`;
     this.#say('leading', this.#config.replica, message);
     this.#tick();
   }
@@ -137,7 +137,7 @@ export class Leadership {
     this.#say(
       'stepped-down',
       this.#config.replica,
-      `${role} in term ${term}, ${leader === '' ? 'no leader yet' : `${leader} leads`}`,
+      `${role} in term ${term}, ${leader === '' ? 'no leader yet' : `leader is ${leader}`}`,
     );
     this.#timers.beacon?.cancel();
     this.#timers.tick?.cancel();

@@ -20,7 +20,8 @@ export async function openReplica(
   const { store, clock, logger } = ports;
   const opened = await openStore(config, ports);
   demandOurs(opened.identity, config);
-  if (opened.tornBytes > 0) logger.info({ bytes: opened.tornBytes }, 'an incomplete last record was cut');
+  if (opened.tornBytes > 0)
+    logger.info({ bytes: opened.tornBytes }, 'truncated an incomplete record at the end of the log');
   const incarnation: Incarnation = {
     ms: Math.max(opened.identity.incarnationMs + 1, Math.floor(clock.wall())),
     nonce: ports.nonce,
@@ -60,7 +61,7 @@ async function openStore({ cluster, replica }: ControlPlaneConfig, ports: Contro
   let opened = await store.open();
   if (opened.kind !== 'ready') {
     const why = opened.kind === 'empty' ? 'the data directory is empty' : `damaged: ${opened.what}`;
-    logger.warn({ why }, 'starting without a vote, until the leader has given the state back');
+    logger.warn({ why }, 'starting as a non-voter until the state is restored from the leader');
     await store.create({
       cluster,
       replica,

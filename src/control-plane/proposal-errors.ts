@@ -5,19 +5,19 @@ import { BatonError } from '../lib/errors.ts';
 type Refusal = Extract<ProposeResult, { readonly ok: false }>['reason'];
 
 export function refusal(reason: Refusal): BatonError {
-  if (reason === 'not-leader') return new BatonError('not-leader', 'this replica does not lead');
+  if (reason === 'not-leader') return new BatonError('not-leader', 'this replica is not the leader');
   // Nothing was proposed. On this code callers retry and reach the next leader.
   if (reason === 'transferring')
-    return new BatonError('not-leader', 'this replica is handing leadership over');
+    return new BatonError('not-leader', 'this replica is transferring leadership');
   if (reason === 'not-known-to-all')
-    return new BatonError('unavailable', 'not every replica is known to understand this request yet', {
+    return new BatonError('unavailable', 'not every replica has reported support for this request yet', {
       hint: 'run the newest version on every replica, and start those that are down',
     });
-  return new BatonError('unavailable', `the leader takes no registration now (${reason})`);
+  return new BatonError('unavailable', `the leader is not accepting changes now (${reason})`);
 }
 
 export function overtaken(): BatonError {
   return new BatonError('outcome-unknown', 'leadership changed before the command was acknowledged', {
-    hint: 'retry with the same request id: it takes effect once',
+    hint: 'retry with the same request id: it takes effect only once',
   });
 }

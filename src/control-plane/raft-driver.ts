@@ -239,12 +239,12 @@ export class RaftDriver {
 
   #storageFailed(error: unknown): void {
     this.#raft.storageFailed();
-    this.#fatal(new BatonError('io', 'the disk refused a write; this replica stops', { cause: error }));
+    this.#fatal(new BatonError('io', 'disk write failed; stopping this replica', { cause: error }));
   }
 
   #fatal(error: Error): void {
     if (this.#stopped) return;
-    this.#ports.logger.error({ error: explain(error) }, 'the replica cannot go on');
+    this.#ports.logger.error({ error: explain(error) }, 'the replica cannot continue');
     this.#failProposals();
     this.#ports.onFatal(error);
   }
@@ -331,7 +331,7 @@ export class RaftDriver {
       this.#loop.raft(() => {
         const ctx = ++this.#nextRead;
         if (!this.#raft.readIndex(ctx))
-          return reject(new BatonError('not-leader', 'this replica does not lead'));
+          return reject(new BatonError('not-leader', 'this replica is not the leader'));
         this.#reads.set(ctx, { resolve, reject });
       });
     });
@@ -341,7 +341,7 @@ export class RaftDriver {
     const read = this.#reads.get(ctx);
     if (read === undefined) return;
     this.#reads.delete(ctx);
-    if (index === 0) return read.reject(new BatonError('not-leader', 'this replica stopped leading'));
+    if (index === 0) return read.reject(new BatonError('not-leader', 'this replica lost leadership'));
     assert(this.#state.appliedIndex >= index, 'what is committed was applied in the same turn');
     read.resolve();
   }

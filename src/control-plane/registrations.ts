@@ -194,16 +194,17 @@ export class Registrations {
     const schedulable = leadership.leader
       .workers()
       .some((worker) => worker.state === 'alive' && !worker.cordoned);
-    if (!schedulable) return { leadership, sandbox: undefined, skipped: 'no worker is there to try it on' };
+    if (!schedulable)
+      return { leadership, sandbox: undefined, skipped: 'no worker is available for a trial start' };
     const result = await leadership.trial(plan);
     if (result.ok) return { leadership, sandbox: result.sandbox, skipped: '' };
     if (result.reason === 'no-capacity') return { leadership, sandbox: undefined, skipped: result.message };
-    throw new BatonError('trial-failed', `${plan.name} does not start: ${result.message}`, {
+    throw new BatonError('trial-failed', `${plan.name} failed to start: ${result.message}`, {
       fields: { log: result.log },
       hint:
         plan.generation === 1
           ? 'nothing was registered'
-          : 'nothing was changed: the traffic stays where it was',
+          : 'nothing was changed: traffic still goes to the same revisions',
     });
   }
 
@@ -240,9 +241,9 @@ function isRefusal(error: unknown): boolean {
 
 /** A retry of a request that was refused before it was proposed. Only the refusal is remembered, not its reason. */
 function refusedBefore(name: string): BatonError {
-  return new BatonError('conflict', `${name}: this request was refused before`, {
+  return new BatonError('conflict', `${name}: this request was already rejected`, {
     fields: { path: 'requestId' },
-    hint: 'it will not take effect; send what you want now under a new request id',
+    hint: 'it will not take effect; use a new request id to try again',
   });
 }
 
@@ -256,29 +257,29 @@ export function refusal(
       return unknownFunction(name);
     case 'no-revision':
       return outcome.number === 0
-        ? new BatonError('not-found', `${name} has no revision to go back to`, {
-            hint: 'deploy what should serve',
+        ? new BatonError('not-found', `${name} has no revision to roll back to`, {
+            hint: 'deploy the version that you want instead',
           })
         : new BatonError('not-found', `${name} has no revision ${outcome.number}`, {
             fields: { path: 'revision' },
-            hint: `baton revisions ${name} lists them`,
+            hint: `run baton revisions ${name} to list the revisions`,
           });
     case 'generation-mismatch':
       return new BatonError('conflict', `${name} is at generation ${outcome.generation}`, {
         fields: { path: 'ifGeneration', generation: outcome.generation },
-        hint: 'read it again and decide on what is there now',
+        hint: 'read the function again, and retry with its current generation',
       });
     case 'too-many-functions':
-      return new BatonError('no-capacity', 'the cluster holds as many functions as it may', {
+      return new BatonError('no-capacity', 'the cluster has reached its function limit', {
         hint: 'delete functions that are not needed',
       });
     case 'too-many-tags':
-      return new BatonError('no-capacity', `${name} has ${limits.tags} tags, which is as many as it may`, {
+      return new BatonError('no-capacity', `${name} has ${limits.tags} tags, which is the limit`, {
         fields: { path: 'tag' },
-        hint: 'take away tags that nobody calls',
+        hint: 'remove unused tags',
       });
     case 'request-expired':
-      return new BatonError('request-expired', 'the request id is too old to tell whether it took effect', {
+      return new BatonError('request-expired', 'the request id has expired; its outcome is unknown', {
         hint: 'read the state, then send a new request id based on a current commit index',
       });
     case 'request-id-reused':
@@ -287,26 +288,30 @@ export function refusal(
         hint: 'use a new request id for each mutation',
       });
     case 'token-exists':
-      return new BatonError('already-exists', `there is a token ${name} already, or one with its secret`, {
-        fields: { path: 'name' },
-        hint: `take another name, or first: baton token revoke ${name}`,
-      });
-    case 'too-many-tokens':
       return new BatonError(
-        'no-capacity',
-        `the cluster has ${limits.tokens} tokens, which is as many as it may`,
+        'already-exists',
+        `a token named ${name}, or one with the same secret, already exists`,
         {
-          hint: 'revoke those that nobody uses',
+          fields: { path: 'name' },
+          hint: `choose another name, or first run baton token revoke ${name}`,
         },
       );
-    case 'out-of-order':
-      return new BatonError('conflict', `${name}: this entry does not fit those restored before it`, {
-        hint: 'restore again, one restore at a time',
+    case 'too-many-tokens':
+      return new BatonError('no-capacity', `the cluster has ${limits.tokens} tokens, which is the limit`, {
+        hint: 'revoke unused tokens',
       });
+    case 'out-of-order':
+      return new BatonError(
+        'conflict',
+        `${name}: this backup entry conflicts with the entries already restored`,
+        {
+          hint: 'restore again, one restore at a time',
+        },
+      );
     case 'done':
     case 'put':
     case 'deleted':
-      return new BatonError('internal', `an outcome that does not fit: ${outcome.kind}`);
+      return new BatonError('internal', `unexpected outcome: ${outcome.kind}`);
     default:
       return outcome satisfies never;
   }

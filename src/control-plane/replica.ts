@@ -88,7 +88,7 @@ export class Replica {
 
   leading(): Leadership {
     if (this.#leadership === undefined || !this.driver().mayAct())
-      throw new BatonError('not-leader', 'this replica does not lead');
+      throw new BatonError('not-leader', 'this replica is not the leader');
     return this.#leadership;
   }
 
@@ -108,7 +108,7 @@ export class Replica {
         reject(
           new BatonError('no-quorum', `not acknowledged by a majority in ${commitTimeoutMs} ms`, {
             fields: { missing },
-            hint: `start ${missing.join(', ') || 'the missing replicas'}; retry with the same request id: it takes effect once`,
+            hint: `start ${missing.join(', ') || 'the missing replicas'}; retry with the same request id: it takes effect only once`,
           }),
         );
       });
@@ -139,7 +139,7 @@ export class Replica {
 
   /** A failed assertion is a bug with unknown damage: this replica stops, the others continue. */
   #onError(error: unknown): void {
-    this.#ports.logger.error({ err: error }, 'a broken invariant stops this replica');
+    this.#ports.logger.error({ err: error }, 'invariant violated; stopping this replica');
     this.#ports.onFatal(error instanceof Error ? error : new Error(String(error)));
   }
 

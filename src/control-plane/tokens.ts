@@ -48,7 +48,9 @@ export class Tokens implements TokenBackend {
   async revoke(name: string, requestId: RequestId, by: ApiToken): Promise<void> {
     const outcome = await this.#replica.commit({ kind: 'revoke-token', requestId, name }, by);
     if (outcome.kind === 'not-found')
-      throw new BatonError('not-found', `no token ${name}`, { hint: 'baton token list lists them' });
+      throw new BatonError('not-found', `no token ${name}`, {
+        hint: 'run baton token list to list the tokens',
+      });
     if (outcome.kind !== 'done') throw refusal(outcome, name);
   }
 

@@ -46,7 +46,7 @@ async function askWhileItLeads(clock: Clock, member: MemberView, replica: Upload
     const look = (): void => {
       const leader = replica.leader();
       const isOther = leader.kind === 'self' || (leader.kind === 'other' && leader.member.id !== member.id);
-      if (isOther) reject(new BatonError('disconnected', `replica ${member.id} does not lead any more`));
+      if (isOther) reject(new BatonError('disconnected', `replica ${member.id} is no longer the leader`));
       else timer = clock.after(LOOK_EVERY_MS, look);
     };
     timer = clock.after(LOOK_EVERY_MS, look);

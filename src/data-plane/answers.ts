@@ -46,26 +46,35 @@ const answer = (status: number, grpcStatus: number, message: string, retryAfterS
 });
 
 const ANSWERS: Readonly<Record<ErrorReason, Answer>> = {
-  'unknown-function': answer(404, UNIMPLEMENTED, 'there is no function of this name'),
-  'no-route': answer(404, UNIMPLEMENTED, 'call /function/<name>, or name the function in Host'),
+  'unknown-function': answer(404, UNIMPLEMENTED, 'function not found'),
+  'no-route': answer(
+    404,
+    UNIMPLEMENTED,
+    'call /function/<name>, or put the function name in the Host header',
+  ),
   unsupported: answer(501, UNIMPLEMENTED, 'not supported yet'),
   unauthorized: answer(401, UNAUTHENTICATED, 'the internal token is missing or wrong'),
   'bad-request': answer(400, INTERNAL, 'malformed request'),
-  'request-timeout': answer(408, DEADLINE_EXCEEDED, 'the request body made no progress'),
-  'queue-full': answer(503, UNAVAILABLE, 'too many requests wait for this function', 1),
-  'no-capacity': answer(503, UNAVAILABLE, 'no sandbox could take the request in time', 1),
+  'request-timeout': answer(408, DEADLINE_EXCEEDED, 'timed out reading the request body'),
+  'queue-full': answer(503, UNAVAILABLE, 'too many requests are queued for this function', 1),
+  'no-capacity': answer(503, UNAVAILABLE, 'timed out waiting for a sandbox', 1),
   overloaded: answer(503, UNAVAILABLE, 'the cluster cannot start more sandboxes at the moment', 1),
-  'no-leader': answer(503, UNAVAILABLE, 'no leader could say in time whether this function exists', 1),
-  'not-synced': answer(503, UNAVAILABLE, 'this data plane has not yet heard from the control plane', 1),
+  'no-leader': answer(503, UNAVAILABLE, 'timed out asking the leader whether this function exists', 1),
+  'not-synced': answer(
+    503,
+    UNAVAILABLE,
+    'this data plane has not yet synchronized with the control plane',
+    1,
+  ),
   'not-owner': answer(421, UNAVAILABLE, 'another data plane owns this revision'),
-  'function-timeout': answer(504, DEADLINE_EXCEEDED, 'the function did not answer within its timeout'),
+  'function-timeout': answer(504, DEADLINE_EXCEEDED, 'the function did not respond within its timeout'),
   'deadline-exceeded': answer(
     504,
     DEADLINE_EXCEEDED,
-    "the call's deadline was over before a sandbox was free",
+    "the call's deadline expired before a sandbox was available",
   ),
-  'sandbox-crashed': answer(502, UNAVAILABLE, 'the connection to the sandbox was lost before it answered'),
-  'bad-response': answer(502, INTERNAL, 'the sandbox did not answer in valid HTTP'),
+  'sandbox-crashed': answer(502, UNAVAILABLE, 'the connection to the sandbox was lost before it responded'),
+  'bad-response': answer(502, INTERNAL, 'the sandbox sent an invalid HTTP response'),
 };
 
 const encoder = new TextEncoder();

@@ -174,7 +174,8 @@ export class DataPlane {
         this.#reporter?.soon();
       },
       onSilent: () => this.#reporter?.soon(),
-      logLeft: (callId, name) => logger.debug({ callId, function: name, status: 499 }, 'the caller left'),
+      logLeft: (callId, name) =>
+        logger.debug({ callId, function: name, status: 499 }, 'the caller disconnected'),
       logBadAnswer: (callId, name, why) => this.#logBadAnswer(callId, name, why),
     };
   }
@@ -184,7 +185,7 @@ export class DataPlane {
     const now = this.#ports.clock.now();
     if (now < this.#nextBadAnswerMs) return;
     this.#nextBadAnswerMs = now + BAD_ANSWER_LOG_MS;
-    this.#ports.logger.warn({ callId, function: name, why }, 'a sandbox did not answer in valid HTTP');
+    this.#ports.logger.warn({ callId, function: name, why }, 'a sandbox sent an invalid HTTP response');
   }
 
   /** Resolves once requests are served, at first from the table file if there is one. @throws BatonError `io` */
@@ -304,7 +305,7 @@ export class DataPlane {
     const { logger } = this.#ports;
     switch (this.#self.told(heard)) {
       case 'raised':
-        logger.warn({}, 'the clock was set back since the last start of this id: taking a later incarnation');
+        logger.warn({}, 'the clock was set back since the last start of this id; using a later incarnation');
         this.#reporter?.onLeader();
         return this.#askAnew(ASK_AFTER_REPORT_MS);
       case 'rival':
@@ -318,7 +319,7 @@ export class DataPlane {
   #onRival(): void {
     if (this.#knowsRival) return;
     this.#knowsRival = true;
-    this.#ports.logger.error({ id: this.#config.id }, 'another process claims the id of this data plane');
+    this.#ports.logger.error({ id: this.#config.id }, 'another process uses the id of this data plane');
   }
 
   /** The answer counts only if the leader knows this incarnation: then later changes wait for it. */

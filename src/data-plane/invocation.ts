@@ -317,7 +317,7 @@ export class Invocation {
           return;
         }
         return endings.ask(endpoint.endpoint.sandbox, (why) =>
-          this.#fail('sandbox-crashed', why && `the sandbox ended before it answered: ${why}`),
+          this.#fail('sandbox-crashed', why && `the sandbox exited before it responded: ${why}`),
         );
       case 'timeout':
         // With a concurrency limit the slot is watched instead (`quarantine`).
@@ -330,7 +330,7 @@ export class Invocation {
         return this.#fail('unsupported', error.message);
       case 'protocol':
         this.#context.logBadAnswer(this.#options.callId, this.#options.name, error.message);
-        return this.#fail('bad-response', `the sandbox did not answer in valid HTTP: ${error.message}`);
+        return this.#fail('bad-response', `the sandbox sent an invalid HTTP response: ${error.message}`);
       default:
         return unreachable(failure, 'upstream failure');
     }

@@ -63,7 +63,7 @@ export class LeaderLink {
 
   /** Rejects with BatonError `no-leader`, `no-responders`, `timeout` or `disconnected`, or what `decode` throws. */
   async ask<T>(kind: LeadKind, payload: Uint8Array, decode: (bytes: Uint8Array) => T): Promise<T> {
-    if (!this.hasLeader) throw new BatonError('no-leader', 'nobody leads');
+    if (!this.hasLeader) throw new BatonError('no-leader', 'the cluster has no leader');
     const subject = this.#subjects.lead(this.#fence.term, kind, this.#self);
     const reply = await this.#bus.request(subject, payload, this.#timeoutMs);
     return decode(reply.payload);

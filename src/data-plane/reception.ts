@@ -74,7 +74,7 @@ export class Reception {
           request,
           callId,
           'unknown-function',
-          `${JSON.stringify(wanted.name)} cannot be a function's name`,
+          `${JSON.stringify(wanted.name)} is not a valid function name`,
         );
       case 'function': {
         const wish = unsupportedWish(request.headers);
@@ -117,7 +117,7 @@ export class Reception {
     const waits = this.#options.startupGate.wait(() => {
       if (!isGone) this.#find(call);
     });
-    if (!waits) this.#refuse(request, callId, 'queue-full', 'too many requests wait for a leader');
+    if (!waits) this.#refuse(request, callId, 'queue-full', 'too many requests are waiting for a leader');
   }
 
   #onLookup(call: Call, answer: LookupAnswer): void {
@@ -143,7 +143,7 @@ export class Reception {
     const called = splitAddress(address);
     return called !== undefined && this.#options.tables.specs.find(called.name) !== undefined
       ? `${called.name} has no revision or tag ${called.which}`
-      : `there is no function ${address}`;
+      : `function ${address} not found`;
   }
 
   #invoke(call: Call, name: FunctionName, revision: RoutedRevision): void {
@@ -210,7 +210,7 @@ export class Reception {
 
   async #own(request: InboundRequest, callId: string, path: OwnPath): Promise<void> {
     if (request.method !== 'GET' && request.method !== 'HEAD')
-      return this.#refuse(request, callId, 'no-route', `${path} answers GET`);
+      return this.#refuse(request, callId, 'no-route', `${path} only supports GET`);
     switch (path) {
       case '/healthz':
         return respondText(request, callId, 200, 'text/plain', 'ok\n');

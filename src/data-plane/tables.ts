@@ -216,7 +216,7 @@ export class Tables {
     this.#believed = fence;
     this.#isNewTerm = true;
     const { logger, clock } = this.#options;
-    logger.info({ epoch: fence.epoch, term: fence.term, atMs: clock.now() }, 'fence believed');
+    logger.info({ epoch: fence.epoch, term: fence.term, atMs: clock.now() }, 'fence accepted');
   }
 
   #onSpecs(bytes: Uint8Array): void {
@@ -324,7 +324,7 @@ export class Tables {
       await file.save(pieces, beganMs - confirmedMs);
       this.#savedConfirmedMs = confirmedMs;
     } catch (error) {
-      logger.warn({ error: explain(error) }, 'table file not written');
+      logger.warn({ error: explain(error) }, 'cannot write the table file');
     } finally {
       this.#saveTookMs = clock.now() - beganMs;
     }

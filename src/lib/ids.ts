@@ -35,8 +35,8 @@ const VALUE = /^[A-Za-z0-9._-]{0,63}$/;
 export const isLabelKey = (text: string): boolean => KEY.test(text);
 export const isLabelValue = (text: string): boolean => VALUE.test(text);
 export const LABEL_KEY_HINT =
-  'use 1 to 63 of letters, digits, ".", "_", "/" and "-", beginning and ending with a letter or digit';
-export const LABEL_VALUE_HINT = 'use up to 63 of letters, digits, ".", "_" and "-"';
+  'use 1 to 63 letters, digits, ".", "_", "/" and "-", beginning and ending with a letter or digit';
+export const LABEL_VALUE_HINT = 'use up to 63 letters, digits, ".", "_" and "-"';
 
 /** @throws BatonError `invalid-argument` whose message names the field and says what is allowed. */
 function label(text: string, path: string): string {
@@ -46,7 +46,7 @@ function label(text: string, path: string): string {
       `${path}: ${JSON.stringify(text.slice(0, 80))} is not a valid name`,
       {
         fields: { path },
-        hint: 'use 1 to 63 of a-z, 0-9 and "-", beginning and ending with a letter or digit',
+        hint: 'use 1 to 63 characters from a-z, 0-9 and "-", beginning and ending with a letter or digit',
       },
     );
   }
@@ -79,7 +79,7 @@ export function digest(text: string, path = 'digest'): Digest {
   if (!DIGEST.test(text)) {
     throw new BatonError('invalid-argument', `${path}: not a SHA-256 digest`, {
       fields: { path },
-      hint: 'give 64 lower-case hexadecimal digits',
+      hint: 'use 64 lower-case hexadecimal digits',
     });
   }
   return text as Digest;

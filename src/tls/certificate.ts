@@ -46,7 +46,7 @@ export const datedName = (certificate: X509Certificate): string =>
   `${nameOf(certificate)}, valid until ${dateOf(certificate.validTo)},`;
 
 export const fromAnotherAuthority = (certificate: X509Certificate): string =>
-  `${datedName(certificate)} is from another authority, ${quoted(certificate.issuer)}`;
+  `${datedName(certificate)} was issued by an untrusted CA, ${quoted(certificate.issuer)}`;
 
 /** @param code why it was not verified (https://nodejs.org/api/tls.html#x509-certificate-error-codes) */
 export function verificationProblem(certificate: X509Certificate, code: string): string {

@@ -55,13 +55,14 @@ export function readKeyPair({ cert, key }: KeyPairFiles, path: string, ca?: stri
   try {
     const certificate = new X509Certificate(pem.cert);
     // OpenSSL compares them only if they are of one type, and takes an empty key for none.
-    if (!certificate.checkPrivateKey(createPrivateKey(pem.key))) throw new Error('the key is another one');
+    if (!certificate.checkPrivateKey(createPrivateKey(pem.key)))
+      throw new Error('the key does not match the certificate');
     return { pem, certificate, context: createSecureContext(pem) };
   } catch (cause) {
-    throw new BatonError('invalid-argument', `${cert} and ${key} are no certificate with its key`, {
+    throw new BatonError('invalid-argument', `${cert} and ${key} are not a certificate and its private key`, {
       cause,
       fields: { path },
-      hint: 'both are PEM files; the key is not encrypted',
+      hint: 'both must be PEM files, and the key must not be encrypted',
     });
   }
 }
@@ -91,10 +92,10 @@ export function watchCertificates(watched: Watched, logger: Logger): () => void 
         watched.reload();
         inUse = found;
         const until = watched.certificates().map(({ validTo }) => dateOf(validTo));
-        logger.info({ files: watched.paths, until }, 'new certificates are in use');
+        logger.info({ files: watched.paths, until }, 'certificates reloaded');
       }
     } catch (error) {
-      problems.push(`the present certificates stay in use: ${explain(error)}`);
+      problems.push(`cannot reload certificates; keeping the current ones: ${explain(error)}`);
     }
     for (const one of watched.certificates().filter(endsSoon))
       problems.push(dateProblem(one) ?? `${nameOf(one)} expires on ${dateOf(one.validTo)}`);

@@ -34,7 +34,7 @@ export const SERVER_OPTIONS: TlsOptions = {
   handshakeTimeout: 10_000,
 };
 
-export const CERTIFICATE_HINT = 'docs/operate/tls.md says how certificates are made and renewed';
+export const CERTIFICATE_HINT = 'see docs/operate/tls.md for how to create and renew certificates';
 
 /** Within this time each failure is logged once, and no more than so many. */
 const TELL_AGAIN_MS = 60_000;

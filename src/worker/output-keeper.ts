@@ -36,7 +36,7 @@ export class OutputKeeper {
       if (lines.length > 0) await this.#file.append(lines);
     });
     this.#written = this.#written.catch((error: unknown) => {
-      if (!this.#hasFailed) this.#logger.warn({ error: explain(error) }, 'output of sandboxes is not kept');
+      if (!this.#hasFailed) this.#logger.warn({ error: explain(error) }, 'cannot store sandbox output');
       this.#hasFailed = true;
     });
     return this.#written;

@@ -153,7 +153,7 @@ export class Worker {
   /** Logs under which fence a command was carried out. */
   #obeyed({ fence: { epoch, term }, seq, command }: CommandEnvelope): void {
     const sandbox = 'sandbox' in command ? command.sandbox : '';
-    this.#ports.logger.debug({ command: command.kind, sandbox, epoch, term, seq }, 'command obeyed');
+    this.#ports.logger.debug({ command: command.kind, sandbox, epoch, term, seq }, 'command accepted');
     if (command.kind === 'adopt') this.#logs.belongsTo(command.sandbox, command.uid);
   }
 
@@ -177,7 +177,7 @@ export class Worker {
         const { subject } = message;
         this.#ports.logger.warn(
           { kind, subject, error: explain(error) },
-          'message dropped; further ones are only counted',
+          'message dropped; further drops are counted but not logged',
         );
       }
     }
@@ -187,7 +187,10 @@ export class Worker {
   #count(refusal: Refusal | undefined, kind: string): void {
     if (refusal === undefined) return;
     if (this.#drop(`${refusal} ${kind}`) === 1)
-      this.#ports.logger.info({ kind, refusal }, 'refused; further ones are only counted');
+      this.#ports.logger.info(
+        { kind, refusal },
+        'message rejected; further rejections are counted but not logged',
+      );
   }
 
   #drop(what: string): number {
@@ -277,13 +280,13 @@ export class Worker {
       case 'forget-artifacts':
         for (const digest of effect.digests)
           this.#ports.artifacts.forget(digest).catch((error: unknown) => {
-            logger.warn({ digest, error: explain(error) }, 'artifact not removed');
+            logger.warn({ digest, error: explain(error) }, 'cannot remove artifact');
           });
         return;
       case 'duplicate-id':
-        logger.error({ other: effect.other }, 'another process is alive under this worker id');
+        logger.error({ other: effect.other }, 'another process is running with this worker id');
         return onFatal(
-          new BatonError('conflict', `another process is alive as worker ${this.#config.id}`, {
+          new BatonError('conflict', `another process is running as worker ${this.#config.id}`, {
             hint: 'give each worker its own id and state directory',
           }),
         );
@@ -296,7 +299,7 @@ export class Worker {
     const { clock, driver, artifacts, logger } = this.#ports;
     const { sandbox, uid, name, number, spec } = create;
     const core = this.#running();
-    logger.debug({ sandbox, function: name, revision: number }, 'sandbox starts');
+    logger.debug({ sandbox, function: name, revision: number }, 'starting sandbox');
     this.#logs.belongsTo(sandbox, uid);
     const beganMs = clock.now();
     let artifactDir = '';
@@ -317,7 +320,7 @@ export class Worker {
       const started = await driver.start({ ...create, artifactDir });
       artifacts.onSandbox(artifactDir, 'started');
       core.onStarted(sandbox, { ...started, stages: [artifactStage, ...started.stages] });
-      if (core.isWanted(sandbox)) logger.debug({ sandbox, pid: started.pid }, 'sandbox is up');
+      if (core.isWanted(sandbox)) logger.debug({ sandbox, pid: started.pid }, 'sandbox ready');
     } catch (error) {
       if (error instanceof BatonError && error.code === 'trial-failed')
         artifacts.onSandbox(artifactDir, 'failed');
@@ -340,7 +343,7 @@ export class Worker {
 
   #gone(sandbox: SandboxId, reason: string, log: string): void {
     if (this.#core?.sandboxes.has(sandbox) === true)
-      this.#ports.logger.debug({ sandbox, reason }, 'sandbox is gone');
+      this.#ports.logger.debug({ sandbox, reason }, 'sandbox exited');
     this.#core?.onGone(sandbox, reason, log.slice(-LOG_TAIL_CHARACTERS));
     this.#logs.end(sandbox);
     const directory = this.#directories.get(sandbox);

@@ -107,7 +107,7 @@ describe('a worker', () => {
     const { code, stderr } = await cluster.baton('drain', 'w2', '--timeout', '1s');
     expect(code).toBe(1);
     expect(stderr).toMatch(
-      /baton: w2 is not drained after 1 s: \d+ left; .*no room elsewhere for moving \(0 of 2 workers: 2 cordoned\) — the drain continues/,
+      /baton: w2 is not drained after 1 s: \d+ left; .*no capacity on other workers for moving \(0 of 2 workers: 2 cordoned\) — the drain continues/,
     );
     const begun = await cluster.json<{ phase: string }>('drain', 'w2', '--no-wait');
     expect(begun.phase).toBe('draining');

@@ -36,6 +36,6 @@ it.each([
   for (let call = 0; call < 3; call++) expect((await http(url)).body).toBe('ok');
   await until('the event', async () => {
     const { stdout } = await cluster.baton('events', '--function', name, '--kind', 'withdrawn', '--json');
-    return stdout.includes('does not answer');
+    return stdout.includes('it is unreachable');
   });
 });

@@ -112,7 +112,7 @@ describe.each([
   [
     'of another authority',
     () => issue(theirs, EVE),
-    'the certificate "eve", valid until .* UTC, is from another authority, "theirs"',
+    'the certificate "eve", valid until .* UTC, was issued by an untrusted CA, "theirs"',
     'unknown authority',
   ],
   [
@@ -169,7 +169,7 @@ it('the command line says in one line what is wrong with its certificate', async
   expect(await said('tls/client')).toBe('');
   expect(await said()).toMatch(/^baton: \S+ requires TLS and a client certificate — pass --certs.*\n$/);
   expect(await said('foreign')).toMatch(
-    /^baton: refused the server .* "r1", .* is from another authority.*\n$/,
+    /^baton: refused the server .* "r1", .* was issued by an untrusted CA.*\n$/,
   );
   expect(await said('expired')).toMatch(new RegExp(`^baton: .* expired on ${EXPIRED_ON} — .*\n$`));
 });
@@ -180,7 +180,7 @@ it('takes up a new authority in every process, and none is restarted', async () 
   await cluster.up();
   ours = readAuthority(join(cluster.dir, 'tls', 'authority'));
   for (const id of ['r1', 'r2', 'r3', 'dp1', 'dp2', 'w1'])
-    await until(`the new certificate of ${id}`, () => /ca\.crt.*new certificates are in use/.test(logOf(id)));
+    await until(`the new certificate of ${id}`, () => /ca\.crt.*certificates reloaded/.test(logOf(id)));
   await deploy('later', `export default () => 'later';`);
   expect((await cluster.baton('invoke', 'later')).stdout).toBe('later');
   expect(await atNats(await issue(ours, EVE), 'port')).toBe('served');

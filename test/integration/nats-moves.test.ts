@@ -127,7 +127,7 @@ it('a client with TLS tells its password to no server without, and says so', asy
   );
   onTestFinished(() => link.close());
   expect(await until('the warning', () => warnings[0])).toMatchObject({
-    error: 'the server does not speak TLS',
+    error: 'the server does not support TLS',
   });
   expect(servers[0]?.log).not.toContain('worker-w1');
 });

@@ -10,7 +10,7 @@ const DESCRIBED: readonly (readonly [RegExp, string])[] = [
   [/stored term goes from|comes back in term/, 'no regression of the term'],
   [/answered a request sent after version/, 'confirmed version'],
   [/not settled|no leader \d+ ms after the start/, 'liveness'],
-  [/cannot go on: (?!the disk)/, 'assertion'],
+  [/cannot go on: (?!disk write failed)/, 'assertion'],
   [/does not start/, 'restart'],
   [/the run ended/, 'exception'],
 ];

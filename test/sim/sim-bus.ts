@@ -312,7 +312,7 @@ export class SimNetwork {
     payload: Uint8Array,
     timeoutMs: number,
   ): Promise<BusMessage> {
-    if (!from.status.up) return Promise.reject(new BatonError('disconnected', 'the bus is not connected'));
+    if (!from.status.up) return Promise.reject(new BatonError('disconnected', 'not connected to NATS'));
     return new Promise((resolve, reject) => {
       const inbox = `_INBOX_${from.user}.${++this.#inboxes}`;
       const end = (): void => {
@@ -325,14 +325,14 @@ export class SimNetwork {
       });
       const timer = from.process.clock.after(timeoutMs, () => {
         end();
-        reject(new BatonError('timeout', `no answer on ${subject} in ${timeoutMs} ms`));
+        reject(new BatonError('timeout', `no response on ${subject} in ${timeoutMs} ms`));
       });
       if (this.#publish(from, subject, payload, inbox) > 0) return;
       // The server says so itself, over the connection that asked.
       from.process.clock.after(this.#delayMs(), () => {
         if (!from.status.up) return;
         end();
-        reject(new BatonError('no-responders', `nobody subscribes to ${subject}`));
+        reject(new BatonError('no-responders', `no subscribers on ${subject}`));
       });
     });
   }

@@ -115,7 +115,7 @@ async function writeDurably(
       if (bytes > maxBytes) {
         throw new BatonError('too-large', `the artifact is over ${maxBytes} bytes`, {
           fields: { path: 'artifact', limitBytes: maxBytes },
-          hint: 'leave out what the function does not need at run time',
+          hint: 'exclude files that the function does not need at run time',
         });
       }
       hash.update(chunk);

@@ -60,7 +60,7 @@ export function artifactHttp(token: string, identity?: Identity): ArtifactHttp {
       else refusal = await refusalOf(base, response);
     } catch (cause) {
       const code = cause instanceof BatonError ? cause.code : 'disconnected';
-      throw new BatonError(code, `no answer from ${new URL(base).origin}`, { cause });
+      throw new BatonError(code, `no response from ${new URL(base).origin}`, { cause });
     } finally {
       outgoing.destroy();
     }
@@ -105,7 +105,7 @@ function answerTo(outgoing: ClientRequest, timeoutMs: number): Promise<IncomingM
     let timer: NodeJS.Timeout | undefined;
     const limit = (ms: number): void => {
       clearTimeout(timer);
-      timer = setTimeout(() => outgoing.destroy(new BatonError('timeout', `nothing within ${ms} ms`)), ms);
+      timer = setTimeout(() => outgoing.destroy(new BatonError('timeout', `timed out after ${ms} ms`)), ms);
     };
     // What waits for a connection waits for those that are bounded.
     outgoing.once('socket', (socket) => {
@@ -124,7 +124,7 @@ async function* bodyOf(response: IncomingMessage): AsyncGenerator<Uint8Array> {
   const parts = response[Symbol.asyncIterator]() as AsyncIterator<Uint8Array>;
   for (;;) {
     const stalled = setTimeout(
-      () => response.destroy(new BatonError('timeout', `no byte within ${STALL_MS} ms`)),
+      () => response.destroy(new BatonError('timeout', `no data received for ${STALL_MS} ms`)),
       STALL_MS,
     );
     const part = await parts.next().finally(() => clearTimeout(stalled));
@@ -149,7 +149,7 @@ async function refusalOf(base: string, response: IncomingMessage): Promise<Baton
       ...(hint === undefined ? {} : { hint }),
     });
   } catch (cause) {
-    return new BatonError('unavailable', `${new URL(base).origin} answered ${response.statusCode}`, {
+    return new BatonError('unavailable', `${new URL(base).origin} returned status ${response.statusCode}`, {
       cause,
     });
   }

@@ -242,7 +242,7 @@ export class FileLogStore implements LogStore {
     try {
       await work();
     } catch (cause) {
-      this.#failed = new BatonError('io', 'the log store failed and writes nothing more', { cause });
+      this.#failed = new BatonError('io', 'the log store failed and accepts no more writes', { cause });
       throw this.#failed;
     }
   }
@@ -370,7 +370,7 @@ export class FileLogStore implements LogStore {
       }
     });
     if (full !== undefined)
-      throw new BatonError('no-capacity', 'the disk has no room for a snapshot', { cause: full });
+      throw new BatonError('no-capacity', 'not enough disk space for a snapshot', { cause: full });
   }
 
   async #closeFiles(): Promise<void> {

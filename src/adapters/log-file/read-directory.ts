@@ -87,7 +87,7 @@ export function readDirectory(files: Files, directory: string): StoredDirectory 
   if ((entries.at(-1)?.term ?? 0) > hard.state.term) return 'hard-0 and hard-1';
   if (entries.length > 0 && entries[0]?.index !== base + 1) return 'log (a gap after the snapshot)';
   // Committed entries were stored. If they are missing here, they were in a snapshot that is lost.
-  if (log.commit > base + entries.length) return 'snapshot (the log says that more is committed)';
+  if (log.commit > base + entries.length) return 'snapshot (committed entries are missing)';
   return {
     identity,
     // LF7.
@@ -211,7 +211,7 @@ function readLog(segments: readonly number[], read: (name: string) => Buffer | u
   if (mark !== undefined && mark.segment > begun.segment) return `log-${mark.segment}`;
   for (const { segment, payloads } of later) if (payloads.length > 0) return `log-${segment}`;
   const markedBytes = begun.segment === mark?.segment ? mark.bytes : 0;
-  if (begun.goodBytes < markedBytes) return `log-${begun.segment} (cut)`;
+  if (begun.goodBytes < markedBytes) return `log-${begun.segment} (truncated)`;
 
   let entries: StoredEntry[] = [];
   let commit = 0;

@@ -61,12 +61,12 @@ export class MemoryBroker {
           });
           const timer = this.#clock.after(timeoutMs, () => {
             answer.unsubscribe();
-            reject(new BatonError('timeout', `no answer on ${subject} in ${timeoutMs} ms`));
+            reject(new BatonError('timeout', `no response on ${subject} in ${timeoutMs} ms`));
           });
           if (this.#publish(subject, payload, inbox) === 0) {
             timer.cancel();
             answer.unsubscribe();
-            reject(new BatonError('no-responders', `nobody subscribes to ${subject}`));
+            reject(new BatonError('no-responders', `no subscribers on ${subject}`));
           }
         }),
       flush: () => new Promise((resolve) => this.#clock.soon(resolve)),
@@ -101,7 +101,7 @@ export class MemoryBroker {
     try {
       subscription.handler(message);
     } catch (error) {
-      this.#logger.error({ err: error, subject: message.subject }, 'a bus handler failed');
+      this.#logger.error({ err: error, subject: message.subject }, 'a message handler failed');
     }
   }
 }

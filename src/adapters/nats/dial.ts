@@ -71,11 +71,11 @@ async function probe(address: HostPort, identity: Identity | undefined): Promise
         throw new Error('the server requires a certificate: set tls');
       return;
     }
-    if (!/"tls_(required|available)":true/.test(greeting)) throw new Error('the server does not speak TLS');
+    if (!/"tls_(required|available)":true/.test(greeting)) throw new Error('the server does not support TLS');
     socket = identity.secure(socket, address.host);
     await once(socket, 'secureConnect', { signal });
   } catch (error) {
-    throw signal.aborted ? new Error(`no answer in ${TIMEOUT_MS} ms`) : error;
+    throw signal.aborted ? new Error(`no response in ${TIMEOUT_MS} ms`) : error;
   } finally {
     socket.on('error', () => undefined);
     // In the next turn the last message of a handshake has left, and the server logs no error.

@@ -116,7 +116,7 @@ export class NatsLink {
         const error = explain(thrown);
         if (told.has(server + error) || this.#clock.now() - sinceMs < LATE_MS) continue;
         told.add(server + error);
-        this.#logger.warn({ user, server, error }, 'bus not connected; trying on');
+        this.#logger.warn({ user, server, error }, 'cannot connect to NATS; retrying');
       }
     }
   }
@@ -232,8 +232,8 @@ export class NatsLink {
     if (error instanceof PermissionViolationError)
       this.#logger.error(
         { operation: error.operation, subject: error.subject },
-        'the bus refused us a subject',
+        'NATS denied permission for a subject',
       );
-    else this.#logger.warn({ error: explain(error) }, 'bus error');
+    else this.#logger.warn({ error: explain(error) }, 'NATS error');
   }
 }

@@ -57,7 +57,7 @@ class NatsBus implements Bus {
     };
     this.#logger.info(
       { up, lost: this.#lost, server: connection?.getServer() },
-      up ? 'bus connected' : 'bus disconnected',
+      up ? 'connected to NATS' : 'disconnected from NATS',
     );
     for (const listener of this.#listeners) listener(this.#status);
   }
@@ -73,7 +73,7 @@ class NatsBus implements Bus {
       connection.publish(subject, payload, reply === '' ? undefined : { reply });
     } catch (error) {
       this.#lost++;
-      this.#logger.warn({ subject, error: explain(error) }, 'not published');
+      this.#logger.warn({ subject, error: explain(error) }, 'cannot publish to NATS');
     }
   }
 
@@ -82,7 +82,7 @@ class NatsBus implements Bus {
       try {
         handler({ subject: message.subject, payload: message.data, reply: replyTo(message.reply) });
       } catch (thrown) {
-        this.#logger.error({ err: thrown, subject: message.subject }, 'a bus handler failed');
+        this.#logger.error({ err: thrown, subject: message.subject }, 'a message handler failed');
       }
     });
     return { unsubscribe };
@@ -90,17 +90,17 @@ class NatsBus implements Bus {
 
   async request(subject: string, payload: Uint8Array, timeoutMs: number): ReturnType<Bus['request']> {
     const { connection } = this.#link;
-    if (connection === undefined) throw new BatonError('disconnected', 'the bus is not connected');
+    if (connection === undefined) throw new BatonError('disconnected', 'not connected to NATS');
     try {
       const message = await connection.request(subject, payload, { timeout: timeoutMs });
       return { subject: message.subject, payload: message.data, reply: '' };
     } catch (cause) {
       const inner = cause instanceof RequestError ? cause.cause : undefined;
       if (cause instanceof NoRespondersError || inner instanceof NoRespondersError) {
-        throw new BatonError('no-responders', `nobody subscribes to ${subject}`);
+        throw new BatonError('no-responders', `no subscribers on ${subject}`);
       }
       if (cause instanceof TimeoutError || inner instanceof TimeoutError) {
-        throw new BatonError('timeout', `no answer on ${subject} in ${timeoutMs} ms`);
+        throw new BatonError('timeout', `no response on ${subject} in ${timeoutMs} ms`);
       }
       throw new BatonError('disconnected', `request on ${subject} failed`, { cause });
     }

@@ -60,7 +60,7 @@ export function versionedBus(
       if (opened !== undefined) return { ...answer, payload: opened };
       // VB2.
       await new Promise<void>((resolve) => void clock.after(endMs - clock.now(), resolve));
-      throw new BatonError('timeout', `no answer on ${subject} in ${timeoutMs} ms`);
+      throw new BatonError('timeout', `no response on ${subject} in ${timeoutMs} ms`);
     },
     flush: () => bus.flush(),
     status: () => bus.status(),

@@ -88,7 +88,7 @@ function readSlot(bytes: Buffer, slot: number): z.output<typeof slotSchema> | un
 export function damaged(path: string, cause?: unknown): BatonError {
   return new BatonError('damaged', `${path} is damaged`, {
     fields: { path },
-    hint: 'a worker must not forget the highest fence that it obeyed: remove the file only when no old leader can be alive',
+    hint: 'the file stores the highest fence that this worker accepted: remove it only when no old leader can still be running',
     cause,
   });
 }

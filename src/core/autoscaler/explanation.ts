@@ -37,13 +37,13 @@ export function explain(why: Explanation, nowMs: number): string {
 
 function loadOf(why: Explanation, nowMs: number): string {
   const { panicUntilMs, target, wanted } = why;
-  const asks = `${sandboxes(wanted)} for ${amount(target)} each`;
+  const asks = `target ${amount(target)} per sandbox: ${sandboxes(wanted)}`;
   if (panicUntilMs !== undefined) {
     const load = amount(Math.max(why.panicLoad, why.stableLoad));
-    return `panic: ${load} at once needs ${asks}; no scale-down for ${left(panicUntilMs, nowMs)}`;
+    return `panic mode: concurrency ${load}, ${asks}; no scale-down for ${left(panicUntilMs, nowMs)}`;
   }
   if (wanted === 0) return 'idle';
-  return `${amount(why.stableLoad)} at once over ${duration(why.stableWindowMs)} needs ${asks}`;
+  return `average concurrency ${amount(why.stableLoad)} over ${duration(why.stableWindowMs)}, ${asks}`;
 }
 
 export function explainBound({ kind, scale, untilMs }: Bound, nowMs: number): string {
@@ -58,7 +58,7 @@ export function explainBound({ kind, scale, untilMs }: Bound, nowMs: number): st
     case 'delay':
       return `scaleDownDelayMs keeps ${scale} for ${time}`;
     case 'watching':
-      return `not watched for a whole stable window yet: ${scale} for ${time}`;
+      return `less than one stable window of data: keeping ${scale} for ${time}`;
     case 'last-sandbox':
       return `scaleToZeroGraceMs keeps ${scale} for ${time}`;
     case 'min':

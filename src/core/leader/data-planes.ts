@@ -25,15 +25,15 @@ function admit(s: LeaderState, id: DataPlaneId, incarnation: Incarnation): DataP
   if (node === undefined) {
     node = new DataPlaneNode(id, s.nowMs);
     s.dataPlanes.set(id, node);
-    s.event('data-plane-joined', id, 'heard for the first time in this term');
+    s.event('data-plane-joined', id, 'first report in this term');
   }
   const order = orderIncarnation(incarnation, node.incarnation);
   if (order === 'older') {
-    s.refusedEvent(node, incarnation, 'stale: of an earlier incarnation of this data plane');
+    s.refusedEvent(node, incarnation, 'stale report from an earlier incarnation of this data plane');
     return undefined;
   }
   if (order === 'duplicate') {
-    s.refusedEvent(node, incarnation, 'two processes claim this data-plane id');
+    s.refusedEvent(node, incarnation, 'two processes use this data-plane id');
     return undefined;
   }
   if (order === 'newer') {
@@ -52,7 +52,7 @@ function admit(s: LeaderState, id: DataPlaneId, incarnation: Incarnation): DataP
     node.withdrawing = new Map();
   }
   node.heardMs = s.nowMs;
-  if (!node.live) s.event('data-plane-joined', id, 'heard again');
+  if (!node.live) s.event('data-plane-joined', id, 'reporting again');
   node.live = true;
   return node;
 }
@@ -175,7 +175,7 @@ export function onReport(s: LeaderState, id: DataPlaneId, report: DataPlaneRepor
 function replace(s: LeaderState, sandbox: SandboxId): void {
   const placed = s.placed.get(sandbox);
   if (placed?.state !== 'ready') return;
-  withdraw(s, placed, placed.graceMs, 'a request that was given up still holds it');
+  withdraw(s, placed, placed.graceMs, 'an abandoned request still occupies it');
   s.active.add(placed.revision);
 }
 
@@ -229,7 +229,7 @@ export function checkDataPlanes(s: LeaderState): void {
     if (!node.live || quietMs < s.options.leaseMs) continue;
     rememberServed(s, node);
     node.live = false;
-    s.event('data-plane-gone', node.id, 'its lease ran out');
+    s.event('data-plane-gone', node.id, 'its lease expired');
     for (const uid of node.loads.keys()) observe(s, uid);
     node.loads = new Map();
     dropOwner(s, node);

@@ -71,7 +71,7 @@ export function withdrawUseless(s: LeaderState, node: RevisionNode, leaving: rea
     s,
     useless,
     node.spec.routing.timeoutMs,
-    'it refuses connections or does not answer, and nothing has room beside it',
+    'it is unreachable, and no worker has capacity for a replacement',
   );
   return true;
 }
@@ -86,9 +86,7 @@ export function release(s: LeaderState, node: RevisionNode, leaving: readonly Pl
   const inOrder = [...leaving.filter(isStarting), ...leaving.filter((placed) => !isStarting(placed))];
   for (const placed of inOrder.slice(0, superfluous)) {
     const { id, view } = placed.worker;
-    const why = view.draining
-      ? `worker ${id} is drained`
-      : `it refuses connections or does not answer, and ${id} has it`;
+    const why = view.draining ? `worker ${id} is draining` : `it is unreachable on worker ${id}`;
     withdraw(s, placed, node.spec.routing.timeoutMs, why);
   }
 }
@@ -105,7 +103,7 @@ export function noteDraining(s: LeaderState, node: WorkerNode): void {
   }
   s.draining.delete(node);
   if (node.drainTold === 'draining' && node.state !== 'dead')
-    s.event('draining', node.id, `ended with ${sandboxes(node.placed.size)} left`);
+    s.event('draining', node.id, `drain stopped with ${sandboxes(node.placed.size)} left`);
   node.drainTold = 'nothing';
 }
 
@@ -118,7 +116,7 @@ export function tellDraining(s: LeaderState): void {
       s.event('draining', node.id, `${sandboxes(left)} to move`);
     } else if (isEmpty(node) && node.drainTold !== 'drained') {
       node.drainTold = 'drained';
-      s.event('drained', node.id, 'nothing runs there');
+      s.event('drained', node.id, 'no sandboxes left');
     }
   }
 }
@@ -144,7 +142,7 @@ export function drainOf(s: LeaderState, worker: WorkerId): DrainRow | undefined 
     else if (fn !== undefined) leaving.set(fn, (leaving.get(fn) ?? 0) + 1);
   }
   let moving = 0;
-  const waiting = node.state === 'silent' ? [`${worker} does not report`] : [];
+  const waiting = node.state === 'silent' ? [`${worker} is not reporting`] : [];
   for (const [fn, count] of leaving) {
     moving += Math.min(count, startingElsewhere(fn));
     const line = lineOf(s, fn);
@@ -170,7 +168,7 @@ function startingElsewhere({ placed }: RevisionNode): number {
 function lineOf(s: LeaderState, node: RevisionNode): string | undefined {
   const { obstacle, name } = node;
   if (obstacle?.kind === 'room' || obstacle?.kind === 'move')
-    return `no room elsewhere for ${name} (${obstacle.why})`;
+    return `no capacity on other workers for ${name} (${obstacle.why})`;
   const why = obstacleOf(s, node);
   return why === undefined ? undefined : `${name}: ${why}`;
 }

@@ -71,14 +71,14 @@ export function describeFailures({ startFailures: count, startFailure, wasReady 
   const line = startFailure.split('\n', 1)[0]?.slice(0, LINE_CHARACTERS) ?? '';
   if (wasReady)
     return count <= 1
-      ? `its last sandbox ended by itself (${line})`
-      : `its last ${count} sandboxes ended by themselves (${line})`;
+      ? `its last sandbox exited unexpectedly (${line})`
+      : `its last ${count} sandboxes exited unexpectedly (${line})`;
   return `${count <= 1 ? 'its last start' : `its last ${count} starts`} failed (${line})`;
 }
 
 export function withNextTry(s: LeaderState, node: RevisionNode | undefined, reason: string): string {
   const waitMs = Math.ceil((node?.backoffUntilMs ?? 0) - s.nowMs);
-  return waitMs > 0 ? `${reason}; next try in ${waitMs} ms` : reason;
+  return waitMs > 0 ? `${reason}; retrying in ${waitMs} ms` : reason;
 }
 
 /** It runs again, and may end again. */

@@ -35,7 +35,7 @@ export function makeRoom(s: LeaderState, node: RevisionNode): void {
   if (first === undefined) return;
   const other = s.revisions.get(first.revision);
   if (other !== undefined) other.rolloutFloor = 0;
-  withdraw(s, first, first.graceMs, `nothing has room for revision ${node.revision.number} beside it`);
+  withdraw(s, first, first.graceMs, `its capacity is needed for revision ${node.revision.number}`);
 }
 
 /** The replaced revision must not start sandboxes again in the room that it made. */

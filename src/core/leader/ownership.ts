@@ -21,7 +21,7 @@ export function ensureOwner(s: LeaderState, node: RevisionNode): boolean {
   if (owner === undefined) return false;
   // OW2: their owner has not been heard for a lease, and may still be using them.
   for (const placed of node.placed)
-    withdraw(s, placed, node.spec.routing.timeoutMs, 'nobody claims to own it');
+    withdraw(s, placed, node.spec.routing.timeoutMs, 'no data plane reports owning it');
   appoint(s, owner, node);
   return true;
 }
@@ -97,7 +97,7 @@ export function dropOwner(s: LeaderState, dataPlane: DataPlaneNode): void {
     if (s.writer.owner(id)?.dataPlane !== dataPlane.id) continue;
     s.writer.setOwner(id, undefined);
     for (const placed of node.placed)
-      withdraw(s, placed, spec.routing.timeoutMs, `its owner ${dataPlane.id} is gone`);
+      withdraw(s, placed, spec.routing.timeoutMs, `its owner ${dataPlane.id} is no longer available`);
     s.active.add(id);
   }
 }

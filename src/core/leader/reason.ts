@@ -5,8 +5,8 @@ import type { RevisionNode } from './nodes.ts';
 import type { LeaderState } from './state.ts';
 import type { DecisionView, ScaleView } from './types.ts';
 
-const RECONCILING = 'nothing is scaled down before reconciliation closes';
-const FOLLOWERS = 'it serves until every data plane follows the new routes';
+const RECONCILING = 'no scale-down until the new leader has rebuilt its state';
+const FOLLOWERS = 'serving until every data plane uses the new routes';
 
 /** The decision. */
 export function whyOf(
@@ -18,8 +18,8 @@ export function whyOf(
   if (rolloutFloor > decision.desired && desired === rolloutFloor)
     parts.push(
       revision.number === 1
-        ? `begins with ${rolloutFloor}`
-        : `begins with ${rolloutFloor}, for its share of the traffic`,
+        ? `initial scale ${rolloutFloor}`
+        : `initial scale ${rolloutFloor}, for its share of the traffic`,
     );
   if (obstacle?.kind === 'reconciling') parts.push(RECONCILING);
   if (obstacle?.kind === 'followers') parts.push(FOLLOWERS);
@@ -94,13 +94,13 @@ export function obstacleOf(s: LeaderState, node: RevisionNode): string | undefin
     case 'backoff':
       return withNextTry(s, node, describeFailures(node));
     case 'pace':
-      return `one start per ${s.options.coldStartPaceMs} ms before reconciliation closes`;
+      return `one start per ${s.options.coldStartPaceMs} ms until the new leader has rebuilt its state`;
     case 'workers':
       return 'waiting for the first worker to report';
     case 'owner':
-      return 'waiting for a data plane to own it';
+      return 'waiting for a data plane to take ownership';
     case 'room':
-      return `no worker has room for ${obstacle.missing} more (${obstacle.why})`;
+      return `no worker has capacity for ${obstacle.missing} more (${obstacle.why})`;
     case 'move':
       return noRoomToMove(obstacle.missing, obstacle.why);
     default:
@@ -109,5 +109,5 @@ export function obstacleOf(s: LeaderState, node: RevisionNode): string | undefin
 }
 
 export function noRoomToMove(missing: number, why: string): string {
-  return `no worker has room for ${missing} that ${missing === 1 ? 'is' : 'are'} to be moved (${why})`;
+  return `no worker has capacity for ${missing} that must be moved (${why})`;
 }

@@ -29,7 +29,7 @@ export function close(s: LeaderState): void {
   for (const placed of [...s.placed.values()]) {
     const { worker } = placed;
     if (placed.state === 'unconfirmed' && worker.view.hasInventory) {
-      sweep(s, placed, 'no worker confirmed it');
+      sweep(s, placed, 'no worker reported it');
       swept++;
     } else if (placed.state === 'unconfirmed' && worker.state === 'dead') {
       sweep(s, placed, 'its worker is dead');
@@ -49,7 +49,7 @@ export function close(s: LeaderState): void {
   s.event(
     'reconciled',
     `term ${s.options.fence.term}`,
-    `after ${after} ms, ${s.workers.size} workers, ${swept} swept`,
+    `state rebuilt in ${after} ms (workers: ${s.workers.size}, stale sandboxes removed: ${swept})`,
   );
 }
 

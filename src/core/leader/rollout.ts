@@ -25,7 +25,7 @@ export function putFunction(s: LeaderState, record: FunctionRecord): void {
   const served = before === undefined ? 0 : servedBy(s, before);
   for (const { id } of before?.revisions ?? [])
     if (!record.revisions.some((revision) => revision.id === id))
-      deleteRevision(s, s.revisions.get(id), 'its revision is not kept any more');
+      deleteRevision(s, s.revisions.get(id), 'its revision is no longer retained');
   s.revisions.put(record);
   for (const node of s.revisions.touchedOf(record)) {
     const hadTraffic = node.percent > 0;

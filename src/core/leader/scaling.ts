@@ -101,7 +101,7 @@ function grow(s: LeaderState, node: RevisionNode, wanted: number): void {
     if (typeof placed !== 'string') continue;
     const missing = count - n;
     node.obstacle = { kind: 'room', missing, why: placed };
-    reportNoRoom(s, node, `no worker has room for ${missing} more (${placed})`);
+    reportNoRoom(s, node, `no worker has capacity for ${missing} more (${placed})`);
     makeRoom(s, node);
     return;
   }
@@ -157,7 +157,7 @@ function start(s: LeaderState, node: RevisionNode): Placed | string | undefined 
   }
   s.startsLeft--;
   const placed = isGivingRoom(s, node)
-    ? 'the revision that replaces it needs the room'
+    ? 'its capacity is needed for the revision that replaces it'
     : commandStart(s, node);
   if (typeof placed === 'string') s.unschedulable.add(node.id);
   return placed;
@@ -184,7 +184,7 @@ function commandStart(s: LeaderState, node: RevisionNode): Placed | string {
     owner,
     artifactSources: s.options.artifactSources,
   });
-  if (seq === 0) return `${worker.id} has too many commands waiting`;
+  if (seq === 0) return `${worker.id} has too many pending commands`;
   const { resources } = spec.sandbox;
   const graceMs = spec.routing.timeoutMs;
   const placed = newPlaced({ id: sandbox, revision, worker, state: 'pending', resources, owner, graceMs });

@@ -20,7 +20,7 @@ export function startTrial(s: LeaderState, trial: number, plan: TrialPlan, first
   // The first failure is more useful than "no other worker has room".
   if (first?.failure !== undefined && (typeof worker === 'string' || worker === first.placed.worker))
     return tellFailure(s, first);
-  if (typeof worker === 'string') return fail(`no worker has room for a trial (${worker})`);
+  if (typeof worker === 'string') return fail(`no worker has capacity for a trial (${worker})`);
   const sandbox = s.nextSandboxId(name);
   const placed = newPlaced({
     id: sandbox,
@@ -46,7 +46,7 @@ export function startTrial(s: LeaderState, trial: number, plan: TrialPlan, first
     artifactSources: s.options.artifactSources,
   });
   if (seq === 0 && first?.failure !== undefined) return tellFailure(s, first);
-  if (seq === 0) return fail('the worker has too many commands waiting');
+  if (seq === 0) return fail('the worker has too many pending commands');
   s.addCreated(placed, seq);
   const deadlineMs = first?.deadlineMs ?? s.nowMs + s.options.trialTimeoutMs;
   const isSecond = first !== undefined;

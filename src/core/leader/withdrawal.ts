@@ -26,8 +26,8 @@ export function withdraw(s: LeaderState, placed: Placed, graceMs: number, why: s
 /** Its revision is gone, or is not in the log any more after `recover --force`; or it is a trial that nobody adopted. */
 export function sweepOrphan(s: LeaderState, placed: Placed): boolean {
   if (s.trials.has(placed.id) || s.revisions.has(placed.revision)) return false;
-  withdraw(s, placed, placed.graceMs, 'its revision is gone');
-  s.sandboxEvent('swept', placed, 'its revision is gone');
+  withdraw(s, placed, placed.graceMs, 'its revision no longer exists');
+  s.sandboxEvent('swept', placed, 'its revision no longer exists');
   return true;
 }
 

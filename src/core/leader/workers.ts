@@ -137,13 +137,13 @@ function refuse(s: LeaderState, node: WorkerNode, report: WorkerReport, why: 'ol
   if (why === 'older') {
     // If two processes run under one id, the superseded one must end: it will never get a command.
     reportDuplicate(s, node, refused, incarnation);
-    return s.refusedEvent(node, refused, 'stale: of an earlier incarnation of this worker');
+    return s.refusedEvent(node, refused, 'stale report from an earlier incarnation of this worker');
   }
   if (report.kind !== 'inventory') {
     reportDuplicate(s, node, incarnation, refused);
     reportDuplicate(s, node, refused, incarnation);
   }
-  s.refusedEvent(node, refused, 'two processes claim this worker id');
+  s.refusedEvent(node, refused, 'two processes use this worker id');
 }
 
 function reportDuplicate(
@@ -256,7 +256,7 @@ function adoptStatus(s: LeaderState, node: WorkerNode, placed: Placed, status: S
 }
 
 function gone(s: LeaderState, placed: Placed, status: SandboxStatus | undefined): void {
-  const reason = status?.reason ?? 'it ended unseen';
+  const reason = status?.reason ?? 'it exited between two worker reports';
   const node = s.revisions.get(placed.revision);
   if (placed.state === 'pending' || placed.state === 'starting') {
     const log = status?.log === undefined || status.log === '' ? '' : `: ${status.log}`;
@@ -284,7 +284,7 @@ function reconcileInventory(s: LeaderState, node: WorkerNode): void {
     if (node.view.sandboxes.has(placed.id)) {
       if (node.rechecked.has(placed.id) && placed.state === 'ready') confirm(s, placed);
     } else if (!node.unseen.has(placed)) {
-      vanish(s, placed, 'its worker does not have it');
+      vanish(s, placed, 'its worker no longer reports it');
     }
   }
   node.rechecked.clear();
@@ -335,7 +335,7 @@ export function checkWorkers(s: LeaderState): void {
     s.event(
       'worker-silent',
       node.id,
-      isMassSilence ? 'with more than a third of the fleet' : 'suspicion ran out',
+      isMassSilence ? 'heartbeat timeout on more than a third of the workers' : 'heartbeat timeout',
     );
   }
   const deadAfterMs = isMassSilence ? MASS_SILENCE_INTERVALS * s.options.suspicionMs : 0;
@@ -344,7 +344,7 @@ export function checkWorkers(s: LeaderState): void {
     if (node.state !== 'silent' || quietMsOf(s, node) < deadAfterMs) continue;
     if (dead >= limits.deadSandboxes) break;
     dead += node.placed.size;
-    markDead(s, node, 'silent past its suspicion');
+    markDead(s, node, 'still no heartbeat after the timeout');
   }
 }
 
@@ -361,7 +361,7 @@ export function onWorkerProbed(
     node.unsubscribedMs = undefined;
     return;
   }
-  if (node.unsubscribedMs !== undefined) return markDead(s, node, 'nobody subscribes for it any more');
+  if (node.unsubscribedMs !== undefined) return markDead(s, node, 'it is no longer subscribed on NATS');
   node.unsubscribedMs = s.nowMs;
   node.nextProbeMs = s.nowMs;
   if (!mayProbe(s, node)) return;

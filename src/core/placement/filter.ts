@@ -21,11 +21,11 @@ export interface FitRequest {
 
 /** Bits, so that thousands of workers are filtered without an object each; in the order of the message. */
 const BLOCKERS = [
-  { bit: 1, one: 'does not report', many: 'do not report' },
+  { bit: 1, one: 'is not reporting', many: 'are not reporting' },
   { bit: 2, one: 'cordoned', many: 'cordoned' },
   { bit: 4, one: 'does not match the selector', many: 'do not match the selector' },
   { bit: 64, one: 'cannot isolate functions', many: 'cannot isolate functions' },
-  { bit: 8, one: 'has no slot left', many: 'have no slot left' },
+  { bit: 8, one: 'is at the sandbox limit', many: 'are at the sandbox limit' },
   { bit: 16, one: 'lacks CPU', many: 'lack CPU' },
   { bit: 32, one: 'lacks memory', many: 'lack memory' },
 ] as const;

@@ -281,7 +281,7 @@ export class WorkerCore {
       startStages: [],
     };
     if (this.#sandboxes.size >= this.#options.capacity.sandboxes) {
-      this.#change({ ...status, state: 'gone', reason: 'the worker holds as many sandboxes as it may' });
+      this.#change({ ...status, state: 'gone', reason: 'the worker is at its sandbox limit' });
       return;
     }
     this.#note(status);

@@ -219,7 +219,7 @@ export class H1Connection implements Exchange {
   #onBodyBytes(bytes: Buffer, from: number): void {
     switch (this.#framing.kind) {
       case 'none':
-        throw new ProtocolError('more bytes than declared');
+        throw new ProtocolError('the body is longer than its content-length');
       case 'close':
       case 'tunnel':
         this.#emit(bytes.subarray(from));
@@ -283,7 +283,7 @@ export class H1Connection implements Exchange {
   #onHeadTimeout(): void {
     const handlers = this.#silence();
     this.#giveUp();
-    handlers?.onFailure('timeout', new Error('no response head in time'));
+    handlers?.onFailure('timeout', new Error('timed out waiting for response headers'));
   }
 
   /** EX4: from here on only onDone. With a linger, the sandbox sees our side close and finishes in its own time. */

@@ -76,10 +76,10 @@ export function parseResponseHead(
 
 /** RFC 9110, section 7.8. */
 function checkSwitch(headers: HeaderList, asked: string | undefined): void {
-  if (asked === undefined) throw new ProtocolError('switched protocols unasked');
+  if (asked === undefined) throw new ProtocolError('switched protocols without an upgrade request');
   const told = headers.filter(([name]) => name === 'upgrade').map(([, value]) => value);
   if (told.join().toLowerCase() !== asked.toLowerCase())
-    throw new ProtocolError(`switched to another protocol than ${asked}`);
+    throw new ProtocolError(`switched to a protocol other than ${asked}`);
 }
 
 function frame(
@@ -93,7 +93,7 @@ function frame(
     throw new ProtocolError(`malformed content-length: ${length.slice(0, 40)}`);
   if (encoding !== undefined) {
     if (http10 || encoding !== 'chunked') throw new ProtocolError('unsupported transfer-encoding');
-    if (length !== undefined) throw new ProtocolError('content-length beside transfer-encoding');
+    if (length !== undefined) throw new ProtocolError('both content-length and transfer-encoding');
   }
   if (status === 101) return { kind: 'tunnel' };
   if (method === 'HEAD' || status < 200 || status === 204 || status === 304) return { kind: 'none' };

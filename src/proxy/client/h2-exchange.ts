@@ -106,7 +106,7 @@ export class H2Exchange implements Exchange {
   again(): void {
     this.#disarm();
     this.#phase = 'waiting';
-    if (this.#isRepeated) return this.fail('unsent', new Error('the sandbox takes no calls'));
+    if (this.#isRepeated) return this.fail('unsent', new Error('the sandbox is not accepting calls'));
     this.#isRepeated = true;
     this.#upload?.takeBack();
     this.#onWaiting(this);
@@ -233,7 +233,7 @@ export class H2Exchange implements Exchange {
 
   #onHung(carrier: Carrier, timer: NodeJS.Timeout): void {
     if (this.#timer !== timer) return;
-    this.fail('timeout', new Error('the sandbox does not react'));
+    this.fail('timeout', new Error('the sandbox is not responding'));
     carrier.breakOff();
   }
 
@@ -244,4 +244,4 @@ export class H2Exchange implements Exchange {
 }
 
 const trailersOfReset = (code: number): Trailers =>
-  statusTrailers(statusOfReset(code), 'the function has reset the call');
+  statusTrailers(statusOfReset(code), 'the function reset the stream');

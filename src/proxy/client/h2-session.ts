@@ -24,7 +24,7 @@ const SESSION_MEMORY = 2_048;
 export const MOST_RESETS = 900;
 
 const NO_HTTP2 =
-  'the function does not speak HTTP/2, and gRPC needs it: deploy a program that is a gRPC server without TLS';
+  'the function does not support HTTP/2, which gRPC requires: deploy a program that is a gRPC server without TLS';
 
 export type SessionOptions = Pick<ConnectionOptions, 'names' | 'identity' | 'connectTimeoutMs' | 'idleMs'>;
 
@@ -220,7 +220,7 @@ export class H2Session implements Carrier {
     for (const exchange of waiting) {
       if (phase === 'open') exchange.again();
       else if (phase === 'connecting') exchange.fail(connectFailure(this.#error), this.#error);
-      else if (this.#isLate) exchange.fail('timeout', new Error('the sandbox does not react'));
+      else if (this.#isLate) exchange.fail('timeout', new Error('the sandbox is not responding'));
       else if (this.#socket.bytesRead > this.#bytesBefore) exchange.fail('unsupported', new Error(NO_HTTP2));
       else exchange.fail('unsent', this.#error);
     }

@@ -30,7 +30,7 @@ export function dialTls(
   onOpen: () => void,
 ): Socket {
   if (identity === undefined)
-    return new Socket().destroy(new Error(`${address} needs tls in this data plane's file`));
+    return new Socket().destroy(new Error(`${address} requires tls in this data plane's configuration`));
   const [place = '', sandbox] = address.slice('tls:'.length).split('/');
   const { host, port } = hostAndPort(place);
   const plain = connect({
@@ -47,7 +47,7 @@ export function dialTls(
     socket.write(`${sandbox}\n`);
     readLine(socket, (reason) => {
       if (reason === '') return onOpen();
-      if (reason !== NO_SANDBOX) identity.tell(`the worker at ${place} refuses this data plane: ${reason}`);
+      if (reason !== NO_SANDBOX) identity.tell(`the worker at ${place} rejected this data plane: ${reason}`);
       socket.destroy(
         Object.assign(new Error(reason), { code: reason === OVERLOADED ? 'EAGAIN' : 'ECONNREFUSED' }),
       );

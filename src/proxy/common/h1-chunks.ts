@@ -57,7 +57,7 @@ export class ChunkedDecoder {
         this.#lineBytes = 0;
         return;
       case 'data-cr':
-        if (byte !== CR) throw new ProtocolError('a chunk is not as long as its size');
+        if (byte !== CR) throw new ProtocolError('chunk length does not match its declared size');
         this.#state = 'data-lf';
         return;
       default:
@@ -70,7 +70,7 @@ export class ChunkedDecoder {
     const digit = hexDigit(byte);
     if (digit !== -1) {
       this.#left = this.#left * 16 + digit;
-      if (this.#left > Number.MAX_SAFE_INTEGER) throw new ProtocolError('the size of a chunk is too large');
+      if (this.#left > Number.MAX_SAFE_INTEGER) throw new ProtocolError('chunk size too large');
     } else if (this.#lineBytes === 0) throw new ProtocolError('malformed chunk size');
     else if (byte === CR) this.#state = 'size-lf';
     else if (byte === SEMICOLON) this.#state = 'extension';
@@ -80,7 +80,7 @@ export class ChunkedDecoder {
 
   #countLine(): void {
     if (++this.#lineBytes > MAX_LINE)
-      throw new ProtocolError('the size of a chunk and its extensions are too long', {
+      throw new ProtocolError('chunk size line too long', {
         status: 413,
         reason: 'too-large',
       });

@@ -109,7 +109,7 @@ export class HeadParser {
     this.#size = at + offset;
     if (this.#size > limits.requestHeaderBytes)
       throw new ProtocolError(
-        `the head is larger than ${limits.requestHeaderBytes} bytes`,
+        `the headers are larger than ${limits.requestHeaderBytes} bytes`,
         HEADERS_TOO_LARGE,
       );
     this.#text += bytes.toString('latin1', from, at);

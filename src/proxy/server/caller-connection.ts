@@ -327,7 +327,7 @@ export class CallerConnection implements Carrier {
 
   #onLeft(): void {
     this.#isEnding = true;
-    const error = new Error('the caller left');
+    const error = new Error('the caller disconnected');
     for (const inbound of this.#open.splice(0)) inbound.leave('left', error);
   }
 
@@ -364,13 +364,13 @@ export class CallerConnection implements Carrier {
     const inbound = this.#open.at(-1);
     // The caller cannot get another answer, and the one that has begun cannot be completed.
     if (inbound === undefined || inbound.answer !== undefined) return this.breakOff();
-    inbound.leave('stalled', new Error('the request body made no progress'));
+    inbound.leave('stalled', new Error('timed out reading the request body'));
   }
 
   #onHeadTimeout(): void {
     // Earlier requests are answered, and the connection ends after them.
     if (this.#open.length > 0) this.#last ??= this.#open.at(-1);
-    else this.#onUnreadable(new ProtocolError('the head of the request did not arrive in time', TOO_SLOW));
+    else this.#onUnreadable(new ProtocolError('timed out reading the request headers', TOO_SLOW));
   }
 
   // ---- flow ---------------------------------------------------------------------------------------------------------

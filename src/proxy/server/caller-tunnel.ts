@@ -74,7 +74,7 @@ export class CallerTunnel implements ByteSink {
       this.body.end();
     });
     socket.on('close', () => {
-      if (!this.#hasCallerEnded || !this.#hasSandboxEnded) onLeft(new Error('the caller left'));
+      if (!this.#hasCallerEnded || !this.#hasSandboxEnded) onLeft(new Error('the caller disconnected'));
     });
     this.#outbox.add(this.#head);
     this.#outbox.send();

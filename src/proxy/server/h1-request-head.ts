@@ -60,7 +60,7 @@ export function parseRequestHead({ startLine, headers }: Head): RequestHead {
   if (version === '') throw new ProtocolError('malformed request line');
   if (version.startsWith('2'))
     throw new ProtocolError('HTTP/2 has no request line', { status: 505, reason: 'unsupported' });
-  if (version !== '1.1' && version !== '1.0') throw new ProtocolError(`there is no HTTP/${version}`);
+  if (version !== '1.1' && version !== '1.0') throw new ProtocolError(`HTTP/${version} is not supported`);
   if (!KNOWN.has(method)) throw new ProtocolError('unknown method');
   if (method === 'CONNECT')
     throw new ProtocolError('CONNECT: not supported', { status: 501, reason: 'unsupported' });
@@ -127,7 +127,7 @@ function checkFraming({ length, encoding }: Own, isHttp10: boolean): number | un
   if (encoding !== undefined) {
     if (encoding !== 'chunked') throw new ProtocolError('Transfer-Encoding must be chunked');
     if (isHttp10) throw new ProtocolError('Transfer-Encoding in HTTP/1.0');
-    if (length !== undefined) throw new ProtocolError('Content-Length beside Transfer-Encoding');
+    if (length !== undefined) throw new ProtocolError('both Content-Length and Transfer-Encoding');
   }
   if (length === undefined) return undefined;
   if (!LENGTH.test(length)) throw new ProtocolError('malformed Content-Length');
@@ -172,6 +172,6 @@ function expectsContinue(expect: string, isHttp10: boolean): boolean {
   // RFC 9110, section 10.1.1: HTTP/1.0 has no expectations.
   if (expect === '' || isHttp10) return false;
   if (expect !== '100-continue')
-    throw new ProtocolError('Expect: only 100-continue can be met', { status: 417, reason: 'unsupported' });
+    throw new ProtocolError('Expect: only 100-continue is supported', { status: 417, reason: 'unsupported' });
   return true;
 }

@@ -15,7 +15,7 @@ const NO_BODY: ReadonlySet<number> = new Set([204, 205, 304]);
 const LAST_STATUS = 599;
 
 /** One for all: a new one would note its stack for each request. */
-const CALLER_LEFT = new Error('the caller left');
+const CALLER_LEFT = new Error('the caller disconnected');
 
 export class H2Inbound implements InboundRequest, ByteSink {
   readonly method: string;

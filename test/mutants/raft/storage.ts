@@ -143,7 +143,7 @@ export const storage: readonly Mutant[] = [
     edits: [
       {
         file: LOG_FILE,
-        find: "      this.#failed = new BatonError('io', 'the log store failed and writes nothing more', { cause });\n      throw this.#failed;",
+        find: "      this.#failed = new BatonError('io', 'the log store failed and accepts no more writes', { cause });\n      throw this.#failed;",
         replace: "      throw new BatonError('io', 'the log store failed', { cause });",
       },
       {
@@ -272,7 +272,7 @@ export const storage: readonly Mutant[] = [
     edits: [
       {
         file: LOG_READER,
-        find: "  if (log.commit > base + entries.length) return 'snapshot (the log says that more is committed)';\n",
+        find: "  if (log.commit > base + entries.length) return 'snapshot (committed entries are missing)';\n",
         replace: '',
       },
     ],

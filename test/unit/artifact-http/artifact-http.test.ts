@@ -59,7 +59,10 @@ it('takes no part of an artifact for the whole', async () => {
     response.writeHead(200, { 'content-length': 100 });
     response.write('half', () => response.destroy());
   });
-  await expect(fetched()).rejects.toMatchObject({ code: 'disconnected', message: `no answer from ${base}` });
+  await expect(fetched()).rejects.toMatchObject({
+    code: 'disconnected',
+    message: `no response from ${base}`,
+  });
 });
 
 it('waits no longer for a replica than it is told to', async () => {

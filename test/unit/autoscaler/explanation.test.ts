@@ -18,7 +18,7 @@ describe('the reason of a scale says', () => {
   test('the load, the window and the target', () => {
     const scaled = new Scaled({ target: 100, targetUtilizationPct: 70 });
     over(scaled, 0, 120, 141.5);
-    expect(scaled.reason).toBe('141.5 at once over 60 s needs 3 sandboxes for 70 each');
+    expect(scaled.reason).toBe('average concurrency 141.5 over 60 s, target 70 per sandbox: 3 sandboxes');
   });
 
   test('that it panics, and for how long it will not scale down', () => {
@@ -28,7 +28,7 @@ describe('the reason of a scale says', () => {
     scaled.load(112, 1);
     scaled.at(119.5);
     expect(scaled.reason).toBe(
-      'panic: 30.4 at once needs 31 sandboxes for 1 each; no scale-down for another 41 s',
+      'panic mode: concurrency 30.4, target 1 per sandbox: 31 sandboxes; no scale-down for another 41 s',
     );
   });
 
@@ -46,7 +46,9 @@ describe('the reason of a scale says', () => {
   test('that the activation scale is the smallest', () => {
     const scaled = new Scaled({ activation: 3 });
     over(scaled, 0, 120, 1);
-    expect(scaled.reason).toBe('1 at once over 60 s needs 1 sandbox for 1 each; activation scale 3');
+    expect(scaled.reason).toBe(
+      'average concurrency 1 over 60 s, target 1 per sandbox: 1 sandbox; activation scale 3',
+    );
   });
 
   test('what a delay keeps, and for how long', () => {
@@ -54,7 +56,7 @@ describe('the reason of a scale says', () => {
     over(scaled, 0, 100, 4);
     over(scaled, 100, 150, 2);
     expect(scaled.reason).toBe(
-      '2 at once over 10 s needs 2 sandboxes for 1 each; scaleDownDelayMs keeps 4 for another 257 s',
+      'average concurrency 2 over 10 s, target 1 per sandbox: 2 sandboxes; scaleDownDelayMs keeps 4 for another 257 s',
     );
   });
 
@@ -62,7 +64,7 @@ describe('the reason of a scale says', () => {
     const scaled = new Scaled({}, 100);
     scaled.ready = 7;
     scaled.at(112);
-    expect(scaled.reason).toBe('idle; not watched for a whole stable window yet: 7 for another 48 s');
+    expect(scaled.reason).toBe('idle; less than one stable window of data: keeping 7 for another 48 s');
   });
 
   test('how long the last sandbox stays', () => {
@@ -78,6 +80,6 @@ describe('the reason of a scale says', () => {
     scaled.at(100);
     expect(scaled.reason).toBe('idle; min 2');
     over(scaled, 101, 300, 7);
-    expect(scaled.reason).toBe('7 at once over 60 s needs 7 sandboxes for 1 each; max 5');
+    expect(scaled.reason).toBe('average concurrency 7 over 60 s, target 1 per sandbox: 7 sandboxes; max 5');
   });
 });

@@ -142,7 +142,7 @@ describe('a concurrency limit', () => {
     scaled.load(120, 11);
     expect(scaled.at(120)).toBe(11);
     expect(scaled.reason).toBe(
-      'panic: 11 at once needs 11 sandboxes for 1 each; no scale-down for another 60 s',
+      'panic mode: concurrency 11, target 1 per sandbox: 11 sandboxes; no scale-down for another 60 s',
     );
   });
 

@@ -27,6 +27,13 @@ describe('a log', () => {
     expect(new ProcessLog(path).read().map(({ message }) => message)).toEqual(['after']);
   });
 
+  it('of release 8021aab is read in the current wording', () => {
+    const path = join(folder, 'old');
+    appendFileSync(path, '{"msg":"command obeyed"}\n{"msg":"sandbox is up"}\n');
+    const messages = new ProcessLog(path).read().map(({ message }) => message);
+    expect(messages).toEqual(['command accepted', 'sandbox ready']);
+  });
+
   it('is read whole, however much was written', () => {
     const path = join(folder, 'long');
     const line = `${JSON.stringify({ msg: 'x'.repeat(1_000) })}\n`;
@@ -41,8 +48,8 @@ describe('a worker', () => {
     message,
     fields,
   });
-  const starts = (sandbox: string): LogLine => line('sandbox starts', { sandbox, function: 'f' });
-  const up = (sandbox: string): LogLine => line('sandbox is up', { sandbox });
+  const starts = (sandbox: string): LogLine => line('starting sandbox', { sandbox, function: 'f' });
+  const up = (sandbox: string): LogLine => line('sandbox ready', { sandbox });
 
   it('has what it started and what has not ended', () => {
     const record = new WorkerRecord();
@@ -52,7 +59,7 @@ describe('a worker', () => {
       'b ready',
       'c starting',
     ]);
-    record.hear(line('sandbox is gone', { sandbox: 'b', reason: 'killed' }));
+    record.hear(line('sandbox exited', { sandbox: 'b', reason: 'killed' }));
     expect(record.ready.map(({ id }) => id)).toEqual(['a']);
     expect(record.ends).toEqual([{ id: 'b', reason: 'killed' }]);
     expect(record.starts).toEqual(new Map([['f', 3]]));
@@ -61,8 +68,8 @@ describe('a worker', () => {
   it('has what it drains, but does not offer it', () => {
     const record = new WorkerRecord();
     for (const heard of [starts('a'), up('a'), starts('b'), up('b')]) record.hear(heard);
-    record.hear(line('command obeyed', { command: 'drain', sandbox: 'a' }));
-    record.hear(line('command obeyed', { command: 'adopt', sandbox: 'b' }));
+    record.hear(line('command accepted', { command: 'drain', sandbox: 'a' }));
+    record.hear(line('command accepted', { command: 'adopt', sandbox: 'b' }));
     expect(record.ready.map(({ id }) => id)).toEqual(['b']);
     expect(record.sandboxes).toHaveLength(2);
   });
@@ -80,7 +87,7 @@ describe('a worker', () => {
   it('ends a sandbox once, and none that it never had', () => {
     const record = new WorkerRecord();
     record.hear(starts('a'));
-    for (const sandbox of ['a', 'a', 'z']) record.hear(line('sandbox is gone', { sandbox }));
+    for (const sandbox of ['a', 'a', 'z']) record.hear(line('sandbox exited', { sandbox }));
     expect(record.ends).toHaveLength(1);
   });
 });

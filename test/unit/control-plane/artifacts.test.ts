@@ -52,7 +52,8 @@ const peers: ArtifactPeers = {
 
 function reach(http: string): Replica {
   const replica = replicas.get(http);
-  if (replica === undefined || down.has(http)) throw new BatonError('disconnected', `no answer from ${http}`);
+  if (replica === undefined || down.has(http))
+    throw new BatonError('disconnected', `no response from ${http}`);
   return replica;
 }
 
@@ -222,7 +223,7 @@ it('goes on at the next sweep where it could not read its folder, and removes no
   });
   await pass(10 * MINUTE_MS);
   expect(logged).toEqual([
-    { fields: { error: expect.stringContaining('too many') }, message: 'artifacts not swept' },
+    { fields: { error: expect.stringContaining('too many') }, message: 'cannot remove unused artifacts' },
   ]);
   list.mockRestore();
   named.add(ARTIFACT);
@@ -255,10 +256,12 @@ it('tells a member that refuses from one that is silent, and logs the refusal wh
   rmSync(join(directory, 'r2'), { recursive: true });
   await expect(leader().artifacts.replicate(ARTIFACT, 'http://r1')).rejects.toMatchObject({
     code: 'no-quorum',
-    message: expect.stringMatching(/r2 says "the artifact was not stored.*no answer from r3$/) as string,
+    message: expect.stringMatching(
+      /r2 returned "the artifact was not stored.*no response from r3$/,
+    ) as string,
     fields: { missing: ['r3'] },
   });
-  expect(logged).toMatchObject([{ fields: { digest: ARTIFACT }, message: 'artifact not stored' }]);
+  expect(logged).toMatchObject([{ fields: { digest: ARTIFACT }, message: 'cannot store artifact' }]);
 });
 
 /** Sweep by sweep, each to its end: a replica's sweep ends by setting the timer of its next. */

@@ -21,7 +21,7 @@ function setting(stage: Stage, meanwhile: () => void = () => undefined): Setting
     leads: true,
     cordons: new Cordons({
       leader: () => {
-        if (!made.leads) throw new BatonError('not-leader', 'this replica does not lead');
+        if (!made.leads) throw new BatonError('not-leader', 'this replica is not the leader');
         return stage.leader;
       },
       now: () => stage.nowMs,
@@ -62,7 +62,7 @@ describe('before reconciliation has closed', () => {
     const { stage, cordons } = setting(deaf());
     await expect(cordons.set(W1, ON)).rejects.toMatchObject({
       code: 'not-synced',
-      message: 'this leader has not heard of worker w1 yet',
+      message: 'the leader has no report from worker w1 yet',
     });
     expect(stage.nowMs).toBe(2_000);
     expect(cordons.drainOf(W1)).toMatchObject({ phase: 'reconciling', left: 0 });

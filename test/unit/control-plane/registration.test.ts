@@ -118,7 +118,7 @@ describe('a request that was refused before its proposal', () => {
     // What waited in a follower since the client gave up on it, with a trial and as if the client had not wanted one.
     for (const trial of [true, false]) {
       const error = await refusal(leader().put({ ...conditional, trial }));
-      expect([error.code, error.message]).toEqual(['conflict', expect.stringContaining('refused before')]);
+      expect([error.code, error.message]).toEqual(['conflict', expect.stringContaining('already rejected')]);
     }
     expect(await registered()).toEqual({ version: '1', generation: 1 });
   });

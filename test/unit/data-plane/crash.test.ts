@@ -91,8 +91,8 @@ it('a call that a crash ends says why the sandbox ended, or soon that the connec
     await plane.pass(why === undefined ? REASON_MS : 10);
   }
   expect(answers.map((answer) => answer['grpc-message'])).toEqual([
-    'the sandbox ended before it answered: memoryLimitMiB is 300',
-    'the connection to the sandbox was lost before it answered',
+    'the sandbox exited before it responded: memoryLimitMiB is 300',
+    'the connection to the sandbox was lost before it responded',
   ]);
 });
 

@@ -58,10 +58,10 @@ describe('a worker that is drained', () => {
     stage.catchUp(w2);
     stage.run(100);
     expect(eventsOf(stage, 'draining')).toEqual(['w1: 2 sandboxes to move']);
-    expect(eventsOf(stage, 'drained')).toEqual(['w1: nothing runs there']);
+    expect(eventsOf(stage, 'drained')).toEqual(['w1: no sandboxes left']);
     expect(eventsOf(stage, 'withdrawn')).toEqual([
-      expect.stringContaining('worker w1 is drained'),
-      expect.stringContaining('worker w1 is drained'),
+      expect.stringContaining('worker w1 is draining'),
+      expect.stringContaining('worker w1 is draining'),
     ]);
   });
 
@@ -85,14 +85,14 @@ describe('a worker that is drained', () => {
     stage.drain('w1');
     stage.catchUp(w2);
     stage.run(1_000);
-    const why = '0 of 2 workers: 1 cordoned, 1 has no slot left';
+    const why = '0 of 2 workers: 1 cordoned, 1 is at the sandbox limit';
     expect(stage.spread()).toEqual({ w1: 1, w2: 1 });
     expect(drainOf(stage)).toMatchObject({
       phase: 'draining',
       left: 1,
-      waiting: [`no room elsewhere for hello (${why})`],
+      waiting: [`no capacity on other workers for hello (${why})`],
     });
-    const said = `no worker has room for 1 that is to be moved (${why})`;
+    const said = `no worker has capacity for 1 that must be moved (${why})`;
     expect(stage.reason()).toContain(said);
     expect(eventsOf(stage, 'no-capacity')).toEqual([`hello: ${said}`]);
     stage.worker('w3');
@@ -207,7 +207,7 @@ describe('a worker that is drained', () => {
     expect(stage.spread()).toEqual({ w1: 2, w2: 0 });
     expect(eventsOf(stage, 'draining')).toEqual([
       'w1: 2 sandboxes to move',
-      'w1: ended with 2 sandboxes left',
+      'w1: drain stopped with 2 sandboxes left',
     ]);
     expect(stage.leader.workers()[0]).toMatchObject({ cordoned: on, draining: false });
   });

@@ -38,8 +38,10 @@ describe('a leader says', () => {
     stage.delete('hello');
     stage.failover();
     stage.reconciled();
-    expect(said(stage, 'swept')).toEqual(['hello-1-1-1: its revision is gone']);
-    expect(said(stage, 'reconciled').at(-1)).toBe('term 2: after N ms, 1 workers, 1 swept');
+    expect(said(stage, 'swept')).toEqual(['hello-1-1-1: its revision no longer exists']);
+    expect(said(stage, 'reconciled').at(-1)).toBe(
+      'term 2: state rebuilt in N ms (workers: 1, stale sandboxes removed: 1)',
+    );
   });
 
   it('that there is no room when it begins, not each time it looks', () => {
@@ -66,6 +68,6 @@ describe('a leader says', () => {
         stage.nowMs,
       );
     stage.run(100);
-    expect(said(stage, 'refused')).toEqual(['w1: stale: of an earlier incarnation of this worker']);
+    expect(said(stage, 'refused')).toEqual(['w1: stale report from an earlier incarnation of this worker']);
   });
 });

@@ -71,7 +71,7 @@ describe('a leader places', () => {
     stage.run(100);
     stage.put('hello', 4);
     stage.run(1_000);
-    const why = 'no worker has room for 2 more (0 of 3 workers: 1 cordoned, 2 lack memory)';
+    const why = 'no worker has capacity for 2 more (0 of 3 workers: 1 cordoned, 2 lack memory)';
     expect(stage.spread()).toEqual({ w1: 0, w2: 2, w3: 0 });
     expect(stage.reason()).toContain(why);
     expect(stage.events).toContainEqual(
@@ -109,7 +109,7 @@ describe('a leader places', () => {
         kind: 'trial',
         result: expect.objectContaining({
           reason: 'no-capacity',
-          message: 'no worker has room for a trial (0 of 1 workers: 1 does not match the selector)',
+          message: 'no worker has capacity for a trial (0 of 1 workers: 1 does not match the selector)',
         }) as object,
       }),
     );

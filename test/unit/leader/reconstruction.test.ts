@@ -91,7 +91,7 @@ describe('a reconstruction', () => {
     stage.run(SUSPICION_MS - 200);
     expect(stage.reason()).toMatch(AWAITS_WORKERS);
     stage.run(400);
-    expect(stage.reason()).toContain('no worker has room for 1 more (0 of 0 workers)');
+    expect(stage.reason()).toContain('no worker has capacity for 1 more (0 of 0 workers)');
   });
 
   it('does not close over nothing when the term began without a connection: whoever is there could not say so', () => {

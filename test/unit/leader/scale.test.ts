@@ -80,14 +80,16 @@ describe('the scale of a function', () => {
     expect(desired).toBe(1);
     expect(decision?.bound).toMatchObject({ kind: 'watching', scale: 1 });
     expect(decision?.bound?.leftMs).toBeGreaterThan(0);
-    expect(decision?.bound?.text).toMatch(/^not watched for a whole stable window yet: 1 for another \d+ s$/);
+    expect(decision?.bound?.text).toMatch(
+      /^less than one stable window of data: keeping 1 for another \d+ s$/,
+    );
   });
 
   it('is not reached where no worker has room', () => {
     const { stage, revision } = asked(0, 20);
     const { ready, desired, waitingFor } = scaleOf(stage, revision);
     expect(ready).toBeLessThan(desired);
-    expect(waitingFor).toEqual([expect.stringMatching(/^no worker has room for \d+ more/)]);
+    expect(waitingFor).toEqual([expect.stringMatching(/^no worker has capacity for \d+ more/)]);
   });
 
   it('says when it was looked at last, and when it changed', () => {

@@ -93,7 +93,7 @@ describe('a snapshot', () => {
     const all = filesOf(directory);
     expect(await open(all)).toBe('term 1 vote a, snapshot 2@1, no entries');
     expect(await open(having(all, 'snapshot', undefined))).toBe(
-      'damaged: snapshot (the log says that more is committed)',
+      'damaged: snapshot (committed entries are missing)',
     );
   });
 

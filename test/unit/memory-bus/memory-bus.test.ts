@@ -87,7 +87,7 @@ describe('a message', () => {
     const heard = listen(bus, 'a');
     bus.publish('a', bytes('x'));
     clock.settle();
-    expect([heard, logged]).toEqual([['a=x'], ['a bus handler failed']]);
+    expect([heard, logged]).toEqual([['a=x'], ['a message handler failed']]);
   });
 
   it('may be as large as the limit and not larger', () => {

@@ -173,7 +173,7 @@ describe('when nothing fits, the causes are counted', () => {
       }),
     ];
     expect(explainNoRoom(workers, request({ selector: [{ name: 'disk', value: 'ssd' }] }))).toBe(
-      '0 of 4 workers: 2 do not report, 1 does not match the selector, 1 has no slot left',
+      '0 of 4 workers: 2 are not reporting, 1 does not match the selector, 1 is at the sandbox limit',
     );
   });
 

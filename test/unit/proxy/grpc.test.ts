@@ -233,7 +233,7 @@ it('interim answers and the trailers of a request are passed on', async () => {
   server.close();
 });
 
-it('a function that does not speak HTTP/2 is called by HTTP/1.1, and a gRPC call says what is missing', async () => {
+it('a function that does not support HTTP/2 is called by HTTP/1.1, and a gRPC call says what is missing', async () => {
   const versions: string[] = [];
   const server = createServer((request, response) => {
     versions.push(`${request.httpVersion} ${request.headers['content-type']}`);
@@ -242,7 +242,7 @@ it('a function that does not speak HTTP/2 is called by HTTP/1.1, and a gRPC call
   const port = await planeOf(await listen(server));
   const { code, details, metadata } = await ask(antClient(port), 'hi');
   expect(code).toBe(status.UNIMPLEMENTED);
-  expect(details).toContain('does not speak HTTP/2');
+  expect(details).toContain('does not support HTTP/2');
   expect(metadata).toMatchObject({ 'x-baton-error': 'unsupported', 'x-call-id': expect.any(String) });
 
   const session = connect(`http://127.0.0.1:${port}`);
@@ -259,6 +259,6 @@ it('a function that does not speak HTTP/2 is called by HTTP/1.1, and a gRPC call
 it('a name that no function can have is unimplemented', async () => {
   const port = await planeOf(await serveAnt({}));
   const { code, details, metadata } = await ask(antClient(port, 'a_b.baton.localhost'), 'hi');
-  expect([code, details]).toEqual([status.UNIMPLEMENTED, `"a_b" cannot be a function's name`]);
+  expect([code, details]).toEqual([status.UNIMPLEMENTED, `"a_b" is not a valid function name`]);
   expect(metadata['x-call-id']).toEqual(expect.any(String));
 });

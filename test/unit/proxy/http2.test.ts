@@ -361,6 +361,8 @@ it('each name has its certificate, and new files are taken up', async () => {
 
 it('a file that is no certificate is named', () => {
   const { key } = files('a.example');
-  expect(() => new Certificates([{ cert: key, key }], quiet)).toThrow('are no certificate with its key');
+  expect(() => new Certificates([{ cert: key, key }], quiet)).toThrow(
+    'are not a certificate and its private key',
+  );
   expect(() => new Certificates([{ cert: '/nowhere.pem', key }], quiet)).toThrow('cannot read /nowhere.pem');
 });

@@ -6,8 +6,8 @@ import { livePlane } from './live-plane.ts';
 
 const OK = 'HTTP/1.1 200 OK\r\n';
 const CHUNKED = `${OK}transfer-encoding: chunked\r\n\r\n`;
-const bad = (why: string): string => `502 bad-response: the sandbox did not answer in valid HTTP: ${why}`;
-const LOST = '502 sandbox-crashed: the connection to the sandbox was lost before it answered';
+const bad = (why: string): string => `502 bad-response: the sandbox sent an invalid HTTP response: ${why}`;
+const LOST = '502 sandbox-crashed: the connection to the sandbox was lost before it responded';
 /** The answer had begun when the fault came, so nothing but the end of the connection can tell of it. */
 const CUT = 'cut off';
 
@@ -38,7 +38,11 @@ const CASES: readonly (readonly [title: string, answer: string, caller: string])
   ['another protocol', 'SSH-2.0-OpenSSH_9.2\r\n\r\n', bad('malformed status line')],
   ['HTTP/2', 'HTTP/2 200\r\n\r\n', bad('malformed status line')],
   ['a status of two digits', 'HTTP/1.1 20 OK\r\n\r\n', bad('malformed status line')],
-  ['switched protocols', 'HTTP/1.1 101 Switching Protocols\r\n\r\n', bad('switched protocols unasked')],
+  [
+    'switched protocols',
+    'HTTP/1.1 101 Switching Protocols\r\n\r\n',
+    bad('switched protocols without an upgrade request'),
+  ],
   [
     'lines that end in line feeds',
     'HTTP/1.1 200 OK\ncontent-length: 0\n\n',
@@ -53,7 +57,7 @@ const CASES: readonly (readonly [title: string, answer: string, caller: string])
   [
     'a length and the chunked coding',
     `${OK}content-length: 1\r\ntransfer-encoding: chunked\r\n\r\n0\r\n\r\n`,
-    bad('content-length beside transfer-encoding'),
+    bad('both content-length and transfer-encoding'),
   ],
   ['another coding', `${OK}transfer-encoding: gzip\r\n\r\nabc`, bad('unsupported transfer-encoding')],
   [
@@ -65,7 +69,7 @@ const CASES: readonly (readonly [title: string, answer: string, caller: string])
   [
     'headers that are too large',
     `${OK}x: ${'y'.repeat(32_768)}\r\n\r\n`,
-    bad('the head is larger than 32768 bytes'),
+    bad('the headers are larger than 32768 bytes'),
   ],
   ['nothing', '', LOST],
   ['an end within the head', OK, LOST],

@@ -57,19 +57,19 @@ const LENGTHS: readonly RawCase[] = [
     'a length and the chunked coding',
     post('0\r\n\r\n', 'content-length: 5', 'transfer-encoding: chunked'),
     '',
-    '400 Content-Length beside Transfer-Encoding',
+    '400 both Content-Length and Transfer-Encoding',
   ],
   [
     'the chunked coding and a length',
     post('0\r\n\r\n', 'transfer-encoding: chunked', 'content-length: 5'),
     '',
-    '400 Content-Length beside Transfer-Encoding',
+    '400 both Content-Length and Transfer-Encoding',
   ],
   [
     'a length of 0 and the chunked coding',
     post('0\r\n\r\n', 'content-length: 0', 'transfer-encoding: chunked'),
     '',
-    '400 Content-Length beside Transfer-Encoding',
+    '400 both Content-Length and Transfer-Encoding',
   ],
 ];
 
@@ -205,14 +205,9 @@ const CHUNKS: readonly RawCase[] = [
     'an extension that is too long',
     chunked(`3;${'a'.repeat(16_384)}\r\nabc\r\n0\r\n\r\n`),
     '',
-    '413 the size of a chunk and its extensions are too long',
+    '413 chunk size line too long',
   ],
-  [
-    'zeros before a size that do not end',
-    chunked('0'.repeat(16_385)),
-    '',
-    '413 the size of a chunk and its extensions are too long',
-  ],
+  ['zeros before a size that do not end', chunked('0'.repeat(16_385)), '', '413 chunk size line too long'],
   ['no size', chunked('\r\nabc\r\n0\r\n\r\n'), '', '400 malformed chunk size'],
   ['a size with a space behind it', chunked('3 \r\nabc\r\n0\r\n\r\n'), '', '400 malformed chunk size'],
   ['a size with a space before it', chunked(' 3\r\nabc\r\n0\r\n\r\n'), '', '400 malformed chunk size'],
@@ -225,7 +220,7 @@ const CHUNKS: readonly RawCase[] = [
     'a size that no number can hold',
     chunked('10000000000000003\r\nabc\r\n0\r\n\r\n'),
     '',
-    '400 the size of a chunk is too large',
+    '400 chunk size too large',
   ],
   ['a size that ends in a line feed', chunked('3\nabc\r\n0\r\n\r\n'), '', '400 malformed chunk size'],
   [
@@ -238,19 +233,19 @@ const CHUNKS: readonly RawCase[] = [
     'a chunk that is longer than its size',
     chunked('3\r\nabcd\r\n0\r\n\r\n'),
     '',
-    '400 a chunk is not as long as its size',
+    '400 chunk length does not match its declared size',
   ],
   [
     'a chunk that is shorter than its size',
     chunked('4\r\nabc\r\n0\r\n\r\n'),
     '',
-    '400 a chunk is not as long as its size',
+    '400 chunk length does not match its declared size',
   ],
   [
     'a chunk that ends in a line feed',
     chunked('3\r\nabc\n0\r\n\r\n'),
     '',
-    '400 a chunk is not as long as its size',
+    '400 chunk length does not match its declared size',
   ],
   [
     'a chunk that ends in a carriage return',
@@ -296,7 +291,7 @@ const CHUNKS: readonly RawCase[] = [
     'trailers that are too large',
     chunked(`0\r\nx: ${'a'.repeat(32_768)}\r\n\r\n`),
     '',
-    '431 the head is larger than 32768 bytes',
+    '431 the headers are larger than 32768 bytes',
   ],
 ];
 
@@ -339,7 +334,7 @@ const CONNECTIONS: readonly RawCase[] = [
     '200',
   ],
   ['100-continue without a body', get('expect: 100-continue'), 'GET /, next', '200'],
-  ['another expectation', get('expect: the-unexpected'), '', '417 Expect: only 100-continue can be met'],
+  ['another expectation', get('expect: the-unexpected'), '', '417 Expect: only 100-continue is supported'],
   ['an expectation in HTTP/1.0', head('GET / HTTP/1.0', 'expect: the-unexpected'), 'GET /', '200'],
   ['HEAD', head('HEAD / HTTP/1.1'), 'HEAD /, next', '200'],
 ];

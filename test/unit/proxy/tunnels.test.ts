@@ -213,7 +213,7 @@ describe('another protocol', () => {
     [
       'than asked for is a bad answer',
       SWITCH.replace('thing/1', 'h2c'),
-      /^HTTP\/1\.1 502 .*switched to another protocol than Thing\/1/s,
+      /^HTTP\/1\.1 502 .*switched to a protocol other than Thing\/1/s,
     ],
     [
       'without its name is a bad answer',

@@ -65,9 +65,9 @@ describe('a process does not start with', async () => {
     [
       'one of another authority',
       { ...foreign, ca: good.ca },
-      /"r1", valid until \d{4}-.* UTC, is from another authority, "theirs"$/,
+      /"r1", valid until \d{4}-.* UTC, was issued by an untrusted CA, "theirs"$/,
     ],
-    ['another key', { ...good, key: foreign.key }, 'are no certificate with its key'],
+    ['another key', { ...good, key: foreign.key }, 'are not a certificate and its private key'],
     ['no authority', { ...good, ca: good.key }, 'tls.key: not a PEM file of certificates'],
     ['no root', { ...good, ca: good.cert }, 'the root certificate is missing'],
     ['another role than others demand', await ours.files(holder('w1', 'worker')), 'does not have OU=replica'],
@@ -90,7 +90,7 @@ it.each([
     await issue(ours, R1, LONG_AGO_MS),
     `refused the server at 127.0.0.1: the certificate "r1" expired on ${EXPIRED_ON}`,
   ],
-  ['from another authority', await issue(theirs, R1), 'UTC, is from another authority, "theirs"'],
+  ['from another authority', await issue(theirs, R1), 'UTC, was issued by an untrusted CA, "theirs"'],
   [
     'for another host',
     await issue(ours, holder('r1', 'replica', ['localhost'])),
@@ -112,7 +112,7 @@ it.each([
 
 it.each([
   ['no certificate', {}, 'a client certificate is required'],
-  ['one of another authority', await issue(theirs, R1), 'is from another authority'],
+  ['one of another authority', await issue(theirs, R1), 'was issued by an untrusted CA'],
 ])('a client with %s gains nothing by resuming its session', async (_what, pem, line) => {
   const options = { ...pem, ca: ours.cert, host: '127.0.0.1', port: await serving(await ours.identity(R1)) };
   const [session] = await once(connectTls(options).resume(), 'session');
@@ -129,11 +129,13 @@ it('takes up another authority without a restart, and keeps its certificate whil
   const [before, after] = [await ours.identity(R1), await theirs.identity(R1)];
   const next = await issue(theirs, R1);
   writeFileSync(files.key, next.key);
-  await expect.poll(() => lines.join(), SOON).toContain('the present certificates stay in use');
+  await expect
+    .poll(() => lines.join(), SOON)
+    .toContain('cannot reload certificates; keeping the current ones');
   expect(await ask(before, port)).toBe('served');
   writeCertificate(dirname(files.cert), theirs.cert, next);
   await expect.poll(() => ask(after, port), SOON).toBe('served');
-  await expect(ask(before, port)).rejects.toThrow('another authority');
+  await expect(ask(before, port)).rejects.toThrow('untrusted CA');
 });
 
 it('warns of a certificate in its last 30 days', async () => {
@@ -164,7 +166,7 @@ it('keeps a valid certificate for callers when an expired one comes', async () =
   writeCertificate(dirname(files.cert), ours.cert, await issue(ours, R1, LONG_AGO_MS));
   await expect
     .poll(() => lines.join(), SOON)
-    .toContain(`stay in use: the certificate "r1" expired on ${EXPIRED_ON}`);
+    .toContain(`keeping the current ones: the certificate "r1" expired on ${EXPIRED_ON}`);
 });
 
 it('holders of two authorities understand each other while one replaces the other', async () => {

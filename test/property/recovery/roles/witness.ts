@@ -54,7 +54,7 @@ export class Witness {
     };
     world.onRefused = (dataPlane, address) => this.#refused.add(`${address} from ${dataPlane}`);
     world.onDetail = (id, fields, message) => {
-      if (message === 'command obeyed') this.#onObeyed(id, fields);
+      if (message === 'command accepted') this.#onObeyed(id, fields);
     };
   }
 
