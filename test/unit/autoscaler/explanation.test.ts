@@ -36,7 +36,7 @@ describe('the reason of a scale says', () => {
     const up = new Scaled({ maxScaleUpRate: 2 });
     up.load(100, 5);
     up.at(100);
-    expect(up.reason).toMatch(/needs 5 sandboxes .*; maxScaleUpRate allows 2 for now$/);
+    expect(up.reason).toMatch(/per sandbox: 5 sandboxes; .*; maxScaleUpRate allows 2 for now$/);
     const down = new Scaled({ maxScaleDownRate: 1.1 });
     down.ready = 100;
     down.at(61);

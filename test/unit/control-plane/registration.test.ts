@@ -184,7 +184,7 @@ it('is refused with the code on which callers try again while leadership is hand
     ended(old.delete(request('1', 'a').name, { base: 0, nonce: 'a' }, undefined)),
   ).rejects.toMatchObject({
     code: 'not-leader',
-    message: expect.stringContaining('handing') as string,
+    message: expect.stringContaining('transferring') as string,
   });
   await ended(handedOver);
   const replica = world.replicas.find((one) => one !== world.leader());

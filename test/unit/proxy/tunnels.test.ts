@@ -218,7 +218,7 @@ describe('another protocol', () => {
     [
       'without its name is a bad answer',
       SWITCH.replace('upgrade: thing/1\r\n', ''),
-      /^HTTP\/1\.1 502 .*switched to another protocol/s,
+      /^HTTP\/1\.1 502 .*switched to a protocol other/s,
     ],
   ])('%s', async (_title, answer, told) => {
     const caller = call(owner, `${ASK}GET /next HTTP/1.1\r\nhost: ant\r\n\r\n`);
