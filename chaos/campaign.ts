@@ -11,7 +11,7 @@ import type { Scenario } from './scenario.ts';
 const MS_PER_MINUTE = 60_000;
 /** The code is not committed (cluster/commit.ts). */
 const UNKNOWN_CODE = 'unknown';
-const RESUME = 'the same again with --resume plays what is missing';
+const RESUME = 'repeat the command with --resume to run the rest';
 
 export interface Planned {
   readonly scenario: Scenario;
@@ -66,16 +66,17 @@ export async function campaign(
     if (directory !== undefined) demandUnused(directory);
   }
   if (due.length < plan.length)
-    world.say(`${plan.length - due.length} of ${plan.length} runs were good before`);
-  if (results.outdated > 0) world.say(`${results.outdated} runs were good on other code: played again`);
+    world.say(`${plan.length - due.length} of ${plan.length} runs passed earlier`);
+  if (results.outdated > 0)
+    world.say(`${results.outdated} runs passed on different code and will be repeated`);
   if (due.length === 0) {
     // The sums cover the runs of this command, the page all runs of the file.
     results.write();
     world.onRow(results);
   } else {
-    await prepared('nothing can be played', world.prepare, world);
+    await prepared('no scenario can run', world.prepare, world);
     for (const { name, prepare } of new Set(due.map(({ scenario }) => scenario)))
-      if (prepare !== undefined) await prepared(`${name} cannot be played`, prepare, world);
+      if (prepare !== undefined) await prepared(`${name} cannot run`, prepare, world);
   }
   for (const planned of due) {
     const { progress } = world;
@@ -99,7 +100,7 @@ async function prepared(
 ): Promise<void> {
   const over = new AbortController();
   const interrupted = new Promise<never>((_, reject) => {
-    const stop = (): void => reject(new BatonError('canceled', 'interrupted before anything was played'));
+    const stop = (): void => reject(new BatonError('canceled', 'interrupted before the first run'));
     if (signal.aborted) stop();
     signal.addEventListener('abort', stop, { once: true, signal: over.signal });
   });
@@ -138,7 +139,7 @@ async function playOne(
     progress.end();
     for (const line of tellRun(result, isMany)) say(line);
     const isUnchanged = world.isUnchanged();
-    if (!isUnchanged) say('  the sources are not what they were at the beginning: --resume plays it again');
+    if (!isUnchanged) say('  the source code changed during the campaign; --resume repeats this run');
     const commit = isUnchanged ? world.commit : UNKNOWN_CODE;
     return rowOf(result, command, commit, drawPictures(result, options, say));
   } catch (error) {
@@ -148,7 +149,7 @@ async function playOne(
       throw new BatonError('canceled', error.message, json === undefined ? {} : { hint: RESUME });
     const hint = isBatonError(error) && error.hint !== undefined ? ` — ${error.hint}` : '';
     const what = `${explain(error)}${hint}`;
-    say(`✗ ${scenario.name} ${seed}: the run broke: ${what}`);
+    say(`✗ ${scenario.name} ${seed}: the run aborted: ${what}`);
     const wallSeconds = Math.round((performance.now() - beganMs) / 100) / 10;
     const verdicts = { run: { ok: false, what } };
     return {
@@ -228,7 +229,7 @@ function tellRun({ scenario, seed, ok, ...result }: RunResult, isMany: boolean):
 
 function tellAll(plan: readonly Planned[], results: Results, { say }: CampaignWorld): void {
   const failed = plan.filter(({ command }) => !results.isGood(command));
-  say(`${plan.length - failed.length} of ${plan.length} runs good`);
+  say(`${plan.length - failed.length} of ${plan.length} runs passed`);
   for (const { command } of failed) say(`✗ ${command}`);
 }
 
@@ -243,7 +244,7 @@ function drawPictures(
   return [...pictures].map(([name, svg]) => {
     const path = join(folder, `chaos-${scenario}-${seed}-${name}.svg`);
     writeFileSync(path, svg);
-    say(`drawn in ${path}`);
+    say(`diagram written to ${path}`);
     return path;
   });
 }

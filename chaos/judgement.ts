@@ -60,7 +60,7 @@ async function ask(play: Play, end: PlayEnd): Promise<Answers> {
   await play.caller.close();
   const registry = await play.clients?.judge(`seed ${play.world.options.seed}`, (line) => play.say(line));
   const hash = await equalHashes(stage);
-  play.say('is everything given back?');
+  play.say('checking for resource leaks');
   const res = await resources(play);
   const usage = play.usage();
   await play.stop();
@@ -83,10 +83,10 @@ async function ask(play: Play, end: PlayEnd): Promise<Answers> {
     hash,
     fence: observer.judgeFences(),
     observed: verdict(
-      observer.answers === 0 ? ['no replica ever answered'] : observer.agreement.violations,
+      observer.answers === 0 ? ['no replica ever responded'] : observer.agreement.violations,
       'one leader per term, one state per index',
     ),
-    conduct: verdict(wrong, 'as it must under every fault'),
+    conduct: verdict(wrong, 'correct behaviour under every fault'),
     faults: injected(chronicle.faults.length, play.leaderChanges, end),
   };
   return { verdicts, registry: registry?.verdicts, usage };
@@ -96,9 +96,11 @@ async function ask(play: Play, end: PlayEnd): Promise<Answers> {
 function injected(faults: number, changes: number, due: PlayEnd): Verdict {
   const wrong = [
     ...(faults < due.faults ? [`${faults} of ${due.faults} faults`] : []),
-    ...(changes < due.leaderChanges ? [`${changes} leader changes, ${due.leaderChanges} are due`] : []),
+    ...(changes < due.leaderChanges
+      ? [`${changes} leader changes, expected at least ${due.leaderChanges}`]
+      : []),
     ...(changes > (due.mostLeaderChanges ?? changes)
-      ? [`${changes} leader changes, ${due.mostLeaderChanges} had a reason`]
+      ? [`${changes} leader changes, expected at most ${due.mostLeaderChanges}`]
       : []),
   ];
   return verdict(wrong, `${faults} faults, ${changes} leader changes`);
@@ -120,14 +122,14 @@ async function resources(play: Play): Promise<Verdict> {
   let wrong: string[] = [];
   await answer(
     () =>
-      until('everything given back', RESOURCES_TIMEOUT_MS, stage.signal, () => {
+      until('all resources released', RESOURCES_TIMEOUT_MS, stage.signal, () => {
         wrong = excess(baseline, play.usage());
-        if (wrong.length > 0) play.note(`is everything given back? ${wrong.join('; ')}`);
+        if (wrong.length > 0) play.note(`waiting for resources to be released: ${wrong.join('; ')}`);
         return wrong.length === 0;
       }),
     '',
   );
-  return verdict(wrong, `${baseline.size} processes hold what they held`);
+  return verdict(wrong, `${baseline.size} processes are back at their baseline resource usage`);
 }
 
 function result(play: Play, end: PlayEnd, { verdicts, registry, usage }: Answers): ScenarioResult {
@@ -160,7 +162,7 @@ function result(play: Play, end: PlayEnd, { verdicts, registry, usage }: Answers
       `${ledger.begun} requests, ${ledger.failed} failed: ${JSON.stringify(ledger.causes())}`,
       ...told.map(
         ([name, { n, p50, p99, max }]) =>
-          `${name}: ${n} in p50 ${p50}, p99 ${p99}, max ${max} ms from when they were due`,
+          `${name}: ${n} requests, p50 ${p50}, p99 ${p99}, max ${max} ms from their scheduled time`,
       ),
     ],
     timeline: chronicle.timeline(),

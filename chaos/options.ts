@@ -44,10 +44,14 @@ export function parseOptions(
   const count = countOf(values);
   const minutes = minutesOf(values.minutes);
   if (count !== undefined && minutes !== undefined)
-    throw wrong('--minutes', 'a count is given too', 'give --minutes, or one of --kills and --rounds');
+    throw wrong(
+      '--minutes',
+      'cannot be combined with --kills or --rounds',
+      'give --minutes, or one of --kills and --rounds',
+    );
   const isResumed = values.resume === true;
   if (isResumed && values.json === undefined)
-    throw wrong('--resume', 'there is no file to go on from', 'name it with --json FILE');
+    throw wrong('--resume', 'no results file to resume from', 'set it with --json FILE');
   const seeds = seedsOf(values, () => draw(isResumed ? values.json : undefined));
   const isMany = values.all === true || values.seeds !== undefined || scenarios.length > 1;
   return {
@@ -115,10 +119,10 @@ function parse(argv: readonly string[]): Values {
 }
 
 function scenariosOf({ scenario, all }: Values, known: readonly string[]): string[] {
-  const hint = `there is ${known.join(', ')}`;
+  const hint = `available scenarios: ${known.join(', ')}`;
   if (all === true) {
     if (scenario === undefined) return [...known];
-    throw wrong('--all', 'a scenario is named too', 'give --all, or --scenario');
+    throw wrong('--all', 'cannot be combined with --scenario', 'give --all, or --scenario');
   }
   const named = (scenario ?? []).flatMap((list) => list.split(','));
   if (named.length === 0) throw wrong('--scenario', 'missing', `${hint}; or --all`);
@@ -134,14 +138,14 @@ function seedsOf(values: Values, draw: () => number): number[] {
   if (count === undefined) return [seed ?? draw()];
   const first = seed ?? 1;
   if (first + count - 1 > MOST_SEED)
-    throw wrong('--seeds', `goes beyond ${MOST_SEED}`, 'begin with a lower --seed');
+    throw wrong('--seeds', `the last seed exceeds ${MOST_SEED}`, 'start with a lower --seed');
   return Array.from({ length: count }, (_, i) => first + i);
 }
 
 function countOf({ kills, rounds }: Values): number | undefined {
   const counts = [whole('--kills', kills, 1, MOST), whole('--rounds', rounds, 1, MOST)];
   if (counts.every((count) => count !== undefined))
-    throw wrong('--kills', '--rounds is given too', 'give one of them: both say how many faults there are');
+    throw wrong('--kills', 'cannot be combined with --rounds', 'use only one: both set the number of faults');
   return counts.find((count) => count !== undefined);
 }
 
@@ -151,7 +155,7 @@ function minutesOf(text: string | undefined): number | undefined {
   if (/^\d{1,4}(\.\d{1,3})?$/.test(text) && value > 0 && value <= MOST_MINUTES) return value;
   throw wrong(
     '--minutes',
-    `${JSON.stringify(text)} is not possible`,
+    `${JSON.stringify(text)} is not a valid value`,
     `give a number up to ${MOST_MINUTES}, such as 30 or 0.5`,
   );
 }
@@ -162,7 +166,7 @@ function whole(flag: string, text: string | undefined, least: number, most: numb
   if (/^\d{1,9}$/.test(text) && value >= least && value <= most) return value;
   throw wrong(
     flag,
-    `${JSON.stringify(text)} is not possible`,
+    `${JSON.stringify(text)} is not a valid value`,
     `give a whole number from ${least} to ${most}`,
   );
 }

@@ -209,9 +209,9 @@ export class Play {
   async untilSettled(timeoutMs: number, among: (name: string) => boolean = () => true): Promise<void> {
     let last: string | undefined;
     try {
-      await until('one view', timeoutMs, this.stage.signal, async () => {
+      await until('all views to agree', timeoutMs, this.stage.signal, async () => {
         last = await difference(this.stage, this.observer, among);
-        if (last !== undefined) this.note(`waiting for one view: ${last}`);
+        if (last !== undefined) this.note(`waiting until all views agree: ${last}`);
         return last === undefined;
       });
     } catch (error) {
@@ -224,7 +224,7 @@ export class Play {
   async #untilAtRest(): Promise<void> {
     let processes = 0;
     let sinceMs = 0;
-    await until('the processes to be at rest', SETTLE_TIMEOUT_MS, this.stage.signal, () => {
+    await until('the processes to be idle', SETTLE_TIMEOUT_MS, this.stage.signal, () => {
       const nowMs = performance.now();
       const running = processesOf(this.usage());
       if (running !== processes) sinceMs = nowMs;

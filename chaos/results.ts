@@ -149,7 +149,7 @@ export function makeDirectory(flag: string, directory: string): void {
   try {
     mkdirSync(directory, { recursive: true });
   } catch (error) {
-    throw unusable(flag, `${directory} cannot be made: ${explain(error)}`, 'name another place');
+    throw unusable(flag, `cannot create ${directory}: ${explain(error)}`, 'choose another directory');
   }
 }
 
@@ -164,7 +164,7 @@ export function seedOf(path: string): number | undefined {
     throw unusable(
       '--seed',
       `missing: ${path} has runs of ${seeds.length} seeds`,
-      `repeat --seed and --seeds as they were; there are ${seeds[0]} to ${seeds.at(-1)}`,
+      `use the same --seed and --seeds as before; the file has seeds ${seeds[0]} to ${seeds.at(-1)}`,
     );
   return seeds[0];
 }
@@ -176,17 +176,21 @@ function readRows(path: string): RunRow[] {
   } catch (error) {
     // The file does not exist before the first run.
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return [];
-    throw unusable('--json', explain(error), 'name another file');
+    throw unusable('--json', explain(error), 'choose another file');
   }
-  const hint = 'name the file that the interrupted run wrote, or leave out --resume to write it anew';
+  const hint = 'give the file that the interrupted run wrote, or omit --resume to overwrite it';
   try {
     const { data, error } = fileSchema.safeParse(JSON.parse(text));
     if (data !== undefined) return data.rows;
     const [issue] = error.issues;
-    throw unusable('--json', `${path} holds no results: ${issue?.path.join('.')}: ${issue?.message}`, hint);
+    throw unusable(
+      '--json',
+      `${path} is not a results file: ${issue?.path.join('.')}: ${issue?.message}`,
+      hint,
+    );
   } catch (error) {
     if (error instanceof BatonError) throw error;
-    throw unusable('--json', `${path} holds no results: ${explain(error)}`, hint);
+    throw unusable('--json', `${path} is not a results file: ${explain(error)}`, hint);
   }
 }
 

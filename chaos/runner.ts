@@ -58,7 +58,8 @@ export async function run(
   } finally {
     progress('stopping the cluster …');
     left = await Stage.close(directory, stage);
-    if (played === undefined && left.length > 0) progress(`still there, in ${directory}: ${left.join('; ')}`);
+    if (played === undefined && left.length > 0)
+      progress(`still running, in ${directory}: ${left.join('; ')}`);
     else if (played === undefined && isTemporary && (signal.aborted || !isInUse(directory)))
       rmSync(directory, { recursive: true, force: true });
   }
@@ -80,7 +81,8 @@ export async function run(
 /** The error that ended a run early, and where its logs are. */
 function pointingTo(directory: string, error: unknown): BatonError {
   const kept = `logs and disks are in ${directory}`;
-  if (!isBatonError(error)) return new BatonError('internal', 'the run broke', { hint: kept, cause: error });
+  if (!isBatonError(error))
+    return new BatonError('internal', 'the run aborted', { hint: kept, cause: error });
   const { code, message, fields, hint, cause } = error;
   return new BatonError(code, message, {
     fields,
@@ -100,6 +102,6 @@ export function demandUnused(directory: string): void {
   if (!isInUse(directory)) return;
   throw new BatonError('already-exists', `--dir: ${directory} is not an empty directory`, {
     fields: { path: '--dir' },
-    hint: 'name one that is empty, or not there yet',
+    hint: 'choose an empty or new directory',
   });
 }

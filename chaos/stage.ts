@@ -181,7 +181,7 @@ export class Stage {
   #running(id: string): number {
     const pid = this.pid(id);
     if (pid !== undefined) return pid;
-    throw new BatonError('unavailable', `${id} ended by itself: ${this.logEnd(id)}`, {
+    throw new BatonError('unavailable', `${id} exited unexpectedly: ${this.logEnd(id)}`, {
       hint: `its log is ${join(this.#member(id).directory, 'log')}`,
     });
   }
@@ -201,7 +201,7 @@ export class Stage {
   }
 
   async untilGone(id: string, timeoutMs: number): Promise<void> {
-    await until(`${id} is gone`, timeoutMs, this.signal, () => this.pid(id) === undefined);
+    await until(`${id} has exited`, timeoutMs, this.signal, () => this.pid(id) === undefined);
   }
 
   /** Sends SIGTERM, and waits until the process has ended. @returns its pid @throws BatonError `timeout` */
@@ -227,7 +227,7 @@ export class Stage {
   async wake(id: string): Promise<number> {
     const pid = this.#running(id);
     process.kill(pid, 'SIGCONT');
-    await until(`${id} runs on`, GONE_TIMEOUT_MS, this.signal, () => !isStopped(pid));
+    await until(`${id} is resumed`, GONE_TIMEOUT_MS, this.signal, () => !isStopped(pid));
     return pid;
   }
 
@@ -276,7 +276,7 @@ export class Stage {
   async start(id: string, wrap?: Wrap): Promise<number> {
     const mark = this.logMark(id);
     this.launch(id, wrap);
-    return until(`${id} answers`, START_TIMEOUT_MS, this.signal, async () => {
+    return until(`${id} responds`, START_TIMEOUT_MS, this.signal, async () => {
       const pid = this.#running(id);
       return (await this.#answers(id, mark)) && pid;
     });
@@ -319,7 +319,7 @@ export class Stage {
 
   /**
    * Starts or continues all processes, and repairs all links.
-   * @throws BatonError when a process had ended by itself
+   * @throws BatonError when a process had exited unexpectedly
    */
   async heal(): Promise<void> {
     const ended: string[] = [];
@@ -327,7 +327,7 @@ export class Stage {
     for (const { id, directory } of this.members) {
       const pid = processOf(directory)?.pid;
       if (pid === undefined) {
-        if (!this.#away.has(id)) ended.push(`${id} ended by itself: ${this.logEnd(id)}`);
+        if (!this.#away.has(id)) ended.push(`${id} exited unexpectedly: ${this.logEnd(id)}`);
         await this.start(id);
       } else if (isStopped(pid)) await this.wake(id);
       // Also a process that should have ended and did not.
@@ -371,7 +371,7 @@ export class Stage {
   async untilServing(): Promise<void> {
     let missing: string[] = [];
     try {
-      await until('every process serves', START_TIMEOUT_MS, this.signal, async () => {
+      await until('every process is ready', START_TIMEOUT_MS, this.signal, async () => {
         for (const { id } of this.members) if (!this.#away.has(id)) this.#running(id);
         missing = await missingToServe(this.#cluster);
         return missing.length === 0;

@@ -15,7 +15,8 @@ export async function until<T>(
   for (;;) {
     const found = await look();
     if (found !== undefined && found !== false) return found;
-    if (performance.now() > deadline) throw new BatonError('timeout', `${what}: not within ${timeoutMs} ms`);
+    if (performance.now() > deadline)
+      throw new BatonError('timeout', `${what}: timed out after ${timeoutMs} ms`);
     await pause(LOOK_EVERY_MS, signal);
   }
 }

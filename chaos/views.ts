@@ -29,7 +29,7 @@ export function sandboxesOf(observer: Observer, name: string): number[] {
   return ready.filter((sandbox) => sandbox.function === name).map(({ pid }) => pid);
 }
 
-/** The endpoints that a data plane uses. Undefined: it does not answer. */
+/** The endpoints that a data plane uses. Undefined: it does not respond. */
 export async function tableOf(stage: Stage, { peerUrl }: StageDataPlane): Promise<Table | undefined> {
   try {
     const { statusCode, body } = await request(`${peerUrl}/tables`, {
@@ -53,7 +53,7 @@ export async function difference(
   among: (name: string) => boolean,
 ): Promise<string | undefined> {
   const leader = await stage.leader();
-  if (leader === undefined) return 'nobody leads';
+  if (leader === undefined) return 'no leader';
   const { client } = stage.replica(leader.id);
   try {
     const status = await client.call('getStatus', {}, ASK_TIMEOUT_MS);
@@ -62,7 +62,7 @@ export async function difference(
     const dataPlanes = new Map<string, string[]>();
     for (const dataPlane of stage.dataPlanes) {
       const table = await tableOf(stage, dataPlane);
-      if (table === undefined) return `${dataPlane.id} does not answer`;
+      if (table === undefined) return `${dataPlane.id} does not respond`;
       dataPlanes.set(
         dataPlane.id,
         table.endpoints.filter((endpoint) => among(endpoint.function)).map(({ sandbox }) => sandbox),

@@ -11,9 +11,9 @@ import { BatonError } from '../src/lib/errors.ts';
  */
 export function writable(flag: string, file: string | undefined): string | undefined {
   if (file === undefined) return undefined;
-  if (file === '') throw unusable(flag, 'it is empty', 'name a file');
+  if (file === '') throw unusable(flag, 'the path is empty', 'give a file path');
   if (existsSync(file) && statSync(file).isDirectory())
-    throw unusable(flag, `${JSON.stringify(file)} is a directory`, 'name a file in it');
+    throw unusable(flag, `${JSON.stringify(file)} is a directory`, 'give the path of a file inside it');
   const directory = dirname(resolve(file));
   try {
     // With a separator behind it, a file in the directory's place is refused too.
@@ -22,8 +22,8 @@ export function writable(flag: string, file: string | undefined): string | undef
   } catch {
     throw unusable(
       flag,
-      `${JSON.stringify(file)}: ${directory} is not there, or not writable`,
-      'name a file in a directory of yours',
+      `${JSON.stringify(file)}: ${directory} does not exist or is not writable`,
+      'choose a file in a writable directory',
     );
   }
 }

@@ -1,18 +1,18 @@
-# Three replicas, each beside a NATS server of its own, two data planes, two workers. On one host this shows how the parts
-# belong together; what it survives is the loss of containers, not of the host.
+# Three replicas, each with its own NATS server, two data planes and two workers. This single-host setup shows how the parts
+# fit together. It survives the loss of a container, but not of the host.
 #
-#   npm run build && node dist/cluster/deployment/cli.js compose     files and secrets, once, into .baton/compose
+#   npm run build && node dist/cluster/deployment/cli.js compose     once: writes files and secrets to .baton/compose
 #   docker compose -f deploy/compose.yaml build
 #   docker compose -f deploy/compose.yaml --profile bootstrap up bootstrap-r1 bootstrap-r2 bootstrap-r3     once
 #   docker compose -f deploy/compose.yaml up -d
 #   export BATON_TOKEN=$(cat .baton/compose/api-token) BATON_CERTS=.baton/compose/clients/operator
 #   npx baton --server 127.0.0.1:7101 status
 #
-# Certificates are mounted as directories, so renewed ones arrive. With files that have no TLS those stay empty: leave BATON_CERTS out.
+# Certificates are mounted as directories, so that containers see renewals. Without TLS the directories are empty: omit BATON_CERTS.
 # compose.jails.yaml isolates functions.
 #
-# Never bootstrap a replica of a running cluster: one that lost its volume is simply started, rejoins without a vote, and
-# gets it back when it holds what the others hold.
+# Never bootstrap a replica of a running cluster. If a replica lost its volume, just start it: it rejoins as a non-voter and
+# becomes a voter again once it has caught up.
 name: baton
 
 x-hardened: &hardened
@@ -25,7 +25,7 @@ x-baton: &baton
   <<: *hardened
   image: baton:0.1.0
   restart: unless-stopped
-  # A leader hands over, a data plane lets its requests finish, a worker drains its sandboxes.
+  # Time for a leader to transfer leadership, a data plane to finish its requests, and a worker to drain its sandboxes.
   stop_grace_period: 30s
 
 x-nats: &nats
@@ -75,7 +75,7 @@ x-data-plane: &data-plane
 x-worker: &worker
   <<: *baton
   command: [worker, --config, /etc/baton/worker.json]
-  # What the worker's own configuration promises to sandboxes, and a rest for itself.
+  # The capacity in the worker's configuration, plus headroom for the worker itself.
   cpus: 2
   mem_limit: 4g
   pids_limit: 4096

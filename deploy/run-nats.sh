@@ -1,6 +1,6 @@
 #!/bin/sh
-# Runs nats-server with the given arguments. The server reads its files again when its certificates change, and at SIGHUP. At SIGTERM it
-# sends its clients to the other servers before it ends (https://docs.nats.io/running-a-nats-service/nats_admin/signals).
+# Runs nats-server with the given arguments. The server reloads its files when its certificates change, and on SIGHUP. On SIGTERM it
+# sends its clients to the other servers before it exits (https://docs.nats.io/running-a-nats-service/nats_admin/signals).
 certificates() { cat /etc/baton/tls/nats/* 2>/dev/null | cksum; }
 
 seen=$(certificates)

@@ -12,7 +12,7 @@ export interface Round {
   /** Highest rates that were held. */
   readonly held: number;
   readonly bareHeld: number;
-  /** Both at a quarter of the rate that the bare path holds. */
+  /** Both at a quarter of the rate that the bare path sustains. */
   readonly quarter: ColdRow;
   readonly bareQuarter: ColdRow;
 }
@@ -53,7 +53,7 @@ export async function measureRound(options: RoundOptions): Promise<Round> {
   const rows: ColdRow[] = [];
   for (const rate of rates) rows.push(await measure(rate, seconds));
   const bareHeld = await heldRate((rate) => bare.measure(rate, SEARCH_SECONDS), Number.POSITIVE_INFINITY);
-  bench.say(`the bare path holds ${bareHeld} a second`);
+  bench.say(`the bare path sustains ${bareHeld} a second`);
   const quarterRate = Math.max(1, Math.round(bareHeld / 4));
   const bareQuarter = await bare.measure(quarterRate, seconds);
   const quarter = await measure(quarterRate, seconds);

@@ -60,7 +60,7 @@ export function extremesTable({ overload, storm }: Extremes, machine: Machine): 
     'p50, ms',
     'p99, ms',
     'slowest, ms',
-    'wanted',
+    'target',
   ];
   return [
     overload &&
@@ -70,13 +70,13 @@ export function extremesTable({ overload, storm }: Extremes, machine: Machine): 
         line('served', overload.servedMs),
         line('refused', overload.refusedMs, `slowest ≤ ${WANTED_OVERLOAD.refusedMs}`),
         line('served 5 s later', overload.afterMs, `p50 ≤ ${WANTED_OVERLOAD.afterRatio} × before`),
-      ]) + `  ${overload.lost} lost, ${overload.refusedInCalm} refused before or 5 s later (wanted: 0)\n`,
+      ]) + `  ${overload.lost} lost, ${overload.refusedInCalm} refused before or 5 s later (target: 0)\n`,
     storm &&
       table([
-        head(`beside ${storm.queued.toLocaleString('en')} queued requests`),
+        head(`with ${storm.queued.toLocaleString('en')} queued requests`),
         line('cold starts without them', storm.withoutMs),
-        line('cold starts beside them', storm.besideMs, `p50 ≤ ${WANTED_STORM.delayMs} ms more`),
-      ]) + `  ${storm.lost} lost (wanted: 0)\n`,
+        line('cold starts with them', storm.besideMs, `p50 ≤ ${WANTED_STORM.delayMs} ms more`),
+      ]) + `  ${storm.lost} lost (target: 0)\n`,
     `  ${machine.cores} cores ${machine.cpu}, Linux ${machine.kernel}, Node ${machine.node}; everything on one machine\n`,
   ]
     .filter((part) => part !== undefined)

@@ -56,7 +56,7 @@ export function idleLine({
 }: IdleFunctions): string {
   const [before, after] = [withoutCpuUsPerStart, withCpuUsPerStart].map((us) => us.toLocaleString('en'));
   return (
-    `  ${functions.toLocaleString('en')} further idle functions: CPU of all, µs a start, ${before} → ${after}, ` +
-    `ratio ${ratio} (wanted: ≤ ${MOST_IDLE_RATIO})\n`
+    `  ${functions.toLocaleString('en')} further idle functions: total CPU, µs per start, ${before} → ${after}, ` +
+    `ratio ${ratio} (target: ≤ ${MOST_IDLE_RATIO})\n`
   );
 }

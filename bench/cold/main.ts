@@ -49,7 +49,7 @@ await runBench('bench:cold', async (bench) => {
   if (most + idleFunctions > limits.functions)
     throw new BatonError(
       'invalid-argument',
-      `--functions, --idle: a cluster does not hold ${most + idleFunctions}`,
+      `--functions, --idle: a cluster cannot hold ${most + idleFunctions} functions`,
       {
         hint: `at most ${limits.functions}`,
       },

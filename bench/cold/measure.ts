@@ -32,7 +32,7 @@ export async function measureRate(
   const cpuUsPerStart = cpu.perOperation(load.latenciesMs.length);
   if (bench.isEnding()) throw new BatonError('canceled', 'interrupted');
   for (const [reason, { length }] of load.failures) bench.say(`${length} requests lost: ${reason}`);
-  if ((await cluster.leader()) !== leader) bench.say(`${leader} lost its leadership meanwhile`);
+  if ((await cluster.leader()) !== leader) bench.say(`${leader} lost its leadership during the run`);
   const doubled = (await cluster.placed()) - placedBefore - (await cluster.started());
   await cluster.remove(names);
   return coldRow(rate, load, { cpuUsPerStart, leader, doubled });

@@ -24,21 +24,21 @@ export function coldTable(rows: readonly ColdRow[], comparison: Comparison, mach
   ];
   return [
     table([
-      line('cold starts due, /s', ({ rate }) => rate, 'wanted'),
+      line('cold starts offered, /s', ({ rate }) => rate, 'target'),
       line('served, /s', ({ achieved }) => achieved),
       line('p50, ms', ({ p50Ms }) => p50Ms),
       line('p99, ms', ({ p99Ms }) => p99Ms),
-      line('CPU of the leader, µs a start', ({ leaderCpuUsPerStart }) => leaderCpuUsPerStart),
-      line('CPU of all processes, µs a start', ({ totalCpuUsPerStart }) => totalCpuUsPerStart),
+      line('leader CPU, µs per start', ({ leaderCpuUsPerStart }) => leaderCpuUsPerStart),
+      line('total CPU, µs per start', ({ totalCpuUsPerStart }) => totalCpuUsPerStart),
       line('lost requests', ({ lost }) => lost, '0'),
-      line('doubled sandboxes', ({ doubled }) => doubled, '0'),
+      line('duplicate sandboxes', ({ doubled }) => doubled, '0'),
       line('sent late, p99, ms', ({ sentLateP99Ms }) => sentLateP99Ms),
     ]),
     table([
-      ['beside the bare path', 'baton', 'bare', 'ratio', 'wanted'],
-      beside('rate held, /s', held, bare.held, comparison.heldRatio, `≥ ${WANTED.heldRatio}`),
+      ['compared with the bare path', 'baton', 'bare', 'ratio', 'target'],
+      beside('sustained rate, /s', held, bare.held, comparison.heldRatio, `≥ ${WANTED.heldRatio}`),
       beside(
-        `CPU of all, µs a start, at ${quarter.rate}/s`,
+        `total CPU, µs per start, at ${quarter.rate}/s`,
         quarter.totalCpuUsPerStart,
         bare.quarter.totalCpuUsPerStart,
         comparison.cpuRatio,
@@ -63,7 +63,7 @@ export function coldSvg(rows: readonly ColdRow[], { held, bare }: Comparison, ma
     'Cold starts: one request to each of many functions at zero',
     [
       {
-        title: 'rate that is held (p50 ≤ 10 ms, p99 ≤ 100 ms)',
+        title: 'sustained rate (p50 ≤ 10 ms, p99 ≤ 100 ms)',
         bars: [
           { label: 'baton', value: held, text: `${held.toLocaleString('en')} a second`, colour: BLUE },
           {
@@ -74,8 +74,8 @@ export function coldSvg(rows: readonly ColdRow[], { held, bare }: Comparison, ma
           },
         ],
       },
-      { title: 'latency from the due time, median', bars: bars(({ p50Ms }) => p50Ms, 'ms') },
-      { title: 'latency from the due time, 99th percentile', bars: bars(({ p99Ms }) => p99Ms, 'ms') },
+      { title: 'latency from the scheduled time, median', bars: bars(({ p50Ms }) => p50Ms, 'ms') },
+      { title: 'latency from the scheduled time, 99th percentile', bars: bars(({ p99Ms }) => p99Ms, 'ms') },
       {
         title: 'CPU of the leader for each start',
         bars: bars(({ leaderCpuUsPerStart }) => leaderCpuUsPerStart, 'µs'),

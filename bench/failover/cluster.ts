@@ -73,7 +73,7 @@ export class FailoverCluster {
       this.launch(id);
       if (kind === 'nats') await this.#untilListening(this.#cluster.nats[0]?.port ?? 0);
     }
-    await until('the cluster serves', START_TIMEOUT_MS, async () => {
+    await until('the cluster is ready', START_TIMEOUT_MS, async () => {
       for (const { id } of members) this.pidOf(id);
       return (await missingToServe(this.#cluster, this.#identity)).length === 0 || undefined;
     });
@@ -91,7 +91,7 @@ export class FailoverCluster {
 
   /** Resolves at once: it may not serve yet. */
   launch(id: string): void {
-    if (this.#isClosed) throw new BatonError('canceled', `${id} is not started any more`);
+    if (this.#isClosed) throw new BatonError('canceled', `${id} will not be restarted`);
     const member = this.#member(id);
     const command = prepareMember(member, this.#cluster, this.#natsServer);
     this.#configure(member);
@@ -122,7 +122,7 @@ export class FailoverCluster {
     const { directory } = this.#member(id);
     const pid = processOf(directory)?.pid;
     if (pid !== undefined) return pid;
-    throw new BatonError('unavailable', `${id} ended: ${logTail(directory, LOG_LINES)}`);
+    throw new BatonError('unavailable', `${id} exited: ${logTail(directory, LOG_LINES)}`);
   }
 
   isRunning(id: string): boolean {

@@ -65,7 +65,7 @@ export async function loseLeader(world: FaultWorld, fault: number): Promise<Faul
   const faultMs = systemClock.now();
   process.kill(pid, kind === 'kill' ? 'SIGKILL' : 'SIGSTOP');
   const cold = await inTime('a cold start', load.firstColdAfter(faultMs));
-  const leading = await until('a new leader on the record', LIMIT_MS, () => {
+  const leading = await until('a new leader in the logs', LIMIT_MS, () => {
     records.read();
     return Promise.resolve(records.leadingAbove(before.term));
   });
@@ -132,7 +132,7 @@ async function untilCalm(world: FaultWorld): Promise<TermTimeline> {
     records.read();
     if (records.leadingAbove(leader.term) === undefined) return leader;
   }
-  throw new BatonError('timeout', `no leader was left alone for ${TRUSTED_MS} ms, ${CALM_TRIES} times`);
+  throw new BatonError('timeout', `no leader was stable for ${TRUSTED_MS} ms in ${CALM_TRIES} attempts`);
 }
 
 function untilFollowed({ cluster, records }: FaultWorld): Promise<TermTimeline> {
@@ -162,7 +162,7 @@ async function bringBack({ cluster, records, kind }: FaultWorld, id: string, pid
     records.read();
     const leading = records.leadingAbove(0)?.replica ?? '';
     const [view, leader] = [await cluster.view(id), await cluster.view(leading)];
-    seen = `it says ${JSON.stringify(view)}, ${leading} says ${JSON.stringify(leader)}`;
+    seen = `it reports ${JSON.stringify(view)}, ${leading} reports ${JSON.stringify(leader)}`;
     const hasVote = view?.voter === true && view.leader === leading;
     return (hasVote && view.appliedIndex >= (leader?.appliedIndex ?? Infinity)) || undefined;
   };
@@ -175,7 +175,7 @@ async function bringBack({ cluster, records, kind }: FaultWorld, id: string, pid
 async function inTime<T>(what: string, promise: Promise<T>): Promise<T> {
   const stop = new AbortController();
   const late = delay(LIMIT_MS, undefined, { signal: stop.signal }).then(() => {
-    throw new BatonError('timeout', `${what}: not within ${LIMIT_MS} ms`);
+    throw new BatonError('timeout', `${what}: timed out after ${LIMIT_MS} ms`);
   });
   try {
     return await Promise.race([promise, late]);

@@ -80,7 +80,7 @@ await runBench('bench:failover', async (bench) => {
 function oneOf<const T extends string>(flag: string, text: string, allowed: readonly T[]): T {
   const found = allowed.find((value) => value === text);
   if (found !== undefined) return found;
-  throw new BatonError('invalid-argument', `--${flag}: ${JSON.stringify(text)} is not known`, {
+  throw new BatonError('invalid-argument', `--${flag}: ${JSON.stringify(text)} is not a valid value`, {
     hint: `one of ${allowed.join(', ')}`,
   });
 }
@@ -162,7 +162,7 @@ async function run(bench: Bench, plan: Plan, keep: (sofar: FailoverResult) => vo
   );
   while (rows.length < plan.kills || load.warm.sent < plan.requests) {
     const row = await loseLeader(world, rows.length + 1).catch((error: unknown) => {
-      broken = `the run broke: ${explain(error)}`;
+      broken = `the run aborted: ${explain(error)}`;
       throw error;
     });
     rows.push(row);
@@ -183,13 +183,13 @@ async function run(bench: Bench, plan: Plan, keep: (sofar: FailoverResult) => vo
 
 function falseElection(term: number, atMs: number, records: Records): string {
   const winner = records.leadership(term);
-  const how = winner === undefined ? 'nobody won it' : `${winner.replica} won it, by ${winner.cause}`;
+  const how = winner === undefined ? 'no replica won it' : `${winner.replica} won it, by ${winner.cause}`;
   return `a false election at ${atMs.toFixed(0)} ms: term ${term}; ${how}`;
 }
 
 /** @returns the hash of the state that all replicas have at one applied index; undefined: not within half a minute */
 function oneState(cluster: FailoverCluster): Promise<string | undefined> {
-  return until('one state', SETTLE_MS, async () => {
+  return until('equal state on all replicas', SETTLE_MS, async () => {
     const [first, ...others] = await cluster.views();
     const isSame = others.every(
       (view) => view?.appliedIndex === first?.appliedIndex && view?.stateHash === first?.stateHash,

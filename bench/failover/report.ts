@@ -24,7 +24,7 @@ export function failoverTable(result: FailoverResult): string {
   const { newLeaderMs, firstColdStartMs, targets, stages, detectionMs, machine, warm, cold } = result;
   return [
     table([
-      [`${result.kills} × ${result.fault}`, 'n', 'p50', 'p99', 'max', 'wanted'],
+      [`${result.kills} × ${result.fault}`, 'n', 'p50', 'p99', 'max', 'target'],
       line('new leader', newLeaderMs, wantedOf(targets.newLeaderMs)),
       line('first cold start', firstColdStartMs, wantedOf(targets.firstColdStartMs)),
       line('  through every data plane', result.coldEverywhereMs),
@@ -35,15 +35,15 @@ export function failoverTable(result: FailoverResult): string {
       line('cold request', cold.latencyMs),
     ]),
     table([
-      ['', 'seen', 'wanted'],
+      ['', 'observed', 'target'],
       ['warm requests, failed', `${warm.failed} of ${warm.sent}`, '0'],
       ['cold requests, failed', `${cold.failed} of ${cold.sent}`, '0'],
       ['cold requests that were not cold', String(result.notCold), '≤ 1 %'],
       ['false elections', String(result.falseElections), '0'],
       ['terms without a leader', String(result.termsWithoutLeader), ''],
-      ['acts under a lower fence', `${result.staleActs} of ${result.fencedActs}`, '0'],
-      ['messages of deposed leaders, refused', String(result.refusedMessages), ''],
-      ['one state at the end', result.oneState ? 'yes' : 'no', 'yes'],
+      ['actions under a stale fence', `${result.staleActs} of ${result.fencedActs}`, '0'],
+      ['rejected messages of deposed leaders', String(result.refusedMessages), ''],
+      ['equal state at the end', result.oneState ? 'yes' : 'no', 'yes'],
     ]),
     `  hints ${result.hints.join(', ') || 'none'}${result.tls ? '; TLS' : ''}; seed ${result.seed}; ${result.seconds} s; ${machine.cores} cores ${machine.cpu}, ` +
       `${machine.fileSystem}, Linux ${machine.kernel}, Node ${machine.node}; load average ${result.loadAverage}; ` +
@@ -68,7 +68,7 @@ export function failoverSvg(result: FailoverResult): string {
         colour: GREEN,
       },
       {
-        title: 'fault → the successor believes it',
+        title: 'fault → the successor detects it',
         valuesMs: rows.flatMap(({ stages }) => stages.detection ?? []),
         colour: GREY,
       },

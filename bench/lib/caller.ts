@@ -61,7 +61,7 @@ export class Caller {
     const nowMs = systemClock.now();
     for (const connection of this.#all) {
       if (connection.isBusy && nowMs - connection.sinceMs > this.#timeoutMs)
-        connection.end('no answer in time');
+        connection.end('response timed out');
       else if (!connection.isBusy && nowMs - connection.sinceMs > IDLE_MS) connection.end('idle');
     }
   }

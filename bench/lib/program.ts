@@ -28,7 +28,7 @@ export async function runBench(name: string, measure: (bench: Bench) => Promise<
   try {
     directory = mkdtempSync(join(tmpdir(), `baton-${name.replaceAll(/\W/g, '-')}-`));
   } catch (error) {
-    say(`${oneLine(error)} (TMPDIR names a directory to write to)`);
+    say(`${oneLine(error)} (set TMPDIR to a writable directory)`);
     process.exitCode = 1;
     return;
   }
@@ -77,7 +77,7 @@ export function flagsOf<const T extends NonNullable<ParseArgsConfig['options']>>
     return parseArgs({ options }).values;
   } catch (cause) {
     const flags = Object.keys(options).map((flag) => `--${flag}`);
-    throw new BatonError('invalid-argument', 'no such flag, or no value for it', {
+    throw new BatonError('invalid-argument', 'unknown flag, or missing value', {
       cause,
       hint: `flags: ${flags.join(', ')}`,
     });
@@ -96,13 +96,9 @@ export function positive(flag: string, text: string): number {
 /** @throws BatonError `invalid-argument` */
 export function count(flag: string, text: string): number {
   if (/^[1-9]\d{0,8}$/.test(text)) return Number(text);
-  throw new BatonError(
-    'invalid-argument',
-    `--${flag}: ${JSON.stringify(text)} is not a whole number from 1 on`,
-    {
-      hint: `for example --${flag} 5`,
-    },
-  );
+  throw new BatonError('invalid-argument', `--${flag}: ${JSON.stringify(text)} is not a positive integer`, {
+    hint: `for example --${flag} 5`,
+  });
 }
 
 /** @throws BatonError `invalid-argument` */
@@ -120,8 +116,8 @@ export function resultFiles(flags: {
 } {
   const [json, svg] = [writable('json', flags.json), writable('svg', flags.svg)];
   if (json === undefined || json !== svg) return { json, svg };
-  throw new BatonError('invalid-argument', `--svg: ${json} is where --json goes`, {
-    hint: 'name another file',
+  throw new BatonError('invalid-argument', `--svg: ${json} is also the --json file`, {
+    hint: 'choose another file',
   });
 }
 

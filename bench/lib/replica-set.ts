@@ -105,7 +105,7 @@ export class ReplicaSet {
       named = now;
       if (performance.now() - sinceMs >= SETTLE_MS) return this.leader();
       if (performance.now() > deadline)
-        throw new BatonError('no-leader', 'the replicas follow no common leader for long', {
+        throw new BatonError('no-leader', 'the replicas have no stable leader', {
           hint: 'is the machine busy with other work?',
         });
       await delay(20);

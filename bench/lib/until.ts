@@ -15,7 +15,7 @@ export async function until<T>(
     const found = await look();
     if (found !== undefined) return found;
     if (performance.now() > deadlineMs)
-      throw new BatonError('timeout', `${what}: not within ${timeoutMs} ms`);
+      throw new BatonError('timeout', `${what}: timed out after ${timeoutMs} ms`);
     await delay(POLL_MS);
   }
 }

@@ -62,7 +62,7 @@ export async function measureFunctions(functions: number, bench: Bench): Promise
   const all = [...view.nats, ...view.replicas, ...view.dataPlanes, ...view.workers];
   const pids = Object.fromEntries(all.map(({ id, pid }) => [id, pid]));
   const restBefore = await atRest(pids);
-  bench.say(`at rest ${restBefore['all']} % of a core; registering ${functions} functions`);
+  bench.say(`idle: ${restBefore['all']} % of a core; registering ${functions} functions`);
 
   const meter = new CpuMeter({ ...pids, callers: process.pid });
   const names = Array.from({ length: functions }, (_, n) => `fn-${n}`);
@@ -80,7 +80,7 @@ export async function measureFunctions(functions: number, bench: Bench): Promise
     return planes.every((plane) => total(plane, 'baton_data_plane_functions') === functions) || undefined;
   });
   const knownAfterMs = Math.round(performance.now() - beganMs - tookMs);
-  bench.say(`took ${round(tookMs / 1_000)} s; measuring at rest`);
+  bench.say(`took ${round(tookMs / 1_000)} s; measuring idle CPU`);
 
   const restAfter = await atRest(pids);
   const seconds = round(tookMs / 1_000);
@@ -118,7 +118,7 @@ export function functionsTable(result: FunctionsResult): string {
   return [
     `  ${functions} registrations, ${IN_FLIGHT} in flight: ${seconds} s, ${perSecond}/s\n`,
     table([
-      ['CPU', 'registering, ms', 'at rest before, %', 'at rest after, %'],
+      ['CPU', 'registering, ms', 'idle CPU before, %', 'idle CPU after, %'],
       ...Object.keys(cpuMs).map((id) => [
         name(id),
         String(cpuMs[id]),

@@ -61,7 +61,7 @@ export class ReplicaProcesses {
         resolve(report);
       };
       const ended = (code: number | null): void =>
-        settle({ kind: 'failed', error: `it ended with ${code ?? 'a signal'}` });
+        settle({ kind: 'failed', error: `it exited with ${code ?? 'a signal'}` });
       child.on('message', settle);
       child.on('exit', ended);
       child.send(order);
@@ -82,4 +82,4 @@ export class ReplicaProcesses {
   }
 }
 
-const refusal = (report: Report): string => (report.kind === 'failed' ? report.error : 'another answer came');
+const refusal = (report: Report): string => (report.kind === 'failed' ? report.error : 'unexpected reply');

@@ -46,7 +46,7 @@ export class ColdCalls {
   firstAnswerAfter(momentMs: number): ColdAnswer {
     const later = this.#answers.filter(({ answeredMs }) => answeredMs >= momentMs);
     const first = later.toSorted((a, b) => a.answeredMs - b.answeredMs)[0];
-    if (first === undefined) throw new BatonError('unavailable', 'no cold call was answered');
+    if (first === undefined) throw new BatonError('unavailable', 'no cold request succeeded');
     return first;
   }
 

@@ -63,7 +63,7 @@ export async function killLeader(fleet: Fleet, bench: Bench): Promise<FailoverFi
   const winner = await Promise.any(https.map((http) => untilMetric([http], IS_LEADER, 1)));
   const wonMs = systemClock.now();
   const cpu = new CpuMeter(fleet.pidsUnder(winner));
-  bench.say(`leads again ${Math.round(wonMs - killedMs)} ms after the kill`);
+  bench.say(`new leader ${Math.round(wonMs - killedMs)} ms after the kill`);
   setTimeout(() => waits.stop(), WATCHED_MS).unref();
   // If the winner is deposed, that is reported, and the next leader is measured.
   const beginningWith = (first: string): string[] => [first, ...https.filter((http) => http !== first)];
@@ -71,7 +71,7 @@ export async function killLeader(fleet: Fleet, bench: Bench): Promise<FailoverFi
   const holder = await untilMetric(beginningWith(winner), 'baton_sandboxes_ready', sandboxes, countEveryMs);
   const heldMs = systemClock.now();
   const reconstructCpuMs = cpu.total();
-  bench.say(`holds all sandboxes ${Math.round(heldMs - wonMs)} ms after it won`);
+  bench.say(`recovered all sandboxes ${Math.round(heldMs - wonMs)} ms after it won`);
   await untilMetric(beginningWith(holder), 'baton_reconciled', 1, () => COUNT_LEAST_MS);
   const closedMs = systemClock.now();
   await delay(AFTERMATH_MS);

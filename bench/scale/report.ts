@@ -27,15 +27,15 @@ export function scaleTable(rows: readonly ScaleRow[], machine: Machine): string 
   ];
   return [
     table([
-      line('workers', ({ workers }) => workers, 'wanted'),
+      line('workers', ({ workers }) => workers, 'target'),
       line('sandboxes', ({ sandboxes }) => sandboxes),
       line('heartbeats/s', ({ heartbeatsPerSecond }) => heartbeatsPerSecond),
       line('leader, % of a core', ({ leaderCpuPct }) => leaderCpuPct, `≤ ${TARGETS.leaderCpuPct}`),
       line('leader, MiB', ({ leaderRssMiB }) => leaderRssMiB, `≤ ${TARGETS.leaderRssMiB}`),
       line('new leader, ms', ({ newLeaderMs }) => newLeaderMs),
-      line('holds all, ms', ({ reconstructMs }) => reconstructMs, `≤ ${TARGETS.reconstructMs}`),
+      line('state recovered, ms', ({ reconstructMs }) => reconstructMs, `≤ ${TARGETS.reconstructMs}`),
       line('  CPU of leader, ms', ({ reconstructCpuMs: cpu }) => cpu.leader),
-      line('  of all, ms', ({ reconstructCpuMs: cpu }) => Object.values(cpu).reduce((a, b) => a + b)),
+      line('  total CPU, ms', ({ reconstructCpuMs: cpu }) => Object.values(cpu).reduce((a, b) => a + b)),
       line(
         'first cold start, ms',
         ({ firstPlacementMs }) => firstPlacementMs,
@@ -68,10 +68,13 @@ export function scaleSvg(rows: readonly ScaleRow[], machine: Machine): string {
       },
       { title: 'leader, resident memory', bars: bars('leaderRssMiB', 'MiB') },
       {
-        title: 'leader killed: the new one holds every sandbox, after it won',
+        title: 'leader killed: time from election until every sandbox is recovered',
         bars: bars('reconstructMs', 'ms'),
       },
-      { title: 'leader killed: first cold start served, after it won', bars: bars('firstPlacementMs', 'ms') },
+      {
+        title: 'leader killed: time from election to the first cold start',
+        bars: bars('firstPlacementMs', 'ms'),
+      },
     ],
     `${machine.cores} cores ${machine.cpu}, Node ${machine.node}; everything on one machine`,
   );

@@ -60,7 +60,7 @@ function splitTable(rows: readonly SplitRow[]): string {
     wanted,
   ];
   return table([
-    line('', ({ fromZero }) => (fromZero ? 'one at zero' : 'both warm'), 'wanted'),
+    line('', ({ fromZero }) => (fromZero ? 'one at zero' : 'both warm'), 'target'),
     line('requests', (row) => row.requests),
     line('failed requests', (row) => row.failed, '0'),
     line('share of the smaller revision, %', (row) => row.percent, `${rows[0]?.wantedPercent ?? 0} ± 1`),

@@ -44,7 +44,10 @@ async function untilAnotherLeads(
     const ms = performance.now() - beganMs;
     if (leader !== undefined && leader.term > before.term) return { ms };
     if (ms > GIVE_UP_MS)
-      throw new BatonError('timeout', `${before.id} was blocked for ${BLOCK_MS} ms and nobody else leads`);
+      throw new BatonError(
+        'timeout',
+        `${before.id} was blocked for ${BLOCK_MS} ms and no other replica took over`,
+      );
     await delay(LOOK_EVERY_MS);
   }
 }

@@ -22,7 +22,7 @@ await runBench('bench:stability', async (bench) => {
   const traffic = await beginTraffic(replicas);
   const burden = new Burden();
   bench.atEnd(() => burden.end());
-  bench.say(`${minutes} min of warm traffic beside ${burden.processes} spinning processes`);
+  bench.say(`${minutes} min of warm traffic alongside ${burden.processes} spinning processes`);
 
   await replicas.leader();
   const termBefore = await termOf(replicas);
@@ -42,13 +42,13 @@ await runBench('bench:stability', async (bench) => {
   const ok = falseElections === 0 && blocked.lostLeadership && isWatched && failed === 0;
   process.stdout.write(
     table([
-      ['', 'seen', 'wanted'],
+      ['', 'observed', 'target'],
       ['minutes, all cores busy', String(minutes), ''],
-      ['looks at the term', String(rows.length), `≥ ${minutes * 30}`],
+      ['term checks', String(rows.length), `≥ ${minutes * 30}`],
       ['false elections', String(falseElections), '0'],
       ['warm requests, failed', `${failed} of ${warm.n}`, '0'],
       ['warm request, p50 and p99', `${warm.p50} and ${warm.p99} ms`, ''],
-      ['control loop held', `${blocked.blockedMs} ms`, ''],
+      ['control loop blocked', `${blocked.blockedMs} ms`, ''],
       ['another replica leads after', `${blocked.newLeaderMs} ms`, `≤ ${LOSE_WITHIN_MS} ms`],
       ['load average', String(loadAverage()), ''],
     ]),

@@ -37,6 +37,6 @@ export async function beginTraffic(replicas: ReplicaSet): Promise<Load> {
   const url = `${view.dataPlanes[0]?.url ?? ''}/function/${NAME}`;
   const first = await call(url);
   if (first.status !== 200)
-    throw new BatonError('unavailable', `${url} answers ${first.status}: ${first.body}`);
+    throw new BatonError('unavailable', `${url} returned ${first.status}: ${first.body}`);
   return steadyLoad([url], LOOPS, PAUSE_MS);
 }

@@ -58,7 +58,7 @@ export function startTable({ rows, ratioToNode, imageOverProgramMs }: StartResul
   return [
     table([['to the first byte, ms', 'p50', 'p99', ...stages], ...lines]),
     table([
-      ['beside the start by hand', 'p50', 'wanted'],
+      ['compared with a start by hand', 'p50', 'target'],
       ['JavaScript, ratio', `${ratioToNode}`, `≤ ${WANTED.ratioToNode}`],
       ['image, ms more', `${imageOverProgramMs}`, `≤ ${WANTED.imageOverProgramMs}`],
     ]),

@@ -35,7 +35,7 @@ export async function startByHand({ byHand }: Subject, restMs: number): Promise<
       if (answer !== undefined) return { ms: answer.atMs - beganMs, stages: {} };
       await delay(1);
     }
-    throw new BatonError('unavailable', `${file} did not answer on port ${port}`);
+    throw new BatonError('unavailable', `${file} did not respond on port ${port}`);
   } finally {
     kill();
     process.off('exit', kill);
@@ -80,7 +80,7 @@ export class StartCluster {
     const beganMs = performance.now();
     const answer = await firstBytes(this.#port, `/function/${name}/`);
     if (answer?.text.startsWith('HTTP/1.1 200') !== true)
-      throw new BatonError('unavailable', `a start failed: ${answer?.text ?? 'no answer'}`);
+      throw new BatonError('unavailable', `a start failed: ${answer?.text ?? 'no response'}`);
     await this.#client.deleteFunction(name);
     const stages = Array.from(
       answer.text.matchAll(/(\w+);dur=([\d.]+)/g),

@@ -103,7 +103,7 @@ async function readCounts(
       counted.set(fn, { percentiles, minutes: [...(counted.get(fn)?.minutes ?? []), ...called] });
     }
   }
-  if (unknown.size > 0) say(`functions left out, because no file has their execution time: ${unknown.size}`);
+  if (unknown.size > 0) say(`functions skipped because no file has their execution time: ${unknown.size}`);
   return counted;
 }
 

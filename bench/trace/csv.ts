@@ -41,7 +41,7 @@ export class CsvFile {
       const there = file.columns
         .slice(0, COLUMNS_TOLD)
         .map((name) => name.slice(0, 40).replaceAll(/[^ -~]/g, '?'));
-      throw refusal(path, first.value.number, column, count === 0 ? 'it is missing' : 'it is there twice', {
+      throw refusal(path, first.value.number, column, count === 0 ? 'it is missing' : 'it appears twice', {
         hint: `the columns are ${there.join(', ')}${file.columns.length > COLUMNS_TOLD ? ', …' : ''}`,
       });
     }
@@ -89,7 +89,7 @@ export class CsvRow {
     const text = this.text(column);
     const value = Number(text);
     if (Number.isFinite(value) && value >= 0) return value;
-    throw this.refusal(column, `${JSON.stringify(text.slice(0, 40))} is not a number from 0 on`);
+    throw this.refusal(column, `${JSON.stringify(text.slice(0, 40))} is not a non-negative number`);
   }
 
   refusal(column: string, what: string): BatonError {

@@ -58,7 +58,7 @@ export async function replay(
     },
   ).finally(() => clearInterval(teller));
   if (bench.isEnding()) throw new BatonError('canceled', 'interrupted');
-  if ((await cluster.leader()) !== leader) bench.say(`${leader} lost its leadership meanwhile`);
+  if ((await cluster.leader()) !== leader) bench.say(`${leader} lost its leadership during the run`);
   for (const [reason, { length }] of load.failures) bench.say(`${length} invocations failed: ${reason}`);
   return { calls, lateMs: load.lateMs };
 }

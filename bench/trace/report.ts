@@ -22,7 +22,7 @@ export function traceTable(totals: TraceTotals, rows: readonly TraceRow[], machi
   const { functions, sent, failed, perSecond, sentLateMs } = totals;
   return [
     table([
-      ['', ...rows.map(({ invocations }) => invocations), 'wanted'],
+      ['', ...rows.map(({ invocations }) => invocations), 'target'],
       line('invocations', ({ schedulingMs }) => schedulingMs.n),
       line(
         'scheduling latency, p50, ms',
@@ -31,12 +31,12 @@ export function traceTable(totals: TraceTotals, rows: readonly TraceRow[], machi
       ),
       line('scheduling latency, p99, ms', ({ schedulingMs }) => schedulingMs.p99),
       line('functions', ({ functionSchedulingMs }) => functionSchedulingMs.n),
-      line('  their medians, p50, ms', ({ functionSchedulingMs }) => functionSchedulingMs.p50),
-      line('  their medians, p99, ms', ({ functionSchedulingMs }) => functionSchedulingMs.p99),
+      line('  per-function medians, p50, ms', ({ functionSchedulingMs }) => functionSchedulingMs.p50),
+      line('  per-function medians, p99, ms', ({ functionSchedulingMs }) => functionSchedulingMs.p99),
       line('slowdown, p50', ({ slowdown }) => slowdown.p50),
       line('slowdown, p99', ({ slowdown }) => slowdown.p99),
     ]),
-    `  ${failed} of ${sent.toLocaleString('en')} invocations failed (wanted: 0); ${functions} functions, ${perSecond} invocations a second\n`,
+    `  ${failed} of ${sent.toLocaleString('en')} invocations failed (target: 0); ${functions} functions, ${perSecond} invocations a second\n`,
     `  sent late: p50 ${sentLateMs.p50} ms, p99 ${sentLateMs.p99} ms\n`,
     `  ${machine.cores} cores ${machine.cpu}, Linux ${machine.kernel}, Node ${machine.node}; everything on one machine\n`,
   ].join('\n');
@@ -56,7 +56,7 @@ export function traceSvg(
     `A trace of ${functions} functions, ${perSecond} invocations a second`,
     [
       panel('Scheduling latency of invocations', ' ms', 'schedulingMs'),
-      panel('Scheduling latency of functions, each with its median', ' ms', 'functionSchedulingMs'),
+      panel('Scheduling latency per function (median)', ' ms', 'functionSchedulingMs'),
       panel('Slowdown: end-to-end latency over execution time', '', 'slowdown'),
     ],
     `${machine.cores} cores ${machine.cpu}, Node ${machine.node}; everything on one machine`,

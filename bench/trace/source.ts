@@ -49,7 +49,10 @@ export async function traceOf(flags: SourceFlags, say: (line: string) => void): 
 function telling(pick: Pick, say: (line: string) => void): Pick {
   return (counts) => {
     if (counts.size === 0)
-      throw wrong('--minutes: nothing is invoked in them', '--from begins later in the trace');
+      throw wrong(
+        '--minutes: the trace has no invocations in this period',
+        'use --from to start later in the trace',
+      );
     const taken = pick(counts);
     if (taken.size === 0) throw wrong('--rate: every function alone exceeds it', 'raise it');
     if (taken.size < counts.size) say(`a sample: ${taken.size} of ${counts.size} functions`);
@@ -70,14 +73,17 @@ function filesOf({
 }: SourceFlags): Files | undefined {
   const sources = [synthetic, trace[0], invocations[0]].filter((source) => source !== undefined);
   if (sources.length > 1)
-    throw wrong('--synthetic, --trace, --invocations: more than one', 'give one of them');
+    throw wrong('--synthetic, --trace, --invocations: cannot be combined', 'give one of them');
   if (invocations.length === 0 && durations.length + memory.length > 0)
-    throw wrong('--invocations: it is missing', 'it goes with --durations and --memory');
+    throw wrong('--invocations: it is missing', 'it is required with --durations and --memory');
   if (invocations.length > 0 && durations.length === 0)
-    throw wrong('--durations: it is missing', 'it goes with --invocations');
+    throw wrong('--durations: it is missing', 'it is required with --invocations');
   if (trace.length + invocations.length > 0) return { trace, invocations, durations, memory };
   if (functions !== undefined)
-    throw wrong('--functions: it samples a trace that is read', '--synthetic says how many are made up');
+    throw wrong(
+      '--functions: only applies to a trace read from a file',
+      '--synthetic sets the number of generated functions',
+    );
   return undefined;
 }
 

@@ -20,9 +20,13 @@ const PLACE: Readonly<Record<ChangeKind, number>> = { deployment: 0, traffic: 0.
 /** @throws BatonError `invalid-argument` */
 export function demandPossible({ deployment, rollback }: ChangeCounts): void {
   if (rollback <= deployment) return;
-  throw new BatonError('invalid-argument', `--rollbacks: ${rollback} need as many deployments to take back`, {
-    hint: `at most ${deployment}`,
-  });
+  throw new BatonError(
+    'invalid-argument',
+    `--rollbacks: ${rollback} rollbacks need at least as many deployments`,
+    {
+      hint: `at most ${deployment}`,
+    },
+  );
 }
 
 /** Each kind is spread evenly over the run, and so are all together. */

@@ -15,19 +15,19 @@ export function updatesTable(rows: readonly UpdatesRow[], p99Ratio: number, mach
   ];
   return [
     table([
-      line('changes', ({ changes }) => changes, 'wanted'),
+      line('changes', ({ changes }) => changes, 'target'),
       line('requests', ({ requests }) => requests),
       line('failed requests', ({ failed }) => failed, '0'),
-      line('old answers', ({ stale }) => stale, '0'),
+      line('stale responses', ({ stale }) => stale, '0'),
       line('p50, ms', ({ p50Ms }) => p50Ms),
       line('p99, ms', ({ p99Ms }) => p99Ms),
       line('slowest, ms', ({ maxMs }) => maxMs),
       line('sent late, p99, ms', ({ sentLateP99Ms }) => sentLateP99Ms),
-      line('a change took, p50, ms', ({ changeP50Ms }) => changeP50Ms),
+      line('change duration, p50, ms', ({ changeP50Ms }) => changeP50Ms),
       line('slowest change, ms', ({ changeMaxMs }) => changeMaxMs),
-      line('changes not followed in time', ({ unfollowed }) => unfollowed),
+      line('changes not applied in time', ({ unfollowed }) => unfollowed),
     ]),
-    `  p99 with changes: ${p99Ratio} times that without (wanted: at most ${WANTED_RATIO})\n`,
+    `  p99 with changes: ${p99Ratio} times that without (target: at most ${WANTED_RATIO})\n`,
     `  ${machine.cores} cores ${machine.cpu}, Linux ${machine.kernel}, Node ${machine.node}; everything on one machine\n`,
   ].join('\n');
 }

@@ -34,7 +34,7 @@ export function warmTable({ rows, cpuRatioToNginx, p99RatioToNginx }: WarmResult
   });
   parts.push(
     table([
-      ['beside nginx', 'ratio', 'wanted'],
+      ['compared with nginx', 'ratio', 'target'],
       ['CPU per request, 32 connections', `${cpuRatioToNginx}`, `≤ ${WANTED.cpuRatioToNginx}`],
       ['p99, 256 connections', `${p99RatioToNginx}`, `≤ ${WANTED.p99RatioToNginx}`],
     ]),
@@ -56,7 +56,7 @@ export function warmSvg({ rows }: WarmResult, machine: Machine): string {
       })),
   });
   return barsSvg(
-    'Warm invocations, beside other proxies before the same upstream',
+    'Warm invocations, compared with other proxies in front of the same upstream',
     [
       ...LOADS.map((load) => panel('CPU per request', load, ({ cpuUsPerReq }) => cpuUsPerReq, 'µs')),
       panel('latency, 99th percentile', WIDE, ({ p99Us }) => p99Us, 'µs'),

@@ -29,10 +29,11 @@ export async function passLargeBody(play: Play, n: number): Promise<void> {
     const memory = new Memory([stage.pid(dataPlane.id) ?? 0, ...sandboxesOf(play.observer, name)]);
     const beganMs = performance.now();
     const received = await mirror(dataPlane, name, stage.signal).finally(() => memory.stop());
-    if (received !== BODY_MIB * MEBIBYTE) throw new Error(`${received} bytes came back of ${BODY_MIB} MiB`);
+    if (received !== BODY_MIB * MEBIBYTE)
+      throw new Error(`only ${received} bytes of ${BODY_MIB} MiB were echoed`);
     memory.demandFlat();
     const seconds = (performance.now() - beganMs) / 1_000;
-    return `${BODY_MIB} MiB there and back in ${seconds.toFixed(1)} s; no process grew by more than ${memory.grownMiB} MiB`;
+    return `${BODY_MIB} MiB echoed in ${seconds.toFixed(1)} s; no process grew by more than ${memory.grownMiB} MiB`;
   });
   await stage.baton('delete', name);
 }

@@ -43,7 +43,7 @@ export async function skewClock(play: Play, id: string, preload: string, random:
     }
     await stage.stop(id);
     const told = offsets.join(' s, then ');
-    return `its own time was seen ${told} s off; pid ${await stage.start(id)} with the true one in its place`;
+    return `its clock was observed ${told} s off; restarted with the correct clock as pid ${await stage.start(id)}`;
   });
   await stage.untilServing();
 }

@@ -14,8 +14,8 @@ export async function wipeDisk(stage: Stage, id: string): Promise<string> {
   await stage.kill(id);
   const { dataDirectory } = stage.replica(id);
   rmSync(dataDirectory, { recursive: true });
-  if (existsSync(dataDirectory)) throw new Error(`${dataDirectory} is still there`);
-  return `directory gone; ${await rejoin(stage, id, 'empty')}`;
+  if (existsSync(dataDirectory)) throw new Error(`${dataDirectory} still exists`);
+  return `directory deleted; ${await rejoin(stage, id, 'empty')}`;
 }
 
 /** kill -9, change one byte of a log segment, start: it must detect the damage, keep the files aside, and join without a vote. */
@@ -36,7 +36,7 @@ export async function flipByte(stage: Stage, id: string, random: Prng): Promise<
   const told = await rejoin(stage, id, 'damaged');
   const aside = readdirSync(log).find((entry) => entry.startsWith('damaged-'));
   if (aside === undefined || readFileSync(join(log, aside, name))[at] !== bytes[at])
-    throw new Error(`${id}: the damaged ${name} was not kept aside`);
+    throw new Error(`${id}: the damaged ${name} was not set aside`);
   rmSync(join(log, aside), { recursive: true });
   return `${name}, byte ${at} of ${bytes.length}: ${before} → ${bytes[at]}; ${told}`;
 }
@@ -49,9 +49,10 @@ async function rejoin(stage: Stage, id: string, why: 'empty' | 'damaged'): Promi
     .logSince(id, mark)
     .split('\n')
     .find((text) => text.includes(WITHOUT_VOTE) && text.includes(why));
-  if (line === undefined) throw new BatonError('damaged', `${id} came back as if its disk were not ${why}`);
+  if (line === undefined)
+    throw new BatonError('damaged', `${id} restarted without detecting that its disk was ${why}`);
   const began = performance.now();
-  await until(`${id} has its vote again`, REJOIN_TIMEOUT_MS, stage.signal, async () => {
+  await until(`${id} is a voter again`, REJOIN_TIMEOUT_MS, stage.signal, async () => {
     return (await stage.status(id))?.voter === true;
   });
   return `joined without a vote (${why}), voter again after ${Math.round(performance.now() - began)} ms`;

@@ -93,7 +93,7 @@ export async function ailDoor(play: Play, random: Prng, kind: DoorKind): Promise
   const table = dataPlane === undefined ? undefined : await tableOf(stage, dataPlane);
   const doors = (table?.endpoints ?? []).filter((endpoint) => play.warmFunctions.includes(endpoint.function));
   const door = doors[random.below(Math.max(1, doors.length))];
-  if (door === undefined) throw new Error('no sandbox serves');
+  if (door === undefined) throw new Error('no sandbox is serving');
   const fault = doorFault(play, kind, door.address);
   await play.fault(`sandbox-${kind}`, door.function, async () => {
     const before = play.ledger.endsOf(door.function);
@@ -102,7 +102,7 @@ export async function ailDoor(play: Play, random: Prng, kind: DoorKind): Promise
     const ended = after.ended - before.ended;
     const served = after.served - before.served;
     if (served < ended * SERVED_SHARE)
-      throw new Error(`${served} of ${ended} requests were served although another sandbox was well`);
+      throw new Error(`${served} of ${ended} requests were served although another sandbox was healthy`);
     return `${proof}; ${served} of ${ended} requests were served meanwhile`;
   });
 }
@@ -113,7 +113,7 @@ export async function ailAllDoors(play: Play, name: string, kind: DoorKind, last
   const [dataPlane] = stage.dataPlanes;
   const table = dataPlane === undefined ? undefined : await tableOf(stage, dataPlane);
   const doors = (table?.endpoints ?? []).filter((endpoint) => endpoint.function === name);
-  if (doors.length === 0) throw new Error('no sandbox serves');
+  if (doors.length === 0) throw new Error('no sandbox is serving');
   await play.fault(`sandbox-${kind}`, name, async () => {
     const proofs = doors.map(({ address }) =>
       under(doorFault(play, kind, address), () => pause(lastMs, stage.signal)),
@@ -143,8 +143,8 @@ function doorFault({ stage }: Play, kind: DoorKind, address: string): Fault {
       await (toxics.length === 0 ? toxiproxy.enable(proxy) : toxiproxy.clear(stream));
       // A silent sandbox that is replaced during the fault resets the probe.
       if (!shows(seen) && !(kind === 'timeout' && (await isReplaced())))
-        throw new BatonError('conflict', `the fault did not hold: ${address} was ${tell(seen)}`);
-      const after = await until(`${address} answers`, ANSWER_TIMEOUT_MS, signal, async () => {
+        throw new BatonError('conflict', `the fault did not take effect: ${address} was ${tell(seen)}`);
+      const after = await until(`${address} responds`, ANSWER_TIMEOUT_MS, signal, async () => {
         const again = await knock(address);
         if (again.end === 'answered') return tell(again);
         return (await isReplaced()) && 'replaced';
@@ -160,7 +160,7 @@ async function serves(stage: Stage, address: string): Promise<boolean> {
 }
 
 const tell = ({ end, tookMs, bytes, pieces }: Knock): string =>
-  `${end} in ${Math.round(tookMs)} ms, ${bytes} bytes in ${pieces} pieces`;
+  `${end} in ${Math.round(tookMs)} ms, ${bytes} bytes in ${pieces} chunks`;
 
 /** @param address as data planes have it: `tcp:host:port` */
 function knock(address: string): Promise<Knock> {

@@ -31,7 +31,7 @@ async function bringIn(progress: (line: string) => void): Promise<Faketime> {
     if (isInstall && isDone) break;
   }
   const preload = await preloadOf();
-  return preload === undefined ? missing('apt did not bring it') : { kind: 'found', preload };
+  return preload === undefined ? missing('apt did not install it') : { kind: 'found', preload };
 }
 
 const missing = (what: string): Faketime => ({

@@ -60,5 +60,5 @@ async function untilLeads(stage: Stage, id: string): Promise<void> {
 
 function demandLog(stage: Stage, id: string, mark: number, text: string): void {
   if (stage.logSince(id, mark).includes(text)) return;
-  throw new BatonError('io', `${id} ended, but not by a refused write: ${stage.logEnd(id)}`);
+  throw new BatonError('io', `${id} exited, but not because of a failed write: ${stage.logEnd(id)}`);
 }

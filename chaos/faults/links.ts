@@ -211,7 +211,7 @@ function linkFault(network: Network, fault: LinkFault): Fault {
       const flowsMs = Math.round(performance.now() - clearedMs);
       const judged = judge?.(seenUntil(healingMs)) ?? [];
       probes.end();
-      return `${[...measured, ...judged].join(', ')}; flows ${flowsMs} ms after the repair`;
+      return `${[...measured, ...judged].join(', ')}; traffic resumed ${flowsMs} ms after the repair`;
     },
   };
 }
@@ -239,4 +239,5 @@ export function showsCut({ touched, untouched }: Seen): string[] {
 
 const tooFew = ({ name, sent }: Watched): BatonError =>
   unseen(`only ${sent.length} messages were tried over ${name}`);
-const unseen = (what: string): BatonError => new BatonError('conflict', `the fault did not hold: ${what}`);
+const unseen = (what: string): BatonError =>
+  new BatonError('conflict', `the fault did not take effect: ${what}`);

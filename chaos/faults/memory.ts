@@ -27,6 +27,7 @@ export class Memory {
 
   /** @throws Error when a process grew by more than that */
   demandFlat(): void {
-    if (this.grownMiB > GROWTH_MIB) throw new Error(`a process on the way grew by ${this.grownMiB} MiB`);
+    if (this.grownMiB > GROWTH_MIB)
+      throw new Error(`a process on the request path grew by ${this.grownMiB} MiB`);
   }
 }

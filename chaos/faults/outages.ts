@@ -13,10 +13,10 @@ import { tableOf } from '../views.ts';
 /** Bound of the wait for the expected reaction; its duration is measured elsewhere. */
 const FOLLOW_TIMEOUT_MS = 30_000;
 const DOWN_MS = { least: 300, spread: 1_500 } as const;
-/** How long the stopped leader stays stopped after another one leads. */
+/** How long the stopped leader stays stopped after another replica leads. */
 const STOPPED_MS = { least: 700, spread: 2_300 } as const;
 
-/** kill -9 of the leader; it restarts after another one leads. */
+/** kill -9 of the leader; it restarts after another replica leads. */
 export async function killLeader(play: Play, random: Prng): Promise<void> {
   const { stage, chronicle } = play;
   const { id, term } = chronicle.leader;
@@ -25,7 +25,7 @@ export async function killLeader(play: Play, random: Prng): Promise<void> {
     const next = await play.untilLeaderAfter(term, FOLLOW_TIMEOUT_MS);
     await pause(drawn(random, DOWN_MS), stage.signal);
     const again = await stage.start(id);
-    return `pid ${pid} gone, ${next.id} leads term ${next.term}, ${again} in its place`;
+    return `pid ${pid} killed, ${next.id} leads term ${next.term}, restarted as ${again}`;
   });
   await stage.untilWhole(FOLLOW_TIMEOUT_MS);
 }
@@ -47,7 +47,7 @@ export async function suspendLeader(play: Play, random: Prng): Promise<void> {
         (status.term > next.term || status.role !== 'leader')
       );
     });
-    return `pid ${pid} stopped in term ${term}, woken in term ${next.term} of ${next.id}`;
+    return `pid ${pid} stopped in term ${term}, resumed in term ${next.term} of ${next.id}`;
   });
   await stage.untilWhole(FOLLOW_TIMEOUT_MS);
 }
@@ -57,7 +57,7 @@ export async function transferLeader(play: Play): Promise<void> {
   const { stage, chronicle, observer } = play;
   const { id, term } = chronicle.leader;
   await play.fault('leader-transfer', id, async () => {
-    const next = await until('another one leads', FOLLOW_TIMEOUT_MS, stage.signal, async () => {
+    const next = await until('another replica leads', FOLLOW_TIMEOUT_MS, stage.signal, async () => {
       observer.read();
       const found = chronicle.leaderAfter(term);
       // A transfer may be refused or time out: an operator repeats it.
@@ -81,7 +81,7 @@ export async function killNats(play: Play, ids: readonly string[], random: Prng)
     const pids = await stage.kill(...ids);
     await pause(drawn(random, STOPPED_MS), stage.signal);
     const again = await Promise.all(ids.map((id) => stage.start(id)));
-    return `pids ${pids.join(', ')} gone, ${again.join(', ')} in their place`;
+    return `pids ${pids.join(', ')} killed, restarted as ${again.join(', ')}`;
   });
   await stage.untilServing();
 }
@@ -106,7 +106,7 @@ export async function killDataPlane(play: Play, random: Prng): Promise<void> {
   await play.fault('data-plane-kill', id, async () => {
     const [pid] = await stage.kill(id);
     await pause(drawn(random, DOWN_MS), stage.signal);
-    return `pid ${pid} gone, ${await stage.start(id)} in its place`;
+    return `pid ${pid} killed, restarted as ${await stage.start(id)}`;
   });
 }
 
@@ -120,7 +120,7 @@ export async function killWorker(play: Play, random: Prng): Promise<void> {
     const lost = new Set(record.ready.map((sandbox) => sandbox.id));
     const [pid] = await stage.kill(id);
     await untilWithdrawn(play, lost);
-    return `pid ${pid} gone with ${lost.size} sandboxes, ${await stage.start(id)} in its place`;
+    return `pid ${pid} killed with ${lost.size} sandboxes, restarted as ${await stage.start(id)}`;
   });
   await stage.untilServing();
 }
@@ -155,7 +155,7 @@ export async function crashSandbox(play: Play, random: Prng): Promise<void> {
   const { worker, sandbox } = pick(random, warm);
   await play.fault('sandbox-crash', sandbox.function, async () => {
     process.kill(sandbox.pid, 'SIGKILL');
-    const reason = await until(`the end of ${sandbox.id}`, FOLLOW_TIMEOUT_MS, stage.signal, () => {
+    const reason = await until(`the exit of ${sandbox.id}`, FOLLOW_TIMEOUT_MS, stage.signal, () => {
       observer.read();
       return worker.ends.find(({ id }) => id === sandbox.id)?.reason;
     });
@@ -169,7 +169,7 @@ export async function restart(play: Play, id: string): Promise<void> {
   const { stage } = play;
   await play.fault('restart', id, async () => {
     const pid = await stage.stop(id);
-    return `pid ${pid} ended, ${await stage.start(id)} in its place`;
+    return `pid ${pid} exited, restarted as ${await stage.start(id)}`;
   });
   await stage.untilServing();
 }

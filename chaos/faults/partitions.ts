@@ -58,7 +58,7 @@ export async function partitionLeader(play: Play, random: Prng, way: Way): Promi
 /** Waits until the leader has heard every worker again: otherwise two short silences would add up. */
 async function untilHeard({ stage }: Play): Promise<void> {
   const fromMs = performance.now();
-  await until('every worker heard again', FOLLOW_TIMEOUT_MS, stage.signal, async () => {
+  await until('every worker reports again', FOLLOW_TIMEOUT_MS, stage.signal, async () => {
     const led = await stage.leader();
     if (led === undefined) return false;
     const askedMs = performance.now();
@@ -91,7 +91,7 @@ export async function flapFollower(play: Play, random: Prng, way: Way): Promise<
     // On an overloaded machine there may have been a justified election.
     if (now.term !== term && now.id !== follower) return;
     const stoodFor = observer.candidacies.get(follower) ?? 0;
-    if (stoodFor > term) throw new Error(`${follower} stood for term ${stoodFor} against ${leader}`);
+    if (stoodFor > term) throw new Error(`${follower} campaigned for term ${stoodFor} against ${leader}`);
   };
   const fault = isolate(stage.network, stage.network.hostOf(follower), way, stage.signal);
   await during(play, 'follower-flap', fault, async () => {
@@ -122,7 +122,7 @@ export async function partitionDataPlane(play: Play, random: Prng): Promise<void
     const servedBefore = play.ledger.servedVia(id);
     await pause(drawn(random, AWAY_MS), stage.signal);
     const served = play.ledger.servedVia(id) - servedBefore;
-    if (served === 0) throw new Error(`${id} served nobody while it was away`);
+    if (served === 0) throw new Error(`${id} served no requests while it was partitioned`);
     return `${served} requests served meanwhile`;
   });
   await stage.untilServing();
@@ -140,7 +140,7 @@ export interface Connectivity {
 export const connectivities: readonly ((hosts: readonly string[]) => Connectivity)[] = [
   // Two followers do not hear the leader, but hear others that do.
   ([leader = '', a = '', b = '', c = '', d = '']) => ({
-    name: 'two followers away from the leader',
+    name: 'two followers cut off from the leader',
     links: pairs([leader, a, b, c, d]).filter(([from, to]) => !(from === leader && (to === a || to === b))),
     mayLead: [leader],
   }),
@@ -198,7 +198,7 @@ export async function partitionPartly(
   await during(play, 'partial-partition', fault, async () => {
     const steady = await untilSteady(play);
     if (!mayLead.includes(network.hostOf(steady.leader)))
-      throw new Error(`${steady.leader} leads, and only who is beside ${mayLead.join(' or ')} should`);
+      throw new Error(`${steady.leader} leads, but only a replica on host ${mayLead.join(' or ')} should`);
     return `${steady.leader} leads term ${steady.term} steadily, ${term} before`;
   });
   await stage.untilWhole(FOLLOW_TIMEOUT_MS);
@@ -212,7 +212,7 @@ function shuffled<T>(random: Prng, list: readonly T[]): T[] {
 /** Waits until there has been one leader, and no replica in a higher term, for a while. */
 async function untilSteady({ stage, chronicle }: Play): Promise<{ leader: string; term: number }> {
   let seen = { leader: '', term: 0, sinceMs: 0 };
-  return until('a leader whose term stays', STEADY_TIMEOUT_MS, stage.signal, async () => {
+  return until('a leader with a stable term', STEADY_TIMEOUT_MS, stage.signal, async () => {
     const answered = (await stage.statuses()).filter((status) => status !== undefined);
     const term = Math.max(...answered.map((status) => status.term));
     const leader = answered.find((status) => status.role === 'leader' && status.term === term)?.id ?? '';
@@ -301,7 +301,7 @@ export async function slowHost(play: Play, random: Prng, turn: number): Promise<
     await pause(drawn(random, SLOW_MS), stage.signal);
     observer.read();
     const now = chronicle.leader;
-    if (now.term !== term) throw new Error(`${now.id} leads, and not ${leader} as before`);
+    if (now.term !== term) throw new Error(`${now.id} leads instead of ${leader}`);
     return `${leader} leads term ${term} as before`;
   });
 }

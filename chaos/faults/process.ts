@@ -23,5 +23,5 @@ export async function killAndRestart(
   }
   const pid = await stage.start(id);
   if (gone.includes(pid)) throw new Error(`${id}: pid ${pid} before and after the kill`);
-  return `pid ${gone.join(' and ')} gone, ${pid} in its place`;
+  return `pid ${gone.join(' and ')} killed, restarted as ${pid}`;
 }

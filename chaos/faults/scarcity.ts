@@ -30,7 +30,7 @@ export async function exhaustDescriptors(play: Play, random: Prng): Promise<void
       setSoftLimit(pid, limit);
       for (let i = 0; i < CALLERS; i++) callers.push(caller(url));
       const answered = await until(
-        'a caller that is not answered',
+        'a caller that gets no response',
         BACK_TIMEOUT_MS,
         stage.signal,
         async () => {
@@ -41,12 +41,12 @@ export async function exhaustDescriptors(play: Play, random: Prng): Promise<void
       const before = play.ledger.servedVia(id);
       await pause(drawn(random, SCARCE_MS), stage.signal);
       const served = play.ledger.servedVia(id) - before;
-      if (served === 0) throw new Error(`${id} served nobody on the connections that it had`);
-      if (stage.pid(id) !== pid) throw new Error(`pid ${pid} ended: ${stage.logEnd(id)}`);
+      if (served === 0) throw new Error(`${id} served no requests on its existing connections`);
+      if (stage.pid(id) !== pid) throw new Error(`pid ${pid} exited: ${stage.logEnd(id)}`);
       setSoftLimit(pid, usual);
       for (const socket of callers) socket.destroy();
-      await until(`${id} answers new callers again`, BACK_TIMEOUT_MS, stage.signal, () => answers(url, path));
-      return `pid ${pid} with ${limit} of ${usual} descriptors: new callers answered: ${answered}, ${served} requests on connections that were there; all callers afterwards`;
+      await until(`${id} serves new callers again`, BACK_TIMEOUT_MS, stage.signal, () => answers(url, path));
+      return `pid ${pid} with ${limit} of ${usual} descriptors: new callers served: ${answered}, ${served} requests on existing connections; all callers served afterwards`;
     } finally {
       for (const socket of callers) socket.destroy();
       if (stage.pid(id) === pid) setSoftLimit(pid, usual);

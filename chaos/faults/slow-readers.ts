@@ -56,11 +56,11 @@ export async function besiegeWithoutReading(play: Play, n: number, cutMs: number
     const beganMs = performance.now();
     const reading = setInterval(() => readers.forEach((reader) => reader.readOne()), BYTE_EVERY_MS);
     try {
-      await until('every slow reader answered', ARRIVED_TIMEOUT_MS, stage.signal, () =>
+      await until('every slow reader gets a response', ARRIVED_TIMEOUT_MS, stage.signal, () =>
         readers.every(({ isAnswered }) => isAnswered),
       );
       if (connected() < READERS) throw new Error(`only ${connected()} of them are connected`);
-      await until('every slow reader cut', cutMs, stage.signal, async () => {
+      await until('every slow reader disconnected', cutMs, stage.signal, async () => {
         // The check takes long, and would delay everything else in this process.
         await pause(ASK_EVERY_MS, stage.signal);
         return connected() === 0;
@@ -74,8 +74,8 @@ export async function besiegeWithoutReading(play: Play, n: number, cutMs: number
     memory.demandFlat();
     const { statusCode, body } = await request(`${url}/name`, { headersTimeout: ANSWER_TIMEOUT_MS });
     if (statusCode !== 200 || (await body.text()) !== 'flood')
-      throw new Error(`answered ${statusCode} afterwards`);
-    return `${READERS} readers cut after ${seconds.toFixed(1)} s; no process grew by more than ${memory.grownMiB} MiB`;
+      throw new Error(`returned ${statusCode} afterwards`);
+    return `${READERS} readers disconnected after ${seconds.toFixed(1)} s; no process grew by more than ${memory.grownMiB} MiB`;
   });
   await stage.baton('delete', name);
 }

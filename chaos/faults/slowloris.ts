@@ -20,7 +20,7 @@ export async function besiegeSlowly(play: Play, n: number): Promise<void> {
       await until('every slow caller connected', CONNECTED_TIMEOUT_MS, stage.signal, () =>
         callers.every(({ wasConnected }) => wasConnected),
       );
-      await until('every slow caller gone', GONE_TIMEOUT_MS, stage.signal, () =>
+      await until('every slow caller disconnected', GONE_TIMEOUT_MS, stage.signal, () =>
         callers.every(({ isGone }) => isGone),
       );
     } finally {
@@ -29,7 +29,7 @@ export async function besiegeSlowly(play: Play, n: number): Promise<void> {
     }
     const told = callers.filter(({ answer }) => answer.startsWith('HTTP/1.1 408 ')).length;
     const seconds = (performance.now() - beganMs) / 1_000;
-    return `${CALLERS} callers gone after ${seconds.toFixed(1)} s, ${told} of them with a 408`;
+    return `${CALLERS} callers disconnected after ${seconds.toFixed(1)} s, ${told} of them with a 408`;
   });
 }
 

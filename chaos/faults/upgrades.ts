@@ -31,7 +31,7 @@ async function upgrade(play: Play, id: string, version: number): Promise<void> {
   await play.fault('upgrade', id, async () => {
     const pid = await stage.stop(id);
     stage.install(id, programOf(stage.directory, version));
-    return `pid ${pid} ended, ${await stage.start(id)} of version ${version} in its place`;
+    return `pid ${pid} exited, restarted with version ${version} as ${await stage.start(id)}`;
   });
   await stage.untilWhole(FOLLOW_TIMEOUT_MS);
   const { ok, what } = await equalHashes(stage);
@@ -54,15 +54,20 @@ async function lead({ stage }: Play, id: string): Promise<number> {
 /** Only the leader knows the command: it must refuse the request, and propose nothing. */
 async function demandRefusal(play: Play, id: string, name: string): Promise<void> {
   const { stage } = play;
-  await until(`a word of ${id} about ${name}`, FOLLOW_TIMEOUT_MS, stage.signal, async () => {
-    await play.deploy([name], { min: 0 });
-    const term = await lead(play, id);
-    if (!(await isDeleted(play, name))) return true;
-    // On a busy machine another leader may have been elected, which uses the old command.
-    const leader = await stage.leader();
-    if (leader?.id !== id || leader.term !== term) return false;
-    throw new Error(`${name} was deleted by a command that not every replica knows`);
-  });
+  await until(
+    `a response from ${id} to the deletion of ${name}`,
+    FOLLOW_TIMEOUT_MS,
+    stage.signal,
+    async () => {
+      await play.deploy([name], { min: 0 });
+      const term = await lead(play, id);
+      if (!(await isDeleted(play, name))) return true;
+      // On a busy machine another leader may have been elected, which uses the old command.
+      const leader = await stage.leader();
+      if (leader?.id !== id || leader.term !== term) return false;
+      throw new Error(`${name} was deleted by a command that not every replica knows`);
+    },
+  );
 }
 
 async function useNewCommand(play: Play, id: string, name: string): Promise<void> {
@@ -98,8 +103,8 @@ async function takeBack(play: Play, id: string, before: number, version: number)
       stage.install(id, programOf(stage.directory, version));
     }
     const [halt] = HALT.exec(stage.logSince(id, mark)) ?? [];
-    if (halt === undefined) throw new Error(`it ended for another reason: ${stage.logEnd(id)}`);
-    return `${halt}; ${await stage.start(id)} of version ${version} in its place`;
+    if (halt === undefined) throw new Error(`it exited for another reason: ${stage.logEnd(id)}`);
+    return `${halt}; restarted with version ${version} as ${await stage.start(id)}`;
   });
   await stage.untilWhole(FOLLOW_TIMEOUT_MS);
 }

@@ -43,7 +43,8 @@ export function lostRegistrations(
       isThere &&
       (final.generation > output.generation ||
         (operation.input.kind === 'put' && final.version === operation.input.version));
-    if (!isSame) lost.push(`${name}: ${label(operation)} was acknowledged, and the end is ${tell(final)}`);
+    if (!isSame)
+      lost.push(`${name}: ${label(operation)} was acknowledged, but the final state is ${tell(final)}`);
   }
   return lost;
 }

@@ -26,7 +26,7 @@ export function checkHistory(history: History, title: string): LinVerdict {
     if (verdict.kind === 'unknown') undecided.push(name);
     if (verdict.kind !== 'violation') continue;
     const [stuck] = verdict.stuck;
-    const what = `${name}: no single copy fits its ${operations.length} operations${stuck === undefined ? '' : `; "${label(stuck)}" follows nothing`}`;
+    const what = `${name}: no linearization exists for its ${operations.length} operations${stuck === undefined ? '' : `; "${label(stuck)}" cannot be ordered`}`;
     violations.push({ name, what, svg: timelineSvg(`${title}, ${name}`, operations, verdict, label) });
   }
   const kind = violations.length > 0 ? 'violation' : undecided.length > 0 ? 'unknown' : 'linearizable';

@@ -36,7 +36,7 @@ export function doorsOf(cluster: LocalCluster): Doors {
     configOf: (worker) => ({ host: outside, listenHost: inside, ports: ranges.get(worker) }),
     proxyAt(address) {
       const found = proxies.find(({ listen }) => address === `tcp:${listen}`);
-      if (found === undefined) throw new BatonError('internal', `${address} is no proxy's`);
+      if (found === undefined) throw new BatonError('internal', `${address} is not the address of a proxy`);
       return found.name;
     },
   };

@@ -93,9 +93,12 @@ export class Toxiproxy {
       args: ['-host', API_HOST, '-port', String(port), '-config', config],
     });
     const client = new Client(`http://${API_HOST}:${port}`);
-    const proxies = await until('toxiproxy answers', START_TIMEOUT_MS, signal, async () => {
+    const proxies = await until('toxiproxy responds', START_TIMEOUT_MS, signal, async () => {
       if (processOf(directory) === undefined)
-        throw new BatonError('unavailable', `toxiproxy ended at once: ${logTail(directory, LOG_LINES)}`);
+        throw new BatonError(
+          'unavailable',
+          `toxiproxy exited during startup: ${logTail(directory, LOG_LINES)}`,
+        );
       return client.getAll().catch(() => undefined);
     });
     const deaf = plan.filter(({ name }) => proxies[name]?.enabled !== true).map(({ listen }) => listen);
@@ -175,7 +178,7 @@ export class Toxiproxy {
       return await call();
     } catch (cause) {
       const isGone = processOf(this.#directory) === undefined;
-      throw new BatonError('io', `toxiproxy: ${what} failed${isGone ? ': it has ended' : ''}`, { cause });
+      throw new BatonError('io', `toxiproxy: ${what} failed${isGone ? ': it has exited' : ''}`, { cause });
     }
   }
 }

@@ -39,7 +39,7 @@ export function reportPage(rows: readonly RunRow[], picturesOf: (row: RunRow) =>
   const sum = (of: (row: RunRow) => number): number => rows.reduce((total, row) => total + of(row), 0);
   const faults = sum((row) => Object.values(row.faults).reduce((total, count) => total + count, 0));
   const counted = [
-    `${rows.length} ${rows.length === 1 ? 'run' : 'runs'}, ${failed === 0 ? 'all good' : `${failed} failed`}`,
+    `${rows.length} ${rows.length === 1 ? 'run' : 'runs'}, ${failed === 0 ? 'all passed' : `${failed} failed`}`,
     `${faults} faults`,
     `${sum(({ leaderChanges }) => leaderChanges)} leader changes`,
     `${requestsOf(rows).toLocaleString('en-US')} requests`,
@@ -97,9 +97,9 @@ function section(row: RunRow, isOpen: boolean, pictures: readonly string[]): str
     // The anchor is inside, so that a link to it opens the run.
     `<div id="${anchor(row)}">`,
     ...(timeline === undefined
-      ? ['<p>It broke before there was anything to see.</p>']
+      ? ['<p>The run aborted before it recorded anything.</p>']
       : [legend(row), timelineSvg(`${scenario}, seed ${seed}: ${came}`, timeline)]),
-    `<p>Again: <code>${escaped(command)}</code></p>`,
+    `<p>Reproduce: <code>${escaped(command)}</code></p>`,
     verdicts(row),
     ...pictures,
     figures(row),
@@ -137,7 +137,7 @@ function figures({ requests, failures, latencyMs, keptIn }: RunRow): string {
   if (typeof latencyMs === 'object' && latencyMs !== null)
     for (const [name, value] of Object.entries(latencyMs)) {
       const { n, p50, p99, max } = value as Distribution;
-      told.push(`${name}: ${n} in p50 ${p50}, p99 ${p99}, max ${max} ms`);
+      told.push(`${name}: ${n} requests, p50 ${p50}, p99 ${p99}, max ${max} ms`);
     }
   if (typeof keptIn === 'string') told.push(`logs and disks in ${keptIn}`);
   return `<p>${escaped(told.join(' · '))}</p>`;
@@ -149,5 +149,5 @@ function faultTable({ timeline }: RunRow): string {
     ({ kind, target, fromMs, toMs, proof }, i) =>
       `<tr><td>${i + 1}</td><td>${escaped(kind)}</td><td>${escaped(target)}</td><td>${(fromMs / 1_000).toFixed(1)}–${(toMs / 1_000).toFixed(1)} s</td><td>${escaped(proof)}</td></tr>`,
   );
-  return `<details><summary>${faults.length} faults, and what shows that they happened</summary><table class="faults">\n${lines.join('\n')}\n</table></details>`;
+  return `<details><summary>${faults.length} faults, with evidence that each took effect</summary><table class="faults">\n${lines.join('\n')}\n</table></details>`;
 }

@@ -74,7 +74,7 @@ async function outage(play: Play, what: string, ids: readonly string[], downMs: 
     await pause(downMs, stage.signal);
     startedMs = chronicle.now();
     await Promise.all(ids.map((id) => stage.start(id)));
-    return `pids ${gone.join(', ')} gone for ${downMs} ms`;
+    return `pids ${gone.join(', ')} down for ${downMs} ms`;
   });
   await stage.untilServing();
   await play.untilSettled(SETTLED_TIMEOUT_MS);

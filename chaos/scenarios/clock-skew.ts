@@ -8,7 +8,7 @@ import { siege } from '../siege.ts';
 async function preload(progress: (line: string) => void): Promise<string> {
   const tool: Faketime = await faketime(progress);
   if (tool.kind === 'found') return tool.preload;
-  throw new BatonError('unavailable', `no clock can be set wrong: ${tool.why}`);
+  throw new BatonError('unavailable', `cannot skew clocks: ${tool.why}`);
 }
 
 export const clockSkew: Scenario = siege({

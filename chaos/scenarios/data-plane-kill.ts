@@ -7,7 +7,7 @@ import { verdict } from '../verifiers/verdict.ts';
 
 export const dataPlaneKill: Scenario = siege({
   name: 'data-plane-kill',
-  about: 'a data plane killed with requests in hand',
+  about: 'a data plane killed with requests in flight',
   plan: { driver: 'process' },
   traffic: { takesMs: 200, cold: { functions: 8, everyMs: 2_500 } },
   strike: killDataPlane,
@@ -17,7 +17,7 @@ export const dataPlaneKill: Scenario = siege({
   verdicts({ chronicle, ledger }) {
     const lost = ledger.failures.filter((failure) => diedInHand(chronicle.faults, failure));
     return {
-      inHand: verdict(lost.length === 0 ? ['nobody had a request in hand'] : [], `${lost.length} requests`),
+      inHand: verdict(lost.length === 0 ? ['no request was in flight'] : [], `${lost.length} requests`),
     };
   },
 });

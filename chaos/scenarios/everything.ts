@@ -134,11 +134,11 @@ const faults: readonly SwarmFault[] = [
 
 export const everything: Scenario = siege({
   name: 'everything',
-  about: 'all kinds of faults, alone and in pairs, as the seed draws them',
+  about: 'all kinds of faults, alone and in pairs, chosen by the seed',
   plan: { nats: 3, workers: 3, driver: 'process', proxied: ['bus'] },
   async prepare(progress) {
     const tool = await faketime(progress);
-    if (tool.kind === 'missing') progress(`everything: no clock is set wrong, ${tool.why}`);
+    if (tool.kind === 'missing') progress(`everything: skipping clock skew: ${tool.why}`);
   },
   async figures() {
     const tool = await faketime(() => undefined);

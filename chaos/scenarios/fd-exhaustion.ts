@@ -6,7 +6,7 @@ import { hadNoDescriptor } from '../verifiers/excuses.ts';
 
 export const fdExhaustion: Scenario = siege({
   name: 'fd-exhaustion',
-  about: 'a data plane that may open nothing more',
+  about: 'a data plane that runs out of file descriptors',
   strike: exhaustDescriptors,
   leaderChanges: () => 0,
   isStable: false,

@@ -9,7 +9,7 @@ import { siege } from '../siege.ts';
 
 export const followerFlap: Scenario = siege({
   name: 'follower-flap',
-  about: 'a follower cut off and back, again and again',
+  about: 'a follower repeatedly partitioned and reconnected',
   plan: { nats: 3, proxied: ['bus'] },
   strike: (play, random, n) => {
     const way = ways[(play.world.options.seed + n) % ways.length] ?? 'both';

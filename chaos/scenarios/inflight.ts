@@ -98,8 +98,8 @@ async function killUnderBurst(play: Play, round: number, random: Prng): Promise<
     atKill = { startedAtKill: total(startsOf(play, names)), openAtKill: cold.open };
     const [pid] = await gone;
     await play.untilLeaderAfter(term, LEADER_TIMEOUT_MS);
-    await until('every request answered', SERVED_TIMEOUT_MS, stage.signal, () => cold.open === 0);
-    return `pid ${pid} gone with ${atKill.openAtKill} requests waiting, ${await stage.start(leader)} in its place`;
+    await until('a response to every request', SERVED_TIMEOUT_MS, stage.signal, () => cold.open === 0);
+    return `pid ${pid} killed with ${atKill.openAtKill} requests waiting, restarted as ${await stage.start(leader)}`;
   });
   const servedMs = Math.round(chronicle.now() - beganMs);
   await play.untilSettled(ZERO_TIMEOUT_MS);

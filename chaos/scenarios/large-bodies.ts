@@ -8,7 +8,7 @@ import { siege } from '../siege.ts';
 
 export const largeBodies: Scenario = siege({
   name: 'large-bodies',
-  about: 'bodies of half a gigabyte, there and back at once',
+  about: 'bodies of half a gigabyte, uploaded and echoed concurrently',
   plan: { driver: 'process' },
   traffic: { cold: { functions: 8, everyMs: 2_500 } },
   strike: (play, _random, n) => passLargeBody(play, n),

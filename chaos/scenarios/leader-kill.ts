@@ -5,7 +5,7 @@ import { siege } from '../siege.ts';
 
 export const leaderKill: Scenario = siege({
   name: 'leader-kill',
-  about: 'the leader killed again and again',
+  about: 'the leader killed repeatedly',
   strike: killLeader,
   leaderChanges: (strikes) => strikes,
   mayElectMore: true,

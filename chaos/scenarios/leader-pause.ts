@@ -8,7 +8,7 @@ import { siege } from '../siege.ts';
 
 export const leaderPause: Scenario = siege({
   name: 'leader-pause',
-  about: 'the leader stopped for longer than two elections, and woken',
+  about: 'the leader paused for longer than two elections, then resumed',
   strike: suspendLeader,
   leaderChanges: (strikes) => strikes,
   mayElectMore: true,

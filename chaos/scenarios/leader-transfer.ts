@@ -5,7 +5,7 @@ import { siege } from '../siege.ts';
 
 export const leaderTransfer: Scenario = siege({
   name: 'leader-transfer',
-  about: 'leadership handed over again and again',
+  about: 'leadership transferred repeatedly',
   strike: transferLeader,
   leaderChanges: (strikes) => strikes,
   mayElectMore: true,

@@ -145,7 +145,7 @@ async function judge(world: ScenarioWorld, played: Played): Promise<ScenarioResu
     observed: verdict(observer.agreement.violations, 'one leader per term, one state per index'),
     conduct: verdict(
       misconduct === undefined ? wrong : [misconduct, ...wrong],
-      'as it must under every fault',
+      'correct behaviour under every fault',
     ),
     faults: {
       ok: leaderChanges >= Math.max(1, depositions) && injected >= due,
@@ -170,7 +170,7 @@ async function judge(world: ScenarioWorld, played: Played): Promise<ScenarioResu
     summary: [
       `${operations} operations, ${nemesis.count('kill')} kills; ${retriedOperations} retried, ${unknownOutcomes} of unknown outcome; calls without an outcome ${JSON.stringify(failedCalls)}`,
       ...Object.entries(operationMs).map(([kind, { n, p50, p99, max }]) => {
-        return `${kind}: ${n} in p50 ${p50}, p99 ${p99}, max ${max} ms, retries included`;
+        return `${kind}: ${n} calls, p50 ${p50}, p99 ${p99}, max ${max} ms, retries included`;
       }),
     ],
     timeline: chronicle.timeline(),

@@ -8,7 +8,7 @@ import { siege } from '../siege.ts';
 
 export const natsKill: Scenario = siege({
   name: 'nats-kill',
-  about: 'NATS servers killed: all, or the one beside the leader',
+  about: 'NATS servers killed: all, or the one on the leader’s host',
   plan: { nats: 3 },
   strike: (play, random, n) => {
     const { stage, chronicle } = play;

@@ -8,7 +8,7 @@ import { siege } from '../siege.ts';
 
 export const natsPause: Scenario = siege({
   name: 'nats-pause',
-  about: 'NATS servers stopped and woken: all, or the one beside the leader',
+  about: 'NATS servers paused and resumed: all, or the one on the leader’s host',
   plan: { nats: 3 },
   strike: (play, random, n) => {
     const { stage, chronicle } = play;

@@ -82,7 +82,7 @@ async function killBoth(play: Play, round: number, worker: string): Promise<Roun
       restoredMs: Math.round(chronicle.now() - killedMs),
     };
     const pids = [await stage.start(leader), await stage.start(worker)];
-    return `pids ${gone.join(' and ')} gone, ${pids.join(' and ')} in their place`;
+    return `pids ${gone.join(' and ')} killed, restarted as ${pids.join(' and ')}`;
   });
   await stage.untilServing();
   await play.untilSettled(RESTORED_TIMEOUT_MS);
@@ -95,6 +95,6 @@ function goneInTime(rounds: readonly Round[]): Verdict {
   const wrong = late.map(
     ({ round, goneMs }) => `round ${round}: endpoints of the killed worker for ${goneMs} ms`,
   );
-  if (rounds.every(({ lost }) => lost === 0)) wrong.push('no worker had anything to lose');
-  return verdict(wrong, `at most ${worst} ms after a leader was there`);
+  if (rounds.every(({ lost }) => lost === 0)) wrong.push('no killed worker had a sandbox');
+  return verdict(wrong, `at most ${worst} ms after a leader was elected`);
 }

@@ -74,7 +74,7 @@ function judgeRetries(storms: readonly Storm[], dataPlanes: number): Verdict {
   const wrong = storms
     .filter(({ requests, retries }) => retries > requests * SHARE + dataPlanes * SAVED)
     .map(({ requests, retries }) => `${retries} retries of ${requests} requests`);
-  if (storms.every(({ retries }) => retries === 0)) wrong.push('nothing was tried again');
+  if (storms.every(({ retries }) => retries === 0)) wrong.push('no request was retried');
   const told = storms.map(({ requests, retries }) => `${retries} retries of ${requests} requests`);
   return verdict(wrong, told.join(', '));
 }

@@ -8,7 +8,7 @@ const ALL = 10;
 
 export const rollingRestart: Scenario = siege({
   name: 'rolling-restart',
-  about: 'every process restarted in good order, one after the other',
+  about: 'every process restarted gracefully, one at a time',
   plan: { nats: 3 },
   // However long that takes.
   usual: { kind: 'time', faultsMs: 10_000, least: ALL },

@@ -6,7 +6,7 @@ import { diedWithSandbox } from '../verifiers/excuses.ts';
 
 export const sandboxCrash: Scenario = siege({
   name: 'sandbox-crash',
-  about: 'sandboxes killed under their requests',
+  about: 'sandboxes killed with requests in flight',
   plan: { driver: 'process' },
   traffic: { takesMs: 200, cold: { functions: 8, everyMs: 2_500 } },
   strike: crashSandbox,

@@ -13,7 +13,7 @@ const SILENCE_MS = 2_000;
 
 export const sandboxLink: Scenario = siege({
   name: 'sandbox-link',
-  about: 'the way from data planes to a sandbox, ailing in every way',
+  about: 'every kind of network fault between the data planes and a sandbox',
   plan: { driver: 'process', proxied: ['sandboxes'] },
   traffic: { timeoutMs: SILENCE_MS, cold: { functions: 8, everyMs: 2_500 } },
   strike: async (play, random, n) => {

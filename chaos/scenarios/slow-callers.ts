@@ -1,5 +1,5 @@
 /**
- * Hundreds of callers never finish their requests (slowloris), and others hardly read their answers: their connections must be closed
+ * Hundreds of callers never finish their requests (slowloris), and others read their responses very slowly: their connections must be closed
  * in time, and other requests must not be affected.
  */
 import { besiegeSlowly } from '../faults/slowloris.ts';
@@ -13,7 +13,7 @@ const CUT_MS = 4 * CALLER_IDLE_MS;
 
 export const slowCallers: Scenario = siege({
   name: 'slow-callers',
-  about: 'callers that never finish their requests, or hardly read their answers',
+  about: 'callers that never finish their requests, or read their responses very slowly',
   plan: { driver: 'process', callerIdleMs: CALLER_IDLE_MS },
   traffic: { cold: { functions: 8, everyMs: 2_500 } },
   // One strike takes longer than the default.

@@ -8,7 +8,7 @@ import { siege } from '../siege.ts';
 
 export const slowLink: Scenario = siege({
   name: 'slow-link',
-  about: 'the links of a host slow, or narrow',
+  about: 'high latency or low bandwidth on the links of a host',
   plan: { nats: 3, proxied: ['bus'] },
   strike: (play, random, n) => slowHost(play, random, (play.world.options.seed + n) % 4),
   leaderChanges: () => 0,

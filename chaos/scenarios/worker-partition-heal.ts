@@ -9,7 +9,7 @@ import { siege } from '../siege.ts';
 
 export const workerPartitionHeal: Scenario = siege({
   name: 'worker-partition-heal',
-  about: 'a worker, or its host, cut off until it is replaced, and back',
+  about: 'a worker, or its host, partitioned until it is replaced, then reconnected',
   plan: { nats: 3, workers: 3, proxied: ['bus'] },
   strike: (play, random, n) => {
     const isAlone = (play.world.options.seed + n) % 2 === 0;

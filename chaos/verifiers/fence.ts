@@ -48,10 +48,12 @@ export function judgeFences(
   unseen: readonly string[] = [],
 ): Verdict {
   const wrong = [
-    ...(seen === 0 ? ['nobody was seen to act'] : unseen.map((kind) => `no ${kind} was seen to act`)),
+    ...(seen === 0
+      ? ['no fenced action was observed']
+      : unseen.map((kind) => `no fenced action by a ${kind} was observed`)),
     ...violations,
   ];
-  return verdict(wrong, `${seen} acts of ${participants} participants`);
+  return verdict(wrong, `${seen} fenced actions by ${participants} participants`);
 }
 
 const tell = ({ epoch, term }: SeenFence): string => (epoch > 1 ? `term ${epoch}/${term}` : `term ${term}`);

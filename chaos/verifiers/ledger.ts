@@ -104,9 +104,9 @@ export function judgeLedger(ledger: Ledger, isExcused: (failure: Failure) => boo
   const unexcused = failures.filter((failure) => !isExcused(failure));
   const untold = failed - failures.length;
   const wrong = [
-    ...(begun === 0 ? ['nobody asked for anything'] : []),
+    ...(begun === 0 ? ['no requests were sent'] : []),
     ...(open > 0 ? [`${open} never ended`] : []),
-    ...(untold > 0 ? [`${untold} failures were not told`] : []),
+    ...(untold > 0 ? [`${untold} failures were not reported`] : []),
     ...breaches,
     ...unexcused.map(tell),
   ];

@@ -8,7 +8,7 @@ const LIMIT_MS = 2_000;
 export function judgePromptness(latencies: Latencies): Verdict {
   const { n, max } = latencies.distribution();
   const wrong = [
-    ...(n === 0 ? ['nobody called a warm function'] : []),
+    ...(n === 0 ? ['no warm requests were sent'] : []),
     ...(max > LIMIT_MS ? [`a warm request took ${Math.round(max)} ms`] : []),
   ];
   return verdict(wrong, `${n} warm requests, the slowest took ${Math.round(max)} ms`);

@@ -21,7 +21,7 @@ export function excess(before: ReadonlyMap<string, Usage>, after: ReadonlyMap<st
   for (const [id, was] of before) {
     const is = after.get(id);
     if (is === undefined) {
-      wrong.push(`${id} is not there`);
+      wrong.push(`${id} is not running`);
       continue;
     }
     const most = {
@@ -33,7 +33,7 @@ export function excess(before: ReadonlyMap<string, Usage>, after: ReadonlyMap<st
       if (is[key] > most[key]) wrong.push(`${id} has ${is[key]} ${key}, ${was[key]} before`);
     if (is.ports !== was.ports) wrong.push(`${id} listens on ${is.ports} ports, ${was.ports} before`);
   }
-  for (const id of after.keys()) if (!before.has(id)) wrong.push(`${id} was not there before`);
+  for (const id of after.keys()) if (!before.has(id)) wrong.push(`${id} was not running before`);
   const [had, has] = [processesOf(before), processesOf(after)];
   if (had !== has) wrong.push(`${has} processes, ${had} before`);
   return wrong;

@@ -20,7 +20,9 @@ export function judgeStarts(bursts: readonly Burst[]): Verdict {
     const demand = each * starts.size;
     return [
       ...(served < demand ? [`round ${round}: ${demand - served} of ${demand} were not served`] : []),
-      ...(openAtKill < demand ? [`round ${round}: only ${openAtKill} of ${demand} waited at the kill`] : []),
+      ...(openAtKill < demand
+        ? [`round ${round}: only ${openAtKill} of ${demand} were waiting at the kill`]
+        : []),
       ...Array.from(starts)
         .filter(([, started]) => started > each + 1)
         .map(([name, started]) => `round ${round}: ${started} sandboxes of ${name} for a demand of ${each}`),

@@ -44,7 +44,7 @@ export function timelineSvg<Input, Output>(
     `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${WIDTH} ${height}" font-family="sans-serif" font-size="10" fill="#222">`,
     `<rect width="${WIDTH}" height="${height}" fill="#fff"/>`,
     `<text x="10" y="20" font-size="14">${escape(title)}</text>`,
-    `<text x="10" y="36">green: an order that fits, by number; red: what cannot follow it; dashed: nobody learned its outcome</text>`,
+    `<text x="10" y="36">green: a valid order, numbered; red: operations that cannot follow it; dashed: outcome unknown</text>`,
     ...clients.map(
       (client, lane) => `<text x="10" y="${TOP + lane * LANE + LANE - 15}">${escape(client)}</text>`,
     ),

@@ -38,11 +38,14 @@ export class Withdrawals {
     const wrong = [
       ...Array.from(
         [...this.wrong].filter(([, withdrawal]) => !isExcused(withdrawal)),
-        ([what, { atMs }]) => `${what} at ${(atMs / 1_000).toFixed(2)} s although it serves`,
+        ([what, { atMs }]) => `${what} at ${(atMs / 1_000).toFixed(2)} s although it was serving`,
       ),
       ...this.#expected.filter((id) => ended.includes(id)).map((id) => `${id} ended`),
     ];
-    if (this.#looks === 0 || this.#expected.length === 0) wrong.push('nothing was looked at');
-    return verdict(wrong, `${this.#expected.length} sandboxes stayed, in ${this.#looks} looks at tables`);
+    if (this.#looks === 0 || this.#expected.length === 0) wrong.push('no routing table was checked');
+    return verdict(
+      wrong,
+      `${this.#expected.length} sandboxes stayed routed in ${this.#looks} checks of routing tables`,
+    );
   }
 }

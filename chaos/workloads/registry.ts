@@ -92,7 +92,7 @@ export class RegistryClients {
     const { violations, undecided, operations, functions } = checkHistory(history, title);
     const { n: answered } = history.latencies('put');
     const misfits = [
-      ...(answered === 0 ? ['no registration was ever answered'] : []),
+      ...(answered === 0 ? ['no registration ever got a response'] : []),
       ...violations.map(({ what }) => what),
       ...undecided.map((name) => `${name}: undecided`),
     ];

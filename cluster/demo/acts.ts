@@ -28,13 +28,13 @@ const EXAMPLES = { hello: 'hello.ts', stream: 'stream.js', ...(HAS_PYTHON && { p
 
 export async function deployExamples(stage: Stage): Promise<{ deployMs: number }> {
   const times: number[] = [];
-  if (!HAS_PYTHON) stage.say('       python is left out: python3 is not installed');
+  if (!HAS_PYTHON) stage.say('       skipping python: python3 is not installed');
   for (const [name, path] of Object.entries(EXAMPLES)) {
     const beganMs = performance.now();
     const { generation } = await stage.deploy(path, name);
     times.push(performance.now() - beganMs);
     stage.say(
-      `       ${name}, generation ${generation}, in ${Math.round(times.at(-1) ?? 0)} ms (started once before it counts)`,
+      `       ${name}, generation ${generation}, in ${Math.round(times.at(-1) ?? 0)} ms (includes one trial start)`,
     );
   }
   return { deployMs: round(Math.max(...times)) };
@@ -65,12 +65,12 @@ export async function coldAndWarm(stage: Stage): Promise<{ cold: Distribution; w
   }
   agent.destroy();
   stage.promise(
-    'every cold call was answered',
+    'every cold request succeeded',
     cold.length === names.length,
     `${cold.length} of ${names.length}`,
   );
   stage.promise(
-    'every warm call was answered, through both data planes',
+    'every warm request succeeded, through both data planes',
     failures === 0,
     `${failures} failures`,
   );
@@ -99,7 +99,7 @@ export async function scaleOut(stage: Stage): Promise<{ scaleOutTo: number; scal
     `${reached} after ${Math.round(scaleOutMs)} ms`,
   );
   stage.promise(
-    'no request failed meanwhile',
+    'no request failed during the scale-out',
     failures.length === 0,
     `${failures.length} of ${load.samples.length}`,
   );
@@ -159,9 +159,9 @@ export async function failover(
     failures.length === 0,
     `${failures.length} of ${load.samples.length}${failures[0] === undefined ? '' : ` (${failures[0].why})`}`,
   );
-  stage.promise('a new leader at once', elected <= 1_000, `after ${elected} ms`);
+  stage.promise('a new leader is elected promptly', elected <= 1_000, `after ${elected} ms`);
   stage.promise(
-    'a function that never ran comes up under the new leader',
+    'a function that never ran starts under the new leader',
     cold.status === 200,
     `after ${cold.ms} ms`,
   );
@@ -189,9 +189,9 @@ export async function failover(
 async function helloSpec(stage: Stage, http: string): Promise<object> {
   const fn = (await getJson(`${http}/v1/functions/hello`, undefined)) as { spec: object } | undefined;
   stage.promise(
-    'the API shows what was deployed',
+    'the API returns the deployed function',
     fn !== undefined,
-    fn === undefined ? 'no answer' : 'GET /v1/functions/hello',
+    fn === undefined ? 'no response' : 'GET /v1/functions/hello',
   );
   return fn?.spec ?? {};
 }
@@ -212,7 +212,7 @@ async function bringBack(stage: Stage, id: string): Promise<number> {
     return replicas.length === 3 && new Set(replicas.map(({ stateHash }) => stateHash)).size === 1;
   }).catch(() => false);
   const ms = round(performance.now() - beganMs);
-  stage.promise(`${id} is back with the same state as the others`, caughtUp, `after ${Math.round(ms)} ms`);
+  stage.promise(`${id} restarted with the same state as the others`, caughtUp, `after ${Math.round(ms)} ms`);
   return ms;
 }
 
@@ -224,6 +224,6 @@ export async function scaleToZero(stage: Stage): Promise<{ scaleToZeroMs: number
     return functions.every(({ ready }) => ready === 0);
   }).catch(() => false);
   const ms = round(performance.now() - beganMs);
-  stage.promise('what nobody calls goes to zero', isIdle, `after ${Math.round(ms)} ms`);
+  stage.promise('idle functions scale to zero', isIdle, `after ${Math.round(ms)} ms`);
   return { scaleToZeroMs: ms };
 }

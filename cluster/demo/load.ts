@@ -38,7 +38,7 @@ export function call(
         );
       },
     );
-    sent.on('timeout', () => sent.destroy(new Error(`no answer in ${timeoutMs} ms`)));
+    sent.on('timeout', () => sent.destroy(new Error(`no response within ${timeoutMs} ms`)));
     sent.on('error', reject);
     sent.end(body);
   });

@@ -13,17 +13,17 @@ async function play(
   svgFile: string | undefined,
 ): Promise<boolean> {
   const say = (line: string): void => stage.say(line);
-  say('1  a cluster: 3 control-plane replicas, 2 data planes, 2 workers, a NATS server');
+  say('1  start a cluster: 3 control-plane replicas, 2 data planes, 2 workers, a NATS server');
   await stage.open();
-  say('2  three functions: TypeScript, a stream, a Python program');
+  say('2  deploy three functions: TypeScript, a stream, a Python program');
   const deployed = await deployExamples(stage);
-  say('3  cold and warm, through both data planes');
+  say('3  send cold and warm requests through both data planes');
   const { cold, warm } = await coldAndWarm(stage);
-  say('4  more load than one sandbox should take');
+  say('4  scale out under load');
   const scaled = await scaleOut(stage);
-  say('5  the leader is killed');
+  say('5  kill the leader');
   const fallen = await failover(stage);
-  say('6  and then nobody calls');
+  say('6  scale to zero when idle');
   const zero = await scaleToZero(stage);
   const ok = stage.promises.every(({ kept }) => kept);
   const result = {
@@ -59,7 +59,7 @@ function summary(
     ['kill to registration acknowledged', `${fallen.registrationMs} ms`],
     ['warm requests across the kill', `${fallen.warmRequests}, ${fallen.warmFailures} failed`],
     ['killed replica caught up', `${Math.round(fallen.catchUpMs)} ms`],
-    ['promises kept', `${stage.promises.filter(({ kept }) => kept).length} of ${stage.promises.length}`],
+    ['checks passed', `${stage.promises.filter(({ kept }) => kept).length} of ${stage.promises.length}`],
   ];
   process.stdout.write('\n');
   for (const [what, value] of rows) process.stdout.write(`  ${what.padEnd(36)} ${value}\n`);

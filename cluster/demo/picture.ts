@@ -45,7 +45,7 @@ export function failoverSvg(samples: readonly LoadSample[], killAtMs: number, fa
     text(x(killAtMs), String(TOP - 6), 'end', 'kill −9'),
     line(x(elected), String(TOP), x(elected), String(HEIGHT - BOTTOM), '#228833'),
     text(x(elected), String(TOP - 6), 'start', ' new leader'),
-    text(String(WIDTH / 2), String(HEIGHT - 12), 'middle', `time, ${(endMs / 1_000).toFixed(1)} s in all`),
+    text(String(WIDTH / 2), String(HEIGHT - 12), 'middle', `time, ${(endMs / 1_000).toFixed(1)} s in total`),
     '</svg>\n',
   ].join('\n');
 }

@@ -53,7 +53,7 @@ export class Stage {
   }
 
   get view(): ClusterView {
-    if (this.#view === undefined) throw new BatonError('internal', 'the stage is not open');
+    if (this.#view === undefined) throw new BatonError('internal', 'the demo cluster is not running');
     return this.#view;
   }
 
@@ -119,7 +119,8 @@ export async function until<T>(
   for (;;) {
     const found = await look();
     if (found !== undefined && found !== false) return found;
-    if (performance.now() > deadline) throw new BatonError('timeout', `${what}: not within ${timeoutMs} ms`);
+    if (performance.now() > deadline)
+      throw new BatonError('timeout', `${what}: timed out after ${timeoutMs} ms`);
     await delay(2);
   }
 }

@@ -85,7 +85,7 @@ function readList(folder: string): List {
   if (existsSync(join(folder, LIST))) return load(() => listSchema, join(folder, LIST));
   throw new BatonError('not-found', `${folder} has no ${LIST}`, {
     fields: { path: '--out' },
-    hint: 'give --out the folder of a deployment with TLS',
+    hint: 'set --out to the directory of a deployment that uses TLS',
   });
 }
 

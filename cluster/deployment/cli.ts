@@ -13,16 +13,16 @@ import { composeFiles, kubernetesFiles, siteFiles } from './files.ts';
 import { hostsFiles, hostsSite } from './hosts.ts';
 import { composeSite, kubernetesSite, type Site } from './site.ts';
 
-const USAGE = `hosts HOST HOST HOST… [--replicas 3|5]               for machines with deploy/systemd
-compose|kubernetes [--data-planes N] [--workers N]   for containers
+const USAGE = `hosts HOST HOST HOST… [--replicas 3|5]               generate files for hosts (deploy/systemd)
+compose|kubernetes [--data-planes N] [--workers N]   generate files for containers
     both: [--out DIR] [--cluster NAME] [--no-tls] [--isolation jail|auto|none]
-renew --out DIR                                      new certificates from the same authority
-client NAME --out DIR                                one more certificate for the API
+renew --out DIR                                      renew the certificates with the same CA
+client NAME --out DIR                                issue another client certificate for the API
 `;
 
 const FILES = { hosts: hostsFiles, compose: composeFiles, kubernetes: kubernetesFiles } as const;
 const MAX_OF_A_KIND = 256;
-const LABEL_HINT = 'use 1 to 63 of a-z, 0-9 and "-"';
+const LABEL_HINT = 'use 1 to 63 characters from a-z, 0-9 and "-"';
 /** They stand beside the hosts' folders. */
 const OWN_NAMES: ReadonlySet<string> = new Set(['authority', 'clients', 'api-token']);
 
@@ -35,13 +35,13 @@ interface Flags {
 }
 
 function wrong(path: string, hint: string): BatonError {
-  return new BatonError('invalid-argument', `${path}: not possible`, { fields: { path }, hint });
+  return new BatonError('invalid-argument', `${path}: invalid value`, { fields: { path }, hint });
 }
 
 function count(flag: string, text = '2'): number {
   const value = Number(text);
   if (!/^\d+$/.test(text) || value < 1 || value > MAX_OF_A_KIND)
-    throw wrong(flag, `give 1 to ${MAX_OF_A_KIND}`);
+    throw wrong(flag, `use a number from 1 to ${MAX_OF_A_KIND}`);
   return value;
 }
 
@@ -50,8 +50,8 @@ function siteOf(layout: Layout, hosts: readonly string[], flags: Flags): Site {
   const tls = !flags['no-tls'];
   if (!isLabel(cluster)) throw wrong('--cluster', LABEL_HINT);
   if (layout !== 'hosts') {
-    if (hosts.length > 0) throw wrong('LAYOUT', 'give one');
-    if (replicas !== '3') throw wrong('--replicas', `the files for ${layout} have three`);
+    if (hosts.length > 0) throw wrong('LAYOUT', 'give only one layout');
+    if (replicas !== '3') throw wrong('--replicas', `the ${layout} layout always has three replicas`);
     const size = {
       dataPlanes: count('--data-planes', flags['data-planes']),
       workers: count('--workers', flags.workers),
@@ -59,10 +59,12 @@ function siteOf(layout: Layout, hosts: readonly string[], flags: Flags): Site {
     return (layout === 'compose' ? composeSite : kubernetesSite)(cluster, size, tls);
   }
   for (const flag of ['data-planes', 'workers'] as const)
-    if (flags[flag] !== undefined) throw wrong(`--${flag}`, 'each host gets one: name more hosts');
-  if (replicas !== '3' && replicas !== '5') throw wrong('--replicas', 'give 3 or 5');
+    if (flags[flag] !== undefined)
+      throw wrong(`--${flag}`, 'each host runs one; list more hosts to get more');
+  if (replicas !== '3' && replicas !== '5') throw wrong('--replicas', 'use 3 or 5');
   const odd = hosts.find((host) => !isHost(host) || OWN_NAMES.has(host));
-  if (odd !== undefined) throw wrong('HOST', `give a name or an address instead of ${JSON.stringify(odd)}`);
+  if (odd !== undefined)
+    throw wrong('HOST', `use a host name or IP address instead of ${JSON.stringify(odd)}`);
   if (new Set(hosts).size < Math.max(hosts.length, Number(replicas)) || hosts.length > MAX_OF_A_KIND)
     throw wrong('HOST', `give ${replicas} to ${MAX_OF_A_KIND} different hosts`);
   return hostsSite(cluster, hosts, Number(replicas), tls);
@@ -71,9 +73,9 @@ function siteOf(layout: Layout, hosts: readonly string[], flags: Flags): Site {
 /** @throws BatonError `already-exists`: fresh secrets would lock a running cluster out of its own bus */
 async function writeSite(directory: string, layout: Layout, site: Site): Promise<string[]> {
   if (existsSync(directory)) {
-    throw new BatonError('already-exists', `${directory} is there already`, {
+    throw new BatonError('already-exists', `${directory} already exists`, {
       fields: { path: '--out' },
-      hint: 'its secrets are those of a cluster; remove it only together with that cluster',
+      hint: 'it holds a cluster’s secrets; remove it only when you remove that cluster',
     });
   }
   const texts = { '.gitignore': '*\n', ...FILES[layout](siteFiles(site), site) };
@@ -115,12 +117,13 @@ export async function makeFiles(
     const directory = resolve(values.out ?? join('.baton', kind));
     const site = siteOf(kind, names, values);
     const isolation = ISOLATIONS.find((known) => known === (values.isolation ?? site.isolation));
-    if (isolation === undefined) throw wrong('--isolation', 'give jail, auto or none');
+    if (isolation === undefined) throw wrong('--isolation', 'use jail, auto or none');
     return { directory, files: await writeSite(directory, kind, { ...site, isolation }) };
   }
   const directory = resolve(values.out ?? '.');
   if (kind === 'renew' && names.length === 0) return { directory, files: await renewCertificates(directory) };
-  if (kind !== 'client') throw wrong('LAYOUT', 'give hosts, compose or kubernetes; --help says more');
+  if (kind !== 'client')
+    throw wrong('LAYOUT', 'use hosts, compose or kubernetes; run with --help for details');
   const name = names.join(' ');
   if (!isLabel(name)) throw wrong('NAME', LABEL_HINT);
   return { directory, files: await addClient(directory, name) };

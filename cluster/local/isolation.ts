@@ -22,6 +22,7 @@ export function isolationNote(workers: readonly Reported[]): string | undefined 
   const [reason, ...others] = new Set(
     plain.map(({ isolation }) => REASON.exec(isolation)?.groups?.['reason']),
   );
-  const remedy = others.length === 0 && reason !== undefined ? reason : 'baton doctor says what to install';
+  const remedy =
+    others.length === 0 && reason !== undefined ? reason : 'run baton doctor to see what to install';
   return `functions are not isolated on ${names.join(', ')}${more}: ${remedy}`;
 }

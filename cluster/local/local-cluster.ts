@@ -117,7 +117,7 @@ export async function up(
   } catch (error) {
     if (signal.aborted || !isStarted || !keep) await takeBack(launch);
     // After an interruption any error is reported as one: a Ctrl-C ends children too.
-    if (signal.aborted) throw new BatonError('canceled', 'interrupted before the cluster could serve');
+    if (signal.aborted) throw new BatonError('canceled', 'interrupted before the cluster was ready');
     throw error;
   }
 }
@@ -207,9 +207,9 @@ async function startMembers(
 async function demandFreePorts(member: Member, cluster: LocalCluster): Promise<void> {
   for (const port of member.ports) {
     if (await isPortFree(cluster.host, port)) continue;
-    throw new BatonError('io', `${member.id}: port ${port} is taken by another process`, {
+    throw new BatonError('io', `${member.id}: port ${port} is in use by another process`, {
       fields: { port },
-      hint: 'end that process, or make a new cluster in another directory',
+      hint: 'stop that process, or create a new cluster in another directory',
     });
   }
 }
@@ -221,14 +221,14 @@ async function untilAccepting(member: Member, cluster: LocalCluster, signal: Abo
     signal.throwIfAborted();
     demandAlive(member);
     if (performance.now() > deadline)
-      throw new BatonError('timeout', `${member.id} does not listen on ${port}`);
+      throw new BatonError('timeout', `${member.id} is not listening on ${port}`);
     await delay(POLL_MS);
   }
 }
 
 function demandAlive(member: Member): void {
   if (processOf(member.directory) !== undefined) return;
-  throw new BatonError('unavailable', `${member.id} ended at once`, {
+  throw new BatonError('unavailable', `${member.id} exited during startup`, {
     hint: `its log is ${join(member.directory, 'log')}`,
     fields: { log: logTail(member.directory, LOG_LINES) },
   });
@@ -248,7 +248,7 @@ async function untilServing(
     if (missing.length === 0) return;
     for (const member of membersOf(directory, cluster)) demandAlive(member);
     if (performance.now() > deadline) {
-      throw new BatonError('timeout', `the cluster does not serve after ${SERVE_TIMEOUT_MS / 1_000} s`, {
+      throw new BatonError('timeout', `the cluster is not ready after ${SERVE_TIMEOUT_MS / 1_000} s`, {
         fields: { missing },
         hint: `waiting for ${missing.join(', ')}; logs are in ${directory}/*/log`,
       });
@@ -338,7 +338,7 @@ export async function supervise(directory: string, signal: AbortSignal, progress
       const isCalm = last === undefined || now - last.untilMs > 30_000;
       const pauseMs = isCalm ? 250 : Math.min(10_000, last.pauseMs * 2);
       pauses.set(member.id, { untilMs: now + pauseMs, pauseMs });
-      progress(`${member.id} is down; starting it again`);
+      progress(`${member.id} is down; restarting it`);
       startDetached(member.directory, prepareMember(member, cluster, path));
     }
     await delay(100, undefined, { signal }).catch(() => undefined);

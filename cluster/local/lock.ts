@@ -43,7 +43,7 @@ async function take(path: string, directory: string, deadline: number): Promise<
       }
       throw new BatonError('conflict', `process ${holder.pid} is starting the cluster in ${directory}`, {
         fields: { pid: holder.pid },
-        hint: `wait until it has, or end it: kill ${holder.pid}`,
+        hint: `wait for it to finish, or stop it: kill ${holder.pid}`,
       });
     }
     removeStale(path, text);

@@ -47,7 +47,7 @@ export function memberOf(root: string, cluster: LocalCluster, id: string): Membe
   if (member !== undefined) return member;
   throw new BatonError('not-found', `no process ${id} in this cluster`, {
     fields: { path: 'ID' },
-    hint: `there are ${members.map((candidate) => candidate.id).join(', ')}`,
+    hint: `its processes are ${members.map((candidate) => candidate.id).join(', ')}`,
   });
 }
 

@@ -45,9 +45,9 @@ const PROGRAM_PORTS = { from: 20_000, to: 29_999 };
 export function checkTopology(options: TopologyOptions): void {
   const demand = (isRight: boolean, flag: string, allowed: string): void => {
     if (isRight) return;
-    throw new BatonError('invalid-argument', `--${flag}: not possible`, {
+    throw new BatonError('invalid-argument', `--${flag}: invalid value`, {
       fields: { path: `--${flag}` },
-      hint: `give ${allowed}`,
+      hint: `use ${allowed}`,
     });
   };
   demand([1, 3, 5].includes(options.replicas), 'replicas', '1, 3 or 5');
@@ -56,7 +56,7 @@ export function checkTopology(options: TopologyOptions): void {
   demand(within(options.workers, 0, 64), 'workers', '0 to 64');
   demand(within(options.startMs, 0, 600_000), 'start-ms', '0 to 600000');
   const { basePort, driver, isolation } = options;
-  demand(driver === 'process' || isolation !== 'jail', 'isolation', 'none: simulated sandboxes run nothing');
+  demand(driver === 'process' || isolation !== 'jail', 'isolation', 'none: simulated sandboxes run no code');
   demand(basePort === undefined || within(basePort, 1_024, 65_000), 'base-port', '1024 to 65000');
 }
 

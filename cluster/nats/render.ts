@@ -129,10 +129,14 @@ function fill(line: string, values: Values): string {
     // A path may have any character. NATS knows the escapes of quotes, backslashes and line ends as JSON writes them.
     if (name.endsWith('_FILE')) return JSON.stringify(value).slice(1, -1);
     if (!PLAIN.test(value))
-      throw new BatonError('invalid-argument', `nats.conf: ${name} has characters that cannot stand there`, {
-        fields: { path: name },
-        hint: 'use A-Z, a-z, 0-9 and . _ ~ + / = -',
-      });
+      throw new BatonError(
+        'invalid-argument',
+        `nats.conf: ${name} contains characters that are not allowed`,
+        {
+          fields: { path: name },
+          hint: 'use A-Z, a-z, 0-9 and . _ ~ + / = -',
+        },
+      );
     return value;
   });
 }

@@ -64,11 +64,11 @@ export function thisMachine(signal: AbortSignal = new AbortController().signal):
       }),
     async download(url, timeoutMs) {
       const silence = new AbortController();
-      const timer = setTimeout(() => silence.abort(new Error(`${url} does not answer`)), ANSWER_TIMEOUT_MS);
+      const timer = setTimeout(() => silence.abort(new Error(`${url} does not respond`)), ANSWER_TIMEOUT_MS);
       const response = await fetch(url, {
         signal: AbortSignal.any([signal, silence.signal, AbortSignal.timeout(timeoutMs)]),
       }).finally(() => clearTimeout(timer));
-      if (!response.ok) throw new Error(`${url} answered ${response.status}`);
+      if (!response.ok) throw new Error(`${url} returned ${response.status}`);
       return new Uint8Array(await response.arrayBuffer());
     },
   };

@@ -1,4 +1,4 @@
-# Three replicas, each on a node of its own, each with a NATS server in its pod. Ids are the names of the pods.
+# Three replicas, each on its own node and with a NATS server in its pod. Replica IDs are the pod names.
 apiVersion: v1
 kind: Service
 metadata:
@@ -48,7 +48,7 @@ metadata:
 spec:
   serviceName: control-plane
   replicas: 3
-  # One alone is no quorum: all are started at once, and still replaced one after another.
+  # A single replica has no quorum, so all pods start in parallel. Updates still replace them one at a time.
   podManagementPolicy: Parallel
   minReadySeconds: 10
   selector:
@@ -74,7 +74,7 @@ spec:
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile: { type: RuntimeDefault }
       initContainers:
-        # A sidecar: there before the replica, and still there while it hands its leadership over.
+        # A sidecar: it starts before the replica, and keeps running while the replica transfers leadership at shutdown.
         - name: nats
           image: nats:2.15.0-alpine3.22
           restartPolicy: Always
@@ -125,7 +125,7 @@ spec:
             httpGet: { path: /readyz, port: http, scheme: HTTPS }
             periodSeconds: 2
             timeoutSeconds: 2
-          # Patient: a replica that stalls deposes itself, and a restart would only take its memory away.
+          # Lenient on purpose: a stalled leader steps down by itself, and a restart would only discard its in-memory state.
           livenessProbe:
             httpGet: { path: /healthz, port: http, scheme: HTTPS }
             initialDelaySeconds: 10

@@ -1,4 +1,4 @@
-# Two data planes. Each keeps its tables in a file, so that one that is started again serves with nobody to ask.
+# Two data planes. Each saves its routing tables to a file, so it can serve after a restart even if the control plane is down.
 apiVersion: v1
 kind: Service
 metadata:
@@ -90,7 +90,7 @@ spec:
             timeoutSeconds: 5
             failureThreshold: 6
           lifecycle:
-            # Callers hear of the end of a pod later than the pod does.
+            # Callers may still be routed to a pod for a moment after it starts terminating.
             preStop: { exec: { command: [sleep, '5'] } }
           resources:
             requests: { cpu: 500m, memory: 256Mi }

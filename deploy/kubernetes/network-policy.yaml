@@ -1,4 +1,4 @@
-# Who may speak to whom. Operators come by port-forward, or get a rule of their own for the ports of the service `api`.
+# Allowed network traffic. Operators connect by port-forward, or need an extra rule for the ports of the `api` service.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -18,12 +18,12 @@ spec:
     matchLabels: { app.kubernetes.io/name: baton, app.kubernetes.io/component: control-plane }
   policyTypes: [Ingress]
   ingress:
-    # Replicas among themselves: routes, the API's forwarding, artifacts.
+    # Between replicas: NATS routes, forwarded API calls, artifacts.
     - from:
         - podSelector:
             matchLabels: { app.kubernetes.io/name: baton, app.kubernetes.io/component: control-plane }
       ports: [{ port: 4222 }, { port: 6222 }, { port: 7100 }, { port: 7200 }]
-    # The bus; and artifacts for workers.
+    # NATS clients, and artifact downloads by workers.
     - from:
         - podSelector:
             matchLabels: { app.kubernetes.io/name: baton, app.kubernetes.io/component: data-plane }
@@ -60,7 +60,7 @@ spec:
     matchLabels: { app.kubernetes.io/name: baton, app.kubernetes.io/component: worker }
   policyTypes: [Ingress]
   ingress:
-    # Sandboxes are called by data planes alone, through the worker's entry.
+    # Only data planes may call sandboxes, through the worker's TLS listener (entryPort).
     - from:
         - podSelector:
             matchLabels: { app.kubernetes.io/name: baton, app.kubernetes.io/component: data-plane }

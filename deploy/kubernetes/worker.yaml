@@ -1,4 +1,4 @@
-# Two workers. Sandboxes are processes inside the worker's container: they share its limits, and end with it. The claim holds
+# Two workers. Sandboxes are processes inside the worker's container: they share its limits, and stop with it. The volume holds
 # the highest fence that the worker has seen, and artifacts. ../kustomize/jails isolates functions from the worker and each other.
 apiVersion: v1
 kind: Service
@@ -7,7 +7,7 @@ metadata:
   namespace: baton
   labels: { app.kubernetes.io/name: baton, app.kubernetes.io/component: worker }
 spec:
-  # For names alone: data planes reach a worker's entry at <pod>.worker.
+  # Only for DNS names: data planes reach a worker's TLS listener at <pod>.worker.
   clusterIP: None
   publishNotReadyAddresses: true
   selector: { app.kubernetes.io/name: baton, app.kubernetes.io/component: worker }
@@ -67,7 +67,7 @@ spec:
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
           ports:
             - { name: entry, containerPort: 7300 }
-          # What the worker's own configuration promises to sandboxes, and a rest for itself.
+          # The capacity in the worker's configuration, plus headroom for the worker itself.
           resources:
             requests: { cpu: '1', memory: 4Gi }
             limits: { cpu: '2', memory: 4Gi }

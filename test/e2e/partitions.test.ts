@@ -52,6 +52,6 @@ describe('a leader that is lost', () => {
 
   it.skipIf(missing !== undefined)('was cut off so that nobody heard it, which the cut itself shows', () => {
     const proof = result.timeline.faults.find(({ kind }) => kind === 'leader-partition')?.proof;
-    expect(proof).toMatch(/^0 of \d+ messages crossed n\d→n\d, n\d→n\d; flows /);
+    expect(proof).toMatch(/^0 of \d+ messages crossed n\d→n\d, n\d→n\d; traffic resumed /);
   });
 });

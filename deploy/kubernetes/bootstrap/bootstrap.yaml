@@ -1,5 +1,5 @@
-# The directory of each replica, created once and by nothing else: a replica that finds its directory empty must know that it
-# has lost something. Applied a second time these jobs fail, and change nothing.
+# Only these jobs create the replicas' data directories, so a replica that finds its directory empty can conclude that it
+# has lost data. If applied a second time, the jobs fail and change nothing.
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:
@@ -25,7 +25,7 @@ spec:
       restartPolicy: Never
       automountServiceAccountToken: false
       enableServiceLinks: false
-      # Volumes may stay on the node where they are first used: the replicas will be apart, so the jobs are.
+      # A volume may be bound to the node that first uses it, so the jobs run on separate nodes, as the replicas will.
       affinity:
         podAntiAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:
@@ -88,7 +88,7 @@ spec:
       restartPolicy: Never
       automountServiceAccountToken: false
       enableServiceLinks: false
-      # Volumes may stay on the node where they are first used: the replicas will be apart, so the jobs are.
+      # A volume may be bound to the node that first uses it, so the jobs run on separate nodes, as the replicas will.
       affinity:
         podAntiAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:
@@ -151,7 +151,7 @@ spec:
       restartPolicy: Never
       automountServiceAccountToken: false
       enableServiceLinks: false
-      # Volumes may stay on the node where they are first used: the replicas will be apart, so the jobs are.
+      # A volume may be bound to the node that first uses it, so the jobs run on separate nodes, as the replicas will.
       affinity:
         podAntiAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:

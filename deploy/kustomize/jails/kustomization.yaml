@@ -1,9 +1,9 @@
-# Workers that start each sandbox in a jail (docs/operate/isolation.md). They have the rights of root on their nodes.
+# Workers that start each sandbox in a jail (docs/operate/isolation.md). They have root privileges on their nodes.
 #
 #   node dist/cluster/deployment/cli.js kubernetes --isolation jail
 #   kubectl apply -k deploy/kustomize/jails          instead of: kubectl apply -f deploy/kubernetes/
 #
-# In older secrets, add "isolation": "jail". Without it, a worker whose jails do not work runs functions with its own rights.
+# In older secrets, add "isolation": "jail". Without it, a worker whose jails do not work runs functions with the worker's own privileges.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources: [../../kubernetes]
@@ -11,7 +11,7 @@ patches:
   - target: { kind: Namespace }
     patch: |
       - { op: replace, path: /metadata/labels/pod-security.kubernetes.io~1enforce, value: privileged }
-  # Without fsGroup too, which would change the owners and modes in unpacked images.
+  # This also removes fsGroup, which would change file owners and modes in unpacked images.
   - target: { kind: StatefulSet, name: worker }
     patch: |
       - { op: replace, path: /spec/template/spec/securityContext, value: { runAsUser: 0, runAsGroup: 0 } }

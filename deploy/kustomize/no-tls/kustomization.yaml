@@ -1,4 +1,4 @@
-# For secrets that were made with --no-tls, or by a version without TLS. They come without a certificates.yaml.
+# For secrets that were generated with --no-tls, or by a version without TLS. They come without a certificates.yaml.
 #
 #   kubectl apply -k deploy/kustomize/no-tls         instead of: kubectl apply -f deploy/kubernetes/
 apiVersion: kustomize.config.k8s.io/v1beta1
@@ -12,7 +12,7 @@ patches:
   - target: { kind: Service, name: functions }
     patch: |
       - { op: replace, path: /spec/ports, value: [{ name: http, port: 80, targetPort: caller }] }
-  # There is no entry: each sandbox listens on a port of its own.
+  # The worker has no TLS listener: each sandbox listens on its own port.
   - target: { kind: NetworkPolicy, name: worker }
     patch: |
       - { op: replace, path: /spec/ingress/0/ports, value: [{ port: 20000, endPort: 29999 }] }

@@ -19,7 +19,7 @@ function figuresOf(overload: ReturnType<typeof load>, more: Partial<typeof calm>
 }
 
 it('an answer with status 503 is a refusal, and anything else that is not served is a loss', () => {
-  const figures = figuresOf(load([700], { '503 overloaded': [20, 900], 'no answer in time': [60_000] }));
+  const figures = figuresOf(load([700], { '503 overloaded': [20, 900], 'response timed out': [60_000] }));
   expect(figures).toMatchObject({ servedMs: { n: 1 }, refusedMs: { n: 2, max: 900 }, lost: 1 });
   expect(overloadHolds(figures)).toBe(false);
 });

@@ -71,12 +71,16 @@ describe('the format of 2021', () => {
 
   it.each([
     ['a column that is missing', TEXT.replace('duration', 'time'), 'line 1, column duration: it is missing'],
-    ['a column that is there twice', TEXT.replace('func', 'app'), 'line 1, column app: it is there twice'],
-    ['a text for a number', TEXT.replace('0.25', 'fast'), 'line 3, column duration: "fast" is not a number'],
+    ['a column that is there twice', TEXT.replace('func', 'app'), 'line 1, column app: it appears twice'],
+    [
+      'a text for a number',
+      TEXT.replace('0.25', 'fast'),
+      'line 3, column duration: "fast" is not a non-negative number',
+    ],
     [
       'a negative duration',
       TEXT.replace('0.25', '-1'),
-      'line 3, column duration: "-1" is not a number from 0',
+      'line 3, column duration: "-1" is not a non-negative number',
     ],
     ['an empty field', TEXT.replace('a,g', ',g'), 'line 3, column app: it is empty'],
     ['a field too few', TEXT.replace('b,f,72,2', 'b,f,72'), 'line 4, column duration: the line has 3 fields'],
@@ -165,13 +169,13 @@ describe('the format of 2019', () => {
     const say = vi.fn<(line: string) => void>();
     const invocations = [day('own.csv', 'o,a,f,http,1,0,0', 'o,a,new,http,9,9,9')];
     expect(await read(files({ invocations }), ALL, say)).toHaveLength(1);
-    expect(say).toHaveBeenCalledWith('functions left out, because no file has their execution time: 1');
+    expect(say).toHaveBeenCalledWith('functions skipped because no file has their execution time: 1');
   });
 
   it('is refused with file, line and column', async () => {
     const wrong = day('wrong.csv', 'o,a,f,http,1,many,1');
     await expect(read(files({ invocations: [wrong] }))).rejects.toThrow(
-      `${wrong}, line 2, column 2: "many" is not a number from 0 on`,
+      `${wrong}, line 2, column 2: "many" is not a non-negative number`,
     );
   });
 });

@@ -93,11 +93,11 @@ describe('an execution', () => {
 describe('the flags', () => {
   const flags = { from: '0', minutes: '1', seed: '1' };
   it.each([
-    [{ synthetic: '5', trace: ['t.csv'] }, 'more than one'],
+    [{ synthetic: '5', trace: ['t.csv'] }, 'cannot be combined'],
     [{ invocations: ['i.csv'] }, '--durations: it is missing'],
     [{ durations: ['d.csv'] }, '--invocations: it is missing'],
-    [{ synthetic: '5', functions: '3' }, '--functions: it samples a trace that is read'],
-    [{ synthetic: 'many' }, '--synthetic: "many" is not a whole number'],
+    [{ synthetic: '5', functions: '3' }, '--functions: only applies to a trace read from a file'],
+    [{ synthetic: 'many' }, '--synthetic: "many" is not a positive integer'],
     [{ rate: '-1' }, '--rate: "-1" is not a positive number'],
   ])('%j are refused', async (own, message) => {
     await expect(traceOf({ ...flags, ...own }, () => undefined)).rejects.toThrow(message);

@@ -132,7 +132,7 @@ describe('many runs', () => {
       pictures: [],
       timeline: result('rain', 2, true).timeline,
     });
-    expect(said.at(-1)).toBe('4 of 4 runs good');
+    expect(said.at(-1)).toBe('4 of 4 runs passed');
   });
 
   it('go on after one that is bad, and one that broke; all are told with their commands', async () => {
@@ -152,7 +152,7 @@ describe('many runs', () => {
     });
     expect(said).toContain('  ✗ wet: dry');
     expect(said.slice(-3)).toEqual([
-      '2 of 4 runs good',
+      '2 of 4 runs passed',
       '✗ npm run chaos -- --scenario rain --seed 1 --seeds 1',
       '✗ npm run chaos -- --scenario rain --seed 2 --seeds 1',
     ]);
@@ -222,7 +222,7 @@ describe('resuming', () => {
     const { ok, played, said } = await play(resume, () => 'good');
     expect(played).toEqual(['rain 1', 'storm 1', 'storm 2']);
     expect(ok).toBe(true);
-    expect(said[0]).toBe('1 of 4 runs were good before');
+    expect(said[0]).toBe('1 of 4 runs passed earlier');
     expect(written()).toMatchObject({ ok: true, planned: 4, runs: 4, failed: 0 });
     expect(written().rows.map(({ scenario: name, seed }) => `${name} ${seed}`)).toEqual([
       'rain 1',
@@ -247,7 +247,7 @@ describe('resuming', () => {
       await play(resume, () => 'good', then);
       const { ok, played, said } = await play(resume, () => 'good', now);
       expect([ok, played.length]).toEqual([true, 4]);
-      expect(said[0]).toBe('4 runs were good on other code: played again');
+      expect(said[0]).toBe('4 runs passed on different code and will be repeated');
       expect(written()).toMatchObject({ ok: true, planned: 4, runs: 5 });
     }
   });
@@ -256,7 +256,7 @@ describe('resuming', () => {
     const { ok, said } = await play(resume, () => 'good', 'abc1234', 3);
     expect([ok, said.at(-2)]).toEqual([
       true,
-      '  the sources are not what they were at the beginning: --resume plays it again',
+      '  the source code changed during the campaign; --resume repeats this run',
     ]);
     expect((await play(resume, () => 'good')).played).toEqual(['storm 2']);
   });
@@ -307,9 +307,9 @@ describe('resuming', () => {
   });
 
   it.each([
-    ['not JSON', 'no results'],
+    ['not JSON', 'is not a results file'],
     ['{"rows": [{"scenario": "rain"}]}', 'rows.0.seed'],
-    ['[]', 'no results'],
+    ['[]', 'is not a results file'],
   ])('from %s is refused, and the file is left alone', async (text, message) => {
     await play(begin, () => 'good');
     writeFileSync(file, text);

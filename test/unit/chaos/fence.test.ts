@@ -11,7 +11,7 @@ function seen(...acts: [participant: string, epoch: number, term: number][]): Fe
 it('lets each participant go on and rise, in its own time', () => {
   expect(judgeFences(seen(['w1', 1, 2], ['w1', 1, 2], ['w2', 1, 1], ['w1', 1, 4]))).toEqual({
     ok: true,
-    what: '4 acts of 2 participants',
+    what: '4 fenced actions by 2 participants',
   });
 });
 
@@ -32,5 +32,5 @@ it('shows nothing when nobody acted', () => {
 });
 
 it('shows nothing about a kind of participant of which nobody acted', () => {
-  expect(judgeFences(seen(['r1', 1, 1]), ['worker']).what).toBe('no worker was seen to act');
+  expect(judgeFences(seen(['r1', 1, 1]), ['worker']).what).toBe('no fenced action by a worker was observed');
 });

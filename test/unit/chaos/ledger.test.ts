@@ -13,7 +13,7 @@ describe('a ledger', () => {
   });
 
   it('shows nothing when nobody asked', () => {
-    expect(judgeLedger(new Ledger())).toEqual({ ok: false, what: 'nobody asked for anything' });
+    expect(judgeLedger(new Ledger())).toEqual({ ok: false, what: 'no requests were sent' });
   });
 
   it('sees a request that never ends', () => {
@@ -65,6 +65,6 @@ describe('a ledger', () => {
   it('excuses no failure that it could not keep', () => {
     const ledger = new Ledger();
     for (let n = 0; n < 10_001; n++) ledger.end(ledger.begin(request()), 'ECONNRESET', 1_030);
-    expect(judgeLedger(ledger, () => true)).toEqual({ ok: false, what: '1 failures were not told' });
+    expect(judgeLedger(ledger, () => true)).toEqual({ ok: false, what: '1 failures were not reported' });
   });
 });

@@ -35,8 +35,8 @@ describe('what processes hold', () => {
 
   it('must be held by the same processes', () => {
     const [[, usage] = ['', idle]] = before;
-    expect(excess(before, new Map([['r1', usage]]))).toContain('w1 is not there');
-    expect(excess(new Map([['r1', usage]]), before)).toContain('w1 was not there before');
+    expect(excess(before, new Map([['r1', usage]]))).toContain('w1 is not running');
+    expect(excess(new Map([['r1', usage]]), before)).toContain('w1 was not running before');
   });
 });
 

@@ -34,6 +34,6 @@ it('everybody must be served', () => {
 });
 
 it('shows nothing where requests had been answered before the kill, or none were sent', () => {
-  expect(judgeStarts([burst({ openAtKill: 3 })]).what).toBe('round 1: only 3 of 10 waited at the kill');
+  expect(judgeStarts([burst({ openAtKill: 3 })]).what).toBe('round 1: only 3 of 10 were waiting at the kill');
   expect(judgeStarts([]).ok).toBe(false);
 });

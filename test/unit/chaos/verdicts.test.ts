@@ -20,7 +20,7 @@ it('judges each function alone and draws the one that is wrong', () => {
   const verdict = checkHistory(history, 'seed 1');
   expect(verdict).toMatchObject({ kind: 'violation', functions: 2, operations: 4, undecided: [] });
   expect(verdict.violations.map(({ name }) => name)).toEqual(['bad']);
-  expect(verdict.violations[0]?.what).toContain('"get → absent" follows nothing');
+  expect(verdict.violations[0]?.what).toContain('"get → absent" cannot be ordered');
   expect(verdict.violations[0]?.svg).toContain('seed 1, bad');
   expect(history.unknown).toBe(1);
   expect(history.latencies('put')).toEqual({ n: 2, p50: 1, p99: 1, max: 1 });

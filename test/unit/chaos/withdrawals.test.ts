@@ -9,7 +9,10 @@ const nobodyAsked = (): readonly string[] => {
 it('is right when everything stayed, whatever else came', () => {
   const withdrawals = new Withdrawals(['a', 'b']);
   withdrawals.saw('dp1', ['b', 'a', 'new'], nobodyAsked, 0);
-  expect(withdrawals.verdict([])).toEqual({ ok: true, what: '2 sandboxes stayed, in 1 looks at tables' });
+  expect(withdrawals.verdict([])).toEqual({
+    ok: true,
+    what: '2 sandboxes stayed routed in 1 checks of routing tables',
+  });
 });
 
 it('sees an endpoint that left one table while its sandbox served, also when it came back', () => {
@@ -17,7 +20,10 @@ it('sees an endpoint that left one table while its sandbox served, also when it 
   [['a'], ['a'], ['a', 'b']].forEach((held, i) => {
     withdrawals.saw('dp2', held, () => ['a', 'b'], 1_500 + i * 200);
   });
-  expect(withdrawals.verdict([])).toEqual({ ok: false, what: 'b from dp2 at 1.50 s although it serves' });
+  expect(withdrawals.verdict([])).toEqual({
+    ok: false,
+    what: 'b from dp2 at 1.50 s although it was serving',
+  });
   expect(withdrawals.wrong.size).toBe(1);
 });
 

@@ -49,7 +49,7 @@ describe('flags of the programs among the tests', () => {
     const file = join(folder, 'result.json');
     expect(new Flags('test:it').writable('json', file)).toBe(file);
     expect(refusalOf((flags) => flags.writable('json', join(folder, 'none', 'result.json')))).toMatch(
-      /^test:it: --json: ".*result\.json": .*none is not there, or not writable — name a file/,
+      /^test:it: --json: ".*result\.json": .*none does not exist or is not writable — choose a file/,
     );
   });
 });

@@ -22,9 +22,9 @@ describe('a result file', () => {
     expect(() => writable('svg', join(directory, 'result.svg'))).toThrow(
       expect.objectContaining({
         code: 'invalid-argument',
-        message: `--svg: "${join(directory, 'result.svg')}": ${directory} is not there, or not writable`,
+        message: `--svg: "${join(directory, 'result.svg')}": ${directory} does not exist or is not writable`,
         fields: { path: '--svg' },
-        hint: 'name a file in a directory of yours',
+        hint: 'choose a file in a writable directory',
       }),
     );
     expect(existsSync(directory)).toBe(false);
@@ -36,7 +36,7 @@ describe('a result file', () => {
         code: 'invalid-argument',
         message: `--json: ${JSON.stringify(folder)} is a directory`,
         fields: { path: '--json' },
-        hint: 'name a file in it',
+        hint: 'give the path of a file inside it',
       }),
     );
   });
@@ -44,6 +44,6 @@ describe('a result file', () => {
   it('is in no file', () => {
     const file = join(folder, 'plain');
     writeFileSync(file, '');
-    expect(() => writable('json', join(file, 'result.json'))).toThrow('is not there, or not writable');
+    expect(() => writable('json', join(file, 'result.json'))).toThrow('does not exist or is not writable');
   });
 });

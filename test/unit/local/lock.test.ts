@@ -17,7 +17,7 @@ it('refuses the second, and says who is at it', async () => {
   const second = whileLocked(folder, () => whileLocked(folder, async () => 'both'));
   await expect(second).rejects.toMatchObject({
     message: `process ${process.pid} is starting the cluster in ${folder}`,
-    hint: `wait until it has, or end it: kill ${process.pid}`,
+    hint: `wait for it to finish, or stop it: kill ${process.pid}`,
   });
 });
 

@@ -74,7 +74,7 @@ describe('what was started is stopped again, and nothing that ran before,', () =
     vi.mocked(members.prepareMember).mockImplementation(({ id }) =>
       id === 'r1' ? { file: 'sleep', args: ['0.1'] } : SLEEP,
     );
-    await expect(begin()).rejects.toThrow('r1 ended at once');
+    await expect(begin()).rejects.toThrow('r1 exited during startup');
     expect(running()).toEqual(['w2']);
   });
 
@@ -82,7 +82,7 @@ describe('what was started is stopped again, and nothing that ran before,', () =
     vi.mocked(members.prepareMember).mockImplementation(({ id }) =>
       id === 'w1' ? { file: 'sleep', args: ['0.1'] } : SLEEP,
     );
-    await expect(begin(undefined, true)).rejects.toThrow('w1 ended at once');
+    await expect(begin(undefined, true)).rejects.toThrow('w1 exited during startup');
     expect(running()).toEqual(['n1', 'r1', 'dp1', 'w2']);
   });
 
@@ -114,7 +114,7 @@ it.each([
   [
     'and who knows the remedies, if there are several',
     [MISSING, 'none: only root can start jails — run it as root'],
-    'functions are not isolated on w1, w2: baton doctor says what to install',
+    'functions are not isolated on w1, w2: run baton doctor to see what to install',
   ],
   ['but not of workers where it is so by choice', ['none, as configured', 'jail (crun)'], undefined],
 ])('says in one line that functions are not isolated, %s', async (_what, isolations, line) => {

@@ -231,7 +231,7 @@ describe('a template', () => {
 
   it('a value that could leave its quotes is refused', () => {
     expect(failure('"${SYSTEM_PASSWORD}"', { systemPassword: 'x" } ] }' })).toBe(
-      'nats.conf: SYSTEM_PASSWORD has characters that cannot stand there',
+      'nats.conf: SYSTEM_PASSWORD contains characters that are not allowed',
     );
     expect(failure('"${SYSTEM_PASSWORD}"', { systemPassword: '' })).toContain('SYSTEM_PASSWORD');
   });

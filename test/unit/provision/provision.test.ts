@@ -158,7 +158,11 @@ describe('go install', () => {
           : { code: 1, output: 'first\nno route to the module proxy\n' }) satisfies Run,
       'go install failed: no route to the module proxy',
     ],
-    ['a build that does not run', go('1.26.1', 'nats-server', 'broken'), 'what Go built does not run'],
+    [
+      'a build that does not run',
+      go('1.26.1', 'nats-server', 'broken'),
+      'the binary built with Go does not run',
+    ],
     ['a build under another name', go('1.26.1', 'other', 'v2.15'), 'go install failed'],
   ] as const)('%s is passed over with its reason', async (_name, run, reason) => {
     const host = machine({ platform: 'plan9', commands: run === undefined ? {} : { go: run } });
@@ -320,10 +324,10 @@ describe('apt', () => {
   });
 
   it.each([
-    ['without root', false, undefined, 'not root, so no apt-get install nats-server'],
+    ['without root', false, undefined, 'apt-get install nats-server needs root'],
     ['where there is none', true, undefined, 'no apt'],
     ['when it fails twice', true, apt(() => 100), 'apt-get install nats-server failed'],
-    ['when it brings no binary', true, apt(() => 0), 'the package brought no binary'],
+    ['when it brings no binary', true, apt(() => 0), 'the package installed no binary'],
   ] as const)('%s it is no way', async (_name, isRoot, run, reason) => {
     const host = machine({ isRoot, arch: 'riscv64', commands: run === undefined ? {} : { 'apt-get': run } });
     expect((await refusal('nats-server', host)).message).toContain(reason);
@@ -352,7 +356,7 @@ it('when nothing helps, one line says what to install and which variable to set'
   const error = await refusal('nats-server', machine({ platform: 'plan9' }));
   expect(error.code).toBe('unavailable');
   expect(error.fields).toEqual({ tool: 'nats-server' });
-  expect(error.message).toMatch(/^nats-server is not there and cannot be brought in \([^\n]+\)$/);
+  expect(error.message).toMatch(/^nats-server was not found and cannot be installed \([^\n]+\)$/);
   expect(error.hint).toBe(
     `install nats-server ${nats.version} into PATH, or set BATON_NATS_SERVER to its path`,
   );
