@@ -48,5 +48,5 @@ test.runIf(isAllowed)('commands for the end run when the pipe is closed', async 
   await keeper.atEnd(`touch ${quoted(join(folder, 'b'))}`);
   await keeper.close();
   await vi.waitUntil(() => existsSync(join(folder, 'b')) && !existsSync(join(folder, 'a')));
-  await expect(keeper.run('true')).rejects.toThrow('has ended');
+  await expect(keeper.run('true')).rejects.toThrow('has exited');
 });
