@@ -3,9 +3,22 @@ import { randomInt } from 'node:crypto';
 import { createServer } from 'node:net';
 import { BatonError } from '../../src/lib/errors.ts';
 
-const FROM = 10_000;
-const TO = 19_999;
+const DEFAULT_RANGE = '10000-19999';
 const MAX_TRIES = 2_000;
+
+/** The ports that local clusters use. @throws BatonError `invalid-argument` for a wrong `BATON_PORT_RANGE` */
+export function portRange(): { readonly from: number; readonly to: number } {
+  const text = process.env['BATON_PORT_RANGE'] || DEFAULT_RANGE;
+  const [from = 0, to = 0] = /^(\d+)-(\d+)$/.exec(text)?.slice(1).map(Number) ?? [];
+  if (from >= 1 && from <= to && to <= 65_535) return { from, to };
+  throw new BatonError(
+    'invalid-argument',
+    `BATON_PORT_RANGE: ${JSON.stringify(text)} is not a range of ports`,
+    {
+      hint: `use FROM-TO, such as ${DEFAULT_RANGE}`,
+    },
+  );
+}
 
 export function isPortFree(host: string, port: number): Promise<boolean> {
   return new Promise((resolve) => {
@@ -21,11 +34,15 @@ export async function freePorts(
   count: number,
   taken: ReadonlySet<number> = new Set(),
 ): Promise<number[]> {
+  const { from, to } = portRange();
   const ports = new Set<number>();
   for (let tries = 0; tries < MAX_TRIES && ports.size < count; tries++) {
-    const port = randomInt(FROM, TO + 1);
+    const port = randomInt(from, to + 1);
     if (!taken.has(port) && !ports.has(port) && (await isPortFree(host, port))) ports.add(port);
   }
-  if (ports.size < count) throw new BatonError('io', `no ${count} free ports between ${FROM} and ${TO}`);
+  if (ports.size < count)
+    throw new BatonError('io', `fewer than ${count} ports are free between ${from} and ${to}`, {
+      hint: 'set BATON_PORT_RANGE to another range',
+    });
   return [...ports];
 }
