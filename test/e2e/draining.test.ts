@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { packageRoot } from '../../cluster/package-root.ts';
 import { http, TestCluster, until } from './harness.ts';
 
@@ -26,6 +26,36 @@ describe('a worker', () => {
     rmSync(scratch, { recursive: true, force: true });
   });
 
+  afterEach(async () => {
+    for (const id of ['w1', 'w2']) await cluster.json('uncordon', id);
+    for (const { name } of await cluster.json<{ name: string }[]>('get', 'functions'))
+      await cluster.json('delete', name);
+    await until(
+      'no sandboxes',
+      async () => (await cluster.json<SandboxRow[]>('get', 'sandboxes')).length === 0,
+    );
+  });
+
+  const onW1 = async (): Promise<SandboxRow[]> =>
+    (await cluster.json<SandboxRow[]>('get', 'sandboxes')).filter(({ worker }) => worker === 'w1');
+
+  /** @returns its URLs */
+  async function deployOnBoth(): Promise<string[]> {
+    const file = join(scratch, 'moving.mjs');
+    writeFileSync(
+      file,
+      `export default { async fetch(request) {
+        await new Promise((resolve) => setTimeout(resolve, Number(new URL(request.url).searchParams.get('ms'))));
+        return new Response('done');
+      } };`,
+    );
+    const { urls } = await cluster.json<{ urls: string[] }>('deploy', file, '--min', '2', '--max', '2');
+    await until('one on each worker', async () =>
+      (await onW1()).some(({ function: fn, state }) => fn === 'moving' && state === 'ready'),
+    );
+    return urls;
+  }
+
   it('cordon keeps new sandboxes away, also after the worker was restarted', async () => {
     await cluster.json('cordon', 'w1');
     await cluster.baton('stop', 'w1');
@@ -46,20 +76,7 @@ describe('a worker', () => {
   });
 
   it('drain moves what serves, whoever leads, without a failed request, and is remembered', async () => {
-    const file = join(scratch, 'moving.mjs');
-    writeFileSync(
-      file,
-      `export default { async fetch(request) {
-        await new Promise((resolve) => setTimeout(resolve, Number(new URL(request.url).searchParams.get('ms'))));
-        return new Response('done');
-      } };`,
-    );
-    const { urls } = await cluster.json<{ urls: string[] }>('deploy', file, '--min', '2', '--max', '2');
-    const onW1 = async (): Promise<SandboxRow[]> =>
-      (await cluster.json<SandboxRow[]>('get', 'sandboxes')).filter(({ worker }) => worker === 'w1');
-    await until('one on each worker', async () =>
-      (await onW1()).some(({ function: fn, state }) => fn === 'moving' && state === 'ready'),
-    );
+    const urls = await deployOnBoth();
     const statuses: number[] = [];
     const call = async (url: string): Promise<void> => void statuses.push((await http(url)).status);
     let isOver = false;
@@ -103,7 +120,9 @@ describe('a worker', () => {
   });
 
   it('drain says what is in the way of the rest, and uncordon ends it', async () => {
-    await cluster.reconciled();
+    await deployOnBoth();
+    // Once w1 is drained, the leader has its report, and so counts it as cordoned.
+    await cluster.json('drain', 'w1');
     const { code, stderr } = await cluster.baton('drain', 'w2', '--timeout', '1s');
     expect(code).toBe(1);
     expect(stderr).toMatch(

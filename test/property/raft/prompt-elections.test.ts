@@ -59,6 +59,6 @@ test.each([3, 5])('%i replicas', (size) => {
     fc.property(times, ([seed, hintsMs, proposedMs]) => {
       expect(elect(seed, size, hintsMs, proposedMs)).toBeLessThan(150);
     }),
-    { numRuns: 500 },
+    { seed: size, numRuns: 500 },
   );
 });

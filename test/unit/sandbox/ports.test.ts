@@ -94,23 +94,26 @@ describe('ports for programs', () => {
     },
   );
 
-  test.each(['127.0.0.1', '::1'])('a port that somebody else listens on, at %s, is skipped', async (host) => {
-    const squatter = createServer();
-    const fault = await new Promise<unknown>((ready) =>
-      squatter.once('error', ready).listen({ host, port: 0 }, () => ready(undefined)),
-    );
-    // This machine has no IPv6.
-    if (fault !== undefined) return;
-    onTestFinished(() => void squatter.close());
-    const { port } = squatter.address() as AddressInfo;
-    const cursor = new PortCursor(
-      temporaryDirectory(),
-      { from: port, to: port },
-      manualClock(),
-      prng('squatter'),
-    );
-    await expect(cursor.take('0.0.0.0')).rejects.toMatchObject({ code: 'no-capacity' });
-  });
+  test.for(['127.0.0.1', '::1'])(
+    'a port that somebody else listens on, at %s, is skipped',
+    async (host, { skip }) => {
+      const squatter = createServer();
+      const fault = await new Promise<NodeJS.ErrnoException | undefined>((ready) =>
+        squatter.once('error', ready).listen({ host, port: 0 }, () => ready(undefined)),
+      );
+      skip(host === '::1' && ['EADDRNOTAVAIL', 'EAFNOSUPPORT'].includes(fault?.code ?? ''), 'no IPv6 here');
+      expect(fault).toBeUndefined();
+      onTestFinished(() => void squatter.close());
+      const { port } = squatter.address() as AddressInfo;
+      const cursor = new PortCursor(
+        temporaryDirectory(),
+        { from: port, to: port },
+        manualClock(),
+        prng('squatter'),
+      );
+      await expect(cursor.take('0.0.0.0')).rejects.toMatchObject({ code: 'no-capacity' });
+    },
+  );
 
   test.each(['', 'nonsense', '42', 'null', '{"next":-1,"blocks":[]}', '{"next":1e9,"blocks":"x"}'])(
     'a file that says %j is as good as none',

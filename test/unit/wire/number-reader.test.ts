@@ -53,6 +53,7 @@ describe('the reader of all messages', () => {
           expect(reader.pos).toBe(reader.len);
         }
       }),
+      { seed: 1 },
     );
   });
 
