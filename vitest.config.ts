@@ -1,36 +1,66 @@
-import { defineConfig, type ViteUserConfig } from 'vitest/config';
+import { defineConfig, type TestProjectInlineConfiguration, type ViteUserConfig } from 'vitest/config';
 
-const common = { pool: 'forks', testTimeout: 30_000, hookTimeout: 180_000 } as const;
+type Options = NonNullable<TestProjectInlineConfiguration['test']>;
 
-/**
- * `logic` needs nothing but the sources; `system` starts real processes from the compiled program, and comes after it, one file at a
- * time: clusters that share two cores with others lose their leaders for want of CPU, and what is specified here is not that.
- */
+const e2e = (...names: readonly string[]): string[] => names.map((name) => `test/e2e/${name}.test.ts`);
+
+/** Long runs, and the tests of the test tools. */
+const LONG = [
+  'test/{unit,property,sim}/**/*.long.test.ts',
+  'test/mutants/**/*.test.ts',
+  'test/unit/{bench,chaos,mutants,sim}/**/*.test.ts',
+];
+const LONG_SYSTEM = ['test/{integration,e2e}/**/*.long.test.ts'];
+const FAILOVER = e2e('leader-kill');
+/** These only deploy and call functions of their own, so one cluster serves them all. */
+const SHARED = e2e('grpc', 'habits');
+/** These assert a duration, count on a stable leader under load, or inspect the whole host. */
+const EXCLUSIVE = [
+  ...e2e('draining', 'first-call', 'hanging', 'hosts', 'isolation', 'partitions', 'updates'),
+  'test/integration/jail/doctor.test.ts',
+  'test/integration/nats-moves.test.ts',
+];
+
+const logic: Options = {
+  // Node reads these authorities at the start of each file's process, and no test here downloads anything.
+  env: { NODE_EXTRA_CA_CERTS: '' },
+  maxWorkers: 2,
+};
+const processes: Options = { globalSetup: ['test/setup/build.ts'] };
+
+/** Projects run in this order, one after the other. package.json groups them into tiers (docs/internals/testing.md). */
+const PROJECTS: Readonly<Record<string, Options>> = {
+  logic: { ...logic, include: ['test/{unit,golden,property,sim}/**/*.test.ts'], exclude: LONG },
+  failover: { ...processes, include: FAILOVER },
+  'system-exclusive': { ...processes, maxWorkers: 1, include: EXCLUSIVE },
+  'system-parallel': {
+    ...processes,
+    maxWorkers: 3,
+    include: ['test/{integration,e2e}/**/*.test.ts'],
+    exclude: [...LONG_SYSTEM, ...FAILOVER, ...SHARED, ...EXCLUSIVE],
+  },
+  'system-shared': {
+    maxWorkers: 3,
+    include: SHARED,
+    globalSetup: ['test/setup/build.ts', 'test/setup/shared-cluster.ts'],
+  },
+  'long-logic': { ...logic, include: LONG },
+  'long-system': { ...processes, maxWorkers: 1, include: LONG_SYSTEM },
+};
+
 const config: ViteUserConfig = defineConfig({
   test: {
-    projects: [
-      {
-        test: {
-          ...common,
-          name: 'logic',
-          // Node reads these authorities at the start of each file's process, and no test here downloads anything.
-          env: { NODE_EXTRA_CA_CERTS: '' },
-          maxWorkers: 2,
-          sequence: { groupOrder: 0 },
-          include: ['test/{unit,golden,property,sim,mutants}/**/*.test.ts'],
-        },
+    projects: Object.entries(PROJECTS).map(([name, options], groupOrder) => ({
+      test: {
+        name,
+        pool: 'forks',
+        testTimeout: 30_000,
+        hookTimeout: 180_000,
+        setupFiles: ['test/setup/port-range.ts'],
+        sequence: { groupOrder },
+        ...options,
       },
-      {
-        test: {
-          ...common,
-          name: 'system',
-          maxWorkers: 1,
-          sequence: { groupOrder: 1 },
-          include: ['test/{integration,e2e}/**/*.test.ts'],
-          globalSetup: ['test/setup/build.ts'],
-        },
-      },
-    ],
+    })),
   },
 });
 

@@ -5,7 +5,8 @@ import { join } from 'node:path';
 import { Metadata, status } from '@grpc/grpc-js';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { antClient, ask, closeAll, outcomeOf, writeGrpcProgram } from '../fixtures/grpc-service.ts';
-import { baton, TestCluster, until } from './harness.ts';
+import { baton, until } from './harness.ts';
+import { sharedCluster } from './shared.ts';
 
 const PROGRAM = `
 const { Server, ServerCredentials } = require('@grpc/grpc-js');
@@ -27,22 +28,21 @@ server.addService({
 server.bindAsync(process.env.HOST + ':' + process.env.PORT, ServerCredentials.createInsecure(), () => undefined);
 `;
 
-const cluster = new TestCluster();
+const cluster = sharedCluster();
 const directory = mkdtempSync(join(tmpdir(), 'baton-grpc-'));
 let clients: ReturnType<typeof antClient>[] = [];
 
 beforeAll(async () => {
   writeGrpcProgram(join(directory, 'main.cjs'), PROGRAM);
-  const { dataPlanes } = await cluster.up();
+  const { dataPlanes } = cluster.view;
   const limits = ['--set', 'concurrency=1', '--max', '2'];
   const flags = ['--dir', cluster.dir, '--name', 'ant', ...limits];
   const deployed = await baton('deploy', directory, ...flags, '--', process.execPath, 'main.cjs');
   expect(deployed.code, deployed.stderr).toBe(0);
   clients = dataPlanes.map(({ url }) => antClient(Number(new URL(url).port)));
 });
-afterAll(async () => {
+afterAll(() => {
   closeAll();
-  await cluster.close();
   rmSync(directory, { recursive: true, force: true });
 });
 

@@ -3,10 +3,10 @@ import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterAll, expect, it } from 'vitest';
 import { batonProgram } from '../../cluster/package-root.ts';
 import { hasPython } from '../integration/drivers/harness.ts';
-import { TestCluster } from './harness.ts';
+import { sharedCluster } from './shared.ts';
 
 /** Node reads a pipe that was made non-blocking, as supervisors do, before its writer has written. */
 const LATE = `
@@ -20,20 +20,14 @@ os.close(writer)
 sys.exit(child.wait())
 `;
 
-const cluster = new TestCluster();
+const cluster = sharedCluster();
 const scratch = mkdtempSync(join(tmpdir(), 'baton-habits-'));
 const write = (name: string, text: string): string => {
   writeFileSync(join(scratch, name), text);
   return join(scratch, name);
 };
 
-beforeAll(async () => {
-  await cluster.up('--replicas', '1', '--data-planes', '1', '--workers', '1');
-});
-afterAll(async () => {
-  await cluster.close();
-  rmSync(scratch, { recursive: true, force: true });
-});
+afterAll(() => rmSync(scratch, { recursive: true, force: true }));
 
 it.skipIf(!hasPython())('a document may come late, by a pipe', () => {
   write('piped.js', `export default () => 'x';`);

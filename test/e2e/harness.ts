@@ -1,4 +1,4 @@
-/** A real cluster per test file: processes, command line, HTTP. */
+/** A real cluster for tests: processes, command line, HTTP. */
 import { execFile } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -90,8 +90,12 @@ export async function until<T>(
 }
 
 export class TestCluster {
-  readonly dir: string = mkdtempSync(join(tmpdir(), 'baton-e2e-'));
+  readonly dir: string;
   view!: ClusterView;
+
+  constructor(dir: string = mkdtempSync(join(tmpdir(), 'baton-e2e-'))) {
+    this.dir = dir;
+  }
 
   async up(...flags: string[]): Promise<ClusterView> {
     const ran = await this.baton('up', '--detach', '--json', ...flags);

@@ -22,6 +22,7 @@ const COPIED = [
   'test/golden',
   'test/mutants',
   'test/property',
+  'test/setup',
   'test/sim',
   'test/unit',
 ];

@@ -1,0 +1,20 @@
+import { expect } from 'vitest';
+import { simulate } from './run.ts';
+
+const FIRST_SEED = 20_000;
+
+/** Runs that many quick seeds. Each must break no promise, and must have had a killed leader and traffic. */
+export async function assertPromisesKept(runs: number): Promise<void> {
+  for (let seed = FIRST_SEED; seed < FIRST_SEED + runs; seed++) {
+    const result = await simulate(seed);
+    expect(
+      result.violations,
+      `npm run sim -- --length quick --seed ${seed}\n${result.story.join('\n')}`,
+    ).toEqual([]);
+    expect(result.leaderCrashes).toBeGreaterThan(0);
+    expect(result.leaderChanges).toBeGreaterThan(0);
+    expect(result.registrations).toBeGreaterThan(0);
+    expect(result.calls.ok).toBeGreaterThan(0);
+    expect(result.operations).toBeGreaterThan(0);
+  }
+}
