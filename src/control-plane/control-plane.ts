@@ -10,6 +10,7 @@ import {
   type SandboxId,
   type WorkerId,
 } from '../lib/ids.ts';
+import { limits } from '../lib/limits.ts';
 import type {
   DataPlaneRow,
   DrainRow,
@@ -82,7 +83,7 @@ export class ControlPlane implements ControlPlaneBackend {
         self,
         members: config.members,
         pullTimeoutMs: ARTIFACT_TIMEOUT_MS,
-        keepUnnamedMs: 3_600_000,
+        keepUnnamedMs: limits.unusedArtifactMs,
         sweepEveryMs: 600_000,
         confirmations: CONFIRMED_ARTIFACTS,
       },

@@ -45,7 +45,7 @@ const answer = (status: number, grpcStatus: number, message: string, retryAfterS
   retryAfterSeconds,
 });
 
-const ANSWERS: Readonly<Record<ErrorReason, Answer>> = {
+export const ANSWERS: Readonly<Record<ErrorReason, Answer>> = {
   'unknown-function': answer(404, UNIMPLEMENTED, 'function not found'),
   'no-route': answer(
     404,

@@ -19,6 +19,7 @@ import type { RevisionOwner } from '../core/model/sandbox.ts';
 import type { ColdStart } from '../core/model/timing.ts';
 import type { RequestTimes } from '../core/timing/request-times.ts';
 import type { FunctionName } from '../lib/ids.ts';
+import { limits } from '../lib/limits.ts';
 import type { ByteSource } from '../ports/byte-stream.ts';
 import type { HeaderList, InboundRequest } from '../ports/http-front.ts';
 import type { Clock } from '../ports/system.ts';
@@ -36,8 +37,6 @@ import { serverTiming, timingWish, wantsTiming } from './server-timing.ts';
 const MAX_UNSENT = 16;
 /** Pause before the second and each later one: this process has no descriptor, or the name server does not answer. */
 const UNSENT_PAUSE_MS = 100;
-/** Retries after a lost sandbox. If a worker fails, all its sandboxes are lost within milliseconds, so the first retry may meet another one. */
-const MAX_REPEATS = 2;
 /** Pause before the last retry. By then, sandboxes that were lost at the same time refuse connections. */
 const LAST_REPEAT_PAUSE_MS = 100;
 const IDEMPOTENT: ReadonlySet<string> = new Set(['GET', 'HEAD', 'OPTIONS', 'PUT', 'DELETE', 'TRACE']);
@@ -313,7 +312,7 @@ export class Invocation {
         if (this.#repeats(ticket)) {
           metrics.retries.inc({ cause: failure });
           attempt.again = true;
-          if (this.#repeated === MAX_REPEATS) attempt.pauseMs = LAST_REPEAT_PAUSE_MS;
+          if (this.#repeated === limits.crashRetries) attempt.pauseMs = LAST_REPEAT_PAUSE_MS;
           return;
         }
         return endings.ask(endpoint.endpoint.sandbox, (why) =>
@@ -348,7 +347,7 @@ export class Invocation {
   #repeats({ revision, deadlineMs }: Ticket<Invocation>): boolean {
     const { clock, dispatcher } = this.#context;
     const isRepeatable = IDEMPOTENT.has(this.#options.request.method) && this.#body?.started !== true;
-    if (this.#left || this.#repeated >= MAX_REPEATS || !isRepeatable || deadlineMs <= clock.now())
+    if (this.#left || this.#repeated >= limits.crashRetries || !isRepeatable || deadlineMs <= clock.now())
       return false;
     if (!dispatcher.mayRetry(revision)) return false;
     this.#repeated++;

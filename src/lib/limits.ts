@@ -1,6 +1,9 @@
 /**
- * Every bound of the system in one place, with the relations between them asserted at load. Units are in the names.
- * A role's configuration may lower some of these; nothing may raise one above what is written here.
+ * The fixed limits that users and operators can reach, and the bounds that several modules share. Relations between them are asserted at
+ * load, and units are in the names. docs/reference/limits.md is generated from this table.
+ *
+ * Not here: the ranges of function keys (api/resources/spec.ts) and of configuration keys (config/), and the timers and buffer sizes that
+ * are private to one module.
  */
 import { assert } from './assert.ts';
 
@@ -23,7 +26,16 @@ export const limits = {
   notedUploads: 10_000,
   /** Rows in one page of a list. gRPC clients accept replies of 4 MB by default. */
   pageBytes: 2_097_152,
+  apiBodyBytes: 1_048_576,
+  apiMessageBytes: 4_194_304,
+  /** Time to receive a whole request of the HTTP API. */
+  apiRequestMs: 120_000,
+  /** A path is 4,096 bytes at most, and a host name 255. */
+  originChars: 4_400,
   artifactBytes: 67_108_864,
+  /** Replicas delete an artifact that no revision has used for this long. */
+  unusedArtifactMs: 3_600_000,
+  imageNameChars: 255,
   /** An archive of a container image, which replicas keep as they do artifacts. */
   imageBytes: 1_073_741_824,
   /** Unpacked images on one worker: those used last stay. */
@@ -44,19 +56,32 @@ export const limits = {
   envBytes: 65_536,
   /** Size of a program's argv. */
   commandLineBytes: 65_536,
+  commandWords: 64,
+  commandWordChars: 4_096,
+  /** The function keys `entry` and `ready`. */
+  pathChars: 512,
   /** Labels of a worker, and of a function's selector. */
   labels: 32,
   sandboxesPerWorker: 4_096,
+  jailProcesses: 1_024,
+  jailOpenFiles: 65_536,
+  /** Space for writes to /tmp and to the function's directory. */
+  jailWritableMiB: 512,
+  /** Longest pause after failed starts. */
+  startBackoffMs: 30_000,
+  workerTlsConnections: 30_000,
+  /** Calls between functions that a worker relays over TLS. Functions must not use up its file descriptors. */
+  relayConnections: 8_192,
   /** Replacements for sandboxes on drained workers that one leader starts at the same time. */
   drainMoves: 32,
   /** Reasons that are named for a drain that waits. */
   drainReasons: 8,
   /** Unpacked artifacts that one worker reports: those used last. */
   artifactsPerWorker: 128,
+  /** Not enforced: the fleet size for which message sizes are tested. */
   workers: 16_384,
   /** Simulated workers in one process. */
   fleet: 8_192,
-  dataPlanes: 1_024,
 
   /** Commands sent to one worker and not yet acknowledged; more wait in the leader. */
   commandWindow: 256,
@@ -81,6 +106,17 @@ export const limits = {
   connectionsPerAddress: 16_384,
   requestHeaderBytes: 32_768,
   requestHeaderCount: 256,
+  requestHeaderMs: 10_000,
+  /** A chunk's size with its extensions. */
+  chunkLineBytes: 16_384,
+  callerConnections: 50_000,
+  /** Unanswered requests on one HTTP/1.1 connection; more are not read. */
+  pipelinedRequests: 64,
+  streamsPerConnection: 250,
+  /** Retries after a lost sandbox. If a worker fails, all its sandboxes are lost within milliseconds, so the first retry may meet another one. */
+  crashRetries: 2,
+  /** A larger message closes its connection with code 1009. */
+  webSocketMessageBytes: 16_777_216,
   lookupsPerSecond: 200,
   lookupsInFlight: 1_000,
   /** Endpoints in one answer about a data plane's table. */
@@ -93,6 +129,9 @@ export const limits = {
 
   logLineBytes: 16_384,
   logBytesPerSandbox: 262_144,
+  exitedSandboxLogs: 64,
+  logFileBytes: 4_194_304,
+  logPageLines: 1_000,
   /** Last output of an ended sandbox in the report of its end. */
   exitLogBytes: 32_768,
   exitLogLines: 60,

@@ -1,10 +1,9 @@
 /** Requests to a function for a WebSocket. Loaded with the first of them, so that sandboxes boot without the package. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { WebSocketServer, type WebSocket } from 'ws';
+import { limits } from '../lib/limits.ts';
 import { FunctionSocket } from './function-socket.ts';
 
-/** A larger message ends its connection with code 1009. */
-const MESSAGE_BYTES = 16_777_216;
 const GOING_AWAY = 1001;
 
 const open = new Set<WebSocket>();
@@ -74,7 +73,7 @@ export class SocketUpgrade {
     const server = new WebSocketServer({
       noServer: true,
       clientTracking: false,
-      maxPayload: MESSAGE_BYTES,
+      maxPayload: limits.webSocketMessageBytes,
       handleProtocols: () => this.#protocol,
     });
     let isOpen = false;

@@ -5,16 +5,15 @@
 import { join } from 'node:path';
 import type { LogRecord } from '../../core/model/query.ts';
 import { functionUid, sandboxId } from '../../lib/ids.ts';
+import { limits } from '../../lib/limits.ts';
 import type { Files, OpenFile } from '../../ports/files.ts';
 import type { OutputFile } from '../../ports/output-file.ts';
 import { nodeFiles } from '../system/node-files.ts';
 
-const FILE_BYTES = 4_194_304;
-
 export function outputFile(
   folder: string,
   files: Files = nodeFiles,
-  maxBytes: number = FILE_BYTES,
+  maxBytes: number = limits.logFileBytes,
 ): OutputFile {
   const [current, older] = [join(folder, 'output.log'), join(folder, 'output.older.log')];
   let file: OpenFile | undefined;

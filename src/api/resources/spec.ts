@@ -56,8 +56,8 @@ const sandbox = {
     .string()
     .regex(/^[0-9a-f]{64}$/, 'give the SHA-256 of an uploaded artifact, 64 hexadecimal digits'),
   artifactBytes: whole(0, limits.imageBytes).default(0),
-  entry: z.string().max(512).default(''),
-  command: z.array(z.string().max(4_096)).max(64).default([]),
+  entry: z.string().max(limits.pathChars).default(''),
+  command: z.array(z.string().max(limits.commandWordChars)).max(limits.commandWords).default([]),
   env: map(z.string().regex(/^[A-Za-z_][A-Za-z0-9_]*$/, 'use letters, digits and "_"'), z.string()),
   resources: z
     .strictObject({
@@ -68,7 +68,7 @@ const sandbox = {
   memoryLimitMiB: whole(16, 1_048_576).optional(),
   ready: z
     .string()
-    .max(512)
+    .max(limits.pathChars)
     .regex(/^\/[\x21-\x7e]*$/, 'write a path, such as /healthz')
     .optional(),
   image: z.string().optional(),

@@ -2,14 +2,13 @@
 import { reaches, type ApiToken } from '../../core/model/token.ts';
 import { BatonError, isBatonError } from '../../lib/errors.ts';
 import { replicaId, sandboxId, workerId } from '../../lib/ids.ts';
+import { limits } from '../../lib/limits.ts';
 import * as api from '../../wire/gen/baton/api/v1/api.ts';
 import type { ControlPlaneBackend, EventCursor, MemberView, TermView } from './backend.ts';
 import { parseEventKind } from './event-kinds.ts';
 import type { FunctionService } from './function-service.ts';
 import { bytesOf, pageOf } from '../resources/pages.ts';
 import { reachedName } from './rights.ts';
-
-const MAX_LOG_LINES = 1_000;
 
 export interface ClusterOptions {
   readonly pid: number;
@@ -214,7 +213,7 @@ export class ClusterService {
       function: request.function === '' ? '' : reachedName(by, request.function, 'function'),
       sandbox: request.sandbox === '' ? '' : sandboxId(request.sandbox),
       cursors: request.cursors.map(({ worker, after }) => ({ worker: workerId(worker), after })),
-      limit: Math.min(request.limit === 0 ? MAX_LOG_LINES : request.limit, MAX_LOG_LINES),
+      limit: Math.min(request.limit === 0 ? limits.logPageLines : request.limit, limits.logPageLines),
       prefix: by.prefix,
     });
     return {

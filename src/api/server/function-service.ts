@@ -27,9 +27,6 @@ import { forbidden, reachedName } from './rights.ts';
 import { parseFunctionDocument } from '../resources/spec.ts';
 import { demandTag } from '../resources/tags.ts';
 
-/** A path is 4,096 bytes at most, and a host name 255. */
-const MAX_ORIGIN_CHARS = 4_400;
-
 type Mutation = Pick<api.PutFunctionRequest, 'requestId' | 'ifGeneration'>;
 
 export class FunctionService {
@@ -43,10 +40,10 @@ export class FunctionService {
     if (request.function === undefined)
       throw invalidField('function', 'missing', 'send a function document (docs/reference/function-keys.md)');
     const { origin = '' } = request;
-    if (origin.length > MAX_ORIGIN_CHARS)
+    if (origin.length > limits.originChars)
       throw invalidField(
         'origin',
-        `longer than ${MAX_ORIGIN_CHARS} characters`,
+        `longer than ${limits.originChars} characters`,
         'shorten it, or leave it out',
       );
     const { name, spec, traffic, tag } = parseFunctionDocument(

@@ -24,6 +24,7 @@ import { BatonError, explain } from '../../lib/errors.ts';
 import { digest } from '../../lib/ids.ts';
 import type { Logger } from '../../ports/system.ts';
 import { joinHostPort } from '../../lib/host-port.ts';
+import { limits } from '../../lib/limits.ts';
 import type { Identity } from '../../tls/identity.ts';
 import {
   BatonService,
@@ -63,7 +64,7 @@ export class GrpcServer {
   readonly #backend: ControlPlaneBackend;
   readonly #options: GrpcServerOptions;
   readonly #server: Server = new Server({
-    'grpc.max_receive_message_length': 4 * 1_048_576,
+    'grpc.max_receive_message_length': limits.apiMessageBytes,
     'grpc.max_concurrent_streams': 1_024,
   });
   readonly #health: HealthImplementation = new HealthImplementation({ '': 'SERVING', [SERVICE]: 'SERVING' });

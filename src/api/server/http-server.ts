@@ -7,6 +7,7 @@ import { pipeline } from 'node:stream/promises';
 import { Readable } from 'node:stream';
 import { BatonError, explain } from '../../lib/errors.ts';
 import { digest } from '../../lib/ids.ts';
+import { limits } from '../../lib/limits.ts';
 import type { Logger } from '../../ports/system.ts';
 import { SERVER_OPTIONS, type Identity } from '../../tls/identity.ts';
 import { demandApi, demandLoopbackHost, demandOneOf, type AccessTokens } from './access.ts';
@@ -20,7 +21,6 @@ import { parseWrittenJson } from './json.ts';
 import { withoutUnknown } from '../resources/plain.ts';
 import type { ApiService } from './service.ts';
 
-const MAX_JSON_BYTES = 1_048_576;
 const CLOSE_GRACE_MS = 2_000;
 
 export interface HttpServerOptions {
@@ -51,8 +51,8 @@ export class HttpServer {
     this.#backend = backend;
     this.#options = options;
     const { identity } = options;
-    const limits = { maxHeaderSize: 32_768, requestTimeout: 120_000 };
-    this.#server = identity?.serve(createTlsServer({ ...limits, ...SERVER_OPTIONS })) ?? createServer(limits);
+    const bounds = { maxHeaderSize: limits.requestHeaderBytes, requestTimeout: limits.apiRequestMs };
+    this.#server = identity?.serve(createTlsServer({ ...bounds, ...SERVER_OPTIONS })) ?? createServer(bounds);
     this.#server.on('request', (request, response) => void this.#handle(request, response));
   }
 
@@ -251,7 +251,7 @@ async function readJson(
   let bytes = 0;
   for await (const chunk of request as AsyncIterable<Buffer>) {
     bytes += chunk.length;
-    if (bytes > MAX_JSON_BYTES)
+    if (bytes > limits.apiBodyBytes)
       throw new BatonError('too-large', 'body: over 1 MiB', {
         fields: { path: 'body' },
         hint: 'put files into the artifact',

@@ -1,9 +1,9 @@
 /** Sandboxes that do not start, or end by themselves soon after: the pauses before the next try (SC2), and the workers to avoid. */
+import { limits } from '../../lib/limits.ts';
 import type { Placed, RevisionNode, WorkerNode } from './nodes.ts';
 import type { LeaderState } from './state.ts';
 
 const FIRST_BACKOFF_MS = 250;
-const MAX_BACKOFF_MS = 30_000;
 /** After this time without a pause, a failure counts as the first again. */
 const FORGOTTEN_MS = 30_000;
 /** For this long, other workers are preferred to one where a start failed or a sandbox refused connections. */
@@ -64,7 +64,7 @@ function fail(
   node.startFailures++;
   node.startFailedMs = s.nowMs;
   const pauseMs = node.startFailures === 1 ? firstPauseMs : FIRST_BACKOFF_MS * 2 ** (node.startFailures - 1);
-  node.backoffUntilMs = s.nowMs + Math.min(MAX_BACKOFF_MS, pauseMs);
+  node.backoffUntilMs = s.nowMs + Math.min(limits.startBackoffMs, pauseMs);
 }
 
 export function describeFailures({ startFailures: count, startFailure, wasReady }: RevisionNode): string {

@@ -24,7 +24,6 @@ interface SandboxLog {
   saved: number;
 }
 
-const KEPT_AFTER_END = 64;
 /** Most characters in one reply: it fits a message in any encoding. */
 const REPLY_CHARACTERS = 120_000;
 const LINE_OVERHEAD = 100;
@@ -64,7 +63,7 @@ export class LogBuffer {
     log.ended = true;
     this.#logs.delete(sandbox);
     this.#logs.set(sandbox, log);
-    if (++this.#ended <= KEPT_AFTER_END) return;
+    if (++this.#ended <= limits.exitedSandboxLogs) return;
     for (const [id, candidate] of this.#logs) {
       if (!candidate.ended) continue;
       this.#logs.delete(id);

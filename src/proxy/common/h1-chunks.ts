@@ -1,10 +1,9 @@
 /** The chunked coding (RFC 9112, section 7.1), read strictly, as a machine from bytes to slices of bytes. */
+import { limits } from '../../lib/limits.ts';
 import type { Trailers } from '../../ports/byte-stream.ts';
 import { passableTrailers } from './h1-fields.ts';
-import { CR, HeadParser, isText, LF, ProtocolError } from './h1-head.ts';
+import { CR, HeadParser, isText, LF, ProtocolError, REFUSALS } from './h1-head.ts';
 
-/** Of a chunk's size with its extensions. */
-const MAX_LINE = 16_384;
 const SEMICOLON = 0x3b;
 
 type State = 'size' | 'extension' | 'size-lf' | 'data' | 'data-cr' | 'data-lf' | 'trailers' | 'done';
@@ -79,11 +78,8 @@ export class ChunkedDecoder {
   }
 
   #countLine(): void {
-    if (++this.#lineBytes > MAX_LINE)
-      throw new ProtocolError('chunk size line too long', {
-        status: 413,
-        reason: 'too-large',
-      });
+    if (++this.#lineBytes > limits.chunkLineBytes)
+      throw new ProtocolError('chunk size line too long', REFUSALS.chunkLineTooLong);
   }
 
   #readTrailers(bytes: Buffer, from: number): number {

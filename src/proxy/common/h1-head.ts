@@ -5,21 +5,25 @@
  */
 import { limits } from '../../lib/limits.ts';
 
-/** How a caller hears of an error in its request. */
-export interface ErrorAnswer {
-  readonly status: number;
-  readonly reason: string;
-}
+/** The responses with which the listener itself rejects a request. docs/reference/errors.md lists them. */
+export const REFUSALS = {
+  badRequest: { status: 400, reason: 'bad-request' },
+  tooSlow: { status: 408, reason: 'request-timeout' },
+  chunkLineTooLong: { status: 413, reason: 'too-large' },
+  expectation: { status: 417, reason: 'unsupported' },
+  headersTooLarge: { status: 431, reason: 'headers-too-large' },
+  method: { status: 501, reason: 'unsupported' },
+  version: { status: 505, reason: 'unsupported' },
+} as const;
 
-const BAD_REQUEST: ErrorAnswer = { status: 400, reason: 'bad-request' };
-const HEADERS_TOO_LARGE: ErrorAnswer = { status: 431, reason: 'headers-too-large' };
+export type ErrorAnswer = (typeof REFUSALS)[keyof typeof REFUSALS];
 
 /** The peer sent something that is not HTTP, or not allowed here. */
 export class ProtocolError extends Error {
   override readonly name = 'ProtocolError';
   readonly answer: ErrorAnswer;
 
-  constructor(message: string, answer: ErrorAnswer = BAD_REQUEST) {
+  constructor(message: string, answer: ErrorAnswer = REFUSALS.badRequest) {
     super(message);
     this.answer = answer;
   }
@@ -110,7 +114,7 @@ export class HeadParser {
     if (this.#size > limits.requestHeaderBytes)
       throw new ProtocolError(
         `the headers are larger than ${limits.requestHeaderBytes} bytes`,
-        HEADERS_TOO_LARGE,
+        REFUSALS.headersTooLarge,
       );
     this.#text += bytes.toString('latin1', from, at);
     return at;
@@ -158,7 +162,10 @@ export class HeadParser {
           if (byte === SPACE || byte === TAB) throw new ProtocolError('a header line is folded');
           if (byte === COLON) throw new ProtocolError('a header without a name');
           if (this.#markCount >= 2 + 2 * limits.requestHeaderCount)
-            throw new ProtocolError(`more than ${limits.requestHeaderCount} headers`, HEADERS_TOO_LARGE);
+            throw new ProtocolError(
+              `more than ${limits.requestHeaderCount} headers`,
+              REFUSALS.headersTooLarge,
+            );
           this.#state = NAME;
           return false;
         }

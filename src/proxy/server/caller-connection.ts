@@ -8,13 +8,14 @@
  */
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
+import { limits } from '../../lib/limits.ts';
 import type { InboundRequest } from '../../ports/http-front.ts';
 import { CallerTunnel } from './caller-tunnel.ts';
 import type { Arrivals } from './arrivals.ts';
 import type { CoarseClock } from './coarse-clock.ts';
 import { inNextTurn } from '../common/fairness.ts';
 import { takesTrailers } from '../common/h1-fields.ts';
-import { HeadParser, ProtocolError } from '../common/h1-head.ts';
+import { HeadParser, ProtocolError, REFUSALS } from '../common/h1-head.ts';
 import { parseRequestHead, UNREADABLE } from './h1-request-head.ts';
 import { Inbound, type Carrier } from './inbound.ts';
 import { Outbox } from '../common/outbox.ts';
@@ -47,15 +48,12 @@ export interface Callers {
   isShut: boolean;
 }
 
-/** Requests of one connection that are not answered yet; more are not read. */
-const PIPELINED = 64;
 /** The rest of an unread request is discarded for as long as it keeps coming. */
 const DISCARD_IDLE_MS = 1_000;
 const DISCARD_LIMIT_MS = 30_000;
 const CONTINUE = 'HTTP/1.1 100 Continue\r\n\r\n';
 /** The first line of an HTTP/2 connection. */
 const HTTP2 = 'PRI * HTTP/2.0';
-const TOO_SLOW = { status: 408, reason: 'request-timeout' };
 const SAFE: ReadonlySet<string> = new Set(['GET', 'HEAD', 'OPTIONS']);
 
 export class CallerConnection implements Carrier {
@@ -135,7 +133,7 @@ export class CallerConnection implements Carrier {
 
   /** Nothing more is read for now. What comes behind a request for another protocol may be in that one. */
   get #isFull(): boolean {
-    return this.#open.length >= PIPELINED || this.#open.at(-1)?.tunnel !== undefined;
+    return this.#open.length >= limits.pipelinedRequests || this.#open.at(-1)?.tunnel !== undefined;
   }
 
   #keep(bytes: Buffer): void {
@@ -370,7 +368,7 @@ export class CallerConnection implements Carrier {
   #onHeadTimeout(): void {
     // Earlier requests are answered, and the connection ends after them.
     if (this.#open.length > 0) this.#last ??= this.#open.at(-1);
-    else this.#onUnreadable(new ProtocolError('timed out reading the request headers', TOO_SLOW));
+    else this.#onUnreadable(new ProtocolError('timed out reading the request headers', REFUSALS.tooSlow));
   }
 
   // ---- flow ---------------------------------------------------------------------------------------------------------

@@ -13,6 +13,7 @@ import { createServer, type AddressInfo, type Server, type ServerOpts, type Sock
 import { setImmediate as turn } from 'node:timers/promises';
 import { createServer as createTlsServer, TLSSocket, type TlsOptions } from 'node:tls';
 import { BatonError } from '../../lib/errors.ts';
+import { limits } from '../../lib/limits.ts';
 import type { HttpFront, InboundRequest } from '../../ports/http-front.ts';
 import { SERVER_OPTIONS, type Identity } from '../../tls/identity.ts';
 import { Arrivals } from './arrivals.ts';
@@ -41,11 +42,11 @@ type Connection = Pick<CallerConnection, 'check' | 'closeIfIdle' | 'breakOff'>;
 export const FRONT_DEFAULTS: FrontOptions = {
   component: 'data-plane',
   portSetting: 'listen.port',
-  headerTimeoutMs: 10_000,
+  headerTimeoutMs: limits.requestHeaderMs,
   idleTimeoutMs: 75_000,
   bodyIdleMs: 30_000,
-  maxConnections: 50_000,
-  streamsPerConnection: 250,
+  maxConnections: limits.callerConnections,
+  streamsPerConnection: limits.streamsPerConnection,
   certificates: undefined,
   lastCallMs: 250,
 };

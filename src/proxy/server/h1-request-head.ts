@@ -1,7 +1,7 @@
 /** What a caller's request head means: framing, authority, and whether its connection goes on. */
 import { METHODS } from 'node:http';
 import type { HeaderList } from '../../ports/http-front.ts';
-import { type Head, ProtocolError } from '../common/h1-head.ts';
+import { type Head, ProtocolError, REFUSALS } from '../common/h1-head.ts';
 
 export interface RequestHead {
   readonly method: string;
@@ -58,12 +58,10 @@ interface Own {
 export function parseRequestHead({ startLine, headers }: Head): RequestHead {
   const [, method = '', target = '', version = ''] = LINE.exec(startLine) ?? [];
   if (version === '') throw new ProtocolError('malformed request line');
-  if (version.startsWith('2'))
-    throw new ProtocolError('HTTP/2 has no request line', { status: 505, reason: 'unsupported' });
+  if (version.startsWith('2')) throw new ProtocolError('HTTP/2 has no request line', REFUSALS.version);
   if (version !== '1.1' && version !== '1.0') throw new ProtocolError(`HTTP/${version} is not supported`);
   if (!KNOWN.has(method)) throw new ProtocolError('unknown method');
-  if (method === 'CONNECT')
-    throw new ProtocolError('CONNECT: not supported', { status: 501, reason: 'unsupported' });
+  if (method === 'CONNECT') throw new ProtocolError('CONNECT: not supported', REFUSALS.method);
   const isHttp10 = version === '1.0';
   const own = ownHeaders(headers);
   const contentLength = checkFraming(own, isHttp10);
@@ -172,6 +170,6 @@ function expectsContinue(expect: string, isHttp10: boolean): boolean {
   // RFC 9110, section 10.1.1: HTTP/1.0 has no expectations.
   if (expect === '' || isHttp10) return false;
   if (expect !== '100-continue')
-    throw new ProtocolError('Expect: only 100-continue is supported', { status: 417, reason: 'unsupported' });
+    throw new ProtocolError('Expect: only 100-continue is supported', REFUSALS.expectation);
   return true;
 }

@@ -3,6 +3,7 @@
  * (https://github.com/distribution/reference/blob/main/reference.go) and with Docker's short forms: `nginx` is `docker.io/library/nginx`.
  */
 import { digest, type Digest } from '../../lib/ids.ts';
+import { limits } from '../../lib/limits.ts';
 
 export interface ImageName {
   /** host[:port] of the registry. */
@@ -18,7 +19,6 @@ const LABEL = '[a-zA-Z0-9](?:[a-zA-Z0-9-]*[a-zA-Z0-9])?';
 const HOST = new RegExp(String.raw`^(?:${LABEL}(?:\.${LABEL})*|\[[a-fA-F0-9:]+\])(?::\d{1,5})?$`);
 const PATH = /^[a-z0-9]+(?:(?:[._]|__|-+)[a-z0-9]+)*(?:\/[a-z0-9]+(?:(?:[._]|__|-+)[a-z0-9]+)*)*$/;
 const PARTS = /^(?<name>.+?)(?::(?<tag>\w[\w.-]{0,127}))?(?:@sha256:(?<hash>[0-9a-f]{64}))?$/;
-const MAX_NAME = 255;
 
 /** @returns undefined: not the name of an image */
 export function parseImageName(text: string): ImageName | undefined {
@@ -31,7 +31,7 @@ export function parseImageName(text: string): ImageName | undefined {
   const rest = hasHost ? name.slice(slash + 1) : name;
   const path = registry === 'docker.io' && !rest.includes('/') ? `library/${rest}` : rest;
   const repository = `${registry}/${path}`;
-  if (repository.length > MAX_NAME || !HOST.test(registry) || !PATH.test(path)) return undefined;
+  if (repository.length > limits.imageNameChars || !HOST.test(registry) || !PATH.test(path)) return undefined;
   return { registry, repository, tag, digest: hash === undefined ? undefined : digest(hash) };
 }
 

@@ -1,9 +1,9 @@
 /** The configuration of one jail, for an OCI runtime (https://github.com/opencontainers/runtime-spec/blob/main/config.md). */
 import { readFileSync } from 'node:fs';
+import { limits } from '../../lib/limits.ts';
 import { seccomp } from './seccomp.ts';
 import { JAIL_USERS } from './jail-users.ts';
 
-const OPEN_FILES = 65_536;
 /** Where memory runs out, the kernel kills sandboxes before anything else (proc_pid_oom_score_adj(5)). */
 const KILLED_FIRST = 1_000;
 
@@ -35,7 +35,7 @@ function openFilesOfThisProcess(): number {
 }
 
 export function bundleOf(process: JailedProcess, around: Surroundings): Readonly<Record<string, unknown>> {
-  const openFiles = Math.min(OPEN_FILES, openFilesOfThisProcess());
+  const openFiles = Math.min(limits.jailOpenFiles, openFilesOfThisProcess());
   const { uid, gid, groups } = process.user ?? { uid: 0, gid: 0, groups: [] };
   const ids = [{ containerID: 0, hostID: JAIL_USERS.first, size: JAIL_USERS.count }];
   const first = around.isGvisor ? JAIL_USERS.first : 0;

@@ -8,13 +8,13 @@
 import { existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { availableParallelism, totalmem } from 'node:os';
 import { dirname, join } from 'node:path';
+import { limits } from '../../lib/limits.ts';
 import { textOf } from '../process/proc.ts';
 import { CGROUPS, CONTROLLERS, delegate, hierarchies, mountCgroups } from './cgroup-home.ts';
 import { quoted, type Keeper } from './keeper.ts';
 
 const PREFIX = 'baton-jails-';
 const SHARED = [...CONTROLLERS, 'cpuacct', 'cpuset'];
-const PIDS = 1_024;
 const MIB = 1_048_576;
 /** CG1: what is left to the worker and the runtimes is a tenth, and at least this. */
 const RESERVE_BYTES = 256 * MIB;
@@ -72,7 +72,7 @@ export class JailCgroups {
 
   make(jail: string): void {
     this.#makeFolders(jail);
-    this.#set(jail, 'pids.max', PIDS);
+    this.#set(jail, 'pids.max', limits.jailProcesses);
   }
 
   /** @throws with the code EBUSY in version 1, if it uses more memory already */

@@ -7,6 +7,7 @@ import { constants as system } from 'node:os';
 import { dirname, join } from 'node:path';
 import { assert } from '../../lib/assert.ts';
 import { BatonError } from '../../lib/errors.ts';
+import { limits } from '../../lib/limits.ts';
 import { MEMORY_LIMIT_MIB } from '../../core/model/function.ts';
 import type { StartRequest } from '../../ports/sandbox-driver.ts';
 import { ROOTFS, type ImageProgram } from '../images/image-program.ts';
@@ -21,8 +22,6 @@ import type { SandboxNetwork, SandboxNetworks } from './network.ts';
 import type { OciRuntime } from './oci-runtime.ts';
 import { JAIL_USERS } from './jail-users.ts';
 
-/** What a sandbox may write to /tmp and to the function's directory. */
-const WRITABLE_MIB = 512;
 /** Where the function's files are, inside. */
 const APP = '/app';
 const FILES = 'files';
@@ -97,7 +96,7 @@ export class Jail implements Place {
     cgroups.limit(this.#id, UNUSED);
     const folder = quoted(this.#folder);
     await keeper.runBeside(
-      `umask 022 && mount -t tmpfs -o X-mount.mkdir,mode=711,size=${WRITABLE_MIB}m baton ${folder} && cd ${folder} && ` +
+      `umask 022 && mount -t tmpfs -o X-mount.mkdir,mode=711,size=${limits.jailWritableMiB}m baton ${folder} && cd ${folder} && ` +
         `mkdir -m 1777 tmp shm && mkdir -p app/${FILES} upper work run && mkfifo -m 666 out err && : >in && ` +
         'mount -t tmpfs -o mode=755,size=1m,nosymfollow baton run && ' +
         `chown ${JAIL_USERS.first}:${JAIL_USERS.first} upper run tmp shm`,

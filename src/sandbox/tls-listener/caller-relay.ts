@@ -3,13 +3,11 @@ import { once } from 'node:events';
 import { connect, createServer, type AddressInfo } from 'node:net';
 import { pipeline } from 'node:stream';
 import { withoutBrackets } from '../../lib/host-port.ts';
+import { limits } from '../../lib/limits.ts';
 import type { Identity } from '../../tls/identity.ts';
 import { HostNames } from '../../proxy/client/host-names.ts';
 import { reset } from '../../proxy/common/reset.ts';
 import { PROBE_MS } from '../../proxy/client/tls-dial.ts';
-
-/** Functions must not use up their worker's descriptors. */
-const MOST_CONNECTIONS = 8_192;
 
 /** Lasts as long as the process. @param callerUrl `tls://host:port` @returns the URL for functions */
 export async function relayCalls(callerUrl: string, identity: Identity): Promise<string> {
@@ -21,7 +19,7 @@ export async function relayCalls(callerUrl: string, identity: Identity): Promise
     const secure = identity.secure(connect(dataPlane), host).on('error', () => reset(caller));
     pipeline(caller, secure, caller, () => caller.destroy());
   });
-  server.maxConnections = MOST_CONNECTIONS;
+  server.maxConnections = limits.relayConnections;
   await once(server.listen(0, '127.0.0.1').unref(), 'listening');
   server.on('error', () => undefined);
   return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;

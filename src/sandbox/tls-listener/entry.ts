@@ -13,6 +13,7 @@ import { createServer, type Server, type TLSSocket } from 'node:tls';
 import type { SandboxAddress } from '../../core/model/sandbox.ts';
 import { BatonError } from '../../lib/errors.ts';
 import { joinHostPort } from '../../lib/host-port.ts';
+import { limits } from '../../lib/limits.ts';
 import { SERVER_OPTIONS, type Identity } from '../../tls/identity.ts';
 import { HostNames } from '../../proxy/client/host-names.ts';
 import { reset } from '../../proxy/common/reset.ts';
@@ -37,7 +38,6 @@ const UPLOAD_PAUSE_MS = 5;
 /** How long the last answers may take to leave once all sandboxes have ended. */
 const CLOSE_MS = 2_000;
 const BACKLOG = 4_096;
-const MOST_CONNECTIONS = 30_000;
 
 export class Entry {
   readonly #options: EntryOptions;
@@ -51,7 +51,7 @@ export class Entry {
     this.#options = options;
     const settings = { ...SERVER_OPTIONS, noDelay: true, keepAlive: true, keepAliveInitialDelay: PROBE_MS };
     this.#server = options.identity.serve(createServer(settings, (socket) => this.#accept(socket)));
-    this.#server.maxConnections = MOST_CONNECTIONS;
+    this.#server.maxConnections = limits.workerTlsConnections;
   }
 
   /** @throws BatonError `io` */

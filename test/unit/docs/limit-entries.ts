@@ -1,0 +1,226 @@
+/** The text of docs/reference/limits.md. The record is keyed by `limits`, so a limit without an entry does not compile. */
+import type { limits } from '../../../src/lib/limits.ts';
+
+export const SECTIONS = [
+  'Functions and deployments',
+  'Requests',
+  'Sandboxes',
+  'Images',
+  'Logs and events',
+  'Cluster and API',
+  'Internal',
+] as const;
+
+type Section = (typeof SECTIONS)[number];
+/** `setting` is a key that changes the limit. */
+type LimitEntry = readonly [section: Section, limit: string, beyond: string, setting?: string];
+
+const [FUNCTIONS, REQUESTS, SANDBOXES, IMAGES, LOGS, CLUSTER, INTERNAL] = SECTIONS;
+
+const error = (code: string): string => `Rejected with \`${code}\`.`;
+const INVALID = error('invalid-argument');
+const TOO_LARGE = error('too-large');
+const NO_CAPACITY = error('no-capacity');
+const OLDEST_DROPPED = 'The oldest are dropped.';
+const NEXT_TICK = 'The rest wait for the next tick.';
+const CLOSED = 'New connections are closed.';
+
+export const LIMIT_ENTRIES: Readonly<Record<keyof typeof limits, LimitEntry>> = {
+  functions: [FUNCTIONS, 'Functions per cluster', NO_CAPACITY],
+  tags: [FUNCTIONS, 'Tags per function', NO_CAPACITY],
+  routeChanges: [FUNCTIONS, 'Revisions or tags in one traffic change', INVALID],
+  artifactBytes: [FUNCTIONS, 'Artifact size, compressed', TOO_LARGE],
+  unpackedBytes: [FUNCTIONS, 'Artifact size, unpacked', TOO_LARGE],
+  unpackedFiles: [FUNCTIONS, 'Files, directories and links in an artifact', TOO_LARGE],
+  unusedArtifactMs: [
+    FUNCTIONS,
+    'Retention of an artifact that no revision uses',
+    'It is deleted; upload it again.',
+  ],
+  envVars: [FUNCTIONS, 'Environment variables per function', INVALID],
+  envBytes: [FUNCTIONS, 'Size of all variables; each character of a value counts as 3 bytes', INVALID],
+  commandWords: [FUNCTIONS, 'Words in `command`', INVALID],
+  commandWordChars: [FUNCTIONS, 'Length of one word in `command`', INVALID],
+  commandLineBytes: [FUNCTIONS, 'Size of `command`; each character counts as 3 bytes', INVALID],
+  pathChars: [FUNCTIONS, 'Length of the `entry` and `ready` paths', INVALID],
+  originChars: [FUNCTIONS, "Length of a deployment's `origin`", INVALID],
+  labels: [FUNCTIONS, "Labels in a function's `selector`, or on a worker", INVALID],
+
+  requestHeaderBytes: [
+    REQUESTS,
+    'Size of the request line and headers; also applies to responses',
+    '431 `headers-too-large`, or 502 `bad-response` for a response.',
+  ],
+  requestHeaderCount: [
+    REQUESTS,
+    'Headers per request or response',
+    '431 `headers-too-large`, or 502 `bad-response` for a response.',
+  ],
+  requestHeaderMs: [REQUESTS, 'Time to send the request headers', '408 `request-timeout`.'],
+  chunkLineBytes: [REQUESTS, 'Size of a chunk size line, with its extensions', '413 `too-large`.'],
+  queuePerFunction: [REQUESTS, 'Queued requests per revision and data plane', '503 `queue-full`.'],
+  requestsPerSandbox: [
+    REQUESTS,
+    'Concurrent requests from one data plane to one sandbox',
+    'Further requests are queued.',
+    'function key `concurrency`',
+  ],
+  crashRetries: [
+    REQUESTS,
+    'Automatic retries of an idempotent request after its sandbox crashed',
+    '502 `sandbox-crashed`.',
+  ],
+  callerConnections: [REQUESTS, 'Connections per data plane listener', CLOSED],
+  pipelinedRequests: [
+    REQUESTS,
+    'Pipelined requests per HTTP/1.1 connection',
+    'The data plane pauses reading from the connection.',
+  ],
+  streamsPerConnection: [
+    REQUESTS,
+    'Concurrent streams per HTTP/2 connection',
+    'The client must wait or open another connection.',
+  ],
+  webSocketMessageBytes: [
+    REQUESTS,
+    'Size of a WebSocket message to a JavaScript handler',
+    'The socket is closed with code 1009.',
+  ],
+  lookupsPerSecond: [
+    REQUESTS,
+    'Lookups of unknown function names per second and data plane',
+    'Further lookups wait.',
+  ],
+  lookupsInFlight: [
+    REQUESTS,
+    'Unknown function names being looked up at once, per data plane',
+    '503 `queue-full`.',
+  ],
+
+  sandboxesPerWorker: [
+    SANDBOXES,
+    'Sandboxes per worker, at most',
+    'Sandboxes are placed on other workers, or wait for capacity.',
+    'worker key `capacity.sandboxes` sets the actual number',
+  ],
+  jailProcesses: [SANDBOXES, 'Processes and threads per jail', 'Creating another fails with `EAGAIN`.'],
+  jailOpenFiles: [
+    SANDBOXES,
+    'Open files per process in a jail',
+    'Opening another fails with `EMFILE`.',
+    "the worker's own `ulimit -n`, if lower",
+  ],
+  jailWritableMiB: [SANDBOXES, 'Files written in a jail, including `/tmp`', 'Writes fail with `ENOSPC`.'],
+  startBackoffMs: [
+    SANDBOXES,
+    'Longest backoff after failed starts',
+    'The leader keeps retrying at this interval.',
+  ],
+  workerTlsConnections: [SANDBOXES, "Connections to a worker's TLS listener", CLOSED],
+  relayConnections: [SANDBOXES, "Connections from a worker's functions to a `tls://` `callerUrl`", CLOSED],
+
+  imageBytes: [
+    IMAGES,
+    'Size of an image deployed from a file, with compressed layers',
+    `${TOO_LARGE} Use a registry instead.`,
+  ],
+  imageNameChars: [IMAGES, 'Length of an image name, without tag and digest', INVALID],
+  imageDeploymentMs: [
+    IMAGES,
+    'Duration of an image deployment, including the pull',
+    'The call fails with `timeout`.',
+  ],
+  imageStallMs: [IMAGES, 'Time without progress during a pull', 'The pull and the start fail.'],
+  imagePulls: [IMAGES, 'Concurrent pulls per worker', 'Further pulls wait.'],
+  unpackedImagesBytes: [
+    IMAGES,
+    'Unpacked images per worker',
+    'Unused images are removed, least recently used first.',
+  ],
+  diskReserveBytes: [
+    IMAGES,
+    "Free space that pulls leave on a worker's disk",
+    'The pull fails. Unused images are removed once less than twice this is free.',
+  ],
+
+  logLineBytes: [LOGS, 'Length of a log line', 'The line is split.'],
+  logBytesPerSandbox: [LOGS, 'Log output kept per sandbox', 'The oldest lines are dropped.'],
+  exitedSandboxLogs: [LOGS, 'Exited sandboxes per worker whose logs are kept', OLDEST_DROPPED],
+  logFileBytes: [
+    LOGS,
+    "Size of a worker's file of sandbox output",
+    'The file is rotated; one older file is kept.',
+  ],
+  logPageLines: [LOGS, 'Log lines per API response', 'Request the next page with the returned cursors.'],
+  exitLogLines: [
+    LOGS,
+    'Lines of output in the report of a failed sandbox',
+    'Only the last lines are included.',
+  ],
+  exitLogBytes: [LOGS, 'Size of the output collected for that report', 'Only the last lines are included.'],
+  events: [LOGS, '[Events](events.md) kept per replica', OLDEST_DROPPED],
+  eventChars: [LOGS, 'Length of an event message', 'The message is truncated.'],
+
+  tokens: [CLUSTER, 'API tokens per cluster', NO_CAPACITY],
+  requestIds: [
+    CLUSTER,
+    'Request ids remembered for safe retries',
+    'An older id is rejected with `request-expired`.',
+  ],
+  notedUploads: [
+    CLUSTER,
+    'Uploads by tokens with a prefix that the leader remembers',
+    'The oldest are forgotten; upload the artifact again.',
+  ],
+  apiBodyBytes: [CLUSTER, 'JSON body of an HTTP API request', TOO_LARGE],
+  apiRequestMs: [CLUSTER, 'Time to send an HTTP API request, including an upload', 'HTTP 408.'],
+  apiMessageBytes: [CLUSTER, 'Size of a gRPC API request message', 'gRPC `RESOURCE_EXHAUSTED`.'],
+  pageBytes: [CLUSTER, 'Size of one page of a list', 'The rest is on the next page.'],
+  raftProposals: [CLUSTER, 'Changes waiting to be committed', error('unavailable')],
+  drainMoves: [CLUSTER, 'Sandboxes being moved off draining workers at once', 'Further moves wait.'],
+  drainReasons: [CLUSTER, 'Reasons listed for a blocked drain', 'Further reasons are omitted.'],
+  tableViewRows: [
+    CLUSTER,
+    "Endpoints in a data plane's `/tables` response",
+    'Further endpoints are omitted.',
+  ],
+  fleet: [
+    CLUSTER,
+    'Simulated workers per process, at most',
+    'The configuration is rejected.',
+    'worker key `fleet` sets the actual number',
+  ],
+  workers: [CLUSTER, 'Workers per cluster that message sizes are tested for', 'Not enforced.'],
+
+  messageBytes: [
+    INTERNAL,
+    'Size of a NATS message',
+    "Larger data is sent in chunks. NATS's `max_payload` must not be lower.",
+  ],
+  chunkBytes: [INTERNAL, 'Size of one chunk of a snapshot or table', 'The rest goes into the next chunk.'],
+  commandBytes: [INTERNAL, 'Size of one Raft log entry', 'The limits on functions keep entries smaller.'],
+  raftAppendBytes: [INTERNAL, 'Size of one Raft append', 'The rest goes into the next append.'],
+  raftInflightAppends: [INTERNAL, 'Unacknowledged appends per follower', 'Further entries are batched.'],
+  commandWindow: [INTERNAL, 'Unacknowledged commands per worker', 'Further commands wait in the backlog.'],
+  commandBacklog: [
+    INTERNAL,
+    'Commands in the backlog of one worker',
+    'The leader starts no more sandboxes there until it shrinks.',
+  ],
+  startsPerTick: [INTERNAL, 'Sandbox starts per leader tick', NEXT_TICK],
+  decisionsPerTick: [INTERNAL, 'Scaling decisions per leader tick', NEXT_TICK],
+  deadSandboxes: [INTERNAL, 'Sandboxes of dead workers withdrawn per leader tick, approximately', NEXT_TICK],
+  workerProbes: [INTERNAL, 'Workers probed at once', 'Further probes wait.'],
+  artifactsPerWorker: [
+    INTERNAL,
+    'Unpacked artifacts that a worker keeps and reports',
+    'The least recently used are removed.',
+  ],
+  connectionsPerAddress: [
+    INTERNAL,
+    'Connections from a data plane to one sandbox or peer',
+    'Further requests wait for a connection.',
+  ],
+  windowBuckets: [INTERNAL, "Buckets in the autoscaler's window", 'A longer window uses wider buckets.'],
+  delaySteps: [INTERNAL, 'Samples kept for `scaleDownDelayMs`', 'A longer delay uses coarser samples.'],
+};
