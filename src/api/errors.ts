@@ -61,6 +61,8 @@ export function errorBody(error: unknown): ErrorBody {
   return { code, message, fields, hint };
 }
 
+export const ERROR_CODES = Object.keys(CODES) as readonly ErrorCode[];
+
 export const httpStatusOf = (code: ErrorCode): number => CODES[code][1];
 
 /** Long texts and lists are shortened until the error fits. */

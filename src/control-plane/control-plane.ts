@@ -6,20 +6,11 @@ import {
   type FunctionName,
   type FunctionUid,
   type ReplicaId,
-  type RevisionId,
   type SandboxId,
   type WorkerId,
 } from '../lib/ids.ts';
 import { limits } from '../lib/limits.ts';
-import type {
-  DataPlaneRow,
-  DrainRow,
-  RevisionRow,
-  SandboxRow,
-  ScaleView,
-  WorkerRow,
-} from '../core/leader/types.ts';
-import type { FunctionRecord } from '../core/model/function.ts';
+import type { DrainRow } from '../core/leader/types.ts';
 import type { RequestId } from '../core/model/metadata.ts';
 import { reaches, ROOT, type ApiToken } from '../core/model/token.ts';
 import type { EventKind } from '../core/leader/event-kinds.ts';
@@ -28,6 +19,7 @@ import type {
   ControlPlaneBackend,
   EventPage,
   EventQuery,
+  LeaderState,
   LeaderView,
   LogCursors,
   LogPage,
@@ -35,6 +27,7 @@ import type {
   Metric,
   PutRequest,
   PutResult,
+  ReplicatedState,
   RouteRequest,
   RouteResult,
   TermView,
@@ -193,34 +186,13 @@ export class ControlPlane implements ControlPlaneBackend {
     return this.#registrations.delete(name, requestId, ifGeneration, by);
   }
 
-  async functions(): Promise<readonly FunctionRecord[]> {
+  async read(): Promise<ReplicatedState> {
     await this.#replica.driver().readIndex();
-    return this.#replica.driver().state.list();
+    return this.#replica.driver().state;
   }
 
-  async function(name: FunctionName): Promise<FunctionRecord | undefined> {
-    await this.#replica.driver().readIndex();
-    return this.#replica.driver().state.get(name);
-  }
-
-  scales(): readonly RevisionRow[] {
-    return this.#replica.leading().leader.scales();
-  }
-
-  scale(revision: RevisionId): ScaleView | undefined {
-    return this.#replica.leading().leader.scale(revision);
-  }
-
-  workers(): readonly WorkerRow[] {
-    return this.#replica.leading().leader.workers();
-  }
-
-  sandboxes(): readonly SandboxRow[] {
-    return this.#replica.leading().leader.sandboxes();
-  }
-
-  dataPlanes(): readonly DataPlaneRow[] {
-    return this.#replica.leading().leader.dataPlanes();
+  leading(): LeaderState {
+    return this.#replica.leading().leader;
   }
 
   events(query: EventQuery): EventPage {
@@ -270,7 +242,7 @@ export class ControlPlane implements ControlPlaneBackend {
     prefix: string;
   }): Promise<LogPage> {
     const { leader } = this.#replica.leading();
-    const record = query.function === '' ? undefined : await this.function(query.function);
+    const record = query.function === '' ? undefined : (await this.read()).get(query.function);
     if (query.function !== '' && record === undefined) throw refusal({ kind: 'not-found' }, query.function);
     const uid = record?.uid ?? (0 as FunctionUid);
     const page = await workerLogs(

@@ -34,11 +34,6 @@ export class Tokens implements TokenBackend {
     return this.findHere(hash);
   }
 
-  async list(): Promise<readonly ApiToken[]> {
-    await this.#replica.driver().readIndex();
-    return this.#replica.driver().state.tokens.list();
-  }
-
   async create(asked: Omit<ApiToken, 'createdMs'>, requestId: RequestId, by: ApiToken): Promise<void> {
     const token = { ...asked, createdMs: this.#clock.wall() };
     const outcome = await this.#replica.commit({ kind: 'create-token', requestId, token }, by);

@@ -4,7 +4,7 @@ import { request } from 'node:http';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { hashOfSecret, newSecret } from '../../src/api/server/access.ts';
+import { hashOfSecret, newSecret } from '../../src/api/resources/token-secret.ts';
 import { ApiClient } from '../../src/api/client/client.ts';
 import { renderError } from '../../src/cli/terminal.ts';
 import { http, TestCluster, until, type Answer } from './harness.ts';

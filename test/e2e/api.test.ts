@@ -10,7 +10,12 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { ApiClient } from '../../src/api/client/client.ts';
 import { loadLocalCluster } from '../../src/config/cluster.ts';
 import { withVersion } from '../../src/wire/bus-version.ts';
-import { BatonClient, type ClusterStatus } from '../../src/wire/gen/baton/api/v1/api.ts';
+import {
+  BatonClient,
+  type ClusterStatus,
+  type FunctionMessage,
+} from '../../src/wire/gen/baton/api/v1/api.ts';
+import { ReplyChecker, type OpenApi } from '../unit/api/openapi.ts';
 import { tableRows } from '../unit/docs/tables.ts';
 import { http, TestCluster, until, VERSIONED } from './harness.ts';
 
@@ -262,5 +267,86 @@ describe('the API', () => {
     const nowhere = new ApiClient({ servers: ['127.0.0.1:1'], token: undefined, timeoutMs: 5_000 });
     clients.push(nowhere);
     await expect(nowhere.call('getStatus', {})).rejects.toMatchObject({ code: 'unavailable' });
+  });
+});
+
+describe('the responses of a cluster with real sandboxes', () => {
+  const cluster = new TestCluster();
+  beforeAll(async () => {
+    await cluster.up();
+    await cluster.reconciled();
+  });
+  afterAll(() => cluster.close());
+
+  // The leader sends a handler's result as it is; a follower has decoded it from protobuf.
+  it.each(['leader', 'follower'])('match /openapi.json on every route of the %s', async (role) => {
+    const { leader } = await cluster.status();
+    const base = cluster.view.replicas.find(({ id }) => (id === leader) === (role === 'leader'))?.http ?? '';
+    const checker = new ReplyChecker(JSON.parse((await http(`${base}/openapi.json`)).body) as OpenApi);
+    const values: Record<string, string> = { '{name}': role, '{worker}': 'w1' };
+    const send = async (route: string, body?: object, status = 200): Promise<Record<string, unknown>> => {
+      const [method = '', url = ''] = route.split(' ');
+      const type = Buffer.isBuffer(body) ? 'application/octet-stream' : 'application/json';
+      const response = await fetch(base + url.replace(/\{\w+\}/, (name) => values[name] ?? ''), {
+        method,
+        ...(body && {
+          headers: { 'content-type': type },
+          body: Buffer.isBuffer(body) ? body : JSON.stringify(body),
+        }),
+      });
+      const contentType = response.headers.get('content-type') ?? '';
+      const text = await response.text();
+      const reply = (contentType === 'application/json' ? JSON.parse(text) : text) as Record<string, unknown>;
+      expect({ route, status: response.status, reply }).toMatchObject({ status });
+      expect(checker.problems(route.replace(/\?.*/, ''), status, reply, contentType)).toEqual([]);
+      return reply;
+    };
+    const rows = async (route: string): Promise<number> => ((await send(route))['rows'] as unknown[]).length;
+
+    const { digest, entry } = await cluster.upload(
+      `export default () => { console.log('called'); return 'ok'; };`,
+    );
+    await send('POST /v1/artifacts', Buffer.from(role));
+    const document = { artifact: digest, entry, memoryLimitMiB: 256 };
+    await send('PUT /v1/functions/{name}?trial=false', document);
+    // A cold start and warm requests fill the optional parts of a function.
+    await until('request times', async () => {
+      await http(`${cluster.view.dataPlanes[0]?.url}/function/${role}`);
+      const { times } = (await send('GET /v1/functions/{name}')) as Partial<FunctionMessage>;
+      return times?.warm !== undefined && times.lastColdStart !== undefined;
+    });
+    await until('log lines', async () => (await rows(`GET /v1/logs?function=${role}`)) > 0);
+    await send('PUT /v1/functions/{name}', { ...document, env: { A: '1' }, min: 1, tag: 'next' });
+    await send('PUT /v1/functions/{name}/traffic', { traffic: { 1: 10, 2: 90 }, tags: { old: 1 } });
+    await send('GET /v1/functions/{name}');
+    await send('POST /v1/tokens', { name: role, role: 'view' });
+    for (const list of [
+      'functions',
+      'functions/{name}/revisions',
+      'workers?pageSize=1',
+      'sandboxes',
+      'data-planes',
+      'events',
+      'tokens',
+    ])
+      expect(await rows(`GET /v1/${list}`)).toBeGreaterThan(0);
+    for (const route of [
+      'GET /v1/status',
+      'GET /v1/replica',
+      'GET /v1/caller',
+      'GET /v1/backup',
+      'POST /v1/functions/{name}/rollback',
+      'POST /v1/workers/{worker}/cordon',
+      'POST /v1/workers/{worker}/drain',
+      'GET /v1/workers/{worker}/drain',
+      'POST /v1/workers/{worker}/uncordon',
+      'DELETE /v1/tokens/{name}',
+      'DELETE /v1/functions/{name}',
+    ])
+      await send(route);
+    await send('POST /v1/leadership/transfer', { to: leader });
+    await send('GET /v1/functions/{name}', undefined, 404);
+    await send('PUT /v1/functions/{name}', { timeout: 3 }, 400);
+    expect(checker.routesWithoutSuccess()).toEqual([]);
   });
 });

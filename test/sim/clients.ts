@@ -134,7 +134,7 @@ export class Clients {
     updates.acknowledged = Math.max(updates.acknowledged, number);
     if (laggards.length === 0) updates.confirmed = Math.max(updates.confirmed, number);
     const leader = this.#world.leader()?.controlPlane;
-    for (const row of leader?.dataPlanes() ?? []) {
+    for (const row of leader?.leading().dataPlanes() ?? []) {
       const process = this.#world.planes.find(({ id }) => id === row.id)?.process;
       const follows = row.live && row.specIndex >= specIndex && !laggards.includes(row.id);
       if (follows && process !== undefined)

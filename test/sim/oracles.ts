@@ -116,7 +116,7 @@ export class Oracles {
     if (replicas.some(({ controlPlane }) => controlPlane?.raft().voter !== true))
       return 'a replica has no vote';
     return divergence({
-      leader: leader.sandboxes(),
+      leader: leader.leading().sandboxes(),
       workers: world.workers
         .flatMap(({ worker }) => worker?.sandboxes ?? [])
         .filter(({ state }) => state === 'ready')

@@ -220,10 +220,10 @@ async function settle(world: World, oracles: Oracles, endedMs: number): Promise<
 /** R5 and R6: what was acknowledged is there, in its last versions, and answers through every data plane. */
 async function lastWord(world: World, clients: Clients): Promise<void> {
   const leader = world.leader()?.controlPlane;
-  let records: Awaited<ReturnType<NonNullable<typeof leader>['functions']>> | undefined;
-  leader?.functions().then(
-    (list) => {
-      records = list;
+  let records: readonly FunctionRecord[] | undefined;
+  leader?.read().then(
+    (state) => {
+      records = state.list();
       return undefined;
     },
     () => undefined,

@@ -5,15 +5,15 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
 import { BatonError, isBatonError } from '../../lib/errors.ts';
-import { limits } from '../../lib/limits.ts';
 import type { Identity } from '../../tls/identity.ts';
 import type * as api from '../../wire/gen/baton/api/v1/api.ts';
-import { newSecret } from '../server/access.ts';
+import { callOf } from '../calls/index.ts';
+import { newSecret } from '../resources/token-secret.ts';
 import { writtenToWire } from '../resources/document.ts';
 import { GrpcChannel, type Uploaded } from './grpc-channel.ts';
 import { tlsProblemAt } from '../grpc-tls.ts';
-import type { ApiMethods, ReplyOf, RequestOf } from '../methods.ts';
-import { allPages, PAGED } from '../resources/pages.ts';
+import type { MutationMethod, ReplyOf, RequestOf, StreamMethod, UnaryMethod } from '../methods.ts';
+import { allPages } from '../resources/pages.ts';
 
 export type { Uploaded };
 export { documentFromWire } from '../resources/document.ts';
@@ -23,24 +23,7 @@ export { SHORT_KEYS } from '../resources/keys.ts';
 export { canonicalDocument } from '../resources/written.ts';
 export { EVENT_KINDS } from '../../core/leader/event-kinds.ts';
 export { ROLES } from '../../core/model/token.ts';
-export type {
-  ClusterStatus,
-  DataPlane,
-  Drain,
-  Event,
-  FunctionMessage,
-  GetLogsReply,
-  ListEventsReply,
-  PutFunctionReply,
-  Reconstruction,
-  Replica,
-  RequestTimes,
-  Revision,
-  RouteFunctionReply,
-  ScaleReport,
-  Token,
-  Worker,
-} from '../../wire/gen/baton/api/v1/api.ts';
+export type * from '../../wire/gen/baton/api/v1/api.ts';
 
 export interface ClientOptions {
   /** host:port of the replicas' gRPC listeners, preferred one first. */
@@ -107,17 +90,40 @@ export class ApiClient {
   }
 
   /** Reads all pages of a list. @throws BatonError as the replica threw it; `unavailable` when none can be reached */
-  async call<M extends keyof ApiMethods>(
+  async call<M extends UnaryMethod>(
     method: M,
     request: RequestOf<M>,
-    timeoutMs: number = this.#timeoutMs,
+    timeoutMs: number = this.#timeoutOf(method),
   ): Promise<ReplyOf<M>> {
     const ask = (asked: RequestOf<M>): Promise<ReplyOf<M>> =>
       this.#withRetries(timeoutMs, (channel, leftMs) => channel.call(method, asked, leftMs));
-    const fields = PAGED[method];
+    const fields = callOf<UnaryMethod>(method).paged;
     return fields === undefined
       ? ask(request)
       : allPages(fields, (pageToken) => ask({ ...request, pageToken }));
+  }
+
+  /** Adds a request id, and retries with it while the outcome is unknown. */
+  async mutate<M extends MutationMethod>(
+    method: M,
+    fields: Omit<RequestOf<M>, 'requestId'>,
+    timeoutMs: number = this.#timeoutOf(method),
+  ): Promise<ReplyOf<M>> {
+    const request = { ...fields, requestId: await this.newRequestId() } as RequestOf<M>;
+    return this.#untilKnown((leftMs) => this.call(method, request, leftMs), timeoutMs);
+  }
+
+  /** Reads from one replica, without retries. */
+  stream<M extends StreamMethod>(
+    method: M,
+    request: RequestOf<M>,
+    signal: AbortSignal,
+  ): AsyncGenerator<ReplyOf<M>> {
+    return this.#channel().stream(method, request, signal);
+  }
+
+  #timeoutOf(method: UnaryMethod): number {
+    return callOf(method).timeoutMs ?? this.#timeoutMs;
   }
 
   async upload(bytes: Uploaded, digest: string): Promise<api.Artifact> {
@@ -128,52 +134,45 @@ export class ApiClient {
   /** @throws BatonError `invalid-argument` before anything is sent when the document is wrong */
   async putFunction(document: unknown, options: PutOptions): Promise<api.PutFunctionReply> {
     const message = writtenToWire(document);
-    const request = { ...options, function: message, requestId: await this.newRequestId() };
-    const timeoutMs = message.runtime === 'image' ? limits.imageDeploymentMs : this.#timeoutMs;
-    return this.#untilKnown((leftMs) => this.call('putFunction', request, leftMs), timeoutMs);
+    // Only an image needs the long timeout of the call.
+    const timeoutMs = message.runtime === 'image' ? undefined : this.#timeoutMs;
+    return this.mutate('putFunction', { ...options, function: message }, timeoutMs);
   }
 
-  async routeFunction(name: string, options: RouteOptions): Promise<api.RouteFunctionReply> {
-    const request = { ...options, name, requestId: await this.newRequestId() };
-    return this.#untilKnown((leftMs) => this.call('routeFunction', request, leftMs));
+  routeFunction(name: string, options: RouteOptions): Promise<api.RouteFunctionReply> {
+    return this.mutate('routeFunction', { ...options, name });
   }
 
-  async rollbackFunction(name: string, options: RollbackOptions): Promise<api.RouteFunctionReply> {
-    const request = { ...options, name, requestId: await this.newRequestId() };
-    return this.#untilKnown((leftMs) => this.call('rollbackFunction', request, leftMs));
+  rollbackFunction(name: string, options: RollbackOptions): Promise<api.RouteFunctionReply> {
+    return this.mutate('rollbackFunction', { ...options, name });
   }
 
-  async deleteFunction(name: string, ifGeneration?: number): Promise<api.DeleteFunctionReply> {
-    const request = { name, requestId: await this.newRequestId(), ifGeneration };
-    return this.#untilKnown((leftMs) => this.call('deleteFunction', request, leftMs));
+  deleteFunction(name: string, ifGeneration?: number): Promise<api.DeleteFunctionReply> {
+    return this.mutate('deleteFunction', { name, ifGeneration });
   }
 
-  /** The secret is drawn here, so that a retry has the same one. */
-  async createToken(asked: Pick<api.Token, 'name' | 'role' | 'prefix'>): Promise<api.CreateTokenReply> {
-    const request = { ...asked, token: newSecret(), requestId: await this.newRequestId() };
-    return this.#untilKnown((leftMs) => this.call('createToken', request, leftMs));
+  /** The secret is generated here, so that a retry has the same one. */
+  createToken(asked: Pick<api.Token, 'name' | 'role' | 'prefix'>): Promise<api.CreateTokenReply> {
+    return this.mutate('createToken', { ...asked, token: newSecret() });
   }
 
-  async revokeToken(name: string): Promise<api.RevokeTokenReply> {
-    const request = { name, requestId: await this.newRequestId() };
-    return this.#untilKnown((leftMs) => this.call('revokeToken', request, leftMs));
+  revokeToken(name: string): Promise<api.RevokeTokenReply> {
+    return this.mutate('revokeToken', { name });
   }
 
   /** @param save is called again, with a new backup from its beginning, if a replica fails */
   backup(save: (pieces: AsyncIterable<api.BackupChunk>) => Promise<void>): Promise<void> {
-    return this.#withRetries(this.#timeoutMs, (channel) => save(channel.backup()));
+    return this.#withRetries(this.#timeoutMs, (channel) =>
+      save(channel.stream('backup', {}, new AbortController().signal)),
+    );
   }
 
   async restore(entry: Uint8Array): Promise<void> {
-    const request = { entry, requestId: await this.newRequestId() };
-    await this.#untilKnown((leftMs) => this.call('restore', request, leftMs));
+    await this.mutate('restore', { entry });
   }
 
   /** Retries while the outcome is unknown, which happens when leadership changes. The request id makes the mutation take effect once. */
-  async #untilKnown<T>(
-    mutate: (leftMs: number) => Promise<T>,
-    timeoutMs: number = this.#timeoutMs,
-  ): Promise<T> {
+  async #untilKnown<T>(mutate: (leftMs: number) => Promise<T>, timeoutMs: number): Promise<T> {
     const deadline = performance.now() + timeoutMs;
     for (let isRetry = false; ; isRetry = true) {
       try {
@@ -228,7 +227,7 @@ export class ApiClient {
   }
 
   followLogs(request: api.GetLogsRequest, signal: AbortSignal): AsyncGenerator<api.GetLogsReply> {
-    return this.#channel().followLogs(request, signal);
+    return this.stream('followLogs', request, signal);
   }
 
   close(): void {

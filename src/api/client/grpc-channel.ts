@@ -16,15 +16,9 @@ import {
 import { BatonError } from '../../lib/errors.ts';
 import { hostAndPort } from '../../lib/host-port.ts';
 import type { Identity } from '../../tls/identity.ts';
-import {
-  BatonClient,
-  type Artifact,
-  type BackupChunk,
-  type GetLogsReply,
-  type GetLogsRequest,
-} from '../../wire/gen/baton/api/v1/api.ts';
+import { BatonClient, type Artifact } from '../../wire/gen/baton/api/v1/api.ts';
 import { fromGrpc } from '../errors.ts';
-import type { ApiMethods, ReplyOf, RequestOf } from '../methods.ts';
+import type { ReplyOf, RequestOf, StreamMethod, UnaryMethod } from '../methods.ts';
 
 /** Set by a replica that forwards a call: the receiver must not forward it again. */
 export const FORWARDED = 'x-baton-forwarded';
@@ -47,6 +41,8 @@ type Unary = (
   options: CallOptions,
   callback: (error: ServiceError | null, reply: unknown) => void,
 ) => ClientUnaryCall;
+
+type Streaming = (request: unknown, metadata: Metadata) => ClientReadableStream<unknown>;
 
 export interface ChannelOptions {
   readonly token: string | undefined;
@@ -113,7 +109,7 @@ export class GrpcChannel {
   }
 
   /** Rejects with the BatonError that the replica threw, or `disconnected` or `timeout`. @param token instead of the channel's own */
-  async call<M extends keyof ApiMethods>(
+  async call<M extends UnaryMethod>(
     method: M,
     request: RequestOf<M>,
     timeoutMs: number,
@@ -165,23 +161,19 @@ export class GrpcChannel {
     });
   }
 
-  followLogs(request: GetLogsRequest, signal: AbortSignal): AsyncGenerator<GetLogsReply> {
-    return this.#stream(() => this.#client.followLogs(request, this.#metadata), signal);
-  }
-
-  backup(): AsyncGenerator<BackupChunk> {
-    return this.#stream(() => this.#client.backup({}, this.#metadata), new AbortController().signal);
-  }
-
-  async *#stream<Reply>(open: () => ClientReadableStream<Reply>, signal: AbortSignal): AsyncGenerator<Reply> {
+  async *stream<M extends StreamMethod>(
+    method: M,
+    request: RequestOf<M>,
+    signal: AbortSignal,
+  ): AsyncGenerator<ReplyOf<M>> {
     await this.#connected(Number.POSITIVE_INFINITY);
     // The listener below is not called if the signal was aborted before.
     if (signal.aborted) return;
-    const stream = open();
+    const stream = (this.#client[method] as unknown as Streaming).call(this.#client, request, this.#metadata);
     const stop = (): void => stream.cancel();
     signal.addEventListener('abort', stop, { once: true });
     try {
-      for await (const page of stream) yield page as Reply;
+      for await (const page of stream) yield page as ReplyOf<M>;
     } catch (error) {
       if (signal.aborted) return;
       if (error instanceof Error && 'code' in error && 'metadata' in error)

@@ -11,11 +11,15 @@ export interface Page<Row> {
   readonly nextPageToken?: string | undefined;
 }
 
+interface MessageType<Row> {
+  encode(row: Row): { finish(): Uint8Array };
+}
+
 /** Tag and length of a row in its reply. */
 const FRAME_BYTES = 4;
 
 /** The size of a message on the wire. */
-export function bytesOf<Row>(type: { encode(row: Row): { finish(): Uint8Array } }, row: Row): number {
+export function bytesOf<Row>(type: MessageType<Row>, row: Row): number {
   return type.encode(row).finish().length + FRAME_BYTES;
 }
 
@@ -42,14 +46,19 @@ export function pageOf<Row>(
   return rows.length === left.length ? { rows } : { rows, nextPageToken: last };
 }
 
-/** The methods that have pages, and the fields of their replies that hold the rows. */
-export const PAGED: Readonly<Record<string, readonly string[]>> = {
-  getStatus: ['workers', 'functions'],
-  listFunctions: ['rows'],
-  listWorkers: ['rows'],
-  listSandboxes: ['rows'],
-  listEvents: ['rows'],
-};
+/** {@link pageOf} for messages whose key is their `id`. */
+export function pageById<Row extends { readonly id: string }>(
+  type: MessageType<Row>,
+  all: readonly Row[],
+  request: PageRequest,
+): Page<Row> {
+  return pageOf(
+    all,
+    request,
+    ({ id }) => id,
+    (row) => bytesOf(type, row),
+  );
+}
 
 /** For clients: the last page, with the rows of all. */
 export async function allPages<Reply>(

@@ -152,8 +152,8 @@ export interface FunctionDeployment extends Required<DeploymentKeys> {
 
 /** JSON Schema of function documents, for the OpenAPI document. */
 export function functionDocumentSchema(): object {
-  // The artifact of an image in a registry follows from its name.
-  return { ...z.toJSONSchema(functionDocument, { io: 'input', unrepresentable: 'any' }), required: ['name'] };
+  // The path of the route has the name, and the artifact of an image in a registry follows from the image's name.
+  return { ...z.toJSONSchema(functionDocument, { io: 'input', unrepresentable: 'any' }), required: [] };
 }
 
 /** @throws BatonError `invalid-argument` or `unsupported`; `fields.path` names the key */

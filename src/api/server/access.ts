@@ -2,9 +2,9 @@
  * Access control by token. Tokens are compared in constant time. A listener beyond loopback must have a token (config CC3). A listener without
  * one answers only requests for loopback names, which prevents DNS rebinding by a web page.
  */
-import { createHash, randomBytes, timingSafeEqual } from 'node:crypto';
+import { createHash, timingSafeEqual } from 'node:crypto';
 import { BatonError } from '../../lib/errors.ts';
-import { digest, type Digest } from '../../lib/ids.ts';
+import { isSecret } from '../resources/token-secret.ts';
 import type { TokenBackend } from './backend.ts';
 import { unauthorized } from '../errors.ts';
 
@@ -16,11 +16,6 @@ export interface AccessTokens {
 }
 
 const sha256 = (text: string): Buffer => createHash('sha256').update(text).digest();
-
-/** Of a named token. 256 random bits cannot be guessed, so a fast hash without salt protects them. */
-export const newSecret = (): string => `baton_${randomBytes(32).toString('hex')}`;
-export const isSecret = (text: string): boolean => /^baton_[0-9a-f]{64}$/.test(text);
-export const hashOfSecret = (secret: string): Digest => digest(sha256(secret).toString('hex'));
 
 function sameSecret(given: string, expected: string): boolean {
   return timingSafeEqual(sha256(given), sha256(expected));

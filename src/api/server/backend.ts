@@ -1,15 +1,9 @@
 /** The interface between the API and the control-plane role of its replica. Errors are BatonErrors. */
-import type { Digest, FunctionName, ReplicaId, RevisionId, SandboxId, WorkerId } from '../../lib/ids.ts';
+import type { Digest, FunctionName, ReplicaId, SandboxId, WorkerId } from '../../lib/ids.ts';
 import type { EventKind } from '../../core/leader/event-kinds.ts';
-import type {
-  DataPlaneRow,
-  DrainRow,
-  ReconstructionView,
-  RevisionRow,
-  SandboxRow,
-  ScaleView,
-  WorkerRow,
-} from '../../core/leader/types.ts';
+import type { Leader } from '../../core/leader/leader.ts';
+import type { DrainRow, ReconstructionView } from '../../core/leader/types.ts';
+import type { MetadataState } from '../../core/metadata/metadata-state.ts';
 import type { FunctionRecord, Revision } from '../../core/model/function.ts';
 import type { BackupEntry, PutFunction, RequestId, RouteFunction } from '../../core/model/metadata.ts';
 import type { ApiToken } from '../../core/model/token.ts';
@@ -114,6 +108,21 @@ export type LeaderView =
   | { readonly kind: 'other'; readonly member: MemberView }
   | { readonly kind: 'none' };
 
+/** The members of a core that return something. A new query of a core is available to handlers without a change here. */
+type Queries<Core> = {
+  readonly [
+    Key in keyof Core as Core[Key] extends (...args: never[]) => infer Result
+      ? [Result] extends [void]
+        ? never
+        : Key
+      : Key
+  ]: Core[Key];
+};
+
+export type ReplicatedState = Omit<Queries<MetadataState>, 'apply'>;
+/** The leader's soft state. */
+export type LeaderState = Omit<Queries<Leader>, 'cordon' | 'takeEffects'>;
+
 export interface TokenBackend {
   // As applied on this replica, which may be behind.
   hasAny(): boolean;
@@ -121,7 +130,6 @@ export interface TokenBackend {
 
   // Leader only. Reads are linearizable.
   find(hash: Digest): Promise<ApiToken | undefined>;
-  list(): Promise<readonly ApiToken[]>;
   create(token: Omit<ApiToken, 'createdMs'>, requestId: RequestId, by: ApiToken): Promise<void>;
   revoke(name: string, requestId: RequestId, by: ApiToken): Promise<void>;
   noteUpload(prefix: string, digest: Digest): void;
@@ -167,15 +175,9 @@ export interface ControlPlaneBackend {
     ifGeneration: number | undefined,
     by: ApiToken,
   ): Promise<{ uid: number; laggards: readonly string[] }>;
-  /** Linearizable, by ReadIndex. */
-  functions(): Promise<readonly FunctionRecord[]>;
-  function(name: FunctionName): Promise<FunctionRecord | undefined>;
-  scales(): readonly RevisionRow[];
-  /** Undefined: this leader does not know the revision yet. */
-  scale(revision: RevisionId): ScaleView | undefined;
-  workers(): readonly WorkerRow[];
-  sandboxes(): readonly SandboxRow[];
-  dataPlanes(): readonly DataPlaneRow[];
+  /** The replicated state, with every change that was acknowledged before the call (ReadIndex). Use it before the next `await`. */
+  read(): Promise<ReplicatedState>;
+  leading(): LeaderState;
   events(query: EventQuery): EventPage;
   addEvent(kind: EventKind, subject: string, message: string, by: ApiToken): void;
   term(): TermView;

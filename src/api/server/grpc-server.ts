@@ -9,42 +9,30 @@ import {
   type ServerReadableStream,
   type ServerUnaryCall,
   type ServerWritableStream,
+  type UntypedHandleCall,
 } from '@grpc/grpc-js';
 import { loadSync } from '@grpc/proto-loader';
 import { ReflectionService } from '@grpc/reflection';
 import { HealthImplementation } from 'grpc-health-check';
 import { once } from 'node:events';
-import { existsSync } from 'node:fs';
 import type { AddressInfo, Server as Listener } from 'node:net';
-import { dirname, join } from 'node:path';
-import { setTimeout as delay } from 'node:timers/promises';
-import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { BatonError, explain } from '../../lib/errors.ts';
-import { digest } from '../../lib/ids.ts';
 import type { Logger } from '../../ports/system.ts';
 import { joinHostPort } from '../../lib/host-port.ts';
 import { limits } from '../../lib/limits.ts';
 import type { Identity } from '../../tls/identity.ts';
-import {
-  BatonService,
-  type Artifact,
-  type ArtifactChunk,
-  type BackupChunk,
-  type GetLogsReply,
-  type GetLogsRequest,
-} from '../../wire/gen/baton/api/v1/api.ts';
+import { BatonService } from '../../wire/gen/baton/api/v1/api.ts';
+import { METHODS } from '../calls/index.ts';
 import { demandApi, type AccessTokens } from './access.ts';
 import type { ControlPlaneBackend } from './backend.ts';
 import { toGrpc } from '../errors.ts';
 import { FORWARDED } from '../client/grpc-channel.ts';
 import { tlsInFrontOf } from '../grpc-tls.ts';
-import type { ApiMethods } from '../methods.ts';
+import type { Method, StreamMethod, UnaryMethod, UploadMethod } from '../methods.ts';
+import { emptyRequest, protoFile, SERVICE } from './proto.ts';
 import type { ApiService } from './service.ts';
 
-const SERVICE = 'baton.api.v1.Baton';
-const SCHEMA = 'proto/baton/api/v1/api.proto';
-const FOLLOW_EVERY_MS = 250;
 const CLOSE_GRACE_MS = 2_000;
 
 // Errors are thrown and logged once here, so the library need not print them.
@@ -57,6 +45,10 @@ export interface GrpcServerOptions {
   /** For TLS; every caller needs a certificate then. */
   readonly identity?: Identity | undefined;
   readonly logger: Logger;
+}
+
+interface Chunk {
+  readonly data: Uint8Array;
 }
 
 export class GrpcServer {
@@ -78,24 +70,10 @@ export class GrpcServer {
 
   /** Resolves with the port. @throws BatonError `io` when it is taken */
   async listen(): Promise<number> {
-    const handlers: Record<string, unknown> = {
-      followLogs: (call: ServerWritableStream<GetLogsRequest, GetLogsReply>) =>
-        void this.#stream(call, (secret, signal) => this.#followLogs(call.request, secret, signal)),
-      backup: (call: ServerWritableStream<unknown, BackupChunk>) =>
-        void this.#stream(call, (secret) => this.#backup(secret)),
-      uploadArtifact: (
-        call: ServerReadableStream<ArtifactChunk, Artifact>,
-        callback: sendUnaryData<Artifact>,
-      ) => void this.#upload(call, callback),
-    };
-    for (const method of Object.keys(this.#service.methods) as (keyof ApiMethods)[])
-      handlers[method] = (call: ServerUnaryCall<never, unknown>, callback: sendUnaryData<unknown>) =>
-        void this.#unary(method, call, callback);
-    this.#server.addService(BatonService, handlers as never);
+    const handlers = Object.fromEntries(METHODS.map((method) => [method, this.#handlerOf(method)]));
+    this.#server.addService(BatonService, handlers);
     this.#health.addToServer(this.#server);
-    const root = packageRoot();
-    const schema = loadSync(join(root, SCHEMA), { includeDirs: [join(root, 'proto')] });
-    new ReflectionService(schema).addToServer(this.#server);
+    new ReflectionService(loadSync(protoFile())).addToServer(this.#server);
     const address = joinHostPort(this.#options.host, this.#options.port);
     return this.#bind(address).catch((cause: unknown) => {
       throw new BatonError('io', `cannot listen on ${address} for gRPC`, {
@@ -104,6 +82,18 @@ export class GrpcServer {
         cause,
       });
     });
+  }
+
+  #handlerOf(method: Method): UntypedHandleCall {
+    const { requestStream, responseStream } = BatonService[method];
+    if (responseStream)
+      return (call: ServerWritableStream<unknown, unknown>) =>
+        void this.#stream(method as StreamMethod, call);
+    return requestStream
+      ? (call: ServerReadableStream<Chunk, unknown>, callback: sendUnaryData<unknown>) =>
+          void this.#respond(method, callback, () => this.#upload(method as UploadMethod, call))
+      : (call: ServerUnaryCall<unknown, unknown>, callback: sendUnaryData<unknown>) =>
+          void this.#respond(method, callback, () => this.#unary(method as UnaryMethod, call));
   }
 
   async #bind(address: string): Promise<number> {
@@ -126,89 +116,59 @@ export class GrpcServer {
     return demandApi(text, this.#options.tokens, this.#backend.tokens);
   }
 
-  async #unary(
-    method: keyof ApiMethods,
-    call: ServerUnaryCall<never, unknown>,
+  async #respond(
+    method: Method,
     callback: sendUnaryData<unknown>,
+    reply: () => Promise<unknown>,
   ): Promise<void> {
     try {
-      const secret = this.#secretOf(call.metadata);
-      // Anybody may claim this: it only keeps the call from being forwarded.
-      const forwarded = call.metadata.get(FORWARDED).length > 0;
-      callback(null, await this.#service.call(method, call.request, forwarded, secret));
+      callback(null, await reply());
     } catch (error) {
       this.#logBug(method, error);
       callback(toGrpc(error));
     }
   }
 
-  /** Repeats the query with the cursors of the last answer until the caller cancels. Each query checks the token. */
-  async *#followLogs(
-    request: GetLogsRequest,
-    secret: string | undefined,
-    signal: AbortSignal,
-  ): AsyncGenerator<GetLogsReply> {
-    let { cursors } = request;
-    while (!signal.aborted) {
-      const page = await this.#service.call('getLogs', { ...request, cursors }, false, secret);
-      if (page.rows.length > 0 || page.dropped > 0) yield page;
-      ({ cursors } = page);
-      if (page.rows.length === 0) await delay(FOLLOW_EVERY_MS, undefined, { signal }).catch(() => undefined);
-    }
+  #unary(method: UnaryMethod, { request, metadata }: ServerUnaryCall<unknown, unknown>): Promise<unknown> {
+    // Anybody may claim this: it only keeps the call from being forwarded.
+    const forwarded = metadata.get(FORWARDED).length > 0;
+    return this.#service.call(method, request as never, forwarded, this.#secretOf(metadata));
   }
 
-  async *#backup(secret: string | undefined): AsyncGenerator<BackupChunk> {
-    for await (const data of this.#service.backup(secret)) yield { data };
-  }
-
-  async #stream<Reply>(
-    call: ServerWritableStream<unknown, Reply>,
-    replies: (secret: string | undefined, signal: AbortSignal) => AsyncIterable<Reply>,
-  ): Promise<void> {
+  async #stream(method: StreamMethod, call: ServerWritableStream<unknown, unknown>): Promise<void> {
     const { signal, stop } = untilCanceled(call);
     try {
-      for await (const reply of replies(this.#secretOf(call.metadata), signal)) {
+      for await (const reply of this.#service.stream(
+        method,
+        call.request,
+        signal,
+        this.#secretOf(call.metadata),
+      )) {
         if (signal.aborted) break;
         if (!call.write(reply)) await once(call, 'drain', { signal }).catch(() => undefined);
       }
       call.end();
     } catch (error) {
-      this.#logBug(call.getPath(), error);
+      this.#logBug(method, error);
       call.emit('error', toGrpc(error));
     } finally {
       stop();
     }
   }
 
-  async #upload(
-    call: ServerReadableStream<ArtifactChunk, Artifact>,
-    callback: sendUnaryData<Artifact>,
-  ): Promise<void> {
-    try {
-      const secret = this.#secretOf(call.metadata);
-      const pieces = (call as AsyncIterable<ArtifactChunk>)[Symbol.asyncIterator]();
-      const first = await pieces.next();
-      const { expectedDigest: expected = '', image: isImage = false } =
-        first.done === true ? {} : first.value;
-      async function* content(): AsyncGenerator<Uint8Array> {
-        if (first.done !== true) yield first.value.data;
-        for (;;) {
-          const piece = await pieces.next();
-          if (piece.done === true) return;
-          yield piece.value.data;
-        }
-      }
-      const stored = await this.#service.upload(
-        content(),
-        expected === '' ? undefined : digest(expected, 'expectedDigest'),
-        isImage,
-        secret,
-      );
-      callback(null, stored);
-    } catch (error) {
-      this.#logBug('uploadArtifact', error);
-      callback(toGrpc(error));
+  async #upload(method: UploadMethod, call: ServerReadableStream<Chunk, unknown>): Promise<unknown> {
+    const secret = this.#secretOf(call.metadata);
+    const chunks = (call as AsyncIterable<Chunk>)[Symbol.asyncIterator]();
+    const first = await chunks.next();
+    async function* content(): AsyncGenerator<Uint8Array> {
+      for (let next = first; next.done !== true; next = await chunks.next()) yield next.value.data;
     }
+    return this.#service.upload(
+      method,
+      first.done === true ? emptyRequest(method) : first.value,
+      content(),
+      secret,
+    );
   }
 
   #logBug(method: string, error: unknown): void {
@@ -241,15 +201,4 @@ function untilCanceled(call: ServerWritableStream<unknown, unknown>): {
   call.on('cancelled', stop);
   call.on('close', stop);
   return { signal: controller.signal, stop };
-}
-
-/** The directory of `proto/`. Its depth differs between the sources and the build output. */
-function packageRoot(): string {
-  let directory = dirname(fileURLToPath(import.meta.url));
-  while (!existsSync(join(directory, SCHEMA))) {
-    const parent = dirname(directory);
-    if (parent === directory) throw new BatonError('io', `${SCHEMA} is missing from the installation`);
-    directory = parent;
-  }
-  return directory;
 }

@@ -15,9 +15,11 @@ import type { ControlPlaneBackend } from './backend.ts';
 import { errorBody, httpStatusOf } from '../errors.ts';
 import { certificateRefused } from '../grpc-tls.ts';
 import { METRICS_CONTENT_TYPE, renderMetrics } from './metrics.ts';
-import { laterFeature, matchPath, matchRoute, type Route } from './http-routes.ts';
+import { laterFeature, matchPath, matchRoute, requestOf, responseOf, type Route } from './http-routes.ts';
 import { openApiDocument } from './openapi.ts';
-import { parseWrittenJson } from './json.ts';
+import { BatonService } from '../../wire/gen/baton/api/v1/api.ts';
+import type { StreamMethod, UnaryMethod, UploadMethod } from '../methods.ts';
+import { invalidField } from '../resources/invalid.ts';
 import { withoutUnknown } from '../resources/plain.ts';
 import type { ApiService } from './service.ts';
 
@@ -118,8 +120,6 @@ export class HttpServer {
       return sendText(response, 200, renderMetrics(this.#backend.metrics()), METRICS_CONTENT_TYPE);
     if (isRead && path === '/openapi.json')
       return sendJson(response, 200, openApiDocument(this.#options.version, tokens.api !== undefined));
-    if (path === '/v1/artifacts') return this.#upload(call, secret);
-    if (path === '/v1/backup') return this.#backup(call, secret);
     const later = laterFeature(path);
     if (later !== undefined)
       throw new BatonError('unsupported', `${later}: not supported yet`, {
@@ -146,17 +146,20 @@ export class HttpServer {
     params: Readonly<Record<string, string>>,
     secret: string | undefined,
   ): Promise<void> {
-    const isDocument = route.body === 'function';
-    const parse = isDocument ? parseWrittenJson : JSON.parse;
-    const body = route.method === 'GET' ? undefined : await readJson(call.request, isDocument, parse);
-    const input = {
-      params,
-      query: call.query,
-      body,
-      freshRequestId: () => `${this.#backend.raft().commit}-${randomBytes(9).toString('base64url')}`,
-    };
-    const reply = await this.#service.call(route.calls, route.request(input) as never, false, secret);
-    sendJson(call.response, 200, route.reply === undefined ? reply : route.reply(reply as never));
+    const { request, response, query } = call;
+    const { requestStream, responseStream } = BatonService[route.calls];
+    if (requestStream) demandOctetStream(request);
+    const hasJson = route.method !== 'GET' && !requestStream;
+    const decode = route.body?.decode;
+    const body = hasJson ? await readJson(request, decode !== undefined, decode) : undefined;
+    const freshRequestId = (): string =>
+      `${this.#backend.raft().commit}-${randomBytes(9).toString('base64url')}`;
+    const message = requestOf(route, { params, query, body, freshRequestId });
+    if (responseStream) return this.#download(response, route.calls as StreamMethod, message, secret);
+    const reply = requestStream
+      ? await this.#service.upload(route.calls as UploadMethod, message, request, secret)
+      : await this.#service.call(route.calls as UnaryMethod, message, false, secret);
+    sendJson(response, 200, responseOf(route, reply as Record<string, unknown>));
   }
 
   #ready(response: ServerResponse): void {
@@ -165,40 +168,25 @@ export class HttpServer {
     sendJson(response, ready ? 200 : 503, { ready, leader: leads.kind !== 'none' });
   }
 
-  async #backup(call: Call, secret: string | undefined): Promise<void> {
-    const { request, response } = call;
-    if (request.method !== 'GET') return wrongMethod(call, ['GET']);
-    const pieces = this.#service.backup(secret);
-    // A refusal comes before the first piece, while it can still be the answer.
+  async #download(
+    response: ServerResponse,
+    method: StreamMethod,
+    request: object,
+    secret: string | undefined,
+  ): Promise<void> {
+    const closed = new AbortController();
+    response.once('close', () => closed.abort());
+    const replies = this.#service.stream(method, request, closed.signal, secret);
+    const pieces = (async function* () {
+      for await (const reply of replies) yield (reply as { data: Uint8Array }).data;
+    })();
+    // An error before the first piece can still be sent as the response.
     const first = await pieces.next();
     response.writeHead(200, { 'content-type': 'application/octet-stream', 'cache-control': 'no-store' });
-    response.write(first.value);
+    if (first.done !== true) response.write(first.value);
     await pipeline(Readable.from(pieces), response).catch((cause: unknown) => {
-      throw new BatonError('canceled', 'the backup was not sent to its end', { cause });
+      throw new BatonError('canceled', 'the download was interrupted', { cause });
     });
-  }
-
-  async #upload(call: Call, secret: string | undefined): Promise<void> {
-    const { request, response } = call;
-    if (request.method !== 'POST') return wrongMethod(call, ['POST']);
-    if (!(request.headers['content-type'] ?? '').startsWith('application/octet-stream')) {
-      throw new BatonError(
-        'invalid-argument',
-        'content-type: send the artifact as application/octet-stream',
-        {
-          fields: { path: 'content-type' },
-          hint: 'curl --data-binary @artifact.tgz -H "content-type: application/octet-stream"',
-        },
-      );
-    }
-    const expected = call.query.get('digest');
-    const stored = await this.#service.upload(
-      request,
-      expected === null ? undefined : digest(expected, 'digest'),
-      call.query.get('image') === 'true',
-      secret,
-    );
-    sendJson(response, 200, stored);
   }
 
   /** For replicas and workers. The API's token is not accepted here. */
@@ -240,6 +228,15 @@ function wrongMethod({ request, response }: Call, allowed: readonly string[]): v
     message: `${request.method ?? ''} is not allowed for this path`,
     hint: `use ${allowed.join(' or ')}`,
   });
+}
+
+function demandOctetStream({ headers }: IncomingMessage): void {
+  if ((headers['content-type'] ?? '').startsWith('application/octet-stream')) return;
+  throw invalidField(
+    'content-type',
+    'send the artifact as application/octet-stream',
+    'curl --data-binary @artifact.tgz -H "content-type: application/octet-stream"',
+  );
 }
 
 async function readJson(

@@ -1,118 +1,81 @@
-/** Generates the OpenAPI document of the HTTP API from its routes. */
-import { bodySchema } from './http-input.ts';
+/** Generates the OpenAPI document of the HTTP API from the records of the calls and from the proto. */
+import { BatonService } from '../../wire/gen/baton/api/v1/api.ts';
+import { callOf } from '../calls/index.ts';
+import { ERROR_CODES } from '../errors.ts';
+import { functionDocumentSchema } from '../resources/spec.ts';
 import { routes, type Route } from './http-routes.ts';
-import { RIGHTS, type Action } from './rights.ts';
+import { reference, ReplySchemas } from './reply-schemas.ts';
+
+const json = (schema: object): object => ({ 'application/json': { schema } });
+const BYTES = { 'application/octet-stream': { schema: { type: 'string', format: 'binary' } } };
 
 const ERROR = {
-  description: 'an error that names the field and the fix',
-  content: { 'application/json': { schema: { $ref: '#/components/schemas/Error' } } },
+  type: 'object',
+  required: ['component', 'reason', 'message'],
+  properties: {
+    component: { type: 'string', description: 'Always `control-plane`.' },
+    reason: { type: 'string', enum: [...ERROR_CODES, 'wrong-method'], description: 'The stable error code.' },
+    message: { type: 'string', description: 'The problem, for people.' },
+    hint: { type: 'string', description: 'The fix, for people.' },
+    fields: { type: 'object', description: 'Details for programs, such as the `path` of an invalid field.' },
+  },
 };
-
-function bodyOf(route: Route): object {
-  if (route.body === 'none') return {};
-  const isFunction = route.body === 'function';
-  const schema = isFunction ? { $ref: '#/components/schemas/Function' } : bodySchema(route.body);
-  return {
-    requestBody: {
-      required: isFunction || route.body === 'traffic' || route.body === 'token',
-      content: { 'application/json': { schema } },
-    },
-  };
-}
 
 /** If several routes call one method, the last part of the path distinguishes them. */
 function operationId({ calls, path }: Route): string {
-  const isOnly = routes.filter((route) => route.calls === calls).length === 1;
   const last = path.split('/').at(-1) ?? '';
-  return isOnly || last.startsWith('{') ? calls : last;
+  return callOf(calls).http.length === 1 || last.startsWith('{') ? calls : last;
 }
 
-function rightOf(action: Action): string {
-  const { role, needsAllNames } = RIGHTS[action];
-  return `Needs the role ${role}${needsAllNames === true ? ', without a prefix' : ''}.`;
-}
-
-function operation(route: Route): object {
+function operation(route: Route, replies: ReplySchemas): object {
+  const { role, needsAllNames } = callOf(route.calls);
+  const { requestStream, responseStream } = BatonService[route.calls];
+  const { body } = route;
   const inPath = [...route.path.matchAll(/\{(\w+)\}/g)].map(([, name]) => ({
     name,
     in: 'path',
     required: true,
     schema: { type: 'string' },
   }));
-  const inQuery = route.query.map(({ name, description }) => ({
+  const inQuery = route.parameters.map(({ name, description, schema }) => ({
     name,
     in: 'query',
     required: false,
     description,
-    schema: { type: 'string' },
+    schema,
   }));
   return {
     operationId: operationId(route),
+    tags: [route.resource],
     summary: route.summary,
-    description: rightOf(route.calls),
+    description: `Needs the role \`${role}\`${needsAllNames === true ? ', without a prefix' : ''}.`,
     parameters: [...inPath, ...inQuery],
-    ...bodyOf(route),
+    ...(requestStream && { requestBody: { required: true, content: BYTES } }),
+    ...(body && { requestBody: { required: body.isRequired, content: json(body.schema()) } }),
     responses: {
-      200: { description: 'done', content: { 'application/json': { schema: { type: 'object' } } } },
-      default: ERROR,
+      200: { description: 'Success', content: responseStream ? BYTES : json(replies.of(route)) },
+      default: { description: 'An error', content: json(reference('Error')) },
     },
   };
 }
 
-export function openApiDocument(version: string, needsToken: boolean): object {
+let described: object | undefined;
+
+/** Built at the first request, because it reads and parses the proto. */
+function describeRoutes(): object {
+  const replies = new ReplySchemas();
   const paths: Record<string, Record<string, object>> = {};
-  for (const route of routes) (paths[route.path] ??= {})[route.method.toLowerCase()] = operation(route);
-  paths['/v1/artifacts'] = {
-    post: {
-      operationId: 'uploadArtifact',
-      summary: 'Stores a gzip tar; answers once a majority of replicas has stored it durably',
-      description: rightOf('uploadArtifact'),
-      parameters: [
-        { name: 'digest', in: 'query', description: 'its SHA-256', schema: { type: 'string' } },
-        { name: 'image', in: 'query', description: 'a tar of an OCI layout', schema: { type: 'boolean' } },
-      ],
-      requestBody: {
-        required: true,
-        content: { 'application/octet-stream': { schema: { type: 'string', format: 'binary' } } },
-      },
-      responses: {
-        200: { description: 'stored', content: { 'application/json': { schema: { type: 'object' } } } },
-        default: ERROR,
-      },
-    },
-  };
-  paths['/v1/backup'] = {
-    get: {
-      operationId: 'backup',
-      summary: 'Functions, artifacts and tokens, as the file that baton restore reads',
-      description: rightOf('beginBackup'),
-      responses: {
-        200: { description: 'the file', content: { 'application/octet-stream': {} } },
-        default: ERROR,
-      },
-    },
-  };
+  for (const route of routes)
+    (paths[route.path] ??= {})[route.method.toLowerCase()] = operation(route, replies);
+  const schemas = { ...replies.components, Function: functionDocumentSchema(), Error: ERROR };
+  return { paths, components: { schemas, securitySchemes: { token: { type: 'http', scheme: 'bearer' } } } };
+}
+
+export function openApiDocument(version: string, needsToken: boolean): object {
   return {
     openapi: '3.1.0',
     info: { title: 'baton', version, description: 'The control plane of a baton cluster.' },
-    paths,
-    components: {
-      schemas: {
-        Function: bodySchema('function'),
-        Error: {
-          type: 'object',
-          required: ['component', 'reason', 'message'],
-          properties: {
-            component: { type: 'string' },
-            reason: { type: 'string' },
-            message: { type: 'string' },
-            hint: { type: 'string' },
-            fields: { type: 'object' },
-          },
-        },
-      },
-      securitySchemes: { token: { type: 'http', scheme: 'bearer' } },
-    },
+    ...(described ??= describeRoutes()),
     security: needsToken ? [{ token: [] }] : [],
   };
 }

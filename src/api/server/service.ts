@@ -1,5 +1,5 @@
 /**
- * The service layer of the public API. gRPC and HTTP/JSON call the same methods with the same messages. A replica that does not lead forwards
+ * Runs the records of ../calls for gRPC and HTTP/JSON alike. A replica that does not lead forwards
  * calls that need the leader, at most once.
  *
  * The leader looks up named tokens, so that a new or revoked one counts at once on every replica (docs/internals/adr/0028-the-leader-checks-tokens.md).
@@ -7,41 +7,23 @@
  */
 import { ROOT, type ApiToken } from '../../core/model/token.ts';
 import { BatonError, isBatonError } from '../../lib/errors.ts';
-import { digest, type Digest } from '../../lib/ids.ts';
-import { limits } from '../../lib/limits.ts';
 import type { Clock, Timer } from '../../ports/system.ts';
-import type * as api from '../../wire/gen/baton/api/v1/api.ts';
-import { hashOfSecret } from './access.ts';
-import type { ControlPlaneBackend, MemberView } from './backend.ts';
-import { encodeBackup } from '../resources/backup-file.ts';
-import { beginBackup, restore } from './backup-service.ts';
-import { ClusterService } from './cluster-service.ts';
+import type { CallContext, ServiceOptions } from '../calls/call.ts';
+import { callOf } from '../calls/index.ts';
 import { unauthorized } from '../errors.ts';
-import { FunctionService } from './function-service.ts';
-import type { ApiMethods, ReplyOf, RequestOf } from '../methods.ts';
-import { demandRight, type Caller } from './rights.ts';
-import { createToken, revokeToken, tokenView } from './token-service.ts';
+import type { Method, ReplyOf, RequestOf, StreamMethod, UnaryMethod, UploadMethod } from '../methods.ts';
+import { demandRight, type Caller } from '../resources/rights.ts';
+import { hashOfSecret } from '../resources/token-secret.ts';
+import type { ControlPlaneBackend, MemberView } from './backend.ts';
 
 /** Calls another replica, with the caller's secret or else as a replica. */
 export type Forward = (
   member: MemberView,
-  method: keyof ApiMethods,
+  method: UnaryMethod,
   request: unknown,
   timeoutMs: number,
   secret?: string,
 ) => Promise<unknown>;
-
-type Handlers = {
-  readonly [M in keyof ApiMethods]: (request: RequestOf<M>, by: ApiToken) => ReplyOf<M> | Promise<ReplyOf<M>>;
-};
-
-export interface ServiceOptions {
-  readonly pid: number;
-  readonly version: string;
-  /** How long a call may wait for a leader. */
-  readonly leaderWaitMs: number;
-  readonly peerTimeoutMs: number;
-}
 
 const FORWARD_TIMEOUT_MS = 60_000;
 /** Long enough for the answer of a leader that stepped down to arrive first. */
@@ -50,63 +32,20 @@ const RETRY_MS = 20;
 /** How long a stream may go on after its token was revoked. */
 const CHECK_EVERY_MS = 250;
 
-/** Methods that change the replicated state. A retry needs the same request id. */
-const MUTATIONS: ReadonlySet<keyof ApiMethods> = new Set([
-  'putFunction',
-  'routeFunction',
-  'rollbackFunction',
-  'deleteFunction',
-  'createToken',
-  'revokeToken',
-  'restore',
-]);
+/** Only the leader knows a token's hash, which only mutations need. */
+const withoutHash = (caller: Caller): ApiToken => ({ ...ROOT, ...caller });
 
 export class ApiService {
   readonly #backend: ControlPlaneBackend;
   readonly #forward: Forward;
   readonly #clock: Clock;
   readonly #options: ServiceOptions;
-  readonly methods: Handlers;
 
   constructor(backend: ControlPlaneBackend, forward: Forward, clock: Clock, options: ServiceOptions) {
     this.#backend = backend;
     this.#forward = forward;
     this.#clock = clock;
     this.#options = options;
-    const functions = new FunctionService(backend);
-    const cluster = new ClusterService(backend, functions, {
-      ...options,
-      askReplica: (member) => forward(member, 'getReplica', {}, options.peerTimeoutMs),
-    });
-    this.methods = {
-      getReplica: () => cluster.replica(),
-      getStatus: (request, by) => cluster.status(request, by),
-      putFunction: (request, by) => functions.put(request, by),
-      routeFunction: (request, by) => functions.route(request, by),
-      rollbackFunction: (request, by) => functions.rollback(request, by),
-      deleteFunction: (request, by) => functions.delete(request, by),
-      getFunction: (request, by) => functions.get(request, by),
-      listFunctions: (request, by) => functions.list(request, by),
-      listSandboxes: (request, by) => cluster.sandboxes(request, by),
-      listEvents: (request, by) => cluster.events(request, by),
-      setCordon: (request, by) => cluster.cordon(request, by),
-      drainWorker: (request, by) => cluster.drain(request, by),
-      getDrain: (request, by) => cluster.drainOf(request, by),
-      transferLeadership: (request, by) => cluster.transfer(request, by),
-      getLogs: (request, by) => cluster.logs(request, by),
-      listWorkers: (request) => cluster.workers(request),
-      listDataPlanes: () => ({ rows: cluster.dataPlanes() }),
-      getCaller: (_request, by) => tokenView(by),
-      createToken: (request, by) => createToken(backend.tokens, request, by),
-      listTokens: async () => ({ rows: (await backend.tokens.list()).map(tokenView) }),
-      revokeToken: (request, by) => revokeToken(backend.tokens, request, by),
-      noteUpload: (request) => {
-        backend.tokens.noteUpload(request.prefix, digest(request.digest));
-        return {};
-      },
-      beginBackup: (_request, by) => beginBackup(backend, by),
-      restore: (request, by) => restore(backend, request, by),
-    };
   }
 
   /**
@@ -132,8 +71,10 @@ export class ApiService {
     return this.#backend.tokens.findHere(hashOfSecret(secret)) ?? this.#caller(secret);
   }
 
-  async #caller(secret: string | undefined): Promise<Caller> {
-    return secret === undefined ? ROOT : ((await this.call('getCaller', {}, false, secret)) as Caller);
+  async #caller(secret: string | undefined): Promise<ApiToken> {
+    return secret === undefined
+      ? ROOT
+      : withoutHash((await this.call('getCaller', {}, false, secret)) as Caller);
   }
 
   /** On the leader. */
@@ -143,30 +84,42 @@ export class ApiService {
     return token;
   }
 
-  /** Resolves once a majority of replicas has stored the artifact. */
+  /** @throws BatonError `forbidden` if the caller may not make the call */
+  #admit(method: Method, by: ApiToken, secret: string | undefined): CallContext {
+    demandRight(by, callOf(method));
+    const options = this.#options;
+    return {
+      backend: this.#backend,
+      clock: this.#clock,
+      options,
+      by,
+      secret,
+      call: (other, request, as) => this.call(other, request, false, as),
+      callReplica: (member, other, request, as) =>
+        this.#forward(member, other, request, options.peerTimeoutMs, as) as never,
+      untilRevoked: (items) => this.#untilRevoked(items, secret),
+    };
+  }
+
   async upload(
+    method: UploadMethod,
+    first: unknown,
     content: AsyncIterable<Uint8Array>,
-    expected: Digest | undefined,
-    isImage: boolean,
     secret: string | undefined,
-  ): Promise<api.Artifact> {
-    const by = await this.#caller(secret);
-    demandRight(by, 'uploadArtifact');
-    const stored = await this.#backend.uploadArtifact(this.#untilRevoked(content, secret), expected, isImage);
-    if (by.prefix !== '') await this.call('noteUpload', { digest: stored.digest, prefix: by.prefix }, false);
-    return { digest: stored.digest, bytes: stored.bytes };
+  ): Promise<unknown> {
+    return callOf(method).upload(first, this.#admit(method, await this.#caller(secret), secret), content);
   }
 
-  /** The file of a backup, from this replica. It has all that was acknowledged before the call. */
-  async *backup(secret: string | undefined): AsyncGenerator<Uint8Array> {
-    const { index } = await this.call('beginBackup', {}, false, secret);
-    yield* this.#untilRevoked(encodeBackup(this.#backend.backups.read(index)), secret);
+  async *stream(
+    method: StreamMethod,
+    request: unknown,
+    signal: AbortSignal,
+    secret: string | undefined,
+  ): AsyncGenerator {
+    yield* callOf(method).stream(request, this.#admit(method, await this.#caller(secret), secret), signal);
   }
 
-  async *#untilRevoked(
-    pieces: AsyncIterable<Uint8Array>,
-    secret: string | undefined,
-  ): AsyncGenerator<Uint8Array> {
+  async *#untilRevoked<Item>(pieces: AsyncIterable<Item>, secret: string | undefined): AsyncGenerator<Item> {
     let checkedMs = this.#clock.now();
     for await (const piece of pieces) {
       if (this.#clock.now() - checkedMs >= CHECK_EVERY_MS) {
@@ -183,7 +136,7 @@ export class ApiService {
    * @throws BatonError `no-leader` after the wait, naming the replicas that were not heard; `outcome-unknown` if a leader was lost that may
    *   have accepted the request
    */
-  async call<M extends keyof ApiMethods>(
+  async call<M extends UnaryMethod>(
     method: M,
     request: RequestOf<M>,
     forwarded: boolean,
@@ -196,7 +149,7 @@ export class ApiService {
       const isDenied = (['no-leader', 'not-leader', 'disconnected'] as const).some((code) =>
         isBatonError(error, code),
       );
-      if (!isLost || !isDenied || forwarded || !MUTATIONS.has(method)) throw error;
+      if (!isLost || !isDenied || forwarded || callOf<UnaryMethod>(method).mutates !== true) throw error;
       throw new BatonError('outcome-unknown', 'the leader was lost before it answered', {
         hint: 'try again with the same request id',
         cause: error,
@@ -205,31 +158,30 @@ export class ApiService {
   }
 
   /** @param onLost called if a leader that had the request was lost or stepped down: the request may have taken effect */
-  async #call<M extends keyof ApiMethods>(
+  async #call<M extends UnaryMethod>(
     method: M,
     request: RequestOf<M>,
     forwarded: boolean,
     secret: string | undefined,
     onLost: () => void,
   ): Promise<ReplyOf<M>> {
-    const isLaterPage = 'pageToken' in request && (request.pageToken ?? '') !== '';
-    if (
-      method === 'getReplica' ||
-      (method === 'getStatus' && !isLaterPage && this.#backend.leader().kind === 'none')
-    ) {
-      const by = secret === undefined ? ROOT : await this.identify(secret);
-      return this.methods[method](request, { ...ROOT, ...by });
-    }
+    const { handle, isLocal, mutates } = callOf<UnaryMethod>(method);
+    const run = async (by: ApiToken): Promise<ReplyOf<M>> =>
+      (await handle(request, this.#admit(method, by, secret))) as ReplyOf<M>;
+    const runAsLeader = async (): Promise<ReplyOf<M>> =>
+      run(secret === undefined ? ROOT : await this.#find(secret));
+    if (isLocal?.(request, this.#backend) === true)
+      return run(secret === undefined ? ROOT : withoutHash(await this.identify(secret)));
     const deadline = this.#clock.now() + this.#options.leaderWaitMs;
     for (;;) {
       const leader = this.#backend.leader();
-      if (leader.kind === 'self' && !MUTATIONS.has(method)) return this.#run(method, request, secret);
+      if (leader.kind === 'self' && mutates !== true) return runAsLeader();
       if (leader.kind !== 'self' && forwarded)
         throw new BatonError('not-leader', `replica ${this.#backend.self.id} does not lead`);
       if (leader.kind !== 'none') {
         try {
           return leader.kind === 'self'
-            ? await this.#run(method, request, secret)
+            ? await runAsLeader()
             : ((await this.#forwardWhileItLeads(leader.member, method, request, secret)) as ReplyOf<M>);
         } catch (error) {
           // The leader stepped down or was lost. The next leader can be asked too: a mutation has a request id.
@@ -243,53 +195,16 @@ export class ApiService {
     }
   }
 
-  /** On the leader. */
-  async #run<M extends keyof ApiMethods>(
-    method: M,
-    request: RequestOf<M>,
-    secret: string | undefined,
-  ): Promise<ReplyOf<M>> {
-    const by = secret === undefined ? ROOT : await this.#find(secret);
-    demandRight(by, method);
-    const reply = await this.methods[method](request, by);
-    if (method === 'transferLeadership') await this.#tellSuccessor(secret);
-    return reply;
-  }
-
-  /** Events are read from the new leader. A transfer to itself changes nothing there, and leaves the event with the token's name. */
-  async #tellSuccessor(secret: string | undefined): Promise<void> {
-    const leader = this.#backend.leader();
-    if (leader.kind !== 'other') return;
-    const { peerTimeoutMs } = this.#options;
-    for (const deadline = this.#clock.now() + peerTimeoutMs; this.#clock.now() < deadline;) {
-      try {
-        await this.#forward(
-          leader.member,
-          'transferLeadership',
-          { to: leader.member.id },
-          peerTimeoutMs,
-          secret,
-        );
-        return;
-      } catch (error) {
-        // Until its first entry is applied it refuses. Other failures do not undo the transfer.
-        if (!isBatonError(error, 'not-leader')) return;
-      }
-      await new Promise<void>((resolve) => void this.#clock.after(RETRY_MS, resolve));
-    }
-  }
-
   /** Fails as `disconnected` once another replica leads: a host without power never closes the connection. */
   async #forwardWhileItLeads(
     member: MemberView,
-    method: keyof ApiMethods,
+    method: UnaryMethod,
     request: unknown,
     secret: string | undefined,
   ): Promise<unknown> {
-    const timeoutMs = method === 'putFunction' ? limits.imageDeploymentMs : FORWARD_TIMEOUT_MS;
+    const { timeoutMs = FORWARD_TIMEOUT_MS, changesLeader } = callOf(method);
     const answer = this.#forward(member, method, request, timeoutMs, secret);
-    // A change of leadership is the purpose of this call, which must not be repeated.
-    if (method === 'transferLeadership') return answer;
+    if (changesLeader === true) return answer;
     let timer: Timer | undefined;
     const overtaken = new Promise<never>((_resolve, reject) => {
       const look = (): void => {

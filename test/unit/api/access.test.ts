@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
-import { demandApi, newSecret } from '../../../src/api/server/access.ts';
+import { newSecret } from '../../../src/api/resources/token-secret.ts';
+import { demandApi } from '../../../src/api/server/access.ts';
 
 const SECRET = newSecret();
 

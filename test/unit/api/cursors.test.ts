@@ -1,8 +1,18 @@
 /** Who reads logs over HTTP goes on with the cursors of the last answer. */
 import { expect, it } from 'vitest';
-import { cursorsOf } from '../../../src/api/server/http-input.ts';
+import { requestOf, routes } from '../../../src/api/server/http-routes.ts';
+import { assert } from '../../../src/lib/assert.ts';
 import { LogBuffer } from '../../../src/core/worker/log-buffer.ts';
 import { functionUid, sandboxId } from '../../../src/lib/ids.ts';
+
+function cursorsOf(query: URLSearchParams): unknown {
+  const route = routes.find(({ path }) => path === '/v1/logs');
+  assert(route !== undefined, 'logs have a route');
+  return Reflect.get(
+    requestOf(route, { params: {}, query, body: undefined, freshRequestId: () => '' }),
+    'cursors',
+  );
+}
 
 it('takes the cursor that a worker gives, today and in a hundred years', () => {
   for (const year of [2026, 2126]) {

@@ -23,7 +23,7 @@ afterEach(() => replica.close());
 describe('an error', () => {
   /** As they cross the wire. */
   async function headersOf(thrown: BatonError): Promise<IncomingHttpHeaders> {
-    replica.backend.functions = () => Promise.reject(thrown);
+    replica.backend.read = () => Promise.reject(thrown);
     const session = connect(`http://${replica.grpc}`);
     const call = session.request({
       ':method': 'POST',
@@ -112,11 +112,15 @@ describe('a list of over 4 MB', () => {
       generation: 1,
       number: 1,
     };
-    Object.assign(replica.backend, {
-      events: events.list.bind(events),
+    const leader = {
+      ...replica.backend.leading(),
       workers: () => ids.map((id) => ({ id, ...worker })),
       sandboxes: () => ids.map((id) => ({ id, ...sandbox })),
       dataPlanes: () => [],
+    };
+    Object.assign(replica.backend, {
+      events: events.list.bind(events),
+      leading: () => leader,
       term: () => undefined,
     });
   });

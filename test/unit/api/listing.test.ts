@@ -2,7 +2,6 @@ import { expect, it, vi } from 'vitest';
 import type { ControlPlaneBackend } from '../../../src/api/server/backend.ts';
 import { ApiService } from '../../../src/api/server/service.ts';
 import { parseFunctionDocument } from '../../../src/api/resources/spec.ts';
-import { ROOT } from '../../../src/core/model/token.ts';
 import { SimProcess } from '../../sim/process.ts';
 import { Scheduler } from '../../sim/scheduler.ts';
 
@@ -16,7 +15,11 @@ it('a list of functions looks at the data planes once, however long it is', asyn
     const revisions = [{ id: uid, number: 1, spec }];
     return { uid, name, routes: [{ revision: uid, percent: 100 }], tags: [], revisions };
   });
-  const backend = { functions: () => Promise.resolve(records), scales: () => [], dataPlanes };
+  const backend = {
+    leader: () => ({ kind: 'self' }),
+    read: () => Promise.resolve({ list: () => records }),
+    leading: () => ({ scales: () => [], dataPlanes }),
+  };
   const { clock } = new SimProcess('r1', new Scheduler());
   const service = new ApiService(
     backend as unknown as ControlPlaneBackend,
@@ -24,7 +27,7 @@ it('a list of functions looks at the data planes once, however long it is', asyn
     clock,
     { pid: 1, version: 'test', leaderWaitMs: 100, peerTimeoutMs: 100 },
   );
-  const { rows } = await service.methods.listFunctions({}, ROOT);
+  const { rows } = await service.call('listFunctions', {}, false);
   expect(rows.map(({ urls }) => urls)).toEqual(['f', 'g', 'h'].map((name) => [`http://a/function/${name}`]));
   expect(dataPlanes).toHaveBeenCalledOnce();
 });

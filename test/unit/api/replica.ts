@@ -14,7 +14,7 @@ import { MetadataState } from '../../../src/core/metadata/metadata-state.ts';
 import type { MetadataCommand } from '../../../src/core/model/metadata.ts';
 import { assert } from '../../../src/lib/assert.ts';
 import { BatonError } from '../../../src/lib/errors.ts';
-import { digest, replicaId, type FunctionName } from '../../../src/lib/ids.ts';
+import { digest, replicaId } from '../../../src/lib/ids.ts';
 import type { Logger } from '../../../src/ports/system.ts';
 import { SimProcess } from '../../sim/process.ts';
 import { Scheduler } from '../../sim/scheduler.ts';
@@ -75,12 +75,13 @@ export async function startReplica(): Promise<TestReplica> {
       return { ...result, revision, trialSkipped: '' };
     },
     route: async (request: RouteRequest) => decide({ kind: 'route-function', ...request }),
-    functions: async () => state.list(),
-    function: async (name: FunctionName) => state.get(name),
-    scales: () =>
-      state.records().flatMap(({ revisions }) => revisions.map(({ id }) => ({ revision: id, ...SCALE }))),
-    scale: () => ({ ...SCALE, decision: undefined, beginsWith: 0, waitingFor: [], change: undefined }),
-    dataPlanes: () => [{ live: true, caller: 'http://dp' }],
+    read: async () => state,
+    leading: () => ({
+      scales: () =>
+        state.records().flatMap(({ revisions }) => revisions.map(({ id }) => ({ revision: id, ...SCALE }))),
+      scale: () => ({ ...SCALE, decision: undefined, beginsWith: 0, waitingFor: [], change: undefined }),
+      dataPlanes: () => [{ live: true, caller: 'http://dp' }],
+    }),
     uploadArtifact: async (content: AsyncIterable<Uint8Array>) => {
       const hash = createHash('sha256');
       for await (const chunk of content) hash.update(chunk);

@@ -1,7 +1,7 @@
 /** A leader whose host lost its power: it neither answers nor refuses. Virtual time. */
 import { expect, it } from 'vitest';
 import type { ControlPlaneBackend } from '../../../src/api/server/backend.ts';
-import type { ApiMethods } from '../../../src/api/methods.ts';
+import type { UnaryMethod } from '../../../src/api/methods.ts';
 import { ApiService } from '../../../src/api/server/service.ts';
 import { SimProcess } from '../../sim/process.ts';
 import { Scheduler } from '../../sim/scheduler.ts';
@@ -9,7 +9,7 @@ import { Scheduler } from '../../sim/scheduler.ts';
 const NEVER = new Promise<never>(() => undefined);
 
 /** r2 leads and is silent; after 300 ms r3 leads. @returns whom r1 asked within a second */
-async function asked(method: keyof ApiMethods): Promise<readonly string[]> {
+async function asked(method: UnaryMethod): Promise<readonly string[]> {
   const scheduler = new Scheduler();
   const { clock } = new SimProcess('r1', scheduler);
   const backend = {

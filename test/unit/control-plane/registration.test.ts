@@ -65,7 +65,7 @@ function request(version: string, nonce: string, rest: Partial<PutRequest> = {})
 }
 
 async function registered(): Promise<{ version: string | undefined; generation: number } | undefined> {
-  const record = await ended(leader().functions()).then((list) => list[0]);
+  const record = await ended(leader().read()).then((state) => state.list()[0]);
   return (
     record && {
       version: mainRevision(record).spec.sandbox.env[0]?.value,
@@ -81,7 +81,7 @@ async function start({ startMs, dataPlanes = 0 }: { startMs: number; dataPlanes?
   for (const worker of world.workers) world.startWorker(worker);
   for (const plane of world.planes) world.startPlane(plane);
   const isUp = await world.scheduler.runUntil(20_000, () =>
-    (world.leader()?.controlPlane?.workers() ?? []).some(({ state }) => state === 'alive'),
+    (world.leader()?.controlPlane?.leading().workers() ?? []).some(({ state }) => state === 'alive'),
   );
   expect(isUp).toBe(true);
 }
@@ -167,12 +167,13 @@ it('made at the same moment as many others, leaves what serves', async () => {
   await ended(leader().put({ ...serving, spec: { ...serving.spec, scaling: { ...scaling, min: 1 } } }));
   const isServing = (): boolean =>
     leader()
+      .leading()
       .sandboxes()
       .some(({ state }) => state === 'ready');
   expect(await world.scheduler.runUntil(world.nowMs + 10_000, isServing)).toBe(true);
   const versions = Array.from({ length: 12 }, (_, i) => String(i + 2));
   await ended(Promise.all(versions.map((version) => leader().put(request(version, version)))));
-  const [record] = await ended(leader().functions());
+  const [record] = (await ended(leader().read())).list();
   expect(record?.revisions.map(({ number }) => number)).toContain(1);
 });
 
@@ -191,7 +192,7 @@ it('is refused with the code on which callers try again while leadership is hand
   if (replica === undefined) throw new Error('no follower');
   replica.process?.kill();
   world.startReplica(replica);
-  await expect(replica.controlPlane?.functions()).rejects.toMatchObject({ code: 'not-leader' });
+  await expect(replica.controlPlane?.read()).rejects.toMatchObject({ code: 'not-leader' });
 });
 
 it('does not say that every data plane knows an update, when leadership moved before they were asked', async () => {
@@ -199,7 +200,11 @@ it('does not say that every data plane knows an update, when leadership moved be
   store(world.replicas);
   await ended(leader().put(request('1', 'a')));
   const old = leader();
-  const isLive = (): boolean => old.dataPlanes().some(({ live }) => live);
+  const isLive = (): boolean =>
+    old
+      .leading()
+      .dataPlanes()
+      .some(({ live }) => live);
   expect(await world.scheduler.runUntil(world.nowMs + 10_000, isLive)).toBe(true);
   for (const { process } of world.planes) process?.pause();
   const before = old.raft().commit;
@@ -224,6 +229,7 @@ it.each([
     await ended(leader().put(request('1', 'a', { name: functionName('shop'), tag: 'next' })));
     const isLive = (): boolean =>
       leader()
+        .leading()
         .dataPlanes()
         .some(({ live }) => live);
     expect(await world.scheduler.runUntil(world.nowMs + 10_000, isLive)).toBe(true);

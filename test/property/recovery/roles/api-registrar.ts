@@ -172,7 +172,9 @@ export class ApiRegistrar {
   /** Data planes that the leader has waited for. One that was restarted may be another than it has heard of. */
   #followers(laggards: readonly string[]): ReadonlySet<string> {
     const leader = this.#world.leader()?.controlPlane;
-    const live = (leader?.dataPlanes() ?? []).filter((row) => row.live && !laggards.includes(row.id));
+    const live = (leader?.leading().dataPlanes() ?? []).filter(
+      (row) => row.live && !laggards.includes(row.id),
+    );
     return new Set(live.flatMap(({ id }) => this.#witness.onlyIncarnationOf(id) ?? []));
   }
 }

@@ -27,11 +27,15 @@ export function pictureOf(cluster: Shown): Picture {
   const leader = cluster.leader?.controlPlane;
   const workers = world.alive(world.workers);
   const truth = workers.flatMap(({ worker }) => worker?.sandboxes ?? []);
-  const drainedIds = leader?.workers().filter(({ draining }) => draining) ?? [];
+  const drainedIds =
+    leader
+      ?.leading()
+      .workers()
+      .filter(({ draining }) => draining) ?? [];
   return {
     leader: leader && {
       isReconciled: leader.term().phase === 'reconciled',
-      sandboxes: leader.sandboxes(),
+      sandboxes: leader.leading().sandboxes(),
     },
     openRequests: callers.open,
     openOperations: registrar.open,

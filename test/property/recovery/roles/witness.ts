@@ -175,7 +175,12 @@ export class Witness {
     if (leader === undefined || !this.#isFirst(worker, envelope)) return;
     const { term } = envelope.fence;
     if (command.kind === 'create') {
-      if (leader.workers().some(({ id, cordoned }) => id === worker && cordoned))
+      if (
+        leader
+          .leading()
+          .workers()
+          .some(({ id, cordoned }) => id === worker && cordoned)
+      )
         this.#world.violation(`term ${term} starts a sandbox on ${worker}, which is cordoned`);
       return;
     }
@@ -216,7 +221,10 @@ export class Witness {
   /** The leader has not heard its worker for a suspicion interval, or nobody subscribes there. */
   #isDeadTo(leader: ControlPlane, sandbox: string): boolean {
     const worker = this.#holderOf(sandbox)?.worker;
-    const row = leader.workers().find(({ id }) => id === worker?.id);
+    const row = leader
+      .leading()
+      .workers()
+      .find(({ id }) => id === worker?.id);
     return row === undefined || row.state === 'dead' || row.heardMsAgo >= SUSPICION_MS;
   }
 }

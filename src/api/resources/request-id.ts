@@ -1,5 +1,5 @@
 import { ROOT, type ApiToken } from '../../core/model/token.ts';
-import { invalidField } from '../resources/invalid.ts';
+import { invalidField } from './invalid.ts';
 
 /** `<base>-<nonce>`. Each token has ids of its own: it can neither spend another's nor get the answer to it. */
 export function parseRequestId(text: string, by: ApiToken): { base: number; nonce: string } {

@@ -4,13 +4,25 @@ import { mainRevision, type FunctionRecord, type Revision } from '../../core/mod
 import { totalOf } from '../../core/timing/cold-start.ts';
 import type { RevisionId } from '../../lib/ids.ts';
 import type * as api from '../../wire/gen/baton/api/v1/api.ts';
-import { documentToWire } from '../resources/document.ts';
-import { changedKeys } from '../resources/spec-changes.ts';
-import { toFunctionDocument } from '../resources/spec.ts';
+import type { LeaderState } from '../server/backend.ts';
+import { documentToWire } from './document.ts';
+import { changedKeys } from './spec-changes.ts';
+import { toFunctionDocument } from './spec.ts';
 
 type Scale = Omit<RevisionRow, 'revision'>;
 /** Undefined: the leader does not know the revision yet. */
 export type ScaleOf = (revision: RevisionId) => Scale | undefined;
+
+/** For lists: reads the scales of all revisions at once. */
+export function allScales(leader: LeaderState): ScaleOf {
+  const rows = new Map(leader.scales().map((row) => [row.revision, row]));
+  return (revision) => rows.get(revision);
+}
+
+/** Base URLs of the live data planes. */
+export function callersOf(leader: LeaderState): string[] {
+  return leader.dataPlanes().flatMap(({ live, caller }) => (live && caller !== '' ? [caller] : []));
+}
 
 export function functionView(
   record: FunctionRecord,

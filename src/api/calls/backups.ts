@@ -1,0 +1,60 @@
+/** API calls for backup and restore. */
+import type { RestoreRevision } from '../../core/model/metadata.ts';
+import { limits } from '../../lib/limits.ts';
+import { decodeEntry, encodeBackup } from '../resources/backup-file.ts';
+import { invalidField } from '../resources/invalid.ts';
+import { parseRequestId } from '../resources/request-id.ts';
+import { parseFunctionDocument, toFunctionDocument } from '../resources/spec.ts';
+import { demandTag } from '../resources/tags.ts';
+import { parseToken } from '../resources/token.ts';
+import type { Call } from './call.ts';
+
+/** Leaves room for the request id and the epoch. */
+const ENTRY_BYTES = limits.commandBytes - 1_024;
+
+/** Read from this replica. It contains every change that was acknowledged before the call. */
+export const backup: Call<'backup'> = {
+  role: 'operate',
+  action: 'make a backup',
+  needsAllNames: true,
+  http: [{ route: 'GET /v1/backup', summary: 'Returns a backup file for baton restore' }],
+  async *stream(_request, { backend, call, secret, untilRevoked }) {
+    const { index } = await call('beginBackup', {}, secret);
+    for await (const data of untilRevoked(encodeBackup(backend.backups.read(index)))) yield { data };
+  },
+};
+
+export const beginBackup: Call<'beginBackup'> = {
+  role: 'operate',
+  action: 'make a backup',
+  needsAllNames: true,
+  http: [],
+  async handle(_request, { backend, by }) {
+    const index = await backend.backups.currentIndex();
+    backend.addEvent('backup', backend.cluster, `started at index ${index}`, by);
+    return { index };
+  },
+};
+
+/** An entry comes from a client, so it is validated like a deployment or a new token. */
+export const restore: Call<'restore'> = {
+  role: 'operate',
+  action: 'restore a backup',
+  needsAllNames: true,
+  mutates: true,
+  http: [],
+  async handle(request, { backend, by }) {
+    if (request.entry.length > ENTRY_BYTES)
+      throw invalidField('entry', `over ${ENTRY_BYTES} bytes`, 'send one entry of a backup');
+    const entry = decodeEntry(request.entry);
+    if (entry.kind === 'create-token') parseToken(entry.token);
+    else demandValid(entry);
+    await backend.backups.restore({ ...entry, requestId: parseRequestId(request.requestId, by) }, by);
+    return {};
+  },
+};
+
+function demandValid({ name, revision, completes }: RestoreRevision): void {
+  parseFunctionDocument(toFunctionDocument({ name, spec: revision.spec }), `${name}.`);
+  for (const tag of completes?.tags ?? []) demandTag(name, tag.name, `${name}.tags`);
+}

@@ -1,0 +1,131 @@
+/**
+ * The record of an API call. Rights, HTTP routes, the gRPC server, forwarding, the client and OpenAPI are derived from it (CONTRIBUTING.md).
+ * The client loads the records too, so they import only types from the server and do no work at load.
+ */
+import type { ApiToken } from '../../core/model/token.ts';
+import type { Clock } from '../../ports/system.ts';
+import type {
+  Method,
+  MutationMethod,
+  ReplyOf,
+  RequestOf,
+  StreamMethod,
+  UnaryMethod,
+  UploadMethod,
+} from '../methods.ts';
+import type { Right } from '../resources/rights.ts';
+import type { ControlPlaneBackend, MemberView } from '../server/backend.ts';
+import type { Body, Parameter } from './http-input.ts';
+
+export interface ServiceOptions {
+  readonly pid: number;
+  readonly version: string;
+  /** How long a call may wait for a leader. */
+  readonly leaderWaitMs: number;
+  readonly peerTimeoutMs: number;
+}
+
+export interface CallContext {
+  readonly backend: ControlPlaneBackend;
+  readonly clock: Clock;
+  readonly options: ServiceOptions;
+  /** The caller, whose role has been checked. The handler applies its prefix. */
+  readonly by: ApiToken;
+  /** The secret of the caller's named token. Pass it to `call` or `callReplica` to act as the caller instead of as this replica. */
+  readonly secret: string | undefined;
+  /** Makes another call, which goes to the leader. */
+  readonly call: <M extends UnaryMethod>(
+    method: M,
+    request: RequestOf<M>,
+    secret?: string,
+  ) => Promise<ReplyOf<M>>;
+  /** Calls one other replica, once. */
+  readonly callReplica: <M extends UnaryMethod>(
+    member: MemberView,
+    method: M,
+    request: RequestOf<M>,
+    secret?: string,
+  ) => Promise<ReplyOf<M>>;
+  /** Passes the items through, and fails as `unauthorized` soon after the caller's token is revoked. */
+  readonly untilRevoked: <Item>(items: AsyncIterable<Item>) => AsyncIterable<Item>;
+}
+
+type ListField<Reply> = {
+  [Key in keyof Reply]-?: Reply[Key] extends readonly unknown[] ? Key : never;
+}[keyof Reply];
+
+/**
+ * Each `{field}` of the path sets that field of the request. Paged calls also get the parameters `pageSize` and `pageToken`, mutations
+ * `requestId`. Fields that nothing sets have their protobuf defaults.
+ */
+export interface HttpRoute<Request, Reply> {
+  readonly route: `${'GET' | 'PUT' | 'POST' | 'DELETE'} /v1/${string}`;
+  readonly summary: string;
+  /** Query parameters, by the field that each one sets. */
+  readonly query?: { readonly [Field in keyof Request]?: Parameter<Request[Field]> };
+  readonly body?: Body<Partial<Request>>;
+  /** Fields that the route itself sets. */
+  readonly sets?: () => Partial<Request>;
+  /** Set if a repeated HTTP request is never the same request: the route then takes no `requestId`. */
+  readonly isNeverRetried?: true;
+  /** Responds with only this list of the reply, as `rows`. */
+  readonly rows?: ListField<Reply>;
+  /** Converts function documents in the reply to the keys that users write. */
+  readonly toJson?: (reply: Reply) => unknown;
+}
+
+interface Unary<Request, Reply> {
+  /** Timeout in the client and for forwarding, for a call that takes longer than others. */
+  readonly timeoutMs?: number;
+  /** True: the replica that received the call runs the handler. By default the leader does. */
+  readonly isLocal?: (request: Request, backend: ControlPlaneBackend) => boolean;
+  /** A new leader is the result of this call, and no reason to send it again. */
+  readonly changesLeader?: true;
+  readonly handle: (request: Request, context: CallContext) => Reply | Promise<Reply>;
+}
+
+/** Runs on the replica that received the call. Over HTTP, the `data` of the replies is the response body. */
+interface Stream<Request, Reply> {
+  readonly stream: (request: Request, context: CallContext, signal: AbortSignal) => AsyncIterable<Reply>;
+}
+
+/** Runs on the replica that received the call. The first message has the parameters, and `content` is the `data` of all messages. */
+interface Upload<Request, Reply> {
+  readonly upload: (
+    first: Request,
+    context: CallContext,
+    content: AsyncIterable<Uint8Array>,
+  ) => Promise<Reply>;
+}
+
+/** The request's fields decide whether `mutates` and `paged` are required or forbidden, so neither can be forgotten. */
+export type Call<M extends Method> = ({ readonly role: 'view' } | Required<Pick<Right, 'role' | 'action'>>) &
+  Pick<Right, 'needsAllNames'> & {
+    /** Empty: gRPC only. */
+    readonly http: readonly HttpRoute<RequestOf<M>, ReplyOf<M>>[];
+  } & (M extends MutationMethod ? { readonly mutates: true } : { readonly mutates?: never }) &
+  ('pageToken' extends keyof RequestOf<M>
+    ? /** The lists of the reply that continue on the next page. */ {
+        readonly paged: readonly ListField<ReplyOf<M>>[];
+      }
+    : { readonly paged?: never }) &
+  (M extends StreamMethod
+    ? Stream<RequestOf<M>, ReplyOf<M>>
+    : M extends UploadMethod
+      ? Upload<RequestOf<M>, ReplyOf<M>>
+      : Unary<RequestOf<M>, ReplyOf<M>>);
+
+type Fields = Readonly<Record<string, unknown>>;
+
+export type AnyRoute = Omit<HttpRoute<Fields, Fields>, 'rows'> & { readonly rows?: string };
+
+/** A record without its message types, for the code that serves every call. */
+export type AnyCall<M extends Method = Method> = Right & {
+  readonly http: readonly AnyRoute[];
+  readonly mutates?: true;
+  readonly paged?: readonly string[];
+} & (M extends StreamMethod
+    ? Stream<unknown, unknown>
+    : M extends UploadMethod
+      ? Upload<unknown, unknown>
+      : Unary<unknown, unknown>);

@@ -1,0 +1,148 @@
+/** API calls for the cluster as a whole: status, replicas, leadership and data planes. */
+import { z } from 'zod';
+import { reaches } from '../../core/model/token.ts';
+import { isBatonError } from '../../lib/errors.ts';
+import { replicaId } from '../../lib/ids.ts';
+import * as api from '../../wire/gen/baton/api/v1/api.ts';
+import { dataPlaneView, reconstructionOf, workerView } from '../resources/cluster-views.ts';
+import { allScales, sumOf } from '../resources/function-views.ts';
+import { bytesOf, pageOf } from '../resources/pages.ts';
+import type { MemberView } from '../server/backend.ts';
+import type { Call, CallContext } from './call.ts';
+import { jsonBody } from './http-input.ts';
+
+const RETRY_MS = 20;
+
+export const getStatus: Call<'getStatus'> = {
+  role: 'view',
+  paged: ['workers', 'functions'],
+  http: [
+    {
+      route: 'GET /v1/status',
+      summary: 'Returns the leader’s view of the cluster and the state of every replica',
+    },
+  ],
+  isLocal: ({ pageToken = '' }, backend) => pageToken === '' && backend.leader().kind === 'none',
+  async handle(request, context) {
+    const { backend } = context;
+    const raft = backend.raft();
+    const leads = backend.leader().kind === 'self';
+    const replicas = await Promise.all(backend.members.map((member) => replicaAt(member, context)));
+    const term = leads ? backend.term() : undefined;
+    const { rows, nextPageToken } = pageOf(
+      leads ? [...backend.leading().workers().map(workerView), ...(await functionScales(context))] : [],
+      request,
+      (row) => ('id' in row ? `worker.${row.id}` : `function.${row.name}`),
+      (row) => ('id' in row ? bytesOf(api.Worker, row) : bytesOf(api.FunctionScale, row)),
+    );
+    return {
+      cluster: backend.cluster,
+      leader: raft.leader,
+      term: raft.term,
+      commitIndex: raft.commit,
+      replicas,
+      dataPlanes: leads ? backend.leading().dataPlanes().map(dataPlaneView) : [],
+      workers: rows.filter((row) => 'id' in row),
+      functions: rows.filter((row) => 'name' in row),
+      nextPageToken,
+      reconstruction: term && reconstructionOf(term),
+    };
+  },
+};
+
+export const getReplica: Call<'getReplica'> = {
+  role: 'view',
+  http: [{ route: 'GET /v1/replica', summary: 'Returns the state of this replica, also without a leader' }],
+  isLocal: () => true,
+  handle: (_request, context) => thisReplica(context),
+};
+
+export const listDataPlanes: Call<'listDataPlanes'> = {
+  role: 'view',
+  http: [{ route: 'GET /v1/data-planes', summary: 'Lists the data planes as last reported' }],
+  handle: (_request, { backend }) => ({ rows: backend.leading().dataPlanes().map(dataPlaneView) }),
+};
+
+export const transferLeadership: Call<'transferLeadership'> = {
+  role: 'operate',
+  action: 'transfer leadership',
+  changesLeader: true,
+  http: [
+    {
+      route: 'POST /v1/leadership/transfer',
+      summary: 'Transfers leadership to another replica',
+      body: jsonBody('optional', 'send {"to": "r2"}, or no body for any replica', () => ({
+        to: z.string().default('').describe('a replica; empty: the leader chooses'),
+      })),
+    },
+  ],
+  async handle({ to }, context) {
+    const { backend, by } = context;
+    const reply = await backend.transferLeadership(to === '' ? '' : replicaId(to, 'to'));
+    if (reply.leader === backend.self.id) backend.addEvent('transferred', reply.leader, 'asked to lead', by);
+    await recordAtSuccessor(context);
+    return reply;
+  },
+};
+
+/** Events are read from the new leader. A transfer to itself changes nothing there, and adds the event with the token's name. */
+async function recordAtSuccessor({
+  backend,
+  clock,
+  options,
+  callReplica,
+  secret,
+}: CallContext): Promise<void> {
+  const leader = backend.leader();
+  if (leader.kind !== 'other') return;
+  for (const deadline = clock.now() + options.peerTimeoutMs; clock.now() < deadline;) {
+    try {
+      await callReplica(leader.member, 'transferLeadership', { to: leader.member.id }, secret);
+      return;
+    } catch (error) {
+      // It rejects calls until its first entry is applied. Other failures do not undo the transfer.
+      if (!isBatonError(error, 'not-leader')) return;
+    }
+    await new Promise<void>((resolve) => void clock.after(RETRY_MS, resolve));
+  }
+}
+
+function thisReplica({ backend, options }: CallContext): api.Replica {
+  const raft = backend.raft();
+  const { self } = backend;
+  return {
+    id: self.id,
+    pid: options.pid,
+    role: raft.role,
+    term: raft.term,
+    appliedIndex: backend.appliedIndex(),
+    commitIndex: raft.commit,
+    stateHash: backend.stateHash(),
+    leader: raft.leader,
+    voter: raft.voter,
+    grpc: self.grpc,
+    http: self.http,
+    reachable: raft.reachable,
+    version: options.version,
+  };
+}
+
+async function replicaAt(member: MemberView, context: CallContext): Promise<api.Replica> {
+  if (member.id === context.backend.self.id) return thisReplica(context);
+  try {
+    return await context.callReplica(member, 'getReplica', {});
+  } catch (error) {
+    if (!isBatonError(error)) throw error;
+    const { id, grpc, http } = member;
+    return { ...api.Replica.decode(new Uint8Array()), id, role: 'unreachable', voter: true, grpc, http };
+  }
+}
+
+async function functionScales({ backend, by }: CallContext): Promise<api.FunctionScale[]> {
+  const records = (await backend.read()).list().filter(({ name }) => reaches(by, name));
+  const scaleOf = allScales(backend.leading());
+  return records.map((record) => {
+    const { ready, desired, starting } = sumOf(record, scaleOf);
+    return { name: record.name, ready, desired, starting, generation: record.generation };
+  });
+}

@@ -1,0 +1,313 @@
+/** API calls for functions, their revisions and their traffic. */
+import { z } from 'zod';
+import { splitAddress } from '../../core/model/address.ts';
+import type { FunctionRecord } from '../../core/model/function.ts';
+import { hasRole, reaches, type ApiToken } from '../../core/model/token.ts';
+import type { Digest, FunctionName } from '../../lib/ids.ts';
+import { limits } from '../../lib/limits.ts';
+import * as api from '../../wire/gen/baton/api/v1/api.ts';
+import { unknownFunction } from '../errors.ts';
+import { documentFromWire, writtenToWire } from '../resources/document.ts';
+import {
+  allScales,
+  callersOf,
+  changesOf,
+  functionView,
+  revisionViews,
+  scaleReportOf,
+  tagsOf,
+  timesOf,
+  trafficOf,
+  urlsOf,
+  type ScaleOf,
+} from '../resources/function-views.ts';
+import { invalidField } from '../resources/invalid.ts';
+import { parseWrittenJson } from '../resources/json.ts';
+import { bytesOf, pageOf } from '../resources/pages.ts';
+import { parseRequestId } from '../resources/request-id.ts';
+import { forbidden, reachedName } from '../resources/rights.ts';
+import { parseFunctionDocument } from '../resources/spec.ts';
+import { demandTag } from '../resources/tags.ts';
+import type { RouteRequest } from '../server/backend.ts';
+import type { Call, CallContext } from './call.ts';
+import { flag, jsonBody, wholeNumber } from './http-input.ts';
+
+type Mutation = Pick<api.PutFunctionRequest, 'requestId' | 'ifGeneration'>;
+
+const ifGeneration = wholeNumber(
+  'applies the change only if the function is at this generation; 0: only if it is new',
+);
+const revisionNumber = (): z.ZodNumber => z.int().min(1).max(4_294_967_295);
+
+export const listFunctions: Call<'listFunctions'> = {
+  role: 'view',
+  paged: ['rows'],
+  http: [
+    {
+      route: 'GET /v1/functions',
+      summary: 'Lists the functions',
+      toJson: (reply) => ({ ...reply, rows: reply.rows.map(withWrittenSpec) }),
+    },
+  ],
+  async handle(request, { backend, by }) {
+    const records = (await backend.read()).list().filter(({ name }) => reaches(by, name));
+    const scaleOf = allScales(backend.leading());
+    const callers = callersOf(backend.leading());
+    const rowOf = (record: FunctionRecord): api.FunctionMessage =>
+      shownTo(by, functionView(record, scaleOf, callers));
+    const page = pageOf(
+      records,
+      request,
+      ({ name }) => name,
+      (record) => bytesOf(api.FunctionMessage, rowOf(record)),
+    );
+    return { ...page, rows: page.rows.map(rowOf) };
+  },
+};
+
+export const getFunction: Call<'getFunction'> = {
+  role: 'view',
+  http: [
+    { route: 'GET /v1/functions/{name}', summary: 'Returns a function', toJson: withWrittenSpec },
+    {
+      route: 'GET /v1/functions/{name}/revisions',
+      summary: 'Lists the retained revisions of a function',
+      rows: 'revisions',
+    },
+  ],
+  async handle(request, { backend, by }) {
+    const name = reachedName(by, request.name);
+    const record = (await backend.read()).get(name);
+    if (record === undefined) throw unknownFunction(name);
+    const leader = backend.leading();
+    const scaleOf: ScaleOf = (revision) => leader.scale(revision);
+    const view = functionView(record, scaleOf, callersOf(leader));
+    const main = record.routes[0] && leader.scale(record.routes[0].revision);
+    return {
+      ...shownTo(by, view),
+      scale: main && scaleReportOf(main),
+      revisions: revisionViews(record, scaleOf),
+      times: main?.times && timesOf(main.times),
+    };
+  },
+};
+
+export const putFunction: Call<'putFunction'> = {
+  role: 'deploy',
+  action: 'deploy',
+  mutates: true,
+  timeoutMs: limits.imageDeploymentMs,
+  http: [
+    {
+      route: 'PUT /v1/functions/{name}',
+      summary: 'Creates a function, or adds a revision to it',
+      query: { ifGeneration, trial: flag('starts the revision once before it is registered', true) },
+      body: {
+        isRequired: true,
+        schema: () => ({ $ref: '#/components/schemas/Function' }),
+        decode: parseWrittenJson,
+        parse: (json, { name = '' }) => ({ function: writtenToWire(namedDocument(json, name)) }),
+      },
+    },
+  ],
+  async handle(request, context) {
+    const { backend, by } = context;
+    if (request.function === undefined)
+      throw invalidField('function', 'missing', 'send a function document (docs/reference/function-keys.md)');
+    const { origin = '' } = request;
+    if (origin.length > limits.originChars)
+      throw invalidField(
+        'origin',
+        `longer than ${limits.originChars} characters`,
+        'shorten it, or leave it out',
+      );
+    const { name, spec, traffic, tag } = parseFunctionDocument(
+      documentFromWire(request.function),
+      'function.',
+    );
+    if (by.prefix !== '') demandOwn(context, name, spec.sandbox.artifact);
+    const { record, revision, isUnchanged, laggards, trialSkipped } = await backend.put(
+      {
+        ...mutationOf(request, by),
+        name,
+        spec,
+        origin,
+        percent: traffic,
+        tag,
+        trial: request.trial,
+      },
+      by,
+    );
+    return {
+      name,
+      uid: record.uid,
+      generation: record.generation,
+      specIndex: record.specIndex,
+      urls: urlsOf(name, callersOf(backend.leading())),
+      laggards,
+      trialSkipped,
+      revision: revision.number,
+      unchanged: isUnchanged,
+      changes: changesOf(record, revision),
+      traffic: trafficOf(record),
+    };
+  },
+};
+
+export const deleteFunction: Call<'deleteFunction'> = {
+  role: 'deploy',
+  action: 'delete functions',
+  mutates: true,
+  http: [{ route: 'DELETE /v1/functions/{name}', summary: 'Deletes a function', query: { ifGeneration } }],
+  async handle(request, { backend, by }) {
+    const name = reachedName(by, request.name);
+    const { uid, laggards } = await backend.delete(
+      name,
+      parseRequestId(request.requestId, by),
+      request.ifGeneration,
+      by,
+    );
+    return { name, uid, laggards };
+  },
+};
+
+export const routeFunction: Call<'routeFunction'> = {
+  role: 'deploy',
+  action: 'change traffic or tags',
+  mutates: true,
+  http: [
+    {
+      route: 'PUT /v1/functions/{name}/traffic',
+      summary: 'Sets the traffic split and the tags of a function’s revisions',
+      query: { ifGeneration },
+      body: jsonBody(
+        'required',
+        'send {"traffic": {"3": 90, "4": 10}, "tags": {"next": 4}}, or one of the two',
+        () => ({
+          traffic: z
+            .record(
+              z.string().regex(/^[1-9]\d{0,9}$/, 'use revision numbers as keys'),
+              z.int().min(0).max(100),
+            )
+            .default({})
+            .describe('percentages by revision number, 100 in total; omitted: no change'),
+          tags: z
+            .record(
+              z.string(),
+              revisionNumber()
+                .nullable()
+                .transform((number) => number ?? 0),
+            )
+            .default({})
+            .describe('revision numbers by tag; null removes the tag; other tags stay'),
+        }),
+      ),
+    },
+  ],
+  handle(request, context) {
+    const { by } = context;
+    const name = reachedName(by, request.name);
+    for (const key of ['traffic', 'tags'] as const) demandFew(key, Object.keys(request[key]).length);
+    const tags = Object.entries(request.tags).map(([tag, number]) => ({ name: tag, number }));
+    // A tag to remove is not validated: an existing tag can be removed whatever its name is.
+    for (const tag of tags) if (tag.number !== 0) demandTag(name, tag.name, 'tags');
+    return route({ ...mutationOf(request, by), name, routes: routesOf(request.traffic), tags }, context);
+  },
+};
+
+export const rollbackFunction: Call<'rollbackFunction'> = {
+  role: 'deploy',
+  action: 'roll back',
+  mutates: true,
+  http: [
+    {
+      route: 'POST /v1/functions/{name}/rollback',
+      summary: 'Sends all traffic to an earlier revision',
+      query: { ifGeneration },
+      body: jsonBody('optional', 'send {"to": 3}, or no body for the revision that served before', () => ({
+        to: revisionNumber().optional().describe('a revision; omitted: the one that served before'),
+      })),
+    },
+  ],
+  handle(request, context) {
+    const { by } = context;
+    const { to } = request;
+    if (to === 0)
+      throw invalidField('to', 'revisions begin at 1', 'omit it for the revision that served before');
+    const routes = to === undefined ? 'back' : [{ number: to, percent: 100 }];
+    return route(
+      { ...mutationOf(request, by), name: reachedName(by, request.name), routes, tags: [] },
+      context,
+    );
+  },
+};
+
+async function route(request: RouteRequest, { backend, by }: CallContext): Promise<api.RouteFunctionReply> {
+  const { record, isUnchanged, laggards } = await backend.route(request, by);
+  const { name, uid, generation, specIndex } = record;
+  const traffic = trafficOf(record);
+  return {
+    name,
+    uid,
+    generation,
+    specIndex,
+    laggards,
+    unchanged: isUnchanged,
+    traffic,
+    tags: tagsOf(record),
+  };
+}
+
+function demandOwn({ backend, by }: CallContext, name: FunctionName, artifact: Digest): void {
+  reachedName(by, name);
+  // A function shop--next would get the requests for the tag next of shop.
+  reachedName(by, splitAddress(name)?.name ?? name);
+  if (backend.tokens.isOthersArtifact(by.prefix, artifact))
+    throw forbidden(by, `deploy an artifact of functions outside its prefix ${by.prefix}`, 'upload it first');
+}
+
+/** Adds the name in the path to the function document. */
+function namedDocument(body: unknown, name: string): unknown {
+  if (body === null || typeof body !== 'object' || Array.isArray(body))
+    throw invalidField(
+      'body',
+      'a function document is missing',
+      'send JSON with the keys of docs/reference/function-keys.md',
+    );
+  const given = (body as { name?: unknown }).name;
+  if (given !== undefined && given !== name)
+    throw invalidField(
+      'name',
+      `${JSON.stringify(given)} is not the name in the path`,
+      'omit it in the body, or use the same name',
+    );
+  return { ...body, name };
+}
+
+function withWrittenSpec(row: api.FunctionMessage): unknown {
+  return { ...row, spec: row.spec && documentFromWire(row.spec) };
+}
+
+/** Variables hold passwords. Who may deploy could read them anyway, and needs them to change one setting. */
+function shownTo(by: ApiToken, view: api.FunctionMessage): api.FunctionMessage {
+  if (hasRole(by, 'deploy') || view.spec === undefined) return view;
+  const env = Object.fromEntries(Object.keys(view.spec.env).map((name) => [name, '(hidden)']));
+  return { ...view, spec: { ...view.spec, env } };
+}
+
+function mutationOf(request: Mutation, by: ApiToken): Pick<RouteRequest, 'requestId' | 'ifGeneration'> {
+  return { requestId: parseRequestId(request.requestId, by), ifGeneration: request.ifGeneration };
+}
+
+function demandFew(key: string, entries: number): void {
+  if (entries > limits.routeChanges)
+    throw invalidField(key, `${entries} entries`, `send at most ${limits.routeChanges} at a time`);
+}
+
+function routesOf(traffic: Readonly<Record<number, number>>): RouteRequest['routes'] {
+  const routes = Object.entries(traffic).map(([number, percent]) => ({ number: Number(number), percent }));
+  if (routes.length === 0) return 'keep';
+  const total = routes.reduce((sum, { percent }) => sum + percent, 0);
+  if (total === 100) return routes;
+  throw invalidField('traffic', `${total}% in total`, 'give percentages that add up to 100');
+}

@@ -1,0 +1,38 @@
+/** The records of all API calls. Each resource is a module that exports one record per call, under the call's name. */
+import type { Method } from '../methods.ts';
+import * as artifacts from './artifacts.ts';
+import * as backups from './backups.ts';
+import type { AnyCall, Call } from './call.ts';
+import * as cluster from './cluster.ts';
+import * as functions from './functions.ts';
+import * as monitoring from './monitoring.ts';
+import * as tokens from './tokens.ts';
+import * as workers from './workers.ts';
+
+/** A call of the proto without a record does not compile here. */
+const CALLS: { readonly [M in Method]: Call<M> } = {
+  ...cluster,
+  ...functions,
+  ...artifacts,
+  ...workers,
+  ...monitoring,
+  ...tokens,
+  ...backups,
+};
+
+/** The sections of the reference page and the tags of OpenAPI, in order. */
+export const RESOURCES: Readonly<Record<string, object>> = {
+  Cluster: cluster,
+  Functions: functions,
+  Artifacts: artifacts,
+  Workers: workers,
+  Monitoring: monitoring,
+  Tokens: tokens,
+  Backups: backups,
+};
+
+export const METHODS = Object.keys(CALLS) as readonly Method[];
+
+export function callOf<M extends Method>(method: M): AnyCall<M> {
+  return CALLS[method] as unknown as AnyCall<M>;
+}

@@ -1,0 +1,84 @@
+/** API calls for tokens. */
+import { z } from 'zod';
+import { ROLES, type ApiToken } from '../../core/model/token.ts';
+import type * as api from '../../wire/gen/baton/api/v1/api.ts';
+import { invalidField } from '../resources/invalid.ts';
+import { parseRequestId } from '../resources/request-id.ts';
+import { hashOfSecret, isSecret, newSecret } from '../resources/token-secret.ts';
+import { parseToken, storedName } from '../resources/token.ts';
+import type { Call } from './call.ts';
+import { jsonBody } from './http-input.ts';
+
+export const getCaller: Call<'getCaller'> = {
+  role: 'view',
+  http: [{ route: 'GET /v1/caller', summary: 'Returns the name, role and prefix of the caller’s token' }],
+  handle: (_request, { by }) => tokenView(by),
+};
+
+export const listTokens: Call<'listTokens'> = {
+  role: 'operate',
+  action: 'list tokens',
+  needsAllNames: true,
+  http: [{ route: 'GET /v1/tokens', summary: 'Lists the named tokens, without their secrets' }],
+  handle: async (_request, { backend }) => ({ rows: (await backend.read()).tokens.list().map(tokenView) }),
+};
+
+export const createToken: Call<'createToken'> = {
+  role: 'operate',
+  action: 'create tokens',
+  needsAllNames: true,
+  mutates: true,
+  http: [
+    {
+      route: 'POST /v1/tokens',
+      summary: 'Creates a token; only this response contains its secret',
+      body: jsonBody(
+        'required',
+        'send {"name": "ci", "role": "deploy"}; add "prefix" to limit the token to some functions',
+        () => ({
+          name: z.string(),
+          role: z.enum(ROLES),
+          prefix: z
+            .string()
+            .default('')
+            .describe('limits the token to functions whose names begin with this; empty: all functions'),
+        }),
+      ),
+      sets: () => ({ token: newSecret() }),
+      isNeverRetried: true,
+    },
+  ],
+  async handle(request, { backend, by }) {
+    const asked = parseToken(request);
+    const token = request.token === '' ? newSecret() : request.token;
+    if (!isSecret(token))
+      throw invalidField(
+        'token',
+        'not a secret',
+        'omit it, or send "baton_" and 32 random bytes in hexadecimal',
+      );
+    await backend.tokens.create(
+      { ...asked, hash: hashOfSecret(token) },
+      parseRequestId(request.requestId, by),
+      by,
+    );
+    return { ...asked, token };
+  },
+};
+
+export const revokeToken: Call<'revokeToken'> = {
+  role: 'operate',
+  action: 'revoke tokens',
+  needsAllNames: true,
+  mutates: true,
+  http: [{ route: 'DELETE /v1/tokens/{name}', summary: 'Revokes a token' }],
+  async handle(request, { backend, by }) {
+    const name = storedName(request.name, 'change tokens.api of each replica');
+    await backend.tokens.revoke(name, parseRequestId(request.requestId, by), by);
+    return { name };
+  },
+};
+
+function tokenView({ name, role, prefix, createdMs }: ApiToken): api.Token {
+  return { name, role, prefix, createdMs };
+}

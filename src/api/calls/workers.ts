@@ -1,0 +1,77 @@
+/** API calls for workers and their sandboxes. */
+import { reaches, type ApiToken } from '../../core/model/token.ts';
+import { workerId } from '../../lib/ids.ts';
+import * as api from '../../wire/gen/baton/api/v1/api.ts';
+import { sandboxView, workerView } from '../resources/cluster-views.ts';
+import { pageById } from '../resources/pages.ts';
+import type { Call } from './call.ts';
+
+export const listWorkers: Call<'listWorkers'> = {
+  role: 'view',
+  paged: ['rows'],
+  http: [{ route: 'GET /v1/workers', summary: 'Lists the workers as last reported' }],
+  handle: (request, { backend }) =>
+    pageById(api.Worker, backend.leading().workers().map(workerView), request),
+};
+
+export const listSandboxes: Call<'listSandboxes'> = {
+  role: 'view',
+  paged: ['rows'],
+  http: [{ route: 'GET /v1/sandboxes', summary: 'Lists the sandboxes that the leader knows' }],
+  handle(request, { backend, by }) {
+    const rows = backend
+      .leading()
+      .sandboxes()
+      .filter((row) => reaches(by, row.function));
+    return pageById(api.Sandbox, rows.map(sandboxView), request);
+  },
+};
+
+export const setCordon: Call<'setCordon'> = {
+  role: 'operate',
+  action: 'cordon or uncordon workers',
+  http: [
+    {
+      route: 'POST /v1/workers/{worker}/cordon',
+      summary: 'Stops placing sandboxes on a worker',
+      sets: () => ({ on: true }),
+    },
+    {
+      route: 'POST /v1/workers/{worker}/uncordon',
+      summary: 'Allows placing sandboxes on a worker again',
+      sets: () => ({ on: false }),
+    },
+  ],
+  async handle({ worker, on }, { backend, by }) {
+    await backend.cordon(workerId(worker), on);
+    backend.addEvent('cordon', worker, on ? 'cordoned' : 'uncordoned', by);
+    return { worker, cordoned: on };
+  },
+};
+
+export const drainWorker: Call<'drainWorker'> = {
+  role: 'operate',
+  action: 'drain workers',
+  http: [
+    {
+      route: 'POST /v1/workers/{worker}/drain',
+      summary: 'Cordons a worker and moves its sandboxes to other workers',
+    },
+  ],
+  async handle({ worker }, { backend, by }) {
+    const drain = await backend.drain(workerId(worker));
+    backend.addEvent('cordon', worker, 'cordoned, to be drained', by);
+    return shownTo(by, drain);
+  },
+};
+
+export const getDrain: Call<'getDrain'> = {
+  role: 'view',
+  http: [{ route: 'GET /v1/workers/{worker}/drain', summary: 'Returns the progress of a worker’s drain' }],
+  handle: ({ worker }, { backend, by }) => shownTo(by, backend.drainOf(workerId(worker))),
+};
+
+/** The reasons for waiting name functions. */
+function shownTo(by: ApiToken, drain: api.Drain): api.Drain {
+  return by.prefix === '' ? drain : { ...drain, waiting: [] };
+}

@@ -1,0 +1,66 @@
+/** Converts the leader's rows to API messages. */
+import type { DataPlaneRow, SandboxRow, WorkerRow } from '../../core/leader/types.ts';
+import type * as api from '../../wire/gen/baton/api/v1/api.ts';
+import type { TermView } from '../server/backend.ts';
+
+export function workerView(row: WorkerRow): api.Worker {
+  return {
+    id: row.id,
+    state: row.state,
+    cordoned: row.cordoned,
+    draining: row.draining,
+    driver: row.driver,
+    isolation: row.isolation,
+    labels: Object.fromEntries(row.labels.map(({ name, value }) => [name, value])),
+    artifacts: row.artifacts,
+    sandboxes: row.sandboxes,
+    cpuMillis: row.capacity.cpuMillis,
+    memoryMib: row.capacity.memoryMiB,
+    maxSandboxes: row.capacity.sandboxes,
+    allocatedCpuMillis: row.allocated.cpuMillis,
+    allocatedMemoryMib: row.allocated.memoryMiB,
+    heardMsAgo: Math.round(row.heardMsAgo),
+  };
+}
+
+export function sandboxView(row: SandboxRow): api.Sandbox {
+  return {
+    id: row.id,
+    function: row.function,
+    worker: row.worker,
+    pid: row.pid,
+    state: row.state,
+    address: row.address,
+    generation: row.generation,
+    revision: row.number,
+  };
+}
+
+export function dataPlaneView(row: DataPlaneRow): api.DataPlane {
+  return {
+    id: row.id,
+    url: row.caller,
+    peer: row.peer,
+    live: row.live,
+    endpointSeq: row.endpointSeq,
+    specIndex: row.specIndex,
+    inFlight: row.inFlight,
+    queued: row.queued,
+    heardMsAgo: Math.round(row.heardMsAgo),
+  };
+}
+
+export function reconstructionOf(term: TermView): api.Reconstruction {
+  const { phase, knownWorkers, reportedWorkers, ageMs, firstWorkerMs, allReportedMs, reconciledMs } = term;
+  return {
+    phase,
+    knownWorkers,
+    reportedWorkers,
+    ageMs,
+    firstWorkerMs,
+    allReportedMs,
+    reconciledMs,
+    cause: term.cause,
+    electionMs: term.electionMs,
+  };
+}

@@ -1,0 +1,38 @@
+/** Checks a token's role and prefix (docs/operate/tokens.md). */
+import { hasRole, reaches, type ApiToken, type Role } from '../../core/model/token.ts';
+import { BatonError } from '../../lib/errors.ts';
+import { functionName, type FunctionName } from '../../lib/ids.ts';
+
+export type Caller = Pick<ApiToken, 'name' | 'role' | 'prefix'>;
+
+export interface Right {
+  /** The lowest role that may make the call. */
+  readonly role: Role;
+  /** Completes "token ci may not …" in the error. */
+  readonly action?: string;
+  /** Rejects tokens with a prefix: the call would give them access outside it. */
+  readonly needsAllNames?: true;
+}
+
+export function forbidden({ name }: Caller, action: string, hint: string): BatonError {
+  return new BatonError('forbidden', `token ${name} may not ${action}`, { fields: { token: name }, hint });
+}
+
+/** @throws BatonError `forbidden` */
+export function demandRight(by: Caller, { role, action = 'read', needsAllNames }: Right): void {
+  if (!hasRole(by, role))
+    throw forbidden(by, `${action}: its role is ${by.role}`, `use a token with the role ${role}`);
+  if (needsAllNames === true && by.prefix !== '')
+    throw forbidden(by, `${action}: it has the prefix ${by.prefix}`, 'use a token without a prefix');
+}
+
+/** Parses the name of a function. @throws BatonError `forbidden` outside the token's prefix, whether or not there is such a function */
+export function reachedName(by: Caller, text: string, path?: string): FunctionName {
+  const name = functionName(text, path);
+  if (reaches(by, name)) return name;
+  throw forbidden(
+    by,
+    `access ${name}: it has the prefix ${by.prefix}`,
+    'use a name that begins with the prefix, or another token',
+  );
+}

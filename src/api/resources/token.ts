@@ -1,0 +1,33 @@
+/** Validates the name, role and prefix of a token. */
+import { ROLES, ROOT } from '../../core/model/token.ts';
+import { isLabel, tokenName } from '../../lib/ids.ts';
+import type * as api from '../../wire/gen/baton/api/v1/api.ts';
+import { invalidField } from './invalid.ts';
+import type { Caller } from './rights.ts';
+import { isSecret } from './token-secret.ts';
+
+/** @throws BatonError `invalid-argument` */
+export function parseToken(asked: Pick<api.Token, 'name' | 'role' | 'prefix'>): Caller {
+  const { prefix } = asked;
+  const name = storedName(asked.name, 'take another name');
+  const role = ROLES.find((one) => one === asked.role);
+  if (role === undefined)
+    throw invalidField(
+      'role',
+      `${JSON.stringify(asked.role.slice(0, 40))} is not a role`,
+      `use ${ROLES.join(', ')}`,
+    );
+  if (!isLabel(prefix) && !isLabel(`${prefix}a`))
+    throw invalidField(
+      'prefix',
+      `no function's name begins with ${JSON.stringify(prefix.slice(0, 80))}`,
+      'use a-z, 0-9 and "-", without a wildcard, such as shop-',
+    );
+  return { name, role, prefix };
+}
+
+export function storedName(text: string, hint: string): string {
+  if (text === ROOT.name) throw invalidField('name', `${text} is the token of the configuration`, hint);
+  if (isSecret(text)) throw invalidField('name', 'this is a secret', 'give the name of the token');
+  return tokenName(text);
+}
