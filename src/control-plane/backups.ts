@@ -1,7 +1,7 @@
 /** Reads one state of this replica for a backup, and proposes the entries of a restore (docs/operate/backup.md). */
 import type { BackupBackend, BackupPart } from '../api/server/backend.ts';
 import { canonical } from '../core/metadata/canonical.ts';
-import { backupEntries, hasEntry } from '../core/metadata/restore.ts';
+import { hasEntry } from '../core/metadata/restore.ts';
 import { keptArtifact } from '../core/model/function.ts';
 import type { BackupEntry, RestoreRevision } from '../core/model/metadata.ts';
 import type { ApiToken } from '../core/model/token.ts';
@@ -30,11 +30,12 @@ export class Backups implements BackupBackend {
   async *read(index: number): AsyncGenerator<BackupPart> {
     const isCurrent = (): boolean => this.#replica.driver().state.appliedIndex >= index;
     if (!(await this.#replica.until(CATCH_UP_MS, isCurrent)))
-      throw new BatonError('not-leader', 'this replica is behind the leader', { hint: 'ask another one' });
+      throw new BatonError('not-leader', 'this replica is behind the leader', {
+        hint: 'use another replica',
+      });
     const { state } = this.#replica.driver();
     const sent = new Set<Digest>();
-    // Both lists are made now, of immutable records: later commands do not reach the backup.
-    for (const entry of backupEntries(state.list(), state.tokens.list())) {
+    for (const entry of state.backup()) {
       if (entry.kind === 'restore-revision') {
         const digest = keptArtifact(entry.revision.spec.sandbox);
         if (digest !== undefined && !sent.has(digest)) {

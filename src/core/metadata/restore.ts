@@ -1,21 +1,14 @@
 /**
- * Turns a state into the entries of a backup, and those into functions again. Each revision is a command of its own: a whole function may
+ * Turns functions into the entries of a backup, and those into functions again. Each revision is a command of its own: a whole function may
  * not fit one, and a revision's id is the index of its command. The function exists only once its last revision has come.
  */
 import { functionUid, revisionId, type RevisionId } from '../../lib/ids.ts';
 import type { FunctionRecord } from '../model/function.ts';
-import type { BackupEntry, RequestId, RestoredFunction, RestoreRevision } from '../model/metadata.ts';
-import type { ApiToken } from '../model/token.ts';
+import type { RestoredFunction, RestoreRevision } from '../model/metadata.ts';
 import { canonical } from './canonical.ts';
+import { NO_REQUEST } from './table.ts';
 
-/** Whoever restores an entry gives it an id. */
-const NO_REQUEST: RequestId = { base: 0, nonce: '' };
-
-export function* backupEntries(
-  functions: readonly FunctionRecord[],
-  tokens: readonly ApiToken[],
-): Generator<BackupEntry> {
-  for (const token of tokens) yield { kind: 'create-token', requestId: NO_REQUEST, token };
+export function* backupEntries(functions: readonly FunctionRecord[]): Generator<RestoreRevision> {
   for (const record of functions) yield* entriesOf(record);
 }
 

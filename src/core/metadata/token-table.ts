@@ -1,32 +1,26 @@
 /** The API tokens of the replicated state. Names and hashes are unique. */
 import type { Digest } from '../../lib/ids.ts';
-import { addLanes, hashText, subtractLanes, type Lanes } from '../../lib/lanes.ts';
+import { addLanes, hashLane, hashText, subtractLanes, type Lanes } from '../../lib/lanes.ts';
 import { limits } from '../../lib/limits.ts';
-import type { CreateToken, MetadataOutcome, RevokeToken } from '../model/metadata.ts';
+import type { BackupEntry, CreateToken, RevokeToken } from '../model/metadata.ts';
 import type { ApiToken } from '../model/token.ts';
 import { canonical } from './canonical.ts';
+import { NO_REQUEST, type Executed, type ReplicatedTable } from './table.ts';
 
-export interface TokenChange {
-  readonly kind: 'token-created' | 'token-revoked';
-  readonly token: ApiToken;
+type Command = CreateToken | RevokeToken;
+
+interface Snapshot {
+  readonly tokens: readonly ApiToken[];
 }
 
-export class TokenTable {
+export class TokenTable implements ReplicatedTable<Command, Snapshot> {
+  readonly kinds = ['create-token', 'revoke-token'] as const;
   readonly #byName = new Map<string, ApiToken>();
   readonly #byHash = new Map<Digest, ApiToken>();
   #lanes: Lanes = [0, 0, 0, 0];
 
-  constructor(tokens: readonly ApiToken[] = []) {
-    for (const token of tokens) this.#add(token);
-  }
-
   get size(): number {
     return this.#byName.size;
-  }
-
-  /** Its part of the state's hash: zero without tokens. */
-  get lanes(): Lanes {
-    return this.#lanes;
   }
 
   byHash(hash: Digest): ApiToken | undefined {
@@ -38,7 +32,7 @@ export class TokenTable {
     return [...this.#byName.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
   }
 
-  execute(command: CreateToken | RevokeToken): { outcome: MetadataOutcome; tokenChange?: TokenChange } {
+  apply(command: Command): Executed {
     if (command.kind === 'revoke-token') {
       const token = this.#byName.get(command.name);
       if (token === undefined) return { outcome: { kind: 'not-found' } };
@@ -51,6 +45,29 @@ export class TokenTable {
     if (this.size >= limits.tokens) return { outcome: { kind: 'too-many-tokens' } };
     this.#add(token);
     return { outcome: { kind: 'done' }, tokenChange: { kind: 'token-created', token } };
+  }
+
+  fingerprint(command: Command): number {
+    const { requestId: _id, ...content } = command;
+    return hashLane(
+      canonical(content.kind === 'create-token' ? { ...content.token, createdMs: 0 } : content),
+    );
+  }
+
+  snapshot(): Snapshot {
+    return { tokens: this.list() };
+  }
+
+  restore({ tokens }: Snapshot): void {
+    for (const token of tokens) this.#add(token);
+  }
+
+  hash(): Lanes {
+    return this.#lanes;
+  }
+
+  backup(): Iterable<BackupEntry> {
+    return this.list().map((token) => ({ kind: 'create-token', requestId: NO_REQUEST, token }));
   }
 
   #add(token: ApiToken): void {

@@ -5,7 +5,6 @@ import { buffer } from 'node:stream/consumers';
 import { expect, it, onTestFinished } from 'vitest';
 import { decodeEntry, encodeBackup, readBackup } from '../../../src/api/resources/backup-file.ts';
 import { MetadataState } from '../../../src/core/metadata/metadata-state.ts';
-import { backupEntries } from '../../../src/core/metadata/restore.ts';
 import { artifactOf, put } from '../../unit/metadata/commands.ts';
 
 const FILE = new URL('format-1.backup', import.meta.url);
@@ -13,7 +12,8 @@ const state = new MetadataState();
 state.apply(1, put('shop'));
 state.apply(2, put('shop', { version: 2, percent: 60, tag: 'next', createdMs: 7 }));
 const token = { name: 'ci', role: 'deploy', prefix: 'sh', hash: artifactOf(9), createdMs: 5 } as const;
-const entries = [...backupEntries(state.list(), [token])];
+state.apply(3, { kind: 'create-token', requestId: { base: 0, nonce: 'ci' }, token });
+const entries = [...state.backup()];
 
 it('is still written like that', async () => {
   const artifact = { kind: 'artifact', digest: artifactOf(1), bytes: 4, content: [Buffer.from('code')] };

@@ -2,6 +2,7 @@
 import type { Mutant } from '../mutant.ts';
 
 const STATE = 'src/core/metadata/metadata-state.ts';
+const FUNCTIONS = 'src/core/metadata/function-table.ts';
 const CHANGES = 'src/core/metadata/changes.ts';
 const TABLE = 'src/core/metadata/request-table.ts';
 
@@ -33,7 +34,7 @@ export const metadata: readonly Mutant[] = [
     source: 'own',
     edits: [
       {
-        file: STATE,
+        file: FUNCTIONS,
         find: 'if (command.ifGeneration !== undefined && command.ifGeneration !== generation) {',
         replace: 'if (command.ifGeneration !== undefined && command.ifGeneration < 0) {',
       },
@@ -90,7 +91,7 @@ export const metadata: readonly Mutant[] = [
     source: 'own',
     edits: [
       {
-        file: STATE,
+        file: FUNCTIONS,
         find: 'return hashLane(canonical(asked));',
         replace: 'return hashLane(canonical({ ...asked, deployment: _by }));',
       },

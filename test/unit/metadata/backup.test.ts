@@ -1,7 +1,6 @@
 /** Tokens and restored functions in the replicated state. */
 import { expect, it } from 'vitest';
 import { MetadataState } from '../../../src/core/metadata/metadata-state.ts';
-import { backupEntries } from '../../../src/core/metadata/restore.ts';
 import type { BackupEntry, CreateToken, ProposedCommand } from '../../../src/core/model/metadata.ts';
 import {
   commandVersionOf,
@@ -23,9 +22,7 @@ function apply(state: MetadataState, ...commands: ProposedCommand[]): unknown[] 
   });
 }
 
-const entriesOf = (state: MetadataState): BackupEntry[] => [
-  ...backupEntries(state.list(), state.tokens.list()),
-];
+const entriesOf = (state: MetadataState): BackupEntry[] => [...state.backup()];
 const reopened = (state: MetadataState): MetadataState =>
   MetadataState.restore(decodeMetadataSnapshot(encodeMetadataSnapshot(state.snapshot())));
 

@@ -1,0 +1,236 @@
+/** The functions of the replicated state, with their revisions, routes and tags. */
+import { assert } from '../../lib/assert.ts';
+import { functionUid, type Digest, type FunctionName, type FunctionUid } from '../../lib/ids.ts';
+import { addLanes, hashLane, hashText, subtractLanes, type Lanes } from '../../lib/lanes.ts';
+import { limits } from '../../lib/limits.ts';
+import { keptArtifact, type FunctionRecord, type Revision } from '../model/function.ts';
+import { recordFromFormat1 } from '../model/format-1.ts';
+import type {
+  BackupEntry,
+  FunctionCommand,
+  PutFunctionOfFormat1,
+  RestoreRevision,
+} from '../model/metadata.ts';
+import { canonical } from './canonical.ts';
+import { deploy, reroute } from './changes.ts';
+import { backupEntries, withRestored } from './restore.ts';
+import type { Executed, MetadataLimits, ReplicatedTable } from './table.ts';
+
+type Command = FunctionCommand | PutFunctionOfFormat1 | RestoreRevision;
+
+interface Snapshot {
+  readonly specIndex: number;
+  readonly functions: readonly FunctionRecord[];
+  /** Functions of which a restore has brought only some revisions. */
+  readonly restoring: readonly FunctionRecord[];
+}
+
+export class FunctionTable implements ReplicatedTable<Command, Snapshot> {
+  readonly kinds = [
+    'put-function',
+    'put-function-1',
+    'route-function',
+    'delete-function',
+    'restore-revision',
+  ] as const;
+  readonly #byName = new Map<FunctionName, FunctionRecord>();
+  readonly #byUid = new Map<FunctionUid, FunctionRecord>();
+  readonly #hashes = new Map<FunctionUid, Lanes>();
+  readonly #artifacts = new Map<Digest, number>();
+  readonly #restoring = new Map<FunctionName, FunctionRecord>();
+  #specIndex = 0;
+  #lanes: Lanes = [0, 0, 0, 0];
+
+  /** Index of the last command that changed a function. */
+  get specIndex(): number {
+    return this.#specIndex;
+  }
+
+  get size(): number {
+    return this.#byName.size;
+  }
+
+  get(name: FunctionName): FunctionRecord | undefined {
+    return this.#byName.get(name);
+  }
+
+  byUid(uid: FunctionUid): FunctionRecord | undefined {
+    return this.#byUid.get(uid);
+  }
+
+  /** In no particular order. */
+  records(): readonly FunctionRecord[] {
+    return [...this.#byUid.values()];
+  }
+
+  /** Sorted by name. */
+  list(): readonly FunctionRecord[] {
+    return [...this.#byName.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
+  }
+
+  /** Whether a revision uses this artifact, which replicas keep. */
+  names(digest: Digest): boolean {
+    return this.#artifacts.has(digest);
+  }
+
+  artifacts(): ReadonlySet<Digest> {
+    return new Set(this.#artifacts.keys());
+  }
+
+  apply(command: Command, index: number, bounds: MetadataLimits): Executed {
+    return command.kind === 'restore-revision'
+      ? this.#restoreRevision(command, index, bounds)
+      : this.#change(command, index, bounds);
+  }
+
+  fingerprint(command: Command): number {
+    const { requestId: _id, ...content } = command;
+    if (content.kind === 'put-function') {
+      const { deployment: _by, ...asked } = content;
+      return hashLane(canonical(asked));
+    }
+    if (content.kind === 'restore-revision') return hashLane(canonical({ ...content, epoch: 0 }));
+    // Computed as in format 1: some replicas have it from an old snapshot, others compute it from the log.
+    return hashLane(
+      canonical(content.kind === 'put-function-1' ? { ...content, kind: 'put-function' } : content),
+    );
+  }
+
+  snapshot(): Snapshot {
+    return {
+      specIndex: this.#specIndex,
+      functions: this.records(),
+      restoring: [...this.#restoring.values()],
+    };
+  }
+
+  restore({ specIndex, functions, restoring }: Snapshot): void {
+    for (const record of functions) this.#put(record);
+    for (const record of restoring) this.#setRestoring(record.name, record);
+    this.#specIndex = specIndex;
+  }
+
+  hash(): Lanes {
+    return addLanes(this.#lanes, hashText(`specIndex ${this.#specIndex}`));
+  }
+
+  backup(): Iterable<BackupEntry> {
+    return backupEntries(this.list());
+  }
+
+  #restoreRevision(command: RestoreRevision, index: number, bounds: MetadataLimits): Executed {
+    const { name } = command;
+    const generation = this.#byName.get(name)?.generation;
+    if (generation !== undefined) return { outcome: { kind: 'generation-mismatch', generation } };
+    const partial = this.#restoring.get(name);
+    const others = this.#restoring.size - (partial === undefined ? 0 : 1);
+    if (this.#byName.size + others >= bounds.functions) return { outcome: { kind: 'too-many-functions' } };
+    const record = withRestored(partial, command, index);
+    if (record === undefined) return { outcome: { kind: 'out-of-order' } };
+    if (command.completes !== undefined) return this.#replace(undefined, record, {});
+    this.#setRestoring(name, record);
+    return { outcome: { kind: 'done' } };
+  }
+
+  #setRestoring(name: FunctionName, record: FunctionRecord | undefined): void {
+    const before = this.#restoring.get(name);
+    if (before !== undefined) this.#lanes = subtractLanes(this.#lanes, hashOf(before));
+    this.#restoring.delete(name);
+    if (record === undefined) return;
+    this.#restoring.set(name, record);
+    this.#lanes = addLanes(this.#lanes, hashOf(record));
+  }
+
+  #change(command: FunctionCommand | PutFunctionOfFormat1, index: number, bounds: MetadataLimits): Executed {
+    const name = command.kind === 'put-function-1' ? command.spec.name : command.name;
+    const current = this.#byName.get(name);
+    const generation = current?.generation ?? 0;
+    if (command.ifGeneration !== undefined && command.ifGeneration !== generation) {
+      return { outcome: { kind: 'generation-mismatch', generation } };
+    }
+    if (command.kind === 'delete-function') {
+      if (current === undefined) return { outcome: { kind: 'not-found' } };
+      this.#remove(current);
+      this.#specIndex = index;
+      return {
+        outcome: { kind: 'deleted', uid: current.uid, specIndex: index },
+        change: { uid: current.uid, specIndex: index, record: undefined },
+      };
+    }
+    if (command.kind === 'route-function') {
+      if (current === undefined) return { outcome: { kind: 'not-found' } };
+      const record = reroute(current, command, index);
+      if (typeof record === 'number') return { outcome: { kind: 'no-revision', number: record } };
+      return this.#replace(current, record, {});
+    }
+    if (current === undefined && this.#byName.size >= bounds.functions) {
+      return { outcome: { kind: 'too-many-functions' } };
+    }
+    if (command.kind === 'put-function-1') {
+      const uid = current?.uid ?? functionUid(index);
+      const { spec } = command;
+      const record = recordFromFormat1({ uid, generation: generation + 1, specIndex: index, spec });
+      return this.#replace(current, record, {});
+    }
+    const { record, revision } = deploy(current, command, index);
+    return this.#replace(current, record, { revision });
+  }
+
+  #replace(
+    current: FunctionRecord | undefined,
+    record: FunctionRecord,
+    deployed: { readonly revision?: number },
+  ): Executed {
+    const { uid, generation, specIndex } = record;
+    const outcome = { kind: 'put', uid, generation, specIndex, ...deployed } as const;
+    if (record === current) return { outcome: { ...outcome, unchanged: true } };
+    if (record.tags.length > limits.tags) return { outcome: { kind: 'too-many-tags' } };
+    if (current !== undefined) this.#remove(current);
+    this.#setRestoring(record.name, undefined);
+    this.#put(record);
+    this.#specIndex = specIndex;
+    return { outcome, change: { uid, specIndex, record } };
+  }
+
+  #put(record: FunctionRecord): void {
+    this.#byName.set(record.name, record);
+    this.#byUid.set(record.uid, record);
+    for (const { spec } of record.revisions) {
+      const artifact = keptArtifact(spec.sandbox);
+      if (artifact !== undefined) this.#artifacts.set(artifact, (this.#artifacts.get(artifact) ?? 0) + 1);
+    }
+    const hash = hashOf(record);
+    this.#hashes.set(record.uid, hash);
+    this.#lanes = addLanes(this.#lanes, hash);
+  }
+
+  #remove(record: FunctionRecord): void {
+    this.#byName.delete(record.name);
+    this.#byUid.delete(record.uid);
+    for (const { spec } of record.revisions) {
+      const artifact = keptArtifact(spec.sandbox);
+      if (artifact === undefined) continue;
+      const named = (this.#artifacts.get(artifact) ?? 0) - 1;
+      if (named > 0) this.#artifacts.set(artifact, named);
+      else this.#artifacts.delete(artifact);
+    }
+    const hash = this.#hashes.get(record.uid);
+    assert(hash !== undefined, 'a removed function has a hash');
+    this.#hashes.delete(record.uid);
+    this.#lanes = subtractLanes(this.#lanes, hash);
+  }
+}
+
+/** A cache: revisions are immutable, so each is hashed once and not again with each change of its function. */
+const revisionHashes = new WeakMap<Revision, Lanes>();
+
+function hashOf({ revisions, ...rest }: FunctionRecord): Lanes {
+  let lanes = hashText(canonical(rest));
+  for (const revision of revisions) {
+    let hash = revisionHashes.get(revision);
+    if (hash === undefined)
+      revisionHashes.set(revision, (hash = hashText(`${rest.uid} ${canonical(revision)}`)));
+    lanes = addLanes(lanes, hash);
+  }
+  return lanes;
+}

@@ -1,0 +1,56 @@
+/** The interface of a replicated table. tables.ts lists the tables. */
+import type { FunctionUid } from '../../lib/ids.ts';
+import type { Lanes } from '../../lib/lanes.ts';
+import type { FunctionRecord } from '../model/function.ts';
+import type { BackupEntry, MetadataCommand, MetadataOutcome, RequestId } from '../model/metadata.ts';
+import type { ApiToken } from '../model/token.ts';
+
+export type Mutation = Exclude<MetadataCommand, { kind: 'no-op' }>;
+
+/**
+ * One part of the replicated state. It is deterministic, and its rows are immutable: later commands affect no snapshot and no backup.
+ * @typeParam Command the commands that change it
+ * @typeParam Snapshot its fields in the snapshot of the whole state; no other table uses their names
+ */
+export interface ReplicatedTable<Command extends Mutation, Snapshot extends object> {
+  /** The kinds of `Command`. */
+  readonly kinds: readonly Command['kind'][];
+  /** Applies the command at a log index. Retries do not reach the table. */
+  apply(command: Command, index: number, bounds: MetadataLimits): Executed;
+  /** 32 bits that distinguish a retry from another command with the same request id. Omits the id and the values that a leader adds. */
+  fingerprint(command: Command): number;
+  snapshot(): Snapshot;
+  /** Fills the empty table from a snapshot. */
+  restore(snapshot: Snapshot): void;
+  /** Its share of the state hash. A new table returns zero while it is empty, so that replicas of two releases agree during an upgrade. */
+  hash(): Lanes;
+  /** The commands that recreate its present rows in another cluster. */
+  backup(): Iterable<BackupEntry>;
+}
+
+/** The request id of backup entries. A restore assigns real ones. */
+export const NO_REQUEST: RequestId = { base: 0, nonce: '' };
+
+export interface MetadataLimits {
+  readonly functions: number;
+  readonly requestIds: number;
+}
+
+/** One function changed at `specIndex`. `record` undefined: it was deleted. */
+export interface FunctionChange {
+  readonly uid: FunctionUid;
+  readonly specIndex: number;
+  readonly record: FunctionRecord | undefined;
+}
+
+export interface TokenChange {
+  readonly kind: 'token-created' | 'token-revoked';
+  readonly token: ApiToken;
+}
+
+/** The result of a command. The leader uses the changes to update data planes and to record events. */
+export interface Executed {
+  readonly outcome: MetadataOutcome;
+  readonly change?: FunctionChange | undefined;
+  readonly tokenChange?: TokenChange;
+}

@@ -1,0 +1,24 @@
+/** The list of replicated tables. Command dispatch, snapshots, the state hash and backups are derived from it. */
+import { FunctionTable } from './function-table.ts';
+import { TokenTable } from './token-table.ts';
+
+/** One line for each table, in the order of a backup. */
+export class Tables {
+  readonly tokens: TokenTable = new TokenTable();
+  readonly functions: FunctionTable = new FunctionTable();
+}
+
+type AnyTable = Tables[keyof Tables];
+
+/** The command kinds that some table applies. */
+export type TableKind = AnyTable['kinds'][number];
+
+/** The snapshot fields of all tables. */
+export type TableSnapshots = { [Name in keyof Tables]: Tables[Name]['restore'] }[keyof Tables] extends (
+  snapshot: infer All,
+) => void
+  ? All
+  : never;
+
+/** The tables without the methods that change them. */
+export type ReadonlyTables = { readonly [Name in keyof Tables]: Omit<Tables[Name], 'apply' | 'restore'> };

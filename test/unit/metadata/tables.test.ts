@@ -1,0 +1,76 @@
+/** The contract of a replicated table, checked for every table of the list. */
+import { describe, expect, it } from 'vitest';
+import type { Mutation, ReplicatedTable } from '../../../src/core/metadata/table.ts';
+import { Tables } from '../../../src/core/metadata/tables.ts';
+import { limits } from '../../../src/lib/limits.ts';
+import { artifactOf, put, remove } from './commands.ts';
+
+type Table = ReplicatedTable<Mutation, object>;
+
+const requestId = { base: 0, nonce: 'a' };
+const token = { name: 'ci', role: 'view', prefix: '', hash: artifactOf(1), createdMs: 1 } as const;
+
+/** For each table a command that adds a row, and one that removes it. */
+const SAMPLES: Record<keyof Tables, readonly [add: Mutation, remove: Mutation]> = {
+  tokens: [
+    { kind: 'create-token', requestId, token },
+    { kind: 'revoke-token', requestId, name: 'ci' },
+  ],
+  functions: [put('shop'), remove('shop')],
+};
+const NAMES = Object.keys(SAMPLES) as (keyof Tables)[];
+const empty = (name: keyof Tables): Table => new Tables()[name];
+
+describe.each(NAMES)('the table of %s', (name) => {
+  const [add, drop] = SAMPLES[name];
+  const filled = (): Table => {
+    const table = empty(name);
+    table.apply(add, 1, limits);
+    return table;
+  };
+
+  it('has the same hash after a restore from its snapshot', () => {
+    const table = empty(name);
+    table.restore(filled().snapshot());
+    expect(table.hash()).toEqual(filled().hash());
+    expect(table.hash()).not.toEqual(empty(name).hash());
+  });
+
+  it('is recreated by its backup', () => {
+    const entries = [...filled().backup()];
+    const table = empty(name);
+    for (const [i, entry] of entries.entries()) table.apply(entry, i + 1, limits);
+    expect(entries).not.toEqual([]);
+    expect([...table.backup()]).toEqual(entries);
+  });
+
+  it('keeps later commands out of a snapshot and of a backup that is not read yet', () => {
+    const table = filled();
+    const [snapshot, backup] = [table.snapshot(), table.backup()];
+    table.apply(drop, 2, limits);
+    expect([...table.backup()]).toEqual([]);
+    expect(snapshot).toEqual(filled().snapshot());
+    expect([...backup]).toEqual([...filled().backup()]);
+  });
+
+  it('fingerprints a command without its request id', () => {
+    const table = empty(name);
+    expect(table.fingerprint({ ...add, requestId: { base: 7, nonce: 'b' } })).toBe(table.fingerprint(add));
+    expect(table.fingerprint(drop)).not.toBe(table.fingerprint(add));
+  });
+});
+
+it('gives each command kind and each snapshot field to one table', () => {
+  const kinds = NAMES.flatMap((name) => empty(name).kinds);
+  const fields = NAMES.flatMap((name) => Object.keys(empty(name).snapshot()));
+  expect(kinds).toEqual([...new Set(kinds)]);
+  expect(fields).toEqual([...new Set(fields)]);
+});
+
+// The function table hashes its spec index, as it has since the first release.
+it.each(NAMES.filter((name) => name !== 'functions'))(
+  'adds nothing to the state hash for an empty table of %s',
+  (name) => {
+    expect(empty(name).hash()).toEqual([0, 0, 0, 0]);
+  },
+);
