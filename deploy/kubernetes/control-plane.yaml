@@ -112,7 +112,7 @@ spec:
             - { name: run-nats, mountPath: /opt/baton, readOnly: true }
       containers:
         - name: control-plane
-          image: baton:0.1.0
+          image: baton:0.3.0
           args: [control-plane, --config, /etc/baton/control-plane.json]
           env:
             - { name: NODE_OPTIONS, value: --max-semi-space-size=32 }

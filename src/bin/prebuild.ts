@@ -15,6 +15,7 @@ import {
   modifiedMs,
   PREBUILT,
 } from './prebuilt.ts';
+import { recordCommit } from './record-commit.ts';
 
 const ROOT = fileURLToPath(new URL('../../../', import.meta.url));
 
@@ -129,8 +130,12 @@ function isFresh(): boolean {
 
 const self = fileURLToPath(import.meta.url);
 if (process.argv[2] === 'code') await keepCode();
-else if (!isFresh()) {
-  await writeBundles();
-  await writeShim();
-  for (const flags of FLAGS) execFileSync(process.execPath, [...flags, self, 'code'], { stdio: 'inherit' });
+else {
+  // The commit changes also when no source file does.
+  recordCommit(ROOT);
+  if (!isFresh()) {
+    await writeBundles();
+    await writeShim();
+    for (const flags of FLAGS) execFileSync(process.execPath, [...flags, self, 'code'], { stdio: 'inherit' });
+  }
 }

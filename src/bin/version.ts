@@ -1,12 +1,20 @@
-/** The version of this installation. */
-import { createRequire } from 'node:module';
-import { existsSync } from 'node:fs';
+/** The version of this installation: that of package.json, and the commit that the build recorded ({@link ./record-commit.ts}). */
+import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-export function batonVersion(): string {
+/** Relative to the package's root. */
+export const COMMIT_FILE = 'dist/commit';
+
+/** `0.3.0+g1a2b3c4`, or `0.3.0` if the commit is unknown. */
+export function batonVersion(root: string = installationRoot()): string {
+  const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as { version: string };
+  const commit = join(root, COMMIT_FILE);
+  return existsSync(commit) ? `${version}+g${readFileSync(commit, 'utf8').trim()}` : version;
+}
+
+function installationRoot(): string {
   let directory = dirname(fileURLToPath(import.meta.url));
   while (!existsSync(join(directory, 'package.json'))) directory = dirname(directory);
-  const manifest = createRequire(import.meta.url)(join(directory, 'package.json')) as { version: string };
-  return manifest.version;
+  return directory;
 }
