@@ -111,7 +111,7 @@ export class ColdCluster {
   /** Sandboxes that leaders have started since the cluster began. */
   async placed(): Promise<number> {
     const all = await Promise.all(this.#replicas.view.replicas.map(({ http }) => readMetrics(http)));
-    return all.reduce((sum, metrics) => sum + total(metrics, 'baton_leader_events{kind="placed"}'), 0);
+    return all.reduce((sum, metrics) => sum + total(metrics, 'baton_leader_events_total{kind="placed"}'), 0);
   }
 
   /** Functions that have a sandbox. */

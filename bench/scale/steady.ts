@@ -19,7 +19,7 @@ export async function measureSteady(fleet: Fleet, seconds: number): Promise<Stea
   const leader = await fleet.replicas.leader();
   const pid = fleet.pidOf(leader.id);
   const reports = async (): Promise<number> =>
-    total(await fleet.leaderMetrics(), 'baton_received_messages{kind="heartbeat"}');
+    total(await fleet.leaderMetrics(), 'baton_received_messages_total{kind="heartbeat"}');
   const [reportsBefore, cpuBefore, beganMs] = [await reports(), cpuUs(pid), performance.now()];
   await delay(seconds * 1_000);
   const tookMs = performance.now() - beganMs;

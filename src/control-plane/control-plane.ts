@@ -24,7 +24,6 @@ import type {
   LogCursors,
   LogPage,
   MemberView,
-  Metric,
   PutRequest,
   PutResult,
   ReplicatedState,
@@ -301,7 +300,7 @@ export class ControlPlane implements ControlPlaneBackend {
     await this.#artifacts.replicate(digest, sourceHttp);
   }
 
-  metrics(): Metric[] {
+  metrics(): ReturnType<typeof replicaMetrics> {
     const { state } = this.#replica.driver();
     return replicaMetrics({
       raft: this.raft(),

@@ -1,5 +1,5 @@
-/** A replica's metrics, each with its description. docs/reference/metrics.md says how to use them. */
-import type { Metric } from '../api/server/backend.ts';
+/** The metrics of a replica. docs/reference/metrics.md documents them. */
+import { Counter, Gauge, Registry } from 'prom-client';
 import type { ReconstructionView } from '../core/leader/types.ts';
 import type { RaftStatus } from '../core/raft/types.ts';
 
@@ -29,98 +29,123 @@ export interface LeaderFigures {
 
 const PHASES: readonly ReconstructionView['phase'][] = ['announced', 'known-workers', 'reconciled'];
 
-export function replicaMetrics(figures: ReplicaFigures): Metric[] {
+/** A new registry for each scrape, because the leader's series exist only while the replica leads. */
+export function replicaMetrics(figures: ReplicaFigures): Registry {
   const { raft, leader } = figures;
-  return [
-    gauge('baton_raft_term', 'Highest term that this replica knows', raft.term),
-    gauge('baton_raft_commit_index', 'Index up to which the log is committed, as known here', raft.commit),
-    gauge('baton_raft_applied_index', 'Index up to which the log is applied here', figures.appliedIndex),
-    gauge(
-      'baton_raft_is_leader',
-      '1 while this replica leads, its no-op applied',
-      leader === undefined ? 0 : 1,
-    ),
-    counter(
-      'baton_raft_refused_messages',
-      'Raft messages of another cluster or membership, or of an earlier incarnation',
-      raft.refusedMessages,
-    ),
-    gauge('baton_functions', 'Functions registered, as applied here', figures.functions),
-    counter(
-      'baton_loop_refused_work',
-      'Pieces of work that the turn loop had no room for',
-      figures.refusedWork,
-    ),
-    counter('baton_dropped_messages', 'Bus messages dropped because nobody can read them', {
-      kind: figures.dropped,
-    }),
-    ...(leader === undefined ? [] : [...leaderMetrics(leader), ...termMetrics(leader.reconstruction)]),
-  ];
+  const series = new Series();
+  series.gauge('baton_raft_term', 'Highest term that this replica has seen', raft.term);
+  series.gauge(
+    'baton_raft_commit_index',
+    'Highest log index that this replica knows to be committed',
+    raft.commit,
+  );
+  series.gauge(
+    'baton_raft_applied_index',
+    'Highest log index that this replica has applied',
+    figures.appliedIndex,
+  );
+  series.gauge(
+    'baton_raft_is_leader',
+    '1 while this replica is the active leader',
+    leader === undefined ? 0 : 1,
+  );
+  series.renamedCounter(
+    'baton_raft_refused_messages',
+    'Raft messages rejected for another cluster, another membership or an earlier incarnation',
+    raft.refusedMessages,
+  );
+  series.gauge('baton_functions', 'Registered functions', figures.functions);
+  series.renamedCounter(
+    'baton_loop_refused_work',
+    'Messages dropped because the queue of the control loop was full',
+    figures.refusedWork,
+  );
+  series.renamedCounter('baton_dropped_messages', 'Malformed bus messages dropped, by kind', {
+    label: 'kind',
+    values: figures.dropped,
+  });
+  if (leader !== undefined) {
+    addLeaderSeries(series, leader);
+    addTermSeries(series, leader.reconstruction);
+  }
+  return series.registry;
 }
 
-function leaderMetrics(leader: LeaderFigures): Metric[] {
-  return [
-    counter('baton_received_messages', 'Bus messages received while leading this term', {
-      kind: leader.received,
-    }),
-    counter('baton_leader_events', 'What this replica did while it led (baton events), by kind', {
-      kind: leader.events,
-    }),
-    gauge('baton_workers', 'Workers alive', leader.workers),
-    gauge('baton_data_planes', 'Data planes whose lease runs', leader.dataPlanes),
-    gauge('baton_sandboxes', 'Sandboxes that are counted on, or are on their way out', leader.sandboxes),
-    gauge('baton_sandboxes_ready', 'Sandboxes that are ready, as their workers say', leader.ready),
-    gauge('baton_endpoint_seq', 'Last endpoint batch published in this term', leader.endpointSeq),
-  ];
+function addLeaderSeries(series: Series, leader: LeaderFigures): void {
+  series.renamedCounter('baton_received_messages', 'Bus messages received as leader of this term, by kind', {
+    label: 'kind',
+    values: leader.received,
+  });
+  series.renamedCounter('baton_leader_events', 'Events recorded as leader (baton events), by kind', {
+    label: 'kind',
+    values: leader.events,
+  });
+  series.gauge('baton_workers', 'Live workers', leader.workers);
+  series.gauge('baton_data_planes', 'Data planes with a valid lease', leader.dataPlanes);
+  series.gauge('baton_sandboxes', 'Sandboxes that are starting, ready or being withdrawn', leader.sandboxes);
+  series.gauge('baton_sandboxes_ready', 'Sandboxes that their workers report as ready', leader.ready);
+  series.gauge('baton_endpoint_seq', 'Last endpoint batch published in this term', leader.endpointSeq);
 }
 
-function termMetrics(of: ReconstructionView): Metric[] {
+function addTermSeries(series: Series, term: ReconstructionView): void {
   const stages = [
-    ['first-worker', of.firstWorkerMs],
-    ['all-reported', of.allReportedMs],
-    ['reconciled', of.reconciledMs],
+    ['first-worker', term.firstWorkerMs],
+    ['all-reported', term.allReportedMs],
+    ['reconciled', term.reconciledMs],
   ] as const;
   const reached = stages.flatMap(([stage, ms]) => (ms === undefined ? [] : [[stage, ms / 1_000] as const]));
-  return [
-    gauge('baton_term_age_seconds', 'For how long this replica has been leading', of.ageMs / 1_000),
-    gauge(
-      'baton_reconciled',
-      '1 once the reconstruction of this term is closed',
-      of.phase === 'reconciled' ? 1 : 0,
-    ),
-    gauge('baton_reconstruction_phase', '1 for the phase that reconstruction is in, 0 for the others', {
-      phase: new Map(PHASES.map((phase) => [phase, phase === of.phase ? 1 : 0])),
-    }),
-    gauge('baton_reconstruction_seconds', 'From the beginning of the term until a stage was reached', {
-      stage: new Map(reached),
-    }),
-    gauge(
-      'baton_reconstruction_known_workers',
-      'Workers heard in this term, or named by a data plane',
-      of.knownWorkers,
-    ),
-    gauge(
-      'baton_reconstruction_reported_workers',
-      'Of these, the ones that have said all that they run',
-      of.reportedWorkers,
-    ),
-  ];
-}
-
-/** One value, or one for each value of one label. */
-type Values = number | Readonly<Record<string, ReadonlyMap<string, number>>>;
-
-function gauge(name: string, help: string, values: Values): Metric {
-  return { name, type: 'gauge', help, samples: samplesOf(values) };
-}
-
-function counter(name: string, help: string, values: Values): Metric {
-  return { name, type: 'counter', help, samples: samplesOf(values) };
-}
-
-function samplesOf(values: Values): Metric['samples'] {
-  if (typeof values === 'number') return [{ labels: {}, value: values }];
-  return Object.entries(values).flatMap(([label, series]) =>
-    [...series].map(([of, value]) => ({ labels: { [label]: of }, value })),
+  series.gauge('baton_term_age_seconds', 'Time since this replica became leader', term.ageMs / 1_000);
+  series.gauge(
+    'baton_reconciled',
+    '1 once the reconstruction of this term is complete',
+    term.phase === 'reconciled' ? 1 : 0,
   );
+  series.gauge('baton_reconstruction_phase', '1 for the current phase of reconstruction, 0 for the others', {
+    label: 'phase',
+    values: PHASES.map((phase) => [phase, phase === term.phase ? 1 : 0]),
+  });
+  series.gauge(
+    'baton_reconstruction_seconds',
+    'Time from the start of the term to each stage of reconstruction',
+    { label: 'stage', values: reached },
+  );
+  series.gauge(
+    'baton_reconstruction_known_workers',
+    'Workers that sent a message in this term, or that a data plane listed',
+    term.knownWorkers,
+  );
+  series.gauge(
+    'baton_reconstruction_reported_workers',
+    'Known workers whose full inventory has arrived',
+    term.reportedWorkers,
+  );
+}
+
+/** One value, or one for each value of a label. */
+type Samples = number | { readonly label: string; readonly values: Iterable<readonly [string, number]> };
+
+/** Adds series with their current values to a registry. */
+class Series {
+  readonly registry = new Registry();
+
+  gauge(name: string, help: string, samples: Samples): void {
+    this.#add(Gauge, name, help, samples);
+  }
+
+  counter(name: string, help: string, samples: Samples): void {
+    this.#add(Counter, name, help, samples);
+  }
+
+  /** A counter that earlier releases exported without the suffix `_total`. It is exported under both names. */
+  renamedCounter(oldName: string, help: string, samples: Samples): void {
+    this.counter(`${oldName}_total`, help, samples);
+    this.counter(oldName, `Kept for compatibility; use ${oldName}_total`, samples);
+  }
+
+  #add(Type: typeof Gauge | typeof Counter, name: string, help: string, samples: Samples): void {
+    const labelNames = typeof samples === 'number' ? [] : [samples.label];
+    const metric: Pick<Counter, 'inc'> = new Type({ name, help, labelNames, registers: [this.registry] });
+    if (typeof samples === 'number') metric.inc(samples);
+    else for (const [label, value] of samples.values) metric.inc({ [samples.label]: label }, value);
+  }
 }

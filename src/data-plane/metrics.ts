@@ -1,8 +1,20 @@
 /** The metrics of a data plane. */
-import { Counter, Gauge, Histogram, type Registry } from 'prom-client';
+import { collectDefaultMetrics, Counter, Gauge, Histogram, type Registry } from 'prom-client';
 import type { ColdStart } from '../core/model/timing.ts';
 
 const LATENCY_SECONDS = [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30];
+
+/** prom-client also exports the sum of each of these gauges, with the suffix `_total` that Prometheus reserves for counters. */
+const SUMMED_GAUGES = ['nodejs_active_handles', 'nodejs_active_requests', 'nodejs_active_resources'];
+
+/** Adds prom-client's metrics of a Node.js process. */
+export function collectProcessMetrics(registry: Registry): void {
+  collectDefaultMetrics({ register: registry });
+  for (const name of SUMMED_GAUGES) {
+    const sum = registry.getSingleMetric(`${name}_total`);
+    if (sum !== undefined) Object.assign(sum, { help: `Kept for compatibility; use sum(${name})` });
+  }
+}
 
 export interface GaugeSources {
   inFlight(): number;
@@ -19,7 +31,7 @@ export interface GaugeSources {
 
 export class DataPlaneMetrics {
   readonly registry: Registry;
-  /** By outcome: `ok` for every answer of a function, otherwise the reason in the platform's own error response. */
+  /** By outcome: `ok` for every response of a function, otherwise the reason in the platform's own error response. */
   readonly requests: Counter<'outcome'>;
   readonly queueSeconds: Histogram;
   readonly headSeconds: Histogram;
@@ -41,12 +53,12 @@ export class DataPlaneMetrics {
       new Counter({ name: `baton_data_plane_${name}`, help, labelNames, registers });
     const histogram = (name: string, help: string): Histogram =>
       new Histogram({ name: `baton_data_plane_${name}`, help, buckets: LATENCY_SECONDS, registers });
-    this.requests = counter('requests_total', 'Invocations ended, by outcome', ['outcome']);
-    this.queueSeconds = histogram('queue_seconds', 'From arrival to dispatch');
-    this.headSeconds = histogram('head_seconds', 'From dispatch to the response head');
+    this.requests = counter('requests_total', 'Completed invocations, by outcome', ['outcome']);
+    this.queueSeconds = histogram('queue_seconds', 'Time from the arrival of a request to its dispatch');
+    this.headSeconds = histogram('head_seconds', 'Time from dispatch to the response headers');
     this.#coldStartSeconds = new Histogram({
       name: 'baton_data_plane_cold_start_seconds',
-      help: 'Stages of the starts that requests have waited for',
+      help: 'Duration of the cold starts that requests waited for, by stage',
       labelNames: ['stage'],
       buckets: LATENCY_SECONDS,
       registers,
@@ -54,20 +66,26 @@ export class DataPlaneMetrics {
     this.retries = counter('retries_total', 'Attempts beyond the first, by cause', ['cause']);
     this.forwarded = counter(
       'forwarded_total',
-      'Requests handed to the data plane that owns their revision',
+      'Requests forwarded to the data plane that owns their revision',
       [],
     );
-    this.brokenResponses = counter('broken_responses_total', 'Responses whose sandbox failed midway', []);
-    this.demands = counter('demand_messages_total', 'Demand messages sent, repeats included', []);
-    this.lookups = counter('lookups_total', 'Names and addresses asked of the leader, by answer', ['answer']);
-    this.pulls = counter('pulls_total', 'Snapshots pulled', ['stream']);
-    this.malformed = counter(
-      'malformed_messages_total',
-      'Bus messages dropped because nobody can read them',
-      ['kind'],
+    this.brokenResponses = counter(
+      'broken_responses_total',
+      'Responses cut off because their sandbox failed',
+      [],
     );
-    this.fenced = counter('fenced_messages_total', 'Bus messages refused because of a lower fence', []);
-    this.withdrawals = counter('withdrawals_total', 'Endpoints taken out on a leader’s word', []);
+    this.demands = counter('demand_messages_total', 'Demand messages sent, including retries', []);
+    this.lookups = counter('lookups_total', 'Lookups of functions and revisions at the leader, by result', [
+      'answer',
+    ]);
+    this.pulls = counter('pulls_total', 'Snapshots pulled from the leader, by stream', ['stream']);
+    this.malformed = counter('malformed_messages_total', 'Malformed bus messages dropped, by kind', ['kind']);
+    this.fenced = counter(
+      'fenced_messages_total',
+      'Bus messages rejected because they came from a former leader',
+      [],
+    );
+    this.withdrawals = counter('withdrawals_total', 'Endpoints withdrawn by a leader', []);
     this.#gauges(sources, registers);
   }
 
@@ -88,16 +106,16 @@ export class DataPlaneMetrics {
     gauge('in_flight', 'Requests in flight', () => sources.inFlight());
     gauge('queued', 'Requests waiting for a slot', () => sources.queued());
     gauge('endpoints', 'Endpoints in the table', () => sources.endpoints());
-    gauge('endpoints_unconfirmed', 'Endpoints that the present leader has not confirmed', () =>
+    gauge('endpoints_unconfirmed', 'Endpoints that the current leader has not confirmed', () =>
       sources.unconfirmed(),
     );
-    gauge('functions', 'Functions known', () => sources.functions());
-    gauge('functions_unfollowed', 'Functions whose newest routes are not followed yet', () =>
+    gauge('functions', 'Functions in the table', () => sources.functions());
+    gauge('functions_unfollowed', 'Functions whose newest routes are not in use yet', () =>
       sources.unfollowed(),
     );
     gauge('endpoint_seq', 'Last endpoint batch applied', () => sources.endpointSeq());
-    gauge('spec_index', 'Specifications applied up to this index', () => sources.specIndex());
+    gauge('spec_index', 'Log index of the last function change applied', () => sources.specIndex());
     gauge('term', 'Highest term seen', () => sources.term());
-    gauge('synced', '1 once the tables have been filled', () => (sources.synced() ? 1 : 0));
+    gauge('synced', '1 once the function and endpoint tables are loaded', () => (sources.synced() ? 1 : 0));
   }
 }

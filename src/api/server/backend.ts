@@ -1,4 +1,5 @@
 /** The interface between the API and the control-plane role of its replica. Errors are BatonErrors. */
+import type { Registry } from 'prom-client';
 import type { Digest, FunctionName, ReplicaId, SandboxId, WorkerId } from '../../lib/ids.ts';
 import type { EventKind } from '../../core/leader/event-kinds.ts';
 import type { Leader } from '../../core/leader/leader.ts';
@@ -76,18 +77,6 @@ export interface TermView extends ReconstructionView {
   readonly cause: string;
   /** From that moment until the leader could act. */
   readonly electionMs: number | undefined;
-}
-
-export interface Metric {
-  readonly name: string;
-  readonly type: 'counter' | 'gauge';
-  readonly help: string;
-  readonly samples: readonly MetricSample[];
-}
-
-export interface MetricSample {
-  readonly labels: Readonly<Record<string, string>>;
-  readonly value: number;
 }
 
 export interface LogCursors {
@@ -213,5 +202,5 @@ export interface ControlPlaneBackend {
   replicateArtifact(digest: Digest, sourceHttp: string): Promise<void>;
 
   /** For /metrics. */
-  metrics(): readonly Metric[];
+  metrics(): Registry;
 }

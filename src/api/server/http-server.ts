@@ -117,7 +117,7 @@ export class HttpServer {
     const secret = demandApi(request.headers.authorization, tokens, this.#backend.tokens);
     if (secret !== undefined) await this.#service.identify(secret);
     if (isRead && path === '/metrics')
-      return sendText(response, 200, renderMetrics(this.#backend.metrics()), METRICS_CONTENT_TYPE);
+      return sendText(response, 200, await renderMetrics(this.#backend.metrics()), METRICS_CONTENT_TYPE);
     if (isRead && path === '/openapi.json')
       return sendJson(response, 200, openApiDocument(this.#options.version, tokens.api !== undefined));
     const later = laterFeature(path);

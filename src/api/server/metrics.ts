@@ -1,42 +1,21 @@
-/** A replica's metrics, with those of its process, in the text format of Prometheus (version 0.0.4). */
-import type { Metric } from './backend.ts';
+/** The response to a replica's `GET /metrics`. */
+import { Counter, Gauge, Registry } from 'prom-client';
 
-export const METRICS_CONTENT_TYPE = 'text/plain; version=0.0.4; charset=utf-8';
+export const METRICS_CONTENT_TYPE: string = Registry.PROMETHEUS_CONTENT_TYPE;
 
-export function renderMetrics(metrics: readonly Metric[]): string {
-  const lines: string[] = [];
-  for (const { name, type, help, samples } of [...metrics, ...processMetrics()]) {
-    lines.push(`# HELP ${name} ${help}`, `# TYPE ${name} ${type}`);
-    for (const { labels, value } of samples) lines.push(`${name}${labelText(labels)} ${value}`);
-  }
-  return `${lines.join('\n')}\n`;
+/** The replica's series and those of its process, in Prometheus' text format. */
+export function renderMetrics(replica: Registry): Promise<string> {
+  return Registry.merge([replica, processMetrics()]).metrics();
 }
 
-/** The usual process metrics of Prometheus clients. */
-export function processMetrics(): Metric[] {
-  const { rss } = process.memoryUsage();
+/** Not prom-client's default metrics: their timer and garbage collection observer would run beside the control loop between scrapes. */
+function processMetrics(): Registry {
+  const registry = new Registry();
+  const registers = [registry];
   const { user, system } = process.cpuUsage();
-  return [
-    {
-      name: 'process_resident_memory_bytes',
-      type: 'gauge',
-      help: 'Resident memory',
-      samples: [{ labels: {}, value: rss }],
-    },
-    {
-      name: 'process_cpu_seconds_total',
-      type: 'counter',
-      help: 'Processor time, user and system',
-      samples: [{ labels: {}, value: (user + system) / 1e6 }],
-    },
-  ];
-}
-
-function labelText(labels: Metric['samples'][number]['labels']): string {
-  const pairs = Object.entries(labels).map(([name, value]) => `${name}="${escaped(value)}"`);
-  return pairs.length === 0 ? '' : `{${pairs.join(',')}}`;
-}
-
-function escaped(value: string): string {
-  return value.replaceAll('\\', '\\\\').replaceAll('"', '\\"').replaceAll('\n', '\\n');
+  const memory = new Gauge({ name: 'process_resident_memory_bytes', help: 'Resident memory', registers });
+  const cpu = new Counter({ name: 'process_cpu_seconds_total', help: 'User and system CPU time', registers });
+  memory.set(process.memoryUsage.rss());
+  cpu.inc((user + system) / 1e6);
+  return registry;
 }

@@ -1,6 +1,6 @@
 /** One data plane as a process. */
 import { join } from 'node:path';
-import { collectDefaultMetrics, Registry } from 'prom-client';
+import { Registry } from 'prom-client';
 import { SocketFront } from '../../proxy/server/front.ts';
 import { Certificates } from '../../proxy/server/tls.ts';
 import { SocketUpstream } from '../../proxy/client/upstream.ts';
@@ -12,6 +12,7 @@ import { withinRanges } from '../../config/address-range.ts';
 import { loadDataPlaneFile } from '../../config/data-plane.ts';
 import { DATA_PLANE_DEFAULTS } from '../../data-plane/config.ts';
 import { DataPlane } from '../../data-plane/data-plane.ts';
+import { collectProcessMetrics } from '../../data-plane/metrics.ts';
 import { limits } from '../../lib/limits.ts';
 import { beginProcess } from './lifecycle.ts';
 import { identityOf, warnOfPlain } from './tls.ts';
@@ -33,7 +34,7 @@ export async function runDataPlane(path: string): Promise<void> {
   const certificates = tls.length === 0 ? undefined : new Certificates(tls, logger);
   if (certificates === undefined) warnOfPlain({ caller: file.caller.host }, 'caller.tls', logger);
   const registry = new Registry();
-  collectDefaultMetrics({ register: registry });
+  collectProcessMetrics(registry);
   const dataPlane = new DataPlane(
     {
       ...DATA_PLANE_DEFAULTS,

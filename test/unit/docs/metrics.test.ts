@@ -1,9 +1,9 @@
 /** docs/reference/metrics.md against what processes export. */
 import { Registry } from 'prom-client';
 import { describe, expect, it } from 'vitest';
-import { processMetrics } from '../../../src/api/server/metrics.ts';
+import { renderMetrics } from '../../../src/api/server/metrics.ts';
 import { replicaMetrics, type ReplicaFigures } from '../../../src/control-plane/metrics.ts';
-import { DataPlaneMetrics } from '../../../src/data-plane/metrics.ts';
+import { collectProcessMetrics, DataPlaneMetrics } from '../../../src/data-plane/metrics.ts';
 import { tableRows } from './tables.ts';
 
 interface Exported {
@@ -48,20 +48,27 @@ const FIGURES: ReplicaFigures = {
   },
 };
 
+/** The metrics in a response to `GET /metrics`, each with the label of its first sample. */
+function parse(text: string): Exported[] {
+  return [...text.matchAll(/^# TYPE (\S+) (\S+)\n\1(?:\{(\w+)=)?/gm)].map(
+    ([, name = '', type = '', labels = '']) => ({ name, type, labels }),
+  );
+}
+
 describe('docs/reference/metrics.md', () => {
-  it('lists what a replica that leads exports, with type and labels', () => {
-    const exported = [...replicaMetrics(FIGURES), ...processMetrics()].map(({ name, type, samples }) => ({
-      name,
-      type,
-      labels: Object.keys(samples[0]?.labels ?? {}).join(', '),
-    }));
+  it('lists what a replica that leads exports, with type and labels', async () => {
+    const exported = parse(await renderMetrics(replicaMetrics(FIGURES)));
     expect(inOrder(documented.filter(({ name }) => !name.startsWith('baton_data_plane_')))).toEqual(
       inOrder(exported),
     );
   });
 
   it('says of which of them only a leader has', () => {
-    const all = new Set(replicaMetrics({ ...FIGURES, leader: undefined }).map(({ name }) => name));
+    const all = new Set(
+      replicaMetrics({ ...FIGURES, leader: undefined })
+        .getMetricsAsArray()
+        .map(({ name }) => name),
+    );
     const rows = tableRows('docs/reference/metrics.md', 'Metric').filter(({ Metric = '' }) =>
       /^baton_(?!data_plane_)/.test(Metric),
     );
@@ -95,8 +102,41 @@ describe('docs/reference/metrics.md', () => {
     );
   });
 
+  it('lists every series that breaks the naming rule for counters as kept for compatibility, and so does its help text', () => {
+    const process = new Registry();
+    collectProcessMetrics(process);
+    const all = [...replicaMetrics(FIGURES).getMetricsAsArray(), ...process.getMetricsAsArray()];
+    const misnamed = all.filter(({ name, type }) => name.endsWith('_total') !== (String(type) === 'counter'));
+    const kept = tableRows('docs/reference/metrics.md', 'Old name');
+    expect(Object.fromEntries(misnamed.map(({ name, help }) => [name, help]))).toEqual(
+      Object.fromEntries(kept.map((row) => [row['Old name'], `Kept for compatibility; use ${row['Use']}`])),
+    );
+  });
+
   it('says of each what it means', () => {
     for (const row of tableRows('docs/reference/metrics.md', 'Metric'))
       expect(row['Meaning'], row['Metric']).not.toBe('');
+  });
+});
+
+describe('the metrics of a replica', () => {
+  it('have the same values under the old and the new name of a counter', async () => {
+    const dropped = new Map([
+      ['heartbeat', 50],
+      ['a "quoted"\nkind', 2],
+    ]);
+    const lines = (await renderMetrics(replicaMetrics({ ...FIGURES, refusedWork: 7, dropped }))).split('\n');
+    for (const suffix of ['', '_total']) {
+      expect(lines).toContain(`baton_loop_refused_work${suffix} 7`);
+      expect(lines).toContain(`baton_dropped_messages${suffix}{kind="heartbeat"} 50`);
+      expect(lines).toContain(`baton_dropped_messages${suffix}{kind="a \\"quoted\\"\\nkind"} 2`);
+    }
+  });
+
+  it('include series whose value is zero', async () => {
+    const lines = (await renderMetrics(replicaMetrics(FIGURES))).split('\n');
+    expect(lines).toContain('baton_raft_refused_messages_total 0');
+    expect(lines).toContain('baton_reconstruction_phase{phase="announced"} 0');
+    expect(lines).toContain('baton_reconstruction_phase{phase="reconciled"} 1');
   });
 });
