@@ -55,6 +55,13 @@ module.exports = {
       [core, lib, wire, ports, tls, imageName],
       'it sees the control plane through its backend',
     ),
+    {
+      name: 'api-client-imports-no-server',
+      comment: 'the command line loads the client and the records of the calls; backend.ts has only types',
+      severity: 'error',
+      from: { path: `${api}(client|calls|resources)/` },
+      to: { path: `${api}server/`, pathNot: `${api}server/backend` },
+    },
     rule('adapters-implement-ports', adapters, [core, lib, wire, ports, tls], 'and know no role'),
     rule('proxy-implements-ports', proxy, [core, lib, ports, tls], 'it speaks HTTP and knows no role'),
     rule('runtime-imports-no-worker', runtime, [lib], 'it runs inside sandboxes, beside user code'),

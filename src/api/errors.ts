@@ -54,7 +54,7 @@ export function errorBody(error: unknown): ErrorBody {
       code: 'internal',
       message: 'internal error',
       fields: {},
-      hint: 'the replica’s log has the details',
+      hint: 'see the replica’s log for details',
     };
   }
   const { code, message, fields, hint } = error;
@@ -100,7 +100,7 @@ export function fromGrpc(error: ServiceError): BatonError {
     });
   }
   if (error.code === status.DEADLINE_EXCEEDED)
-    return new BatonError('timeout', 'no answer in time', { cause: error });
+    return new BatonError('timeout', 'the call timed out', { cause: error });
   if (error.code === status.CANCELLED) return new BatonError('canceled', 'the call was canceled');
   if (error.code === status.UNIMPLEMENTED)
     return new BatonError('unsupported', error.details, { cause: error });
@@ -108,7 +108,9 @@ export function fromGrpc(error: ServiceError): BatonError {
 }
 
 export function unknownFunction(name: string): BatonError {
-  return new BatonError('not-found', `no function ${name}`, { hint: 'baton get functions lists them' });
+  return new BatonError('not-found', `no function ${name}`, {
+    hint: 'run baton get functions to list the functions',
+  });
 }
 
 export function unauthorized(): BatonError {

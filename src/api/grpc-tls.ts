@@ -81,7 +81,7 @@ export async function tlsProblemAt(
     !/^ERR_SSL_(WRONG_VERSION|PACKET_LENGTH)/.test((failure as NodeJS.ErrnoException | undefined)?.code ?? '')
   )
     return undefined;
-  return new BatonError('unavailable', `${address} does not speak TLS`, {
+  return new BatonError('unavailable', `${address} does not use TLS`, {
     hint: 'omit --certs and BATON_CERTS',
   });
 }

@@ -82,11 +82,11 @@ it('that fails leaves the earlier file and nothing else', async () => {
 
 const later = Buffer.from('baton backup 2\n');
 it.each<[string, (bytes: Buffer) => Uint8Array, string]>([
-  ['cut short', (bytes) => bytes.subarray(0, -100), 'is damaged or cut short'],
+  ['cut short', (bytes) => bytes.subarray(0, -100), 'is damaged or truncated'],
   [
     'changed in one bit',
     (bytes) => bytes.fill(bytes.readUInt8(1e6) ^ 1, 1e6, 1e6 + 1),
-    'is damaged or cut short',
+    'is damaged or truncated',
   ],
   ['empty', () => Buffer.alloc(0), 'is not a backup'],
   [

@@ -79,7 +79,8 @@ export const transferLeadership: Call<'transferLeadership'> = {
   async handle({ to }, context) {
     const { backend, by } = context;
     const reply = await backend.transferLeadership(to === '' ? '' : replicaId(to, 'to'));
-    if (reply.leader === backend.self.id) backend.addEvent('transferred', reply.leader, 'asked to lead', by);
+    if (reply.leader === backend.self.id)
+      backend.addEvent('transferred', reply.leader, 'leadership transferred on request', by);
     await recordAtSuccessor(context);
     return reply;
   },

@@ -116,11 +116,7 @@ export const putFunction: Call<'putFunction'> = {
       throw invalidField('function', 'missing', 'send a function document (docs/reference/function-keys.md)');
     const { origin = '' } = request;
     if (origin.length > limits.originChars)
-      throw invalidField(
-        'origin',
-        `longer than ${limits.originChars} characters`,
-        'shorten it, or leave it out',
-      );
+      throw invalidField('origin', `longer than ${limits.originChars} characters`, 'shorten it, or omit it');
     const { name, spec, traffic, tag } = parseFunctionDocument(
       documentFromWire(request.function),
       'function.',

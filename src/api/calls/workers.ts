@@ -60,7 +60,7 @@ export const drainWorker: Call<'drainWorker'> = {
   ],
   async handle({ worker }, { backend, by }) {
     const drain = await backend.drain(workerId(worker));
-    backend.addEvent('cordon', worker, 'cordoned, to be drained', by);
+    backend.addEvent('cordon', worker, 'cordoned for draining', by);
     return shownTo(by, drain);
   },
 };

@@ -80,7 +80,7 @@ export class ApiClient {
     if (/[^ -~]/.test(token ?? ''))
       throw new BatonError('invalid-argument', 'token: has a character that is not printable ASCII', {
         fields: { path: 'token' },
-        hint: 'remove line ends and byte order marks from --token or BATON_TOKEN',
+        hint: 'remove line breaks and byte order marks from --token or BATON_TOKEN',
       });
     this.#identity = identity;
     this.#channels = options.servers.map(
@@ -182,7 +182,7 @@ export class ApiClient {
         if (isRetry && (isBatonError(error, 'no-leader') || isBatonError(error, 'unavailable')))
           throw new BatonError('outcome-unknown', 'the change may still take effect', {
             fields: error.fields,
-            hint: 'look at the result when a replica leads again; baton status shows which are missing',
+            hint: 'check the result once the cluster has a leader; baton status shows the missing replicas',
             cause: error,
           });
         const isLate = performance.now() + RETRY_MS >= deadline;
@@ -290,7 +290,7 @@ export class ApiClient {
 
   #unavailable(cause: unknown): BatonError {
     const addresses = this.#channels.map(({ address }) => address);
-    return new BatonError('unavailable', `no replica answers at ${addresses.join(', ')}`, {
+    return new BatonError('unavailable', `no replica responds at ${addresses.join(', ')}`, {
       fields: { missing: addresses },
       hint: 'is the cluster running? baton up starts a local cluster; baton start starts single processes',
       cause,

@@ -143,7 +143,7 @@ function addEntry({ tokens, functions }: BackupContents, content: Extent, path: 
 async function demandIntact(whole: Extent, path: string, onRead: (bytes: number) => void): Promise<void> {
   if (whole.subarray(0, MAGIC.length).toString() !== MAGIC)
     throw new BatonError('damaged', `${path} is not a backup`, {
-      hint: 'name a file that baton backup wrote',
+      hint: 'pass a file that baton backup created',
     });
   const end = Math.max(0, whole.length - SHA_BYTES);
   const hash = createHash('sha256');
@@ -156,7 +156,7 @@ async function demandIntact(whole: Extent, path: string, onRead: (bytes: number)
 }
 
 function damaged(path: string): BatonError {
-  return new BatonError('damaged', `${path} is damaged or cut short: it fails its checksum`, {
+  return new BatonError('damaged', `${path} is damaged or truncated: checksum mismatch`, {
     hint: 'use another copy or another backup',
   });
 }

@@ -190,7 +190,7 @@ function withImage(document: unknown, where: string): unknown {
   if (name?.digest === undefined)
     throw invalidField(
       `${where}image`,
-      name === undefined ? `${JSON.stringify(image.slice(0, 80))} is not an image's name` : 'has no digest',
+      name === undefined ? `${JSON.stringify(image.slice(0, 80))} is not an image name` : 'has no digest',
       'write REPOSITORY@sha256:DIGEST; baton deploy and baton apply find the digest of a tag',
     );
   const { repository, digest } = name;
@@ -204,7 +204,7 @@ export function refuseLater(document: object, where: string): void {
     if (feature === undefined) continue;
     throw new BatonError('unsupported', `${where}${key}: ${feature} are not supported yet`, {
       fields: { path: `${where}${key}` },
-      hint: 'leave the key out',
+      hint: 'omit the key',
     });
   }
 }
@@ -228,7 +228,7 @@ function problemOf(parsed: Parsed): Problem | undefined {
   if (runtime === 'javascript' && entry === '')
     return [
       'entry',
-      'a javascript function needs the module to load',
+      'a javascript function needs an entry module',
       'name a file of the artifact, such as index.mjs',
     ];
   if (entry.startsWith('/') || entry.split('/').includes('..'))
@@ -238,17 +238,17 @@ function problemOf(parsed: Parsed): Problem | undefined {
   if (image !== undefined && (runtime !== 'image' || !image.endsWith(`:${parsed.artifact}`)))
     return [
       'image',
-      `does not go with this ${runtime === 'image' ? 'artifact' : 'runtime'}`,
-      'leave that out',
+      `conflicts with this ${runtime === 'image' ? 'artifact' : 'runtime'}`,
+      `omit the ${runtime === 'image' ? 'artifact' : 'runtime'}`,
     ];
   if (runtime === 'javascript' && parsed.ready !== undefined)
     return [
       'ready',
       'a javascript function is ready when its module is loaded',
-      'leave it out, and await in the module what has to be there first',
+      'omit it, and use top-level await for initialization',
     ];
   if (max > 0 && max < min)
-    return ['max', `${max} is below min ${min}`, 'raise max, lower min, or omit max (0: no bound)'];
+    return ['max', `${max} is below min ${min}`, 'raise max, lower min, or omit max (0: no limit)'];
   if (env.length > limits.envVars)
     return ['env', `more than ${limits.envVars} variables`, 'pass a file in the artifact'];
   if (env.reduce((sum, { name: key, value }) => sum + key.length + 3 * value.length, 0) > limits.envBytes)

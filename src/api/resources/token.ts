@@ -9,7 +9,7 @@ import { isSecret } from './token-secret.ts';
 /** @throws BatonError `invalid-argument` */
 export function parseToken(asked: Pick<api.Token, 'name' | 'role' | 'prefix'>): Caller {
   const { prefix } = asked;
-  const name = storedName(asked.name, 'take another name');
+  const name = storedName(asked.name, 'use another name');
   const role = ROLES.find((one) => one === asked.role);
   if (role === undefined)
     throw invalidField(
@@ -20,14 +20,15 @@ export function parseToken(asked: Pick<api.Token, 'name' | 'role' | 'prefix'>): 
   if (!isLabel(prefix) && !isLabel(`${prefix}a`))
     throw invalidField(
       'prefix',
-      `no function's name begins with ${JSON.stringify(prefix.slice(0, 80))}`,
+      `no function name can begin with ${JSON.stringify(prefix.slice(0, 80))}`,
       'use a-z, 0-9 and "-", without a wildcard, such as shop-',
     );
   return { name, role, prefix };
 }
 
 export function storedName(text: string, hint: string): string {
-  if (text === ROOT.name) throw invalidField('name', `${text} is the token of the configuration`, hint);
+  if (text === ROOT.name)
+    throw invalidField('name', `${text} is reserved for the token in the configuration`, hint);
   if (isSecret(text)) throw invalidField('name', 'this is a secret', 'give the name of the token');
   return tokenName(text);
 }

@@ -46,7 +46,7 @@ function canonicalMap(written: Entries, keys: Readonly<Record<string, KeySchema>
       Object.keys(value).every((inner) => before[inner] === undefined)
     )
       document[key] = { ...before, ...value };
-    else throw invalidField(path, 'given twice, in two forms', 'leave one of them out');
+    else throw invalidField(path, 'given twice, in two forms', 'remove one of them');
   };
   for (const [key, value] of Object.entries(written)) {
     if (value === undefined) continue;
@@ -101,7 +101,7 @@ function numberOf(text: string, key: string, path: string): number {
   const amount = read(plain);
   if (amount !== undefined) return amount;
   const what = plain === '' ? 'empty' : `${JSON.stringify(text.slice(0, 80))} is not ${example.what}`;
-  throw invalidField(path, what, `write ${example.text}, or leave the key out`);
+  throw invalidField(path, what, `write ${example.text}, or omit the key`);
 }
 
 interface Unit {
@@ -113,7 +113,10 @@ const PERCENT = /^(\d+(?:\.\d+)?)\s*%$/;
 
 function unitOf(key: string): Unit {
   if (key.endsWith('Ms'))
-    return { read: millisecondsOf, example: { what: 'a time', text: 'a number of milliseconds, 30s or 5m' } };
+    return {
+      read: millisecondsOf,
+      example: { what: 'a duration', text: 'a number of milliseconds, 30s or 5m' },
+    };
   if (key.endsWith('MiB'))
     return { read: mebibytesOf, example: { what: 'a size', text: 'a number of MiB, 128Mi or 1Gi' } };
   if (key === 'cpuMillis')
@@ -146,7 +149,7 @@ function quantityOf(value: unknown, key: string, path: string): number {
     throw invalidField(
       path,
       text === '' ? 'empty' : `${JSON.stringify(text.slice(0, 80))} is not ${example.what}`,
-      isTime ? 'write one like 500ms, 30s or 5m' : 'write one like 128Mi or 1Gi',
+      isTime ? 'write a duration such as 500ms, 30s or 5m' : 'write a size such as 128Mi or 1Gi',
     );
   const mebibytes = Number(text) / BYTES_PER_MIB;
   const meant = isTime ? [`${text}s`, `${text}ms`] : [`${text}Mi`, `${text}Gi`];
@@ -163,11 +166,11 @@ function textOf(value: unknown, path: string): unknown {
   if (typeof value === 'number')
     throw invalidField(
       path,
-      `${value} may have been written differently`,
+      `${value} may lose digits as a number`,
       `write it in quotes, such as "${value}"`,
     );
   if (value === null)
-    throw invalidField(path, 'null is not text', 'write "" for an empty one, "null" for the word');
+    throw invalidField(path, 'null is not text', 'write "" for an empty string, or "null" for the word');
   if (typeof value === 'object') throw invalidField(path, 'not text', 'write it in quotes');
   return value;
 }
@@ -186,13 +189,13 @@ function wordsOf(value: unknown, path: string): unknown {
 function textsOf(value: unknown, path: string): unknown {
   const pairs = Array.isArray(value) ? value.map((item: unknown) => pairOf(item, path)) : value;
   if (!Array.isArray(pairs) && !isMap(pairs))
-    throw invalidField(path, 'not a map', 'write KEY: value, one a line and indented');
+    throw invalidField(path, 'not a map', 'write KEY: value, one per line and indented');
   const entries: readonly (readonly [string, unknown])[] = Array.isArray(pairs)
     ? (pairs as readonly [string, unknown][])
     : Object.entries(pairs);
   const texts = new Map<string, unknown>();
   for (const [key, text] of entries) {
-    if (texts.has(key)) throw invalidField(`${path}.${key}`, 'given twice', 'leave one of them out');
+    if (texts.has(key)) throw invalidField(`${path}.${key}`, 'given twice', 'remove one of them');
     texts.set(key, textOf(text, `${path}.${key}`));
   }
   return Object.fromEntries(texts);
@@ -206,7 +209,7 @@ function pairOf(item: unknown, path: string): readonly [string, unknown] {
   const { name, value, ...others } = isMap(item) ? item : {};
   if (typeof name === 'string' && value !== undefined && Object.keys(others).length === 0)
     return [name, value];
-  throw invalidField(path, 'not a map', 'write KEY: value, one a line and indented');
+  throw invalidField(path, 'not a map', 'write KEY: value, one per line and indented');
 }
 
 /** A key without a value. */

@@ -55,7 +55,7 @@ const LOOPBACK_HOST = /^(localhost|127(\.\d{1,3}){3}|\[::1\])(:\d+)?$/i;
 /** @throws BatonError `unauthorized` */
 export function demandLoopbackHost(host: string | undefined, tokens: AccessTokens): void {
   if (tokens.api !== undefined || LOOPBACK_HOST.test(host ?? '')) return;
-  throw new BatonError('unauthorized', 'without a token the API answers only to loopback names', {
-    hint: 'call it by 127.0.0.1 or localhost, or set tokens.api in its configuration',
+  throw new BatonError('unauthorized', 'without a token, the API accepts only loopback host names', {
+    hint: 'use 127.0.0.1 or localhost, or set tokens.api in the replica’s configuration',
   });
 }

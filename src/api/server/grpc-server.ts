@@ -78,7 +78,7 @@ export class GrpcServer {
     return this.#bind(address).catch((cause: unknown) => {
       throw new BatonError('io', `cannot listen on ${address} for gRPC`, {
         fields: { path: 'grpc.port' },
-        hint: 'is the port taken? set another grpc.port',
+        hint: 'the port may be in use; change grpc.port',
         cause,
       });
     });

@@ -66,7 +66,7 @@ export class HttpServer {
         reject(
           new BatonError('io', `cannot listen on ${host}:${port} for HTTP`, {
             fields: { path: 'http.port' },
-            hint: 'is the port taken? set another http.port',
+            hint: 'the port may be in use; change http.port',
             cause,
           }),
         );
@@ -123,7 +123,7 @@ export class HttpServer {
     const later = laterFeature(path);
     if (later !== undefined)
       throw new BatonError('unsupported', `${later}: not supported yet`, {
-        hint: '/openapi.json lists what is',
+        hint: '/openapi.json lists the available routes',
       });
     const match = matchRoute(request.method ?? '', path);
     switch (match.kind) {
@@ -133,7 +133,7 @@ export class HttpServer {
         return wrongMethod(call, match.allowed);
       case 'none':
         throw new BatonError('not-found', `no such path: ${path.slice(0, 200)}`, {
-          hint: '/openapi.json lists what there is',
+          hint: '/openapi.json lists the available routes',
         });
       default:
         return match satisfies never;

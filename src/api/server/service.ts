@@ -150,7 +150,7 @@ export class ApiService {
         isBatonError(error, code),
       );
       if (!isLost || !isDenied || forwarded || callOf<UnaryMethod>(method).mutates !== true) throw error;
-      throw new BatonError('outcome-unknown', 'the leader was lost before it answered', {
+      throw new BatonError('outcome-unknown', 'the leader was lost before it responded', {
         hint: 'try again with the same request id',
         cause: error,
       });
@@ -177,7 +177,7 @@ export class ApiService {
       const leader = this.#backend.leader();
       if (leader.kind === 'self' && mutates !== true) return runAsLeader();
       if (leader.kind !== 'self' && forwarded)
-        throw new BatonError('not-leader', `replica ${this.#backend.self.id} does not lead`);
+        throw new BatonError('not-leader', `replica ${this.#backend.self.id} is not the leader`);
       if (leader.kind !== 'none') {
         try {
           return leader.kind === 'self'
@@ -210,7 +210,7 @@ export class ApiService {
       const look = (): void => {
         const leader = this.#backend.leader();
         const isOther = leader.kind === 'self' || (leader.kind === 'other' && leader.member.id !== member.id);
-        if (isOther) reject(new BatonError('disconnected', `replica ${member.id} does not lead any more`));
+        if (isOther) reject(new BatonError('disconnected', `replica ${member.id} is no longer the leader`));
         else timer = this.#clock.after(LOOK_EVERY_MS, look);
       };
       timer = this.#clock.after(LOOK_EVERY_MS, look);
@@ -226,12 +226,16 @@ export class ApiService {
     const { reachable, nonVoters } = this.#backend.raft();
     const missing = this.#backend.members.map(({ id }) => id).filter((id) => !reachable.includes(id));
     const why = [
-      missing.length > 0 ? `not heard lately: ${missing.join(', ')}` : '',
-      nonVoters.length > 0 ? `without a vote until they have caught up: ${nonVoters.join(', ')}` : '',
+      missing.length > 0 ? `unreachable: ${missing.join(', ')}` : '',
+      nonVoters.length > 0 ? `catching up, and not voting yet: ${nonVoters.join(', ')}` : '',
     ].filter((text) => text !== '');
-    return new BatonError('no-leader', `no replica leads${why.length > 0 ? ` (${why.join('; ')})` : ''}`, {
-      fields: { missing, nonVoters },
-      hint: why.length > 0 ? 'start the missing replicas' : 'an election is under way; try again',
-    });
+    return new BatonError(
+      'no-leader',
+      `the cluster has no leader${why.length > 0 ? ` (${why.join('; ')})` : ''}`,
+      {
+        fields: { missing, nonVoters },
+        hint: why.length > 0 ? 'start the missing replicas' : 'an election is in progress; try again',
+      },
+    );
   }
 }

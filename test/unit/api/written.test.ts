@@ -64,23 +64,26 @@ describe('a written document', () => {
     [{ timeout: 30 }, 'timeout: 30 has no unit — write 30s or 30ms'],
     [
       { timeoutMs: 'soon' },
-      'timeoutMs: "soon" is not a time — write a number of milliseconds, 30s or 5m, or leave the key out',
+      'timeoutMs: "soon" is not a duration — write a number of milliseconds, 30s or 5m, or omit the key',
     ],
     [{ memory: 128 }, 'memory: 128 has no unit — write 128Mi or 128Gi'],
     [{ memory: 134_217_728 }, 'memory: 134217728 has no unit — write 128Mi'],
-    [{ memory: '128m' }, 'memory: "128m" is not a size — write one like 128Mi or 1Gi'],
+    [{ memory: '128m' }, 'memory: "128m" is not a size — write a size such as 128Mi or 1Gi'],
     [{ cpu: 500 }, 'cpu: "500" is ambiguous — write 500m or 0.5 for half a CPU'],
-    [{ min: 'few' }, 'min: "few" is not a number — write a number, or leave the key out'],
-    [{ min: '' }, 'min: empty — write a number, or leave the key out'],
-    [{ min: null }, 'min: empty — write a number, or leave the key out'],
-    [{ timeout: null }, 'timeout: empty — write one like 500ms, 30s or 5m'],
-    [{ timeout: '5 parsecs' }, 'timeout: "5 parsecs" is not a time — write one like 500ms, 30s or 5m'],
-    [{ timeout: '1s', timeoutMs: 1 }, 'timeoutMs: given twice, in two forms — leave one of them out'],
-    [{ env: { V: 1.1 } }, 'env.V: 1.1 may have been written differently — write it in quotes, such as "1.1"'],
-    [{ env: { V: null } }, 'env.V: null is not text — write "" for an empty one, "null" for the word'],
-    [{ env: ['V=1', 'V=2'] }, 'env.V: given twice — leave one of them out'],
+    [{ min: 'few' }, 'min: "few" is not a number — write a number, or omit the key'],
+    [{ min: '' }, 'min: empty — write a number, or omit the key'],
+    [{ min: null }, 'min: empty — write a number, or omit the key'],
+    [{ timeout: null }, 'timeout: empty — write a duration such as 500ms, 30s or 5m'],
+    [
+      { timeout: '5 parsecs' },
+      'timeout: "5 parsecs" is not a duration — write a duration such as 500ms, 30s or 5m',
+    ],
+    [{ timeout: '1s', timeoutMs: 1 }, 'timeoutMs: given twice, in two forms — remove one of them'],
+    [{ env: { V: 1.1 } }, 'env.V: 1.1 may lose digits as a number — write it in quotes, such as "1.1"'],
+    [{ env: { V: null } }, 'env.V: null is not text — write "" for an empty string, or "null" for the word'],
+    [{ env: ['V=1', 'V=2'] }, 'env.V: given twice — remove one of them'],
     [{ env: { V: { x: 1 } } }, 'env.V: not text — write it in quotes'],
-    [{ env: 'A' }, 'env: not a map — write KEY: value, one a line and indented'],
+    [{ env: 'A' }, 'env: not a map — write KEY: value, one per line and indented'],
   ])('%j is refused: %s', (written, message) => {
     expect(explained(written)).toBe(message);
   });
@@ -116,7 +119,7 @@ describe('a written document', () => {
   });
 
   it('of a planned feature is refused by that name', () => {
-    expect(explained({ quota: '1' })).toBe('quota: quotas are not supported yet — leave the key out');
+    expect(explained({ quota: '1' })).toBe('quota: quotas are not supported yet — omit the key');
   });
 
   it('is sent in its canonical form', () => {

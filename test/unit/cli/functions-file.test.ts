@@ -123,7 +123,7 @@ functions:
     ],
     [
       'name: a\npath: hello.js\nenv: { A: null }',
-      'document 1: env.A: null is not text — write "" for an empty one, "null" for the word',
+      'document 1: env.A: null is not text — write "" for an empty string, or "null" for the word',
     ],
     ['// exported\n{"name":"a"}', 'line 1: a JavaScript comment — start it with #, or remove it'],
   ])('with a mistake is refused in one line: %j', async (text, message) => {

@@ -47,17 +47,17 @@ export interface Replica {
   readonly commitIndex: number;
   readonly stateHash: string;
   readonly leader: string;
-  /** False: it has no vote until it has caught up (an empty or damaged directory). */
+  /** False while the replica catches up after starting with an empty or damaged data directory. */
   readonly voter: boolean;
   readonly grpc: string;
   readonly http: string;
-  /** Members that this replica heard lately, itself included. */
+  /** Members that this replica has had recent contact with, itself included. */
   readonly reachable: readonly string[];
   readonly version: string;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
-/** Of the revisions with traffic, together. */
+/** Sandbox counts, summed over the revisions with traffic. */
 export interface FunctionScale {
   readonly name: string;
   readonly ready: number;
@@ -67,24 +67,24 @@ export interface FunctionScale {
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
-/** How far the leader has come since its term began, its no-op applied. Times that are missing: not yet, or never. */
+/** The leader's progress in rebuilding its state. Times count from the start of its term, and are absent until the step is reached. */
 export interface Reconstruction {
-  /** announced: no worker is known yet; known-workers: some are, and are waited for; reconciled. */
+  /** announced: no worker is known yet; known-workers: the leader waits for their reports; reconciled: done. */
   readonly phase: string;
-  /** Heard in this term, or named by a data plane. */
+  /** Workers that sent a message in this term, or that a data plane listed. */
   readonly knownWorkers: number;
-  /** Those that have said in this term all that they run. */
+  /** Workers that have reported all their sandboxes in this term. */
   readonly reportedWorkers: number;
   readonly reconciledMs?: number | undefined;
   readonly firstWorkerMs?:
     | number
     | undefined;
-  /** All that were known before it was reconciled had reported. */
+  /** Time until every worker that was known before reconciliation had reported. */
   readonly allReportedMs?: number | undefined;
   readonly ageMs: number;
   /** advisory or probe: how the loss of the previous leader was detected; timeout: by its silence; transfer: leadership was handed over. */
   readonly cause: string;
-  /** From that news until it could act. */
+  /** Time from that detection until the new leader could act. */
   readonly electionMs?: number | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
@@ -145,16 +145,16 @@ export interface FunctionDocument {
   readonly loadBalancing?: string | undefined;
   readonly placement?: string | undefined;
   readonly selector: { [key: string]: string };
-  /** Of a deployment only: percentage of the requests that this version gets; the other revisions share the rest as before. */
+  /** Only in deployments: percentage of the requests that this revision gets; the other revisions share the rest as before. */
   readonly traffic?:
     | number
     | undefined;
-  /** Of a deployment only: a name under which this version can be called by itself. */
+  /** Only in deployments: a name for calling this revision directly. */
   readonly tag?: string | undefined;
   readonly memoryLimitMib?:
     | number
     | undefined;
-  /** Of a program: a path that answers with 2xx or 3xx once it can serve. */
+  /** For programs: a path that returns 2xx or 3xx once the program is ready. */
   readonly ready?:
     | string
     | undefined;
@@ -201,17 +201,17 @@ export interface PutFunctionReply {
   readonly generation: number;
   readonly specIndex: number;
   readonly urls: readonly string[];
-  /** Data planes that did not follow in time; empty for a new function. */
+  /** Data planes that did not apply the change in time; empty for a new function. */
   readonly laggards: readonly string[];
-  /** Why no trial was run, where one was asked for; empty otherwise. */
+  /** The reason if a requested trial was skipped; empty otherwise. */
   readonly trialSkipped: string;
   /** Number of the revision that has this specification. */
   readonly revision: number;
-  /** The function was like this already. */
+  /** True if the request changed nothing. */
   readonly unchanged: boolean;
-  /** Keys that differ from the revision before, such as env.GREETING. */
+  /** Keys that differ from the previous revision, such as env.GREETING. */
   readonly changes: readonly string[];
-  /** As in Function. */
+  /** Percentages of the requests by revision number. */
   readonly traffic: { [key: number]: number };
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
@@ -229,9 +229,9 @@ export interface RouteFunctionRequest {
   readonly ifGeneration?:
     | number
     | undefined;
-  /** Percentages of the requests by number of the revision. They add up to 100. Empty: as they are. */
+  /** Percentages of the requests by revision number. They add up to 100. Empty: no change. */
   readonly traffic: { [key: number]: number };
-  /** Numbers of revisions by tag; 0 takes the tag away. Other tags stay. */
+  /** Revision numbers by tag; 0 removes the tag. Other tags stay. */
   readonly tags: { [key: string]: number };
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
@@ -265,11 +265,11 @@ export interface RouteFunctionReply {
   readonly uid: number;
   readonly generation: number;
   readonly specIndex: number;
-  /** Data planes that did not follow in time. */
+  /** Data planes that did not apply the change in time. */
   readonly laggards: readonly string[];
-  /** The function was like this already. */
+  /** True if the request changed nothing. */
   readonly unchanged: boolean;
-  /** As in Function. */
+  /** Percentages of the requests by revision number. */
   readonly traffic: { [key: number]: number };
   readonly tags: { [key: string]: number };
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
@@ -309,35 +309,35 @@ export interface GetFunctionRequest {
 export interface FunctionMessage {
   readonly name: string;
   readonly uid: number;
-  /** Rises with every change, of traffic and tags too. */
+  /** Increases with every change, including changes of traffic and tags. */
   readonly generation: number;
   readonly specIndex: number;
-  /** Of the revision with the most traffic, as `reason` and `scale` are. */
+  /** The specification of the revision with the most traffic. `reason`, `scale` and `times` describe the same revision. */
   readonly spec:
     | FunctionDocument
     | undefined;
-  /** Sandboxes of the revisions with traffic, together. */
+  /** Ready sandboxes. Like `starting`, `desired` and `concurrency`, a sum over the revisions with traffic. */
   readonly ready: number;
   readonly starting: number;
   readonly desired: number;
-  /** Requests in flight and queued, likewise. */
+  /** Requests in flight and queued. */
   readonly concurrency: number;
-  /** Why it is at this scale. */
+  /** The reason for the current scale. */
   readonly reason: string;
   readonly urls: readonly string[];
-  /** Of one function alone (GetFunction): the same, piece by piece. */
+  /** The details of `reason`. Absent in lists. */
   readonly scale:
     | ScaleReport
     | undefined;
   /** Number of the revision with the most traffic. */
   readonly revision: number;
-  /** Percentages of the requests by number of the revision. */
+  /** Percentages of the requests by revision number. */
   readonly traffic: { [key: number]: number };
-  /** Numbers of revisions by tag. */
+  /** Revision numbers by tag. */
   readonly tags: { [key: string]: number };
-  /** Of one function alone (GetFunction): all that are kept, by number. */
+  /** The retained revisions, ordered by number. Empty in lists. */
   readonly revisions: readonly Revision[];
-  /** Of one function alone (GetFunction), and of the revision with the most traffic. Missing: it had no request in this term. */
+  /** Absent in lists, and if the revision had no request in this term. */
   readonly times:
     | RequestTimes
     | undefined;
@@ -358,13 +358,13 @@ export interface Function_TagsEntry {
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
-/** As far as data planes have reported them to this leader. */
+/** Latencies that data planes have reported to this leader. */
 export interface RequestTimes {
-  /** From a request's arrival to the head of the answer, where a sandbox was there already. Missing: there was none. */
+  /** From a request's arrival to the response headers, for requests that found a running sandbox. */
   readonly warm:
     | Percentiles
     | undefined;
-  /** From a request's arrival to its dispatch, where it waited for a sandbox to start. */
+  /** From a request's arrival to its dispatch, for requests that waited for a sandbox to start. */
   readonly cold: Percentiles | undefined;
   readonly lastColdStart: ColdStart | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
@@ -373,7 +373,7 @@ export interface RequestTimes {
 export interface Percentiles {
   readonly p50Ms: number;
   readonly p99Ms: number;
-  /** Of about so many requests, the latest. */
+  /** Approximate number of recent requests that the percentiles cover. */
   readonly requests: number;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
@@ -392,60 +392,60 @@ export interface ColdStart_StagesMsEntry {
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
-/** A version of a function: it is never changed. */
+/** An immutable version of a function. */
 export interface Revision {
   readonly number: number;
-  /** Of the function, when it was deployed. */
+  /** The function's generation when the revision was deployed. */
   readonly generation: number;
-  /** 0: not known. */
+  /** Unix time in milliseconds; 0 if unknown. */
   readonly createdMs: number;
-  /** Empty: not known. */
+  /** Where the revision was deployed from; empty if unknown. */
   readonly origin: string;
   /** Percentage of the function's requests. */
   readonly traffic: number;
   readonly tags: readonly string[];
-  /** Keys that differ from the revision before, such as env.GREETING. Empty: there is none before it. */
+  /** Keys that differ from the previous revision, such as env.GREETING. Empty without a previous revision. */
   readonly changes: readonly string[];
   readonly ready: number;
   readonly starting: number;
   readonly desired: number;
   /** Requests in flight and queued. */
   readonly concurrency: number;
-  /** Why it is at this scale. */
+  /** The reason for the current scale. */
   readonly reason: string;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
 export interface ScaleReport {
-  /** Missing: nothing had to be decided in this term. */
+  /** Absent if the autoscaler has made no decision in this term. */
   readonly decision:
     | ScaleDecision
     | undefined;
-  /** A revision begins with so many sandboxes, whatever the load; 0: it has begun. */
+  /** Number of sandboxes that a new revision starts with, regardless of load; 0 once they have started. */
   readonly beginsWith: number;
-  /** What keeps it from the wanted scale, a line each. */
+  /** Reasons why the desired scale is not reached yet. */
   readonly waitingFor: readonly string[];
-  /** Missing: the scale that is wanted has not changed in this term. */
+  /** Absent if the desired scale has not changed in this term. */
   readonly change: ScaleChange | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
 export interface ScaleDecision {
   readonly msAgo: number;
-  /** Which average decided: stable or panic; idle: there was nothing to decide by. */
+  /** The window that decided: stable or panic; idle if there was no load to measure. */
   readonly rule: string;
-  /** Requests at once, over the windows. */
+  /** Average concurrency over the stable window; `panicLoad` is the same for the panic window. */
   readonly stableLoad: number;
   readonly panicLoad: number;
-  /** Requests at once that a sandbox should have. */
+  /** Target concurrency per sandbox. */
   readonly target: number;
   readonly stableWindowMs: number;
-  /** What the load asks for, before any limit. */
+  /** Number of sandboxes that the load needs, before any limit. */
   readonly wanted: number;
   readonly panicLeftMs?:
     | number
     | undefined;
-  /** What decided in the end; missing: the load did. */
+  /** The limit that overrode `wanted`, if any. */
   readonly bound: ScaleBound | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
@@ -499,7 +499,7 @@ export interface Worker {
   readonly allocatedMemoryMib: number;
   readonly heardMsAgo: number;
   readonly labels: { [key: string]: string };
-  /** Held unpacked, as far as it reports them. */
+  /** Number of unpacked artifacts that the worker reports. */
   readonly artifacts: number;
   readonly draining: boolean;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
@@ -530,9 +530,9 @@ export interface Sandbox {
   readonly pid: number;
   readonly state: string;
   readonly address: string;
-  /** Of the function, when its revision was deployed. */
+  /** The function's generation when the revision was deployed. */
   readonly generation: number;
-  /** Number of its revision; 0: there is none any more. */
+  /** Number of its revision; 0 if the revision was deleted. */
   readonly revision: number;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
@@ -566,14 +566,14 @@ export interface ListDataPlanesReply {
 }
 
 export interface ListEventsRequest {
-  /** The cursor of the answer before; zeroes: from the beginning. Without a term, `after` is a seq of the replica that leads now. */
+  /** The cursor of the previous reply; zeroes: from the beginning. Without a term, `after` is a seq of the replica that leads now. */
   readonly after: number;
   readonly afterTerm: number;
   /** Empty: all. docs/reference/events.md lists them. */
   readonly kinds: readonly string[];
-  /** Only what is about this function. */
+  /** Only events about this function. */
   readonly function: string;
-  /** The latest so many; left out: all that are held. */
+  /** Only this many of the latest events; absent: all. */
   readonly limit?: number | undefined;
   readonly pageSize?: number | undefined;
   readonly pageToken?: string | undefined;
@@ -587,19 +587,19 @@ export interface Event {
   readonly kind: string;
   readonly subject: string;
   readonly message: string;
-  /** Empty: it is about no function. */
+  /** Empty if the event is not about a function. */
   readonly function: string;
-  /** Name of the token that asked for this change. Empty: the leader did it by itself. */
+  /** Name of the token that requested the change; empty for the leader's own actions. */
   readonly token: string;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
 export interface ListEventsReply {
   readonly rows: readonly Event[];
-  /** Where the log stood: ask again from here to follow. A term has one leader, and seq orders its events. */
+  /** With `seq`, the end of the event log. Send both in the next request to follow the events. */
   readonly term: number;
   readonly seq: number;
-  /** Some after the cursor of the request are not held any more. */
+  /** True if events after the request's cursor have already been dropped. */
   readonly missed: boolean;
   readonly nextPageToken?: string | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
@@ -629,13 +629,13 @@ export interface GetDrainRequest {
 
 export interface Drain {
   readonly worker: string;
-  /** draining, drained, none (it is not being drained), reconciling (the leader has not heard enough to tell), dead */
+  /** draining, drained, none (it is not being drained), reconciling (the leader is still rebuilding its state), dead */
   readonly phase: string;
-  /** Sandboxes that are still there. Of these: those in whose place others are being started, and those that finish their requests. */
+  /** Remaining sandboxes. Of these, `moving` have a replacement starting, and `finishing` are finishing their requests. */
   readonly left: number;
   readonly moving: number;
   readonly finishing: number;
-  /** What is in the way of the others, a line each; at most eight. */
+  /** Up to eight reasons why the other sandboxes cannot move yet. */
   readonly waiting: readonly string[];
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
@@ -679,15 +679,15 @@ export interface LogLine {
 export interface GetLogsReply {
   readonly rows: readonly LogLine[];
   readonly cursors: readonly LogCursor[];
-  /** Lines that fell out of the workers' bounded buffers before they were read. */
+  /** Number of lines that the workers dropped from their buffers before they were read. */
   readonly dropped: number;
-  /** There are further lines now: ask again from the cursors. */
+  /** True if more lines are available now; repeat the request with `cursors`. */
   readonly more: boolean;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
 export interface ArtifactChunk {
-  /** In the first chunk, optional: what the digest must be. */
+  /** In the first chunk, optional: the expected SHA-256. */
   readonly expectedDigest: string;
   readonly data: Uint8Array;
   /** In the first chunk: it is a tar of an OCI layout with one image, which may be larger. */
@@ -716,7 +716,7 @@ export interface Token {
   readonly name: string;
   /** view, deploy or operate. */
   readonly role: string;
-  /** It reaches only functions whose names begin with this. Empty: all. */
+  /** Limits the token to functions whose names begin with this. Empty: all functions. */
   readonly prefix: string;
   readonly createdMs: number;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
@@ -728,7 +728,7 @@ export interface CreateTokenRequest {
   readonly prefix: string;
   /** As in PutFunctionRequest. */
   readonly requestId: string;
-  /** The secret: "baton_" and 32 random bytes in hexadecimal. Empty: the leader draws it, and a retry is a conflict. */
+  /** The secret: "baton_" and 32 random bytes in hexadecimal. Empty: the leader generates it, and a retry is a conflict. */
   readonly token: string;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
@@ -8531,7 +8531,7 @@ export const RestoreReply: MessageFns<RestoreReply> = {
 
 export type BatonService = typeof BatonService;
 export const BatonService = {
-  /** The cluster as the leader sees it, and every replica's own word. */
+  /** The leader's view of the cluster, and the state that each replica reports. */
   getStatus: {
     path: "/baton.api.v1.Baton/GetStatus" as const,
     requestStream: false as const,
@@ -8541,7 +8541,7 @@ export const BatonService = {
     responseSerialize: (value: ClusterStatus): Buffer => Buffer.from(ClusterStatus.encode(value).finish()),
     responseDeserialize: (value: Buffer): ClusterStatus => ClusterStatus.decode(value),
   },
-  /** This replica alone; also without a leader. */
+  /** The state of this replica. Needs no leader. */
   getReplica: {
     path: "/baton.api.v1.Baton/GetReplica" as const,
     requestStream: false as const,
@@ -8551,7 +8551,7 @@ export const BatonService = {
     responseSerialize: (value: Replica): Buffer => Buffer.from(Replica.encode(value).finish()),
     responseDeserialize: (value: Buffer): Replica => Replica.decode(value),
   },
-  /** Creates a function, or gives it another revision. */
+  /** Creates a function, or adds a revision to it. */
   putFunction: {
     path: "/baton.api.v1.Baton/PutFunction" as const,
     requestStream: false as const,
@@ -8561,7 +8561,7 @@ export const BatonService = {
     responseSerialize: (value: PutFunctionReply): Buffer => Buffer.from(PutFunctionReply.encode(value).finish()),
     responseDeserialize: (value: Buffer): PutFunctionReply => PutFunctionReply.decode(value),
   },
-  /** Says which revisions get its requests, and under which tags they can be called. */
+  /** Sets the traffic split and the tags of a function's revisions. */
   routeFunction: {
     path: "/baton.api.v1.Baton/RouteFunction" as const,
     requestStream: false as const,
@@ -8638,7 +8638,7 @@ export const BatonService = {
     responseSerialize: (value: ListDataPlanesReply): Buffer => Buffer.from(ListDataPlanesReply.encode(value).finish()),
     responseDeserialize: (value: Buffer): ListDataPlanesReply => ListDataPlanesReply.decode(value),
   },
-  /** What the leader did and why, oldest first, bounded. */
+  /** The leader's recent events, oldest first. */
   listEvents: {
     path: "/baton.api.v1.Baton/ListEvents" as const,
     requestStream: false as const,
@@ -8658,8 +8658,8 @@ export const BatonService = {
     responseDeserialize: (value: Buffer): SetCordonReply => SetCordonReply.decode(value),
   },
   /**
-   * Cordons a worker and moves its sandboxes away, each once another one serves in its place. Remembered by the worker: it goes on
-   * until it is cordoned or uncordoned, whoever leads. Answered once the worker has it on its disk; GetDrain tells how far it is.
+   * Cordons a worker and moves its sandboxes away, each after its replacement is ready. The worker persists the drain, which
+   * lasts through leader changes until the next SetCordon. Returns once it is persisted; GetDrain reports the progress.
    */
   drainWorker: {
     path: "/baton.api.v1.Baton/DrainWorker" as const,
@@ -8690,7 +8690,7 @@ export const BatonService = {
       Buffer.from(TransferLeadershipReply.encode(value).finish()),
     responseDeserialize: (value: Buffer): TransferLeadershipReply => TransferLeadershipReply.decode(value),
   },
-  /** Lines after a cursor; ask again with the cursors of the answer to follow. */
+  /** Lines after a cursor; to follow, repeat the call with the cursors of the reply. */
   getLogs: {
     path: "/baton.api.v1.Baton/GetLogs" as const,
     requestStream: false as const,
@@ -8719,7 +8719,7 @@ export const BatonService = {
     responseSerialize: (value: Artifact): Buffer => Buffer.from(Artifact.encode(value).finish()),
     responseDeserialize: (value: Buffer): Artifact => Artifact.decode(value),
   },
-  /** Between replicas: tells the leader that a token has uploaded an artifact, and so may deploy it. */
+  /** Between replicas: notifies the leader that a token has uploaded an artifact, and so may deploy it. */
   noteUpload: {
     path: "/baton.api.v1.Baton/NoteUpload" as const,
     requestStream: false as const,
@@ -8729,7 +8729,7 @@ export const BatonService = {
     responseSerialize: (value: NoteUploadReply): Buffer => Buffer.from(NoteUploadReply.encode(value).finish()),
     responseDeserialize: (value: Buffer): NoteUploadReply => NoteUploadReply.decode(value),
   },
-  /** Who may do what: docs/operate/tokens.md. */
+  /** Roles and prefixes: docs/operate/tokens.md. */
   createToken: {
     path: "/baton.api.v1.Baton/CreateToken" as const,
     requestStream: false as const,
@@ -8777,7 +8777,7 @@ export const BatonService = {
     responseSerialize: (value: BackupChunk): Buffer => Buffer.from(BackupChunk.encode(value).finish()),
     responseDeserialize: (value: Buffer): BackupChunk => BackupChunk.decode(value),
   },
-  /** Between replicas: the leader notes a backup in its events, and says how new its state must be. */
+  /** Between replicas: the leader records a backup event, and returns the index that the backup must include. */
   beginBackup: {
     path: "/baton.api.v1.Baton/BeginBackup" as const,
     requestStream: false as const,
@@ -8800,13 +8800,13 @@ export const BatonService = {
 } as const;
 
 export interface BatonServer extends UntypedServiceImplementation {
-  /** The cluster as the leader sees it, and every replica's own word. */
+  /** The leader's view of the cluster, and the state that each replica reports. */
   getStatus: handleUnaryCall<GetStatusRequest, ClusterStatus>;
-  /** This replica alone; also without a leader. */
+  /** The state of this replica. Needs no leader. */
   getReplica: handleUnaryCall<GetReplicaRequest, Replica>;
-  /** Creates a function, or gives it another revision. */
+  /** Creates a function, or adds a revision to it. */
   putFunction: handleUnaryCall<PutFunctionRequest, PutFunctionReply>;
-  /** Says which revisions get its requests, and under which tags they can be called. */
+  /** Sets the traffic split and the tags of a function's revisions. */
   routeFunction: handleUnaryCall<RouteFunctionRequest, RouteFunctionReply>;
   /** Gives all traffic to an earlier revision. */
   rollbackFunction: handleUnaryCall<RollbackFunctionRequest, RouteFunctionReply>;
@@ -8816,24 +8816,24 @@ export interface BatonServer extends UntypedServiceImplementation {
   listWorkers: handleUnaryCall<ListWorkersRequest, ListWorkersReply>;
   listSandboxes: handleUnaryCall<ListSandboxesRequest, ListSandboxesReply>;
   listDataPlanes: handleUnaryCall<ListDataPlanesRequest, ListDataPlanesReply>;
-  /** What the leader did and why, oldest first, bounded. */
+  /** The leader's recent events, oldest first. */
   listEvents: handleUnaryCall<ListEventsRequest, ListEventsReply>;
   setCordon: handleUnaryCall<SetCordonRequest, SetCordonReply>;
   /**
-   * Cordons a worker and moves its sandboxes away, each once another one serves in its place. Remembered by the worker: it goes on
-   * until it is cordoned or uncordoned, whoever leads. Answered once the worker has it on its disk; GetDrain tells how far it is.
+   * Cordons a worker and moves its sandboxes away, each after its replacement is ready. The worker persists the drain, which
+   * lasts through leader changes until the next SetCordon. Returns once it is persisted; GetDrain reports the progress.
    */
   drainWorker: handleUnaryCall<DrainWorkerRequest, Drain>;
   getDrain: handleUnaryCall<GetDrainRequest, Drain>;
   transferLeadership: handleUnaryCall<TransferLeadershipRequest, TransferLeadershipReply>;
-  /** Lines after a cursor; ask again with the cursors of the answer to follow. */
+  /** Lines after a cursor; to follow, repeat the call with the cursors of the reply. */
   getLogs: handleUnaryCall<GetLogsRequest, GetLogsReply>;
   followLogs: handleServerStreamingCall<GetLogsRequest, GetLogsReply>;
   /** A gzip tar, in pieces; acknowledged when a majority of replicas holds it durably. */
   uploadArtifact: handleClientStreamingCall<ArtifactChunk, Artifact>;
-  /** Between replicas: tells the leader that a token has uploaded an artifact, and so may deploy it. */
+  /** Between replicas: notifies the leader that a token has uploaded an artifact, and so may deploy it. */
   noteUpload: handleUnaryCall<NoteUploadRequest, NoteUploadReply>;
-  /** Who may do what: docs/operate/tokens.md. */
+  /** Roles and prefixes: docs/operate/tokens.md. */
   createToken: handleUnaryCall<CreateTokenRequest, CreateTokenReply>;
   listTokens: handleUnaryCall<ListTokensRequest, ListTokensReply>;
   revokeToken: handleUnaryCall<RevokeTokenRequest, RevokeTokenReply>;
@@ -8841,14 +8841,14 @@ export interface BatonServer extends UntypedServiceImplementation {
   getCaller: handleUnaryCall<GetCallerRequest, Token>;
   /** The file of docs/operate/backup.md, in pieces. */
   backup: handleServerStreamingCall<BackupRequest, BackupChunk>;
-  /** Between replicas: the leader notes a backup in its events, and says how new its state must be. */
+  /** Between replicas: the leader records a backup event, and returns the index that the backup must include. */
   beginBackup: handleUnaryCall<BackupRequest, BeginBackupReply>;
   /** One entry of such a file. Its artifact was uploaded before. */
   restore: handleUnaryCall<RestoreRequest, RestoreReply>;
 }
 
 export interface BatonClient extends Client {
-  /** The cluster as the leader sees it, and every replica's own word. */
+  /** The leader's view of the cluster, and the state that each replica reports. */
   getStatus(
     request: GetStatusRequest,
     callback: (error: ServiceError | null, response: ClusterStatus) => void,
@@ -8864,7 +8864,7 @@ export interface BatonClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ClusterStatus) => void,
   ): ClientUnaryCall;
-  /** This replica alone; also without a leader. */
+  /** The state of this replica. Needs no leader. */
   getReplica(
     request: GetReplicaRequest,
     callback: (error: ServiceError | null, response: Replica) => void,
@@ -8880,7 +8880,7 @@ export interface BatonClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: Replica) => void,
   ): ClientUnaryCall;
-  /** Creates a function, or gives it another revision. */
+  /** Creates a function, or adds a revision to it. */
   putFunction(
     request: PutFunctionRequest,
     callback: (error: ServiceError | null, response: PutFunctionReply) => void,
@@ -8896,7 +8896,7 @@ export interface BatonClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: PutFunctionReply) => void,
   ): ClientUnaryCall;
-  /** Says which revisions get its requests, and under which tags they can be called. */
+  /** Sets the traffic split and the tags of a function's revisions. */
   routeFunction(
     request: RouteFunctionRequest,
     callback: (error: ServiceError | null, response: RouteFunctionReply) => void,
@@ -9018,7 +9018,7 @@ export interface BatonClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ListDataPlanesReply) => void,
   ): ClientUnaryCall;
-  /** What the leader did and why, oldest first, bounded. */
+  /** The leader's recent events, oldest first. */
   listEvents(
     request: ListEventsRequest,
     callback: (error: ServiceError | null, response: ListEventsReply) => void,
@@ -9050,8 +9050,8 @@ export interface BatonClient extends Client {
     callback: (error: ServiceError | null, response: SetCordonReply) => void,
   ): ClientUnaryCall;
   /**
-   * Cordons a worker and moves its sandboxes away, each once another one serves in its place. Remembered by the worker: it goes on
-   * until it is cordoned or uncordoned, whoever leads. Answered once the worker has it on its disk; GetDrain tells how far it is.
+   * Cordons a worker and moves its sandboxes away, each after its replacement is ready. The worker persists the drain, which
+   * lasts through leader changes until the next SetCordon. Returns once it is persisted; GetDrain reports the progress.
    */
   drainWorker(
     request: DrainWorkerRequest,
@@ -9095,7 +9095,7 @@ export interface BatonClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: TransferLeadershipReply) => void,
   ): ClientUnaryCall;
-  /** Lines after a cursor; ask again with the cursors of the answer to follow. */
+  /** Lines after a cursor; to follow, repeat the call with the cursors of the reply. */
   getLogs(
     request: GetLogsRequest,
     callback: (error: ServiceError | null, response: GetLogsReply) => void,
@@ -9134,7 +9134,7 @@ export interface BatonClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: Artifact) => void,
   ): ClientWritableStream<ArtifactChunk>;
-  /** Between replicas: tells the leader that a token has uploaded an artifact, and so may deploy it. */
+  /** Between replicas: notifies the leader that a token has uploaded an artifact, and so may deploy it. */
   noteUpload(
     request: NoteUploadRequest,
     callback: (error: ServiceError | null, response: NoteUploadReply) => void,
@@ -9150,7 +9150,7 @@ export interface BatonClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: NoteUploadReply) => void,
   ): ClientUnaryCall;
-  /** Who may do what: docs/operate/tokens.md. */
+  /** Roles and prefixes: docs/operate/tokens.md. */
   createToken(
     request: CreateTokenRequest,
     callback: (error: ServiceError | null, response: CreateTokenReply) => void,
@@ -9219,7 +9219,7 @@ export interface BatonClient extends Client {
     metadata?: Metadata,
     options?: Partial<CallOptions>,
   ): ClientReadableStream<BackupChunk>;
-  /** Between replicas: the leader notes a backup in its events, and says how new its state must be. */
+  /** Between replicas: the leader records a backup event, and returns the index that the backup must include. */
   beginBackup(
     request: BackupRequest,
     callback: (error: ServiceError | null, response: BeginBackupReply) => void,

@@ -1,0 +1,118 @@
+/** Renders docs/reference/http-api.md from the OpenAPI document, which is derived from the records of the calls and from the proto. */
+import { expect, it } from 'vitest';
+import { callOf, METHODS, RESOURCES } from '../../../src/api/calls/index.ts';
+import { openApiDocument } from '../../../src/api/server/openapi.ts';
+import { operationsOf, type Content, type OpenApi, type Operation, type Schema } from '../api/openapi.ts';
+import { formatted, pagePath } from './generated.ts';
+
+const INTRODUCTION = `
+# HTTP API
+
+Every replica serves the API over HTTP/JSON and gRPC, and forwards calls to the leader. \`baton status -o json\` lists each replica's \`http\` and \`grpc\` address.
+
+\`\`\`sh
+curl -X PUT "$API/v1/functions/hello/traffic" -H "authorization: Bearer $BATON_TOKEN" \\
+  -H 'content-type: application/json' -d '{"traffic": {"1": 90, "2": 10}}'
+\`\`\`
+
+A replica also serves \`/openapi.json\` (this reference as OpenAPI 3.1), [\`/metrics\`](metrics.md), and the probes \`/healthz\` and \`/readyz\`.
+
+## Authentication
+
+Send a [token](../operate/tokens.md) as \`authorization: Bearer SECRET\`. Each route names the lowest role that it needs: \`view\`, \`deploy\` or \`operate\`. A cluster without \`tokens.api\` needs no token, and
+accepts only loopback host names. With [TLS](../operate/tls.md), clients also need a certificate. The two probes need neither.
+
+## Errors and retries
+
+A successful call returns 200. Any other status has an [Error](#error) as its body; [Errors](errors.md) lists each \`reason\` with its remedy.
+
+After a timeout or \`outcome-unknown\`, a change may still take effect. To retry safely, send the same \`requestId\` with every attempt. Build it from \`commitIndex\` of \`GET /v1/replica\`, a dash, and 1 to 64 random
+letters or digits. The [protocol](../internals/protocol.md#client-request-ids) has the details.
+
+## Paging
+
+A route with the parameters \`pageSize\` and \`pageToken\` returns all rows unless you send one of them. While a response has a \`nextPageToken\`, repeat the request with it, at any replica.
+
+## gRPC
+
+The service \`baton.api.v1.Baton\` in [\`api.proto\`](../../proto/baton/api/v1/api.proto) has the same calls, messages and roles, and supports reflection and health checks. Send the token in the metadata key
+\`authorization\`. The metadata key \`baton-error\` of an error holds \`code\`, \`message\`, \`hint\` and \`fields\` as URL-encoded JSON.
+`;
+
+const document = openApiDocument('', false) as OpenApi;
+const code = (text: unknown): string => `\`${String(text)}\``;
+const capitalized = (text: string): string => text.charAt(0).toUpperCase() + text.slice(1);
+
+function table(head: readonly string[], rows: readonly (readonly string[])[]): string[] {
+  const lines = [head, head.map(() => '---'), ...rows].map((cells) => `| ${cells.join(' | ')} |`);
+  return rows.length === 0 ? [] : [lines.join('\n')];
+}
+
+function typeOf(schema: Schema): string {
+  const name = schema.$ref?.split('/').at(-1);
+  if (name === 'Function') return '[function document](function-keys.md)';
+  if (name !== undefined) return `[${name}](#${name.toLowerCase()})`;
+  if (schema.anyOf !== undefined) return schema.anyOf.map(typeOf).join(' or ');
+  if (schema.items !== undefined) return `list of ${typeOf(schema.items)}`;
+  if (typeof schema.additionalProperties === 'object') return `map of ${typeOf(schema.additionalProperties)}`;
+  if (schema.properties?.['rows'] !== undefined) return `\`rows\`, a ${typeOf(schema.properties['rows'])}`;
+  return schema.enum !== undefined && schema.enum.length <= 5
+    ? schema.enum.map(code).join(', ')
+    : (schema.type ?? '');
+}
+
+function fieldsOf({ properties = {}, required = [] }: Schema): string[][] {
+  return Object.entries(properties).map(([name, field]) => [
+    code(name),
+    `${typeOf(field)}${required.includes(name) ? '' : ', optional'}`,
+    field.description ?? '',
+  ]);
+}
+
+function contentOf(content: Content): string {
+  const json = content['application/json'];
+  return json === undefined ? Object.keys(content).map(code).join() : typeOf(json.schema);
+}
+
+function section(
+  route: string,
+  { summary, description, parameters, requestBody, responses }: Operation,
+): string[] {
+  const bodyFields = fieldsOf(requestBody?.content['application/json']?.schema ?? {});
+  const body =
+    requestBody !== undefined && bodyFields.length === 0 ? `Body: ${contentOf(requestBody.content)}. ` : '';
+  const query = parameters.filter((parameter) => parameter.in === 'query');
+  return [
+    `### ${code(route)}`,
+    `${summary}. ${description} ${body}Response: ${contentOf(responses[200].content)}.`,
+    ...table(
+      ['Query parameter', 'Type', 'Description'],
+      query.map((one) => [code(one.name), typeOf(one.schema.items ?? one.schema), one.description ?? '']),
+    ),
+    ...table(['Body field', 'Type', 'Description'], bodyFields),
+  ];
+}
+
+it('docs/reference/http-api.md is up to date', async () => {
+  const operations = [...operationsOf(document)];
+  const grpcOnly = METHODS.filter((method) => callOf(method).http.length === 0).sort();
+  const messages = Object.entries(document.components.schemas).filter(([name]) => name !== 'Function');
+  const page = await formatted([
+    INTRODUCTION,
+    `These calls have no HTTP route: ${grpcOnly.map((method) => `${code(capitalized(method))} (role ${code(callOf(method).role)})`).join(', ')}.`,
+    ...Object.keys(RESOURCES).flatMap((resource) => [
+      `## ${resource}`,
+      ...operations.filter(([, { tags }]) => tags.includes(resource)).flatMap((entry) => section(...entry)),
+    ]),
+    '## Response types',
+    'Later versions may add fields.',
+    ...messages
+      .toSorted(([a], [b]) => (a < b ? -1 : 1))
+      .flatMap(([name, schema]) => [
+        `### ${name}`,
+        schema.description ?? '',
+        ...table(['Field', 'Type', 'Description'], fieldsOf(schema)),
+      ]),
+  ]);
+  await expect(page).toMatchFileSnapshot(pagePath('http-api'));
+});
