@@ -11,6 +11,7 @@ import { Identity } from '../tls/identity.ts';
 import { findAbove } from './ancestors.ts';
 import { usage } from './flags.ts';
 import { OUTPUT_FORMATS, printRows, printValue, type Column, type OutputFormat } from './output.ts';
+import { Layout } from './summary/layout.ts';
 import type { Terminal } from './terminal.ts';
 
 const DEFAULT_DIRECTORY = '.baton';
@@ -132,6 +133,15 @@ export class Context {
   value(value: unknown, text: () => string): void {
     if (this.format === 'json' || this.format === 'yaml') printValue(this.terminal, this.format, value);
     else this.terminal.out(text());
+  }
+
+  /** Like {@link value}, but prints the summary instead of the text at a terminal. */
+  summary(value: unknown, text: () => string, summary: (layout: Layout) => string): void {
+    const { screen } = this.terminal;
+    this.value(
+      value,
+      screen === undefined ? text : () => summary(new Layout(screen, this.format === 'wide')),
+    );
   }
 }
 

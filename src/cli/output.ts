@@ -1,7 +1,7 @@
 /** Output formats: tables, JSON and YAML. */
 import { stringify } from 'yaml';
 import { withoutUnknown } from '../api/client/client.ts';
-import type { Terminal } from './terminal.ts';
+import { printable, type Terminal } from './terminal.ts';
 
 export type OutputFormat = 'table' | 'wide' | 'json' | 'yaml';
 
@@ -58,8 +58,13 @@ export function printRows<Row>(
   emptyLine: string,
 ): void {
   if (format === 'json' || format === 'yaml') return printValue(to, format, rows);
-  if (rows.length === 0) to.err(`${emptyLine}\n`);
-  else to.out(renderTable(rows, columns, format === 'wide'));
+  if (rows.length === 0) return to.err(`${emptyLine}\n`);
+  to.out(renderTable(rows, to.screen === undefined ? columns : columns.map(escaping), format === 'wide'));
+}
+
+/** The same column, with control characters escaped. */
+export function escaping<Row>(column: Column<Row>): Column<Row> {
+  return { ...column, value: (row) => printable(String(column.value(row) ?? '-')) };
 }
 
 export function printValue(to: Terminal, format: OutputFormat, value: unknown): void {

@@ -15,11 +15,11 @@ export interface ProgramOptions {
 
 const EXAMPLES = `
 Examples:
-  baton up --detach                      start a local cluster
-  baton deploy examples/hello.ts         deploy a function
-  baton invoke hello '?name=you'         call it
-  baton status                           check the health of the cluster
-  baton down                             stop the cluster
+  baton up --detach                      # start a local cluster
+  baton deploy examples/hello.ts         # deploy a function
+  baton invoke hello '?name=you'         # call it
+  baton status                           # check the health of the cluster
+  baton down                             # stop the cluster
 `;
 
 /** @param argv the arguments; if they start a process of a cluster, the other commands are not loaded */

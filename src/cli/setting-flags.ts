@@ -19,15 +19,19 @@ export function addSettingOptions(command: Command): Command {
   return command
     .option(
       '--concurrency <n>',
-      'concurrency limit: requests in flight per sandbox, 0 for no limit',
+      'concurrency limit: requests in flight per sandbox, 0 for no limit (default: 0)',
       wholeNumber('--concurrency'),
     )
-    .option('--target <n>', 'autoscaling target: requests in flight per sandbox', wholeNumber('--target'))
-    .option('--min <n>', 'minimum number of sandboxes', wholeNumber('--min'))
-    .option('--max <n>', 'maximum number of sandboxes, 0 for no limit', wholeNumber('--max'))
+    .option(
+      '--target <n>',
+      'autoscaling target: requests in flight per sandbox (default: the concurrency limit, or 100)',
+      wholeNumber('--target'),
+    )
+    .option('--min <n>', 'minimum number of sandboxes (default: 0)', wholeNumber('--min'))
+    .option('--max <n>', 'maximum number of sandboxes, 0 for no limit (default: 0)', wholeNumber('--max'))
     .option(
       '--timeout <time>',
-      'time limit for the response headers: a duration such as 30s, or milliseconds',
+      'time limit for the response headers: a duration such as 30s, or milliseconds (default: 60s)',
       milliseconds('--timeout'),
     )
     .option('--env <key=value>', 'set an environment variable; KEY- unsets it; repeatable', collect)

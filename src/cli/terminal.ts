@@ -3,19 +3,41 @@ import { createInterface } from 'node:readline';
 import { isatty } from 'node:tty';
 import { explain, isBatonError } from '../lib/errors.ts';
 
+export interface Screen {
+  readonly columns: number;
+  readonly hasColor: boolean;
+}
+
 /** Tests use their own implementation. */
 export interface Terminal {
   out(text: string | Uint8Array): void;
   err(text: string): void;
   /** Undefined: the input is not interactive. */
   readonly ask: ((question: string) => Promise<string>) | undefined;
+  /** Undefined: the output goes to a pipe or a file. */
+  readonly screen?: Screen | undefined;
 }
 
 export const terminal: Terminal = {
   out: (text) => void process.stdout.write(text),
   err: (text) => void process.stderr.write(text),
   ask: isatty(0) && (process.env['CI'] ?? '') === '' ? ask : undefined,
+  // A terminal without a size reports 0 columns.
+  screen: isatty(1)
+    ? { columns: process.stdout.columns || 100, hasColor: process.stdout.hasColors() }
+    : undefined,
 };
+
+/** Control characters except the tab, and the characters that break lines or reorder text. */
+const UNPRINTABLE = /[^\P{Cc}\t]|[\p{Zl}\p{Zp}\p{Bidi_Control}]/gu;
+
+/** Escapes one line of untrusted text, so that it cannot move the cursor or send commands to the terminal. */
+export function printable(line: string): string {
+  return line.replaceAll(UNPRINTABLE, (character) => {
+    const code = character.charCodeAt(0).toString(16);
+    return code.length > 2 ? `\\u${code.padStart(4, '0')}` : `\\x${code.padStart(2, '0')}`;
+  });
+}
 
 /** @returns the answer; empty if the input ends */
 function ask(question: string): Promise<string> {
@@ -31,12 +53,12 @@ function ask(question: string): Promise<string> {
 
 /** One line with the message and, after a dash, the hint. The log of a failed start follows if there is one. */
 export function renderError(error: unknown): string {
-  const text = explain(error).replaceAll(/\s*\n\s*/g, ' ');
+  const text = printable(explain(error).replaceAll(/\s*\n\s*/g, ' '));
   if (!isBatonError(error)) return `baton: ${text}\n`;
   const hint = error.hint === undefined ? '' : ` — ${error.hint}`;
   const log =
     typeof error.fields['log'] === 'string' && error.fields['log'] !== ''
-      ? `\n${error.fields['log'].trimEnd()}`
+      ? `\n${error.fields['log'].trimEnd().split(/\r?\n/).map(printable).join('\n')}`
       : '';
   return `baton: ${text}${hint}${log}\n`;
 }

@@ -1,40 +1,64 @@
 /** `baton describe` shows the details of one object; for a function also the reasons for its scale. */
-import type { ApiClient, Event, RequestTimes, Revision, ScaleReport } from '../../api/client/client.ts';
+import type {
+  ApiClient,
+  Event,
+  RequestTimes,
+  Revision,
+  Sandbox,
+  ScaleReport,
+} from '../../api/client/client.ts';
 import { functionName } from '../../lib/ids.ts';
 import type { Context } from '../context.ts';
 import { yamlText } from '../output.ts';
+import { amount, counted, millis } from '../quantities.ts';
+import { functionSummary } from '../summary/function.ts';
+import type { Layout } from '../summary/layout.ts';
+import {
+  dataPlaneSummary,
+  replicaSummary,
+  sandboxSummary,
+  workerSummary,
+  type Recent,
+} from '../summary/objects.ts';
 import { functionRow, only, type FunctionRow, type Kind } from './kinds.ts';
 
 const DESCRIBED_EVENTS = 10;
 
 export async function describe(context: Context, client: ApiClient, kind: Kind, name: string): Promise<void> {
+  const show = (fields: object, { events }: Recent, summary: (layout: Layout) => string): void => {
+    const whole = { ...fields, events: events.map(shownEvent) };
+    context.summary(whole, () => yamlText(whole), summary);
+  };
+  const one = <Row extends { readonly id: string }>(rows: readonly Row[]): Row =>
+    only(rows, name, kind)[0] as Row;
   switch (kind) {
     case 'functions':
       return describeFunction(context, client, name);
     case 'workers': {
-      const [row] = only((await client.call('listWorkers', {})).rows, name, kind);
-      const runs = await sandboxesOf(client, 'worker', name);
-      return show(context, { ...row, runs, events: await eventsOf(client, '', name) });
+      const row = one((await client.call('listWorkers', {})).rows);
+      const sandboxes = await sandboxesOf(client, 'worker', name);
+      const runs = sandboxes.map((sandbox) => shownSandbox(sandbox, 'function'));
+      const recent = await recentEvents(client, '', name);
+      return show({ ...row, runs }, recent, (layout) => workerSummary(layout, row, sandboxes, recent));
     }
     case 'sandboxes': {
-      const [row] = only((await client.call('listSandboxes', {})).rows, name, kind);
-      return show(context, { ...row, events: await eventsOf(client, row?.function ?? '', name) });
+      const row = one((await client.call('listSandboxes', {})).rows);
+      const recent = await recentEvents(client, row.function, name);
+      return show(row, recent, (layout) => sandboxSummary(layout, row, recent));
     }
     case 'data-planes': {
-      const [row] = only((await client.call('listDataPlanes', {})).rows, name, kind);
-      return show(context, { ...row, events: await eventsOf(client, '', name) });
+      const row = one((await client.call('listDataPlanes', {})).rows);
+      const recent = await recentEvents(client, '', name);
+      return show(row, recent, (layout) => dataPlaneSummary(layout, row, recent));
     }
     case 'replicas': {
-      const [row] = only((await client.call('getStatus', {})).replicas, name, kind);
-      return show(context, { ...row, events: await eventsOf(client, '', name) });
+      const row = one((await client.call('getStatus', {})).replicas);
+      const recent = await recentEvents(client, '', name);
+      return show(row, recent, (layout) => replicaSummary(layout, row, recent));
     }
     default:
       return kind satisfies never;
   }
-}
-
-function show(context: Context, whole: object): void {
-  context.value(whole, () => yamlText(whole));
 }
 
 async function describeFunction(context: Context, client: ApiClient, name: string): Promise<void> {
@@ -42,10 +66,16 @@ async function describeFunction(context: Context, client: ApiClient, name: strin
   const { scale, times } = message;
   const fn = functionRow(message);
   const sandboxes = await sandboxesOf(client, 'function', name);
-  const events = await eventsOf(client, name);
-  const others = { revisions: message.revisions.map(shownRevision), sandboxes, events };
-  context.value({ ...fn, scale, times, ...others }, () =>
-    yamlText({ ...fn, scale: scaleText(fn, scale), times: timesText(times), ...others }),
+  const recent = await recentEvents(client, name);
+  const others = {
+    revisions: message.revisions.map(shownRevision),
+    sandboxes: sandboxes.map((sandbox) => shownSandbox(sandbox, 'worker')),
+    events: recent.events.map(shownEvent),
+  };
+  context.summary(
+    { ...fn, scale, times, ...others },
+    () => yamlText({ ...fn, scale: scaleText(fn, scale), times: timesText(times), ...others }),
+    (layout) => functionSummary(layout, message, sandboxes, recent),
   );
 }
 
@@ -53,17 +83,13 @@ async function sandboxesOf(
   client: ApiClient,
   key: 'function' | 'worker',
   name: string,
-): Promise<readonly object[]> {
+): Promise<readonly Sandbox[]> {
   const { rows } = await client.call('listSandboxes', {});
-  return rows
-    .filter((row) => row[key] === name)
-    .map(({ id, function: fn, worker, state, generation, revision, pid }) => {
-      return { id, ...(key === 'worker' ? { function: fn } : { worker }), state, generation, revision, pid };
-    });
+  return rows.filter((row) => row[key] === name);
 }
 
 /** The latest events about a function or another subject. */
-async function eventsOf(client: ApiClient, name: string, subject?: string): Promise<readonly object[]> {
+async function recentEvents(client: ApiClient, name: string, subject?: string): Promise<Recent> {
   const { rows } = await client.call('listEvents', {
     after: 0,
     afterTerm: 0,
@@ -71,10 +97,13 @@ async function eventsOf(client: ApiClient, name: string, subject?: string): Prom
     function: name,
     limit: subject === undefined ? DESCRIBED_EVENTS : undefined,
   });
-  return rows
-    .filter((event) => subject === undefined || event.subject === subject)
-    .slice(-DESCRIBED_EVENTS)
-    .map(shownEvent);
+  const events = rows.filter((event) => subject === undefined || event.subject === subject);
+  return { events: events.slice(-DESCRIBED_EVENTS), nowMs: Date.now() };
+}
+
+function shownSandbox(sandbox: Sandbox, other: 'function' | 'worker'): object {
+  const { id, state, generation, revision, pid } = sandbox;
+  return { id, [other]: sandbox[other], state, generation, revision, pid };
 }
 
 function shownRevision({ createdMs, _unknownFields: _newer, ...revision }: Revision): object {
@@ -104,7 +133,7 @@ function scaleText(fn: FunctionRow, scale: ScaleReport | undefined): Record<stri
   return {
     is,
     'decided by': `${RULES[rule] ?? rule}, ${duration(decision.msAgo)} ago`,
-    load: `${stable}, ${panic}; target ${amount(target)} per sandbox: ${wanted} ${wanted === 1 ? 'sandbox' : 'sandboxes'}`,
+    load: `${stable}, ${panic}; target ${amount(target)} per sandbox: ${counted(wanted, 'sandbox', 'sandboxes')}`,
     ...(decision.panicLeftMs === undefined ? {} : { panic: `another ${duration(decision.panicLeftMs)}` }),
     ...(bound === undefined ? {} : { 'held by': bound.text }),
     ...(beginsWith === 0 ? {} : { 'begins with': beginsWith }),
@@ -132,14 +161,6 @@ function timesText(times: RequestTimes | undefined): Record<string, unknown> | u
           'its stages': Object.fromEntries(stages),
         }),
   };
-}
-
-function millis(ms: number): string {
-  return `${ms < 10 ? amount(ms) : Math.round(ms)} ms`;
-}
-
-function amount(load: number): string {
-  return String(Number(load.toFixed(2)));
 }
 
 function duration(ms: number): string {

@@ -1,6 +1,6 @@
 /** `baton drain` drains a worker and waits until no sandbox is left there, also across failovers. */
 import { setTimeout as delay } from 'node:timers/promises';
-import type { Command } from 'commander';
+import { Option, type Command } from 'commander';
 import type { ApiClient, Drain } from '../../api/client/client.ts';
 import { BatonError, isBatonError } from '../../lib/errors.ts';
 import { Context } from '../context.ts';
@@ -22,11 +22,10 @@ export function addDrainCommand(program: Command, terminal: Terminal): void {
     .command('drain')
     .description('cordon a worker and move its sandboxes to other workers')
     .argument('<worker>', 'worker ID')
-    .option(
-      '--timeout <time>',
-      'how long to wait for the drain to finish',
-      duration('--timeout'),
-      DEFAULT_TIMEOUT_MS,
+    .addOption(
+      new Option('--timeout <time>', 'how long to wait for the drain to finish')
+        .argParser(duration('--timeout'))
+        .default(DEFAULT_TIMEOUT_MS, '60s'),
     )
     .option('--no-wait', 'return immediately; the drain continues until the worker is cordoned or uncordoned')
     .action(async (worker: string, { timeout, wait }: DrainFlags, command: Command) => {

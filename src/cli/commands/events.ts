@@ -7,7 +7,7 @@ import { functionName } from '../../lib/ids.ts';
 import { Context } from '../context.ts';
 import { usage, wholeNumber } from '../flags.ts';
 import { jsonText, yamlText, type Column } from '../output.ts';
-import type { Terminal } from '../terminal.ts';
+import { printable, type Terminal } from '../terminal.ts';
 
 const FOLLOW_EVERY_MS = 250;
 const RETRY_MS = 1_000;
@@ -134,9 +134,10 @@ export function mayPass(error: unknown): boolean {
 }
 
 /** One row of a stream: a line of JSON, a YAML document or a line of text. */
-export function streamed<Row>({ format }: Context, row: Row, line: (row: Row) => string): string {
+export function streamed<Row>({ format, terminal }: Context, row: Row, line: (row: Row) => string): string {
   if (format === 'json') return jsonText(row);
-  return format === 'yaml' ? `---\n${yamlText(row)}` : `${line(row)}\n`;
+  if (format === 'yaml') return `---\n${yamlText(row)}`;
+  return `${terminal.screen === undefined ? line(row) : printable(line(row))}\n`;
 }
 
 function lineOf({ wallMs, kind, subject, message }: Event): string {

@@ -32,6 +32,17 @@ export function addInspectCommands(program: Command, terminal: Terminal): void {
     .description('show the details of a function, worker, sandbox, data plane or replica')
     .argument('<kind-or-name>', 'a kind, or the name of a function')
     .argument('[name]', 'name or ID of the object, after a kind')
+    .addHelpText(
+      'after',
+      `
+At a terminal the output is a summary, without the values of variables. In a pipe it is YAML with all fields.
+
+Examples:
+  baton describe hello
+  baton describe hello -o yaml
+  baton describe worker w1
+`,
+    )
     .action(async (first: string, second: string | undefined, _flags: object, command: Command) => {
       const context = new Context(terminal, command);
       const kind = second === undefined ? 'functions' : kindOf(first);

@@ -4,12 +4,17 @@ import { viewOf, type ClusterView } from '../../../cluster/local/local-cluster.t
 import type { ClusterStatus, Reconstruction } from '../../api/client/client.ts';
 import { Context } from '../context.ts';
 import { renderTable, workerState } from '../output.ts';
+import { statusSummary } from '../summary/status.ts';
 import type { Terminal } from '../terminal.ts';
 
 export function addStatusCommand(program: Command, terminal: Terminal): void {
   program
     .command('status')
     .description('show the health of the cluster: leader, replicas, data planes, workers and functions')
+    .addHelpText(
+      'after',
+      '\nAt a terminal the first line shows the health of the cluster, followed by its problems.\nThe exit code is 0 whenever a replica responds, even if the cluster is unhealthy.\n',
+    )
     .action(async (_flags: object, command: Command) => runStatus(new Context(terminal, command)));
 }
 
@@ -138,8 +143,13 @@ function termLine(term: number, of: ReconstructionShown): string {
 async function runStatus(context: Context): Promise<void> {
   const cluster = context.localCluster();
   const status = await context.withClient((client) => client.call('getStatus', {}));
-  const view = statusView(status, cluster === undefined ? undefined : viewOf(context.directory, cluster));
-  context.value(view, () => renderStatus(view, status));
+  const local = cluster === undefined ? undefined : viewOf(context.directory, cluster);
+  const view = statusView(status, local);
+  context.summary(
+    view,
+    () => renderStatus(view, status),
+    (layout) => statusSummary(layout, status, local),
+  );
 }
 
 function renderStatus(view: StatusView, status: ClusterStatus): string {

@@ -1,0 +1,115 @@
+/** The commands that run a process of a cluster, or work on its files. The command line is passed in, because it is loaded from a bundle. */
+import type { Command } from 'commander';
+import type { Terminal } from '../cli/terminal.ts';
+import type { DevFlags } from '../dev/dev.ts';
+import type * as CommandLine from './command-line.ts';
+import { loadProcess } from './prebuilt.ts';
+
+/** The processes' code is only loaded when it is run, so that other commands start fast. */
+export function addProcessCommands(
+  program: Command,
+  terminal: Terminal,
+  commandLine: typeof CommandLine,
+): void {
+  const { addressRanges, addSettingOptions, usage, wholeNumber } = commandLine;
+  const config = ['--config <file>', 'configuration file (docs/reference/configuration.md)'] as const;
+  const dev = program
+    .command('dev')
+    .description('run functions in one local process, and redeploy them when their files change')
+    .argument(
+      '[path]',
+      'a module, a program or a directory (default: the nearest baton.yaml in this or a parent directory)',
+    )
+    .argument('[command...]', 'after --: the command that starts a program')
+    .option(
+      '--name <name>',
+      'function name, or the function to select from baton.yaml (default: the base name of the path)',
+    )
+    .option('--port <n>', 'port of the data plane (default: any free port)', wholeNumber('--port'))
+    .option(
+      '--trusted-proxy <address>',
+      'trust X-Forwarded headers from this IP address or range; repeatable',
+      addressRanges('--trusted-proxy'),
+    );
+  addSettingOptions(dev)
+    .addHelpText(
+      'after',
+      `
+A .env file next to baton.yaml or the code is loaded automatically.
+
+Examples:
+  baton dev examples/hello.ts
+  baton dev ./server --env MODE=test -- ./serve --quiet
+`,
+    )
+    .action(async (_path: string, _argv: string[], flags: DevFlags, command: Command) => {
+      const { port = 0 } = flags;
+      if (port > 65_535)
+        throw usage('--port', `${port} is not a port`, 'use a port up to 65535, or omit the flag');
+      const { runDev } = await import('../dev/dev.ts');
+      await runDev(command, flags, terminal);
+    });
+  program
+    .command('doctor')
+    .description('check whether this host can isolate functions, and list missing packages')
+    .option('--oci-runtime <program>', 'OCI runtime for jails: crun, runc, runsc or a path (default: crun)')
+    .action(async (flags: { ociRuntime?: string }, command: Command) => {
+      const { runDoctor } = await import('./processes/doctor.ts');
+      await runDoctor(command, flags.ociRuntime ?? 'crun', terminal);
+    });
+  program
+    .command('control-plane')
+    .description('run one replica of the control plane')
+    .requiredOption(...config)
+    .action(async (flags: { config: string }) => {
+      const { runControlPlane } = await loadProcess(
+        'control-plane',
+        () => import('./processes/control-plane.ts'),
+      );
+      await runControlPlane(flags.config);
+    });
+  program
+    .command('data-plane')
+    .description('run a data plane')
+    .requiredOption(...config)
+    .action(async (flags: { config: string }) => {
+      const { runDataPlane } = await loadProcess('data-plane', () => import('./processes/data-plane.ts'));
+      await runDataPlane(flags.config);
+    });
+  program
+    .command('worker')
+    .description('run a worker')
+    .requiredOption(...config)
+    .option('--label <name=value...>', 'labels for selectors, in addition to those in the file')
+    .action(async (flags: { config: string; label?: string[] }) => {
+      const { runWorker } = await loadProcess('worker', () => import('./processes/worker.ts'));
+      await runWorker(flags.config, flags.label ?? []);
+    });
+  program
+    .command('bootstrap')
+    .description('initialize the data directory of a replica in a new cluster')
+    .requiredOption('--replica <id>', 'replica ID; must match the configuration file')
+    .requiredOption(...config)
+    .action(async (flags: { replica: string; config: string }) => {
+      const { bootstrap } = await import('./processes/offline.ts');
+      terminal.out(`${await bootstrap(flags.config, flags.replica)}\n`);
+      terminal.err(
+        'if a cluster of this name ran before, first stop its workers and data planes and empty their stateDir (docs/operate/backup.md)\n',
+      );
+    });
+  program
+    .command('recover')
+    .description('restore the vote of a stopped replica after the majority was lost permanently')
+    .option('--force', 'confirm that registrations known only to the lost majority are lost')
+    .requiredOption(...config)
+    .action(async (flags: { force?: boolean; config: string }) => {
+      if (flags.force !== true)
+        throw usage(
+          '--force',
+          'missing',
+          'recovery may lose acknowledged registrations; read docs/operate/backup.md, then pass --force',
+        );
+      const { recover } = await import('./processes/offline.ts');
+      terminal.out(`${await recover(flags.config)}\n`);
+    });
+}

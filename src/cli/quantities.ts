@@ -1,0 +1,14 @@
+/** Formats numbers for output. */
+
+export function millis(ms: number): string {
+  return `${ms < 10 ? amount(ms) : Math.round(ms)} ms`;
+}
+
+/** At most two decimals. */
+export function amount(value: number): string {
+  return String(Number(value.toFixed(2)));
+}
+
+export function counted(count: number, singular: string, plural: string = `${singular}s`): string {
+  return `${count} ${count === 1 ? singular : plural}`;
+}

@@ -1,0 +1,151 @@
+/** `baton describe` at a terminal, for a function. It shows the names of variables, but not their values. */
+import {
+  documentFromWire,
+  type FunctionMessage,
+  type RequestTimes,
+  type Sandbox,
+  type ScaleReport,
+} from '../../api/client/client.ts';
+import { defaultTarget, parseFunctionDocument, toFunctionDocument } from '../../api/resources/spec.ts';
+import { keysText } from '../commands/answers.ts';
+import { hostUrl } from '../host-url.ts';
+import { ageText } from '../output.ts';
+import { amount, counted, millis } from '../quantities.ts';
+import { isShort } from './health.ts';
+import { blocks, type Layout, type Tone } from './layout.ts';
+import { ago, eventTable, sandboxTable, type Recent } from './objects.ts';
+
+/** Keys that describe the code or have a field of their own. */
+const NOT_SETTINGS = new Set([
+  'name',
+  'runtime',
+  'artifact',
+  'artifactBytes',
+  'entry',
+  'command',
+  'image',
+  'env',
+]);
+/** Shorter values, such as `1` or `on`, would match unrelated text. */
+const MIN_MASKED_LENGTH = 4;
+
+export function functionSummary(
+  layout: Layout,
+  fn: FunctionMessage,
+  sandboxes: readonly Sandbox[],
+  recent: Recent,
+): string {
+  const { spec, scale, urls } = fn;
+  const env = spec?.env ?? {};
+  const settings = spec === undefined ? [] : nonDefaultSettings(documentFromWire(spec));
+  const [url] = urls;
+  const tagUrls = url === undefined ? [] : Object.keys(fn.tags).map((tag) => `${url}--${tag}`);
+  return blocks(
+    layout.headline(`Function ${fn.name}`, ...stateOf(fn)),
+    layout.fields([
+      ['Waiting', (scale?.waitingFor ?? []).map((line) => masked(line, env))],
+      ['URLs', url === undefined ? ['none: no data plane is live'] : [...urls, hostUrl(url), ...tagUrls]],
+      ['Runtime', [[spec?.runtime, spec?.image, spec?.command.join(' ')].filter(Boolean).join(', ')]],
+      ['Source', [fn.origin]],
+      ['Generation', [`${fn.generation}`]],
+      ['Settings', [settings.join(' ') || 'all defaults']],
+      ['Variables', [Object.keys(env).toSorted().join(', ')]],
+      ['Scaling', scalingLines(scale)],
+      ['Latency', latencyLines(fn.times)],
+    ]),
+    revisionTable(layout, fn, recent.nowMs),
+    sandboxTable(layout, sandboxes, 'worker'),
+    eventTable(layout, recent),
+  );
+}
+
+function stateOf(fn: FunctionMessage): [tone: Tone, state: string, detail: string] {
+  const { ready, starting, desired, concurrency } = fn;
+  if (ready + starting + desired === 0)
+    return ['good', 'idle', 'scaled to zero; the next request starts a sandbox'];
+  const detail = [
+    ready > desired
+      ? `${counted(ready, 'sandbox', 'sandboxes')} ready, scaling down to ${desired}`
+      : `${ready}/${desired} sandboxes ready`,
+    ...(starting === 0 ? [] : [`${starting} starting`]),
+    ...(concurrency === 0 ? [] : [`${counted(concurrency, 'request')} in flight`]),
+  ].join(', ');
+  if (isShort(fn)) return ready === 0 ? ['bad', 'failing', detail] : ['warning', 'degraded', detail];
+  return ready === 0 ? ['warning', 'starting', detail] : ['good', 'ready', detail];
+}
+
+/** In the syntax of `--set`. */
+function nonDefaultSettings(document: Readonly<Record<string, unknown>>): readonly string[] {
+  const minimal = parseFunctionDocument({ name: 'a', artifact: '0'.repeat(64), entry: 'index.mjs' });
+  const target = defaultTarget(Number(document['concurrency'] ?? 0));
+  const defaults = new Set(settingsOf({ ...toFunctionDocument(minimal), target }));
+  return settingsOf(document).filter((setting) => !defaults.has(setting));
+}
+
+function settingsOf(document: Readonly<Record<string, unknown>>): readonly string[] {
+  return Object.entries(document)
+    .filter(([key]) => !NOT_SETTINGS.has(key))
+    .flatMap(([key, value]) =>
+      typeof value === 'object' && value !== null
+        ? Object.entries(value).map(([inner, leaf]) => `${key}.${inner}=${String(leaf)}`)
+        : [`${key}=${String(value)}`],
+    );
+}
+
+/** Replaces values of variables in quoted output with `$NAME`. The leader may have cut the quotation, before its closing parenthesis. */
+function masked(text: string, env: Readonly<Record<string, string>>): string {
+  const values = Object.entries(env)
+    .flatMap(([name, value]) => value.split('\n').map((line) => ({ name, value: line.trim() })))
+    .filter(({ value }) => value.length >= MIN_MASKED_LENGTH)
+    .toSorted((a, b) => b.value.length - a.value.length);
+  let result = text;
+  for (const { name, value } of values) {
+    result = result.replaceAll(value, () => `$${name}`);
+    for (let end = Math.min(value.length - 1, text.length); end >= MIN_MASKED_LENGTH; end--)
+      result = result.replaceAll(`${value.slice(0, end)})`, () => `$${name})`);
+  }
+  return result;
+}
+
+function scalingLines(scale: ScaleReport | undefined): readonly (string | undefined)[] {
+  if (scale?.decision === undefined) return [];
+  const { decision, change, beginsWith } = scale;
+  const { rule, stableLoad, panicLoad, stableWindowMs, target, wanted, bound } = decision;
+  const load =
+    rule === 'panic'
+      ? `panic mode: concurrency ${amount(panicLoad)}`
+      : `average concurrency ${amount(stableLoad)} over ${amount(stableWindowMs / 1_000)} s`;
+  return [
+    rule === 'idle'
+      ? 'no requests'
+      : `${load}, target ${amount(target)} per sandbox: ${counted(wanted, 'sandbox', 'sandboxes')}`,
+    bound && `limit: ${bound.text}`,
+    beginsWith === 0 ? undefined : `initial scale ${beginsWith}`,
+    change && `scaled from ${change.from} to ${change.to}, ${ago(change.msAgo)}`,
+  ];
+}
+
+function latencyLines(times: RequestTimes | undefined): readonly (string | undefined)[] {
+  const { warm, cold, lastColdStart: last } = times ?? {};
+  const percentiles = ({ p50Ms, p99Ms, requests }: NonNullable<typeof warm>): string =>
+    `p50 ${millis(p50Ms)}, p99 ${millis(p99Ms)} (${counted(requests, 'request')})`;
+  const stages = Object.entries(last?.stagesMs ?? {}).map(([stage, ms]) => `${stage} ${Math.round(ms)}`);
+  return [
+    warm && `warm: ${percentiles(warm)}`,
+    cold && `cold: ${percentiles(cold)}`,
+    last && `last cold start: ${millis(last.totalMs)}, ${ago(last.msAgo)} (${stages.join(', ')})`,
+  ];
+}
+
+/** The revisions that can receive requests or still run, newest first. `baton revisions` lists all. */
+function revisionTable(layout: Layout, { revisions }: FunctionMessage, nowMs: number): string {
+  const active = revisions.filter(({ traffic, tags, ready }) => traffic + tags.length + ready > 0);
+  return layout.table(active.toReversed(), [
+    { title: 'REVISION', value: ({ number }) => number },
+    { title: 'TRAFFIC', value: ({ traffic }) => `${traffic}%` },
+    { title: 'TAGS', value: ({ tags }) => tags.join(', ') || undefined },
+    { title: 'READY', value: ({ ready, desired }) => `${ready}/${desired}` },
+    { title: 'AGE', value: ({ createdMs }) => (createdMs === 0 ? undefined : ageText(nowMs - createdMs)) },
+    { title: 'CHANGED', value: ({ changes }) => keysText(changes) || undefined },
+  ]);
+}

@@ -1,0 +1,223 @@
+/** Finds the problems of a cluster in its status reply. */
+import type { ClusterStatus, Replica } from '../../api/client/client.ts';
+import { keysText } from '../commands/answers.ts';
+import type { Tone } from './layout.ts';
+
+export interface Problem {
+  /** `bad`: deployments or calls fail, or data is at risk. */
+  readonly tone: Exclude<Tone, 'good'>;
+  readonly text: string;
+  readonly hint: string;
+}
+
+/** The processes of a local cluster. A pid of 0: not running. */
+export type LocalProcesses = Readonly<
+  Record<
+    'nats' | 'replicas' | 'dataPlanes' | 'workers',
+    readonly { readonly id: string; readonly pid: number }[]
+  >
+>;
+
+/** Followers learn the commit index with the next heartbeat, so a few entries of lag are normal. */
+const MAX_LAG_ENTRIES = 32;
+
+/** @returns the most severe problems first */
+export function problemsOf(status: ClusterStatus, local: LocalProcesses | undefined): readonly Problem[] {
+  const problems = [
+    ...leaderProblems(status),
+    ...stopped('NATS server', local?.nats),
+    ...replicaProblems(status, local),
+    ...consistencyProblems(status),
+    ...dataPlaneProblems(status, local),
+    ...workerProblems(status, local),
+    ...functionProblems(status),
+  ];
+  return [...problems.filter(({ tone }) => tone === 'bad'), ...problems.filter(({ tone }) => tone !== 'bad')];
+}
+
+/** Only a leader's reply lists data planes, workers and functions. */
+const isFromLeader = ({ reconstruction }: ClusterStatus): boolean => reconstruction !== undefined;
+
+function leaderProblems({ leader, reconstruction, replicas }: ClusterStatus): readonly Problem[] {
+  if (reconstruction === undefined) {
+    const quorum = Math.floor(replicas.length / 2) + 1;
+    const text = leader === '' ? 'no leader' : `leader ${leader} is not responding`;
+    return [
+      {
+        tone: 'bad',
+        text: `${text}: running sandboxes keep serving, but deployments and cold starts fail`,
+        hint: `an election needs ${quorum} of ${replicas.length} replicas, connected through NATS`,
+      },
+    ];
+  }
+  const { phase, reportedWorkers, knownWorkers } = reconstruction;
+  if (phase === 'reconciled') return [];
+  const text = `the leader is rebuilding its state: ${reportedWorkers} of ${knownWorkers} workers have reported`;
+  return [{ tone: 'warning', text, hint: 'normal for a few seconds after an election' }];
+}
+
+function replicaProblems(status: ClusterStatus, local: LocalProcesses | undefined): readonly Problem[] {
+  const replicas = notStopped(status.replicas, local?.replicas);
+  const up = replicas.filter(isUp);
+  const leader = up.find(({ id }) => id === status.leader);
+  const isCutOff = ({ id }: Replica): boolean => leader !== undefined && !leader.reachable.includes(id);
+  const lagging = up.filter(
+    ({ voter, appliedIndex }) => voter && status.commitIndex - appliedIndex > MAX_LAG_ENTRIES,
+  );
+  return [
+    ...stopped('replica', local?.replicas),
+    ...warning(
+      'replica',
+      replicas.filter((one) => !isUp(one)),
+      'unreachable',
+      'check the process and its gRPC address',
+    ),
+    ...warning('replica', up.filter(isCutOff), 'not connected to the leader', 'check the connection to NATS'),
+    ...warning(
+      'replica',
+      up.filter(({ voter }) => !voter),
+      'rejoining without a vote',
+      'a replica votes again once it has caught up',
+    ),
+    ...lagging.flatMap((one) =>
+      warning(
+        'replica',
+        [one],
+        `${status.commitIndex - one.appliedIndex} entries behind`,
+        'if this persists, check its disk and its log',
+      ),
+    ),
+  ];
+}
+
+export const isUp = ({ role }: Replica): boolean => role !== 'unreachable';
+
+function consistencyProblems({ replicas }: ClusterStatus): readonly Problem[] {
+  const up = replicas.filter(isUp);
+  const problems: Problem[] = [];
+  const diverged = up.filter((one) =>
+    up.some(
+      ({ appliedIndex, stateHash }) => appliedIndex === one.appliedIndex && stateHash !== one.stateHash,
+    ),
+  );
+  if (diverged.length > 0)
+    problems.push({
+      tone: 'bad',
+      text: `replicas ${idsText(diverged)} have different state hashes at the same log index`,
+      hint: 'compare them with baton get replicas, and take a backup',
+    });
+  if (new Set(up.map(({ version }) => version)).size > 1)
+    problems.push({
+      tone: 'warning',
+      text: `replicas run different versions: ${up.map(({ id, version }) => `${id} ${version}`).join(', ')}`,
+      hint: 'finish the upgrade',
+    });
+  return problems;
+}
+
+function dataPlaneProblems(status: ClusterStatus, local: LocalProcesses | undefined): readonly Problem[] {
+  const down = stopped('data plane', local?.dataPlanes);
+  if (!isFromLeader(status)) return down;
+  const planes = notStopped(status.dataPlanes, local?.dataPlanes);
+  const missing = [...planes.filter(({ live }) => !live), ...unknownTo(planes, local?.dataPlanes)];
+  const none: Problem = { tone: 'bad', text: 'no data plane is live', hint: 'calls need at least one' };
+  return [
+    ...(planes.some(({ live }) => live) ? [] : [none]),
+    ...down,
+    ...warning(
+      'data plane',
+      missing,
+      'not reporting to the leader',
+      'check the process and its connection to NATS',
+    ),
+  ];
+}
+
+function workerProblems(status: ClusterStatus, local: LocalProcesses | undefined): readonly Problem[] {
+  const down = stopped('worker', local?.workers);
+  if (!isFromLeader(status)) return down;
+  const workers = notStopped(status.workers, local?.workers);
+  const inState = (wanted: string): typeof workers => workers.filter(({ state }) => state === wanted);
+  const alive = inState('alive');
+  const check = 'check the process and its connection to NATS';
+  const none: Problem = {
+    tone: 'bad',
+    text: 'no worker can start sandboxes',
+    hint: 'cold starts need a worker that is alive and not cordoned',
+  };
+  return [
+    ...(alive.some(({ cordoned }) => !cordoned) ? [] : [none]),
+    ...down,
+    ...warning('worker', inState('dead'), 'dead', check),
+    ...warning('worker', inState('silent'), 'missing heartbeats', check),
+    ...warning('worker', unknownTo(workers, local?.workers), 'not reporting to the leader', check),
+    ...warning(
+      'worker',
+      alive.filter(({ draining }) => draining),
+      'draining',
+      'after maintenance: baton uncordon ID',
+    ),
+    ...warning(
+      'worker',
+      alive.filter(({ cordoned, draining }) => cordoned && !draining),
+      'cordoned',
+      'after maintenance: baton uncordon ID',
+    ),
+  ];
+}
+
+/** Sandboxes that are starting count: a cold start is not a problem. */
+export function isShort(fn: { ready: number; starting: number; desired: number }): boolean {
+  return fn.ready + fn.starting < fn.desired;
+}
+
+function functionProblems({ functions }: ClusterStatus): readonly Problem[] {
+  const short = functions.filter(isShort).map(({ name, ready }) => ({ id: name, ready }));
+  const hint = 'for the reason: baton describe ID';
+  return [
+    ...warning(
+      'function',
+      short.filter(({ ready }) => ready === 0),
+      'failing: no sandbox is ready',
+      hint,
+    ),
+    ...warning(
+      'function',
+      short.filter(({ ready }) => ready > 0),
+      'below the desired scale',
+      hint,
+    ),
+  ];
+}
+
+interface Named {
+  readonly id: string;
+}
+type Processes = LocalProcesses['workers'] | undefined;
+
+/** One problem for all objects in the same state. `ID` in the hint stands for the first of them. */
+function warning(kind: string, objects: readonly Named[], state: string, hint: string): readonly Problem[] {
+  const [first] = objects;
+  if (first === undefined) return [];
+  const subject = objects.length === 1 ? `${kind} ${first.id} is` : `${kind}s ${idsText(objects)} are`;
+  return [{ tone: 'warning', text: `${subject} ${state}`, hint: hint.replace('ID', () => first.id) }];
+}
+
+function stopped(kind: string, processes: Processes = []): readonly Problem[] {
+  const down = processes.filter(({ pid }) => pid === 0);
+  return warning(kind, down, 'not running', `to start: baton start ${down.map(({ id }) => id).join(' ')}`);
+}
+
+/** A stopped process is reported once, whatever its state is at the leader. */
+function notStopped<Row extends Named>(rows: readonly Row[], processes: Processes = []): readonly Row[] {
+  const down = new Set(processes.filter(({ pid }) => pid === 0).map(({ id }) => id));
+  return rows.filter(({ id }) => !down.has(id));
+}
+
+/** Running processes that the leader does not list. */
+function unknownTo(rows: readonly Named[], processes: Processes = []): readonly Named[] {
+  const known = new Set(rows.map(({ id }) => id));
+  return processes.filter(({ id, pid }) => pid !== 0 && !known.has(id));
+}
+
+const idsText = (objects: readonly Named[]): string => keysText(objects.map(({ id }) => id));

@@ -1,0 +1,97 @@
+/** `baton status` at a terminal: one line on the cluster's health, its problems, then its parts. */
+import type { ClusterStatus, Worker } from '../../api/client/client.ts';
+import { ageText, workerState } from '../output.ts';
+import { counted } from '../quantities.ts';
+import { isShort, isUp, problemsOf, type LocalProcesses, type Problem } from './health.ts';
+import { blocks, type Layout } from './layout.ts';
+
+const CAUSES: Readonly<Record<string, string>> = {
+  advisory: 'elected after the previous leader disconnected',
+  probe: 'elected after the previous leader failed a probe',
+  timeout: 'elected after a heartbeat timeout',
+  transfer: 'elected by a leadership transfer',
+};
+
+/** @param local undefined: a remote cluster */
+export function statusSummary(
+  layout: Layout,
+  status: ClusterStatus,
+  local: LocalProcesses | undefined,
+): string {
+  const problems = problemsOf(status, local);
+  return blocks(
+    headline(layout, status, problems),
+    problems.map(({ tone, text, hint }) => layout.item(tone, text, hint)).join(''),
+    leaderLine(layout, status),
+    layout.table(status.replicas, [
+      { title: 'REPLICA', value: ({ id }) => id },
+      { title: 'ROLE', value: ({ role, voter }) => (voter ? role : `${role} (no vote)`) },
+      { title: 'TERM', value: (one) => (isUp(one) ? one.term : undefined) },
+      { title: 'APPLIED', value: (one) => (isUp(one) ? one.appliedIndex : undefined) },
+      { title: 'VERSION', value: ({ version }) => version || undefined },
+    ]),
+    layout.table(
+      sorted(status.dataPlanes, ({ live }) => !live),
+      [
+        { title: 'DATA PLANE', value: ({ id }) => id },
+        { title: 'LIVE', value: ({ live }) => (live ? 'yes' : 'no') },
+        { title: 'IN FLIGHT', value: ({ inFlight }) => inFlight },
+        { title: 'URL', value: ({ url }) => url },
+      ],
+    ),
+    layout.table(sorted(status.workers, needsAttention), [
+      { title: 'WORKER', value: ({ id }) => id },
+      { title: 'STATE', value: workerState },
+      { title: 'SANDBOXES', value: ({ sandboxes }) => sandboxes },
+      { title: 'MEMORY', value: (one) => `${one.allocatedMemoryMib}/${one.memoryMib}Mi` },
+    ]),
+    layout.table(
+      sorted(
+        status.functions.map((fn) => ({ ...fn, id: fn.name })),
+        isShort,
+      ),
+      [
+        { title: 'FUNCTION', value: ({ name }) => name },
+        { title: 'READY', value: ({ ready, desired }) => `${ready}/${desired}` },
+        { title: 'GENERATION', value: ({ generation }) => generation },
+      ],
+    ),
+  );
+}
+
+function headline(layout: Layout, status: ClusterStatus, problems: readonly Problem[]): string {
+  const subject = `Cluster ${status.cluster}`;
+  const [worst] = problems;
+  if (worst !== undefined) {
+    const state = worst.tone === 'bad' ? 'unhealthy' : 'degraded';
+    return layout.headline(subject, worst.tone, state, counted(problems.length, 'problem'));
+  }
+  const parts = [
+    counted(status.replicas.length, 'replica'),
+    counted(status.dataPlanes.length, 'data plane'),
+    counted(status.workers.length, 'worker'),
+    counted(status.functions.length, 'function'),
+  ];
+  return layout.headline(subject, 'good', 'healthy', parts.join(', '));
+}
+
+function leaderLine(layout: Layout, status: ClusterStatus): string {
+  const { leader, term, reconstruction } = status;
+  if (reconstruction === undefined) return '';
+  const { ageMs, cause } = reconstruction;
+  const line = `${leader} for ${ageText(ageMs)} (term ${term}), ${CAUSES[cause] ?? cause}`;
+  return layout.fields([['Leader', [line]]]);
+}
+
+const needsAttention = ({ state, cordoned }: Worker): boolean => state !== 'alive' || cordoned;
+
+/** Rows with a problem come first, because long tables are cut. */
+function sorted<Row extends { readonly id: string }>(
+  rows: readonly Row[],
+  hasProblem: (row: Row) => boolean,
+): readonly Row[] {
+  return rows.toSorted(
+    (a, b) =>
+      Number(hasProblem(b)) - Number(hasProblem(a)) || a.id.localeCompare(b.id, 'en', { numeric: true }),
+  );
+}

@@ -1,0 +1,192 @@
+/** `baton status` at a terminal: health first, then problems, then the parts of the cluster. */
+import { describe, expect, it } from 'vitest';
+import { problemsOf, type LocalProcesses } from '../../../src/cli/summary/health.ts';
+import {
+  ClusterStatus,
+  DataPlane,
+  FunctionScale,
+  Reconstruction,
+  Replica,
+  Worker,
+} from '../../../src/wire/gen/baton/api/v1/api.ts';
+import { message, outputOf, SCREEN } from './screen.ts';
+
+const replica = (id: string, changes: Partial<Replica> = {}): Replica =>
+  message(Replica, {
+    ...{ id, role: id === 'r1' ? 'leader' : 'follower', term: 2, appliedIndex: 100, stateHash: 'abc' },
+    ...{ voter: true, reachable: ['r1', 'r2', 'r3'], version: '0.2.0', ...changes },
+  });
+const worker = (id: string, changes: Partial<Worker> = {}): Worker =>
+  message(Worker, { id, state: 'alive', sandboxes: 1, allocatedMemoryMib: 64, memoryMib: 2048, ...changes });
+const plane = (id: string, live = true): DataPlane =>
+  message(DataPlane, { id, live, url: `http://${id}:8080` });
+const fn = (name: string, ready: number, starting: number, desired: number): FunctionScale =>
+  message(FunctionScale, { name, ready, starting, desired, generation: 1 });
+
+const HEALTHY = message(ClusterStatus, {
+  cluster: 'shop',
+  leader: 'r1',
+  term: 2,
+  commitIndex: 100,
+  replicas: ['r1', 'r2', 'r3'].map((id) => replica(id)),
+  dataPlanes: [plane('dp1'), plane('dp2')],
+  workers: [worker('w2'), worker('w1')],
+  functions: [fn('hello', 2, 0, 2)],
+  reconstruction: message(Reconstruction, { phase: 'reconciled', cause: 'timeout', ageMs: 9_000 }),
+});
+const NO_LEADER = { leader: '', reconstruction: undefined, dataPlanes: [], workers: [], functions: [] };
+
+const withR3 = (changes: Partial<Replica>): Partial<ClusterStatus> => ({
+  replicas: [replica('r1'), replica('r2'), replica('r3', changes)],
+});
+const withW2 = (changes: Partial<Worker>): Partial<ClusterStatus> => ({
+  workers: [worker('w1'), worker('w2', changes)],
+});
+const status = (changes: Partial<ClusterStatus>, ...flags: string[]): Promise<string> =>
+  outputOf({ getStatus: { ...HEALTHY, ...changes } }, SCREEN, 'status', ...flags);
+const problems = (changes: Partial<ClusterStatus>, local?: LocalProcesses): string[] =>
+  problemsOf({ ...HEALTHY, ...changes }, local).map(({ tone, text }) => `${tone}: ${text}`);
+
+describe('the summary', () => {
+  it('of a healthy cluster opens with its health, and shows the versions', async () => {
+    expect(await status({})).toMatchInlineSnapshot(`
+      "Cluster shop is healthy: 3 replicas, 2 data planes, 2 workers, 1 function
+
+      Leader  r1 for 9s (term 2), elected after a heartbeat timeout
+
+      REPLICA  ROLE      TERM  APPLIED  VERSION
+      r1       leader    2     100      0.2.0
+      r2       follower  2     100      0.2.0
+      r3       follower  2     100      0.2.0
+
+      DATA PLANE  LIVE  IN FLIGHT  URL
+      dp1         yes   0          http://dp1:8080
+      dp2         yes   0          http://dp2:8080
+
+      WORKER  STATE  SANDBOXES  MEMORY
+      w1      alive  1          64/2048Mi
+      w2      alive  1          64/2048Mi
+
+      FUNCTION  READY  GENERATION
+      hello     2/2    1
+      "
+    `);
+  });
+
+  it('of a degraded cluster lists the problems first', async () => {
+    const text = await status({
+      ...withR3({ role: 'unreachable', version: '' }),
+      ...withW2({ cordoned: true }),
+    });
+    expect(text.split('\n\n').slice(0, 4).join('\n\n')).toMatchInlineSnapshot(`
+      "Cluster shop is degraded: 2 problems
+
+        ! replica r3 is unreachable
+          check the process and its gRPC address
+        ! worker w2 is cordoned
+          after maintenance: baton uncordon w2
+
+      Leader  r1 for 9s (term 2), elected after a heartbeat timeout
+
+      REPLICA  ROLE         TERM  APPLIED  VERSION
+      r1       leader       2     100      0.2.0
+      r2       follower     2     100      0.2.0
+      r3       unreachable  -     -        -"
+    `);
+  });
+
+  it('of a cluster without a leader calls it unhealthy', async () => {
+    expect(await status(NO_LEADER)).toMatch(/^Cluster shop is unhealthy: 1 problem\n\n {2}! no leader: /);
+  });
+
+  it('cuts long tables but keeps the rows with a problem; -o wide shows all', async () => {
+    const workers = Array.from({ length: 30 }, (_, i) => worker(`w${i + 1}`, { cordoned: i === 29 }));
+    expect(await status({ workers })).toMatch(/\nw30 +alive, cordoned.*\n(w\d .*\n){9}… and 20 more/);
+    expect((await status({ workers }, '-o', 'wide')).match(/^w\d+ /gm)).toHaveLength(30);
+  });
+
+  it('has colors if the terminal has', async () => {
+    const text = await outputOf({ getStatus: HEALTHY }, { ...SCREEN, hasColor: true }, 'status');
+    expect(text).toContain('\u001b[1;32mhealthy\u001b[0m');
+  });
+
+  it('is not printed to a pipe, or with -o json or -o yaml', async () => {
+    const piped = (...flags: string[]): Promise<string> =>
+      outputOf({ getStatus: HEALTHY }, undefined, 'status', ...flags);
+    expect(await piped()).toMatch(
+      /^shop: leader r1, term 2, commit 100, reconciled\nterm 2 for 9 s .*\n\nREPLICAS\n/,
+    );
+    for (const format of ['json', 'yaml'])
+      expect(await status({}, '-o', format)).toBe(await piped('-o', format));
+  });
+});
+
+describe('a problem', () => {
+  it.each<[string, Partial<ClusterStatus>]>([
+    ['warning: replica r3 is unreachable', withR3({ role: 'unreachable', appliedIndex: 0, version: '' })],
+    ['warning: replica r3 is 60 entries behind', withR3({ appliedIndex: 40, stateHash: 'old' })],
+    ['warning: replica r3 is rejoining without a vote', withR3({ voter: false, appliedIndex: 0 })],
+    [
+      'warning: replica r2 is not connected to the leader',
+      { replicas: [replica('r1', { reachable: ['r1', 'r3'] }), replica('r2'), replica('r3')] },
+    ],
+    [
+      'bad: replicas r1, r2, r3 have different state hashes at the same log index',
+      withR3({ stateHash: 'x' }),
+    ],
+    ['warning: replicas run different versions: r1 0.2.0, r2 0.2.0, r3 0.1.0', withR3({ version: '0.1.0' })],
+    ['warning: worker w2 is missing heartbeats', withW2({ state: 'silent' })],
+    ['warning: worker w2 is dead', withW2({ state: 'dead', cordoned: true })],
+    ['warning: worker w2 is cordoned', withW2({ cordoned: true })],
+    ['warning: worker w2 is draining', withW2({ cordoned: true, draining: true })],
+    ['bad: no worker can start sandboxes', { workers: [] }],
+    [
+      'warning: data plane dp2 is not reporting to the leader',
+      { dataPlanes: [plane('dp1'), plane('dp2', false)] },
+    ],
+    ['bad: no data plane is live', { dataPlanes: [] }],
+    [
+      'warning: functions a, b are failing: no sandbox is ready',
+      { functions: [fn('a', 0, 0, 1), fn('b', 0, 1, 2)] },
+    ],
+    ['warning: function a is below the desired scale', { functions: [fn('a', 1, 0, 3)] }],
+    [
+      'warning: the leader is rebuilding its state: 1 of 2 workers have reported',
+      {
+        reconstruction: message(Reconstruction, {
+          phase: 'known-workers',
+          reportedWorkers: 1,
+          knownWorkers: 2,
+        }),
+      },
+    ],
+  ])('is reported once: %s', (expected, changes) => {
+    expect(problems(changes)).toEqual([expected]);
+  });
+
+  it('is not a cold start, an idle function or a follower that is one heartbeat behind', () => {
+    const functions = [fn('cold', 0, 1, 1), fn('idle', 0, 0, 0)];
+    expect(problems({ functions, ...withR3({ appliedIndex: 99, stateHash: 'old' }) })).toEqual([]);
+  });
+
+  it('that stops calls comes before the others', () => {
+    expect(problems({ ...withR3({ voter: false }), dataPlanes: [] })[0]).toBe('bad: no data plane is live');
+  });
+
+  it('of a local cluster is also a process that is stopped, or unknown to the leader', () => {
+    const processes = (pids: Record<string, number>): LocalProcesses['nats'] =>
+      Object.entries(pids).map(([id, pid]) => ({ id, pid }));
+    const local = {
+      nats: processes({ n1: 1, n2: 0 }),
+      replicas: processes({ r1: 2, r2: 3, r3: 0 }),
+      dataPlanes: processes({ dp1: 4, dp2: 5, dp3: 6 }),
+      workers: processes({ w1: 7, w2: 0 }),
+    };
+    expect(problems({ ...withR3({ role: 'unreachable' }), ...withW2({ state: 'dead' }) }, local)).toEqual([
+      'warning: NATS server n2 is not running',
+      'warning: replica r3 is not running',
+      'warning: data plane dp3 is not reporting to the leader',
+      'warning: worker w2 is not running',
+    ]);
+  });
+});

@@ -1,0 +1,171 @@
+/** docs/reference/cli.md is generated from the definitions of the commands. */
+import { execFileSync } from 'node:child_process';
+import { join } from 'node:path';
+import type { Argument, Command, Option } from 'commander';
+import { format, resolveConfig } from 'prettier';
+import { expect, it } from 'vitest';
+import { packageRoot } from '../../../cluster/package-root.ts';
+import * as commandLine from '../../../src/bin/command-line.ts';
+import { addProcessCommands } from '../../../src/bin/process-commands.ts';
+import { makeProgram } from '../../../src/cli/program.ts';
+
+const PAGE = join(packageRoot(), 'docs/reference/cli.md');
+
+const ENVIRONMENT = `
+| Variable | Meaning |
+| --- | --- |
+| \`BATON_DIR\` | Default for \`--dir\`. |
+| \`BATON_TOKEN\` | Default for \`--token\`. Without either, a local cluster's own token is used. |
+| \`BATON_CERTS\` | Default for \`--certs\`. Used only with \`--server\`: a local cluster has its own certificates. |
+| \`BATON_LOG\` | \`debug\` makes \`baton dev\` print the log of its in-process cluster. |
+| \`CI\` | If not empty, \`deploy\` and \`apply\` print a warning instead of asking before they replace a function. |
+| \`NO_COLOR\` | Turns off colors in \`status\` and \`describe\`. |
+`;
+
+const EXIT_CODES = `
+| Code | Meaning |
+| --- | --- |
+| 0 | Success. |
+| 1 | The operation failed. For \`invoke\`, also a response with status 400 or above. |
+| 2 | Wrong usage: an unknown command, or an invalid flag or argument. |
+
+Errors go to standard error as one line: \`baton: MESSAGE — HINT\`. If a function failed to start, its output follows.
+`;
+
+let printed = '';
+const terminal = {
+  out: (text: unknown) => void (printed += String(text)),
+  err: () => undefined,
+  ask: undefined,
+};
+const program = await makeProgram({
+  terminal,
+  version: '0',
+  self: [],
+  addProcessCommands: (to) => addProcessCommands(to, terminal, commandLine),
+});
+const help = program.createHelp();
+
+const subcommandsOf = (command: Command): Command[] =>
+  help.visibleCommands(command).filter((one) => one.name() !== 'help');
+const withDescendants = (command: Command): Command[] => [
+  command,
+  ...subcommandsOf(command).flatMap(withDescendants),
+];
+const commands = subcommandsOf(program).flatMap(withDescendants);
+const nameOf = (command: Command): string =>
+  command.parent === null ? command.name() : `${nameOf(command.parent)} ${command.name()}`;
+
+/** The output of `--help`. */
+function helpOf(command: Command): string {
+  printed = '';
+  command.outputHelp();
+  return printed;
+}
+
+const deploymentHelp = execFileSync(
+  process.execPath,
+  ['--import', 'tsx', 'cluster/deployment/cli.ts', '--help'],
+  {
+    cwd: packageRoot(),
+    encoding: 'utf8',
+  },
+);
+
+/** Turns help text into Markdown: pages become links, and flags and variables become code. */
+function prose(text: string): string {
+  return text
+    .replaceAll(/(?<=^|[\s(])(--[a-z-]*|-o \w+|BATON_\w+|\.baton|\.env)(?=$|[\s,;:.)])/g, '`$1`')
+    .replaceAll(/docs\/([\w/-]+\/([\w-]+\.md))/g, '[$2](../$1)')
+    .replaceAll('../reference/', '');
+}
+
+function table(titles: readonly string[], rows: readonly (readonly string[])[]): string {
+  if (rows.length === 0) return '';
+  const line = (cells: readonly string[]): string =>
+    `| ${cells.map((cell) => cell.replaceAll('|', '\\|')).join(' | ')} |`;
+  return [titles, titles.map(() => '---'), ...rows].map(line).join('\n');
+}
+
+/** @param described as in `--help`, where the default is at the end */
+function row(term: string, described: string, isRequired: boolean): readonly string[] {
+  const [, text = described, fallback = ''] = /^(.*) \(default: (.*)\)$/.exec(described) ?? [];
+  return [`\`${term}\``, prose(text), isRequired ? 'required' : prose(fallback)];
+}
+
+const optionRow = (option: Option): readonly string[] =>
+  row(option.flags, help.optionDescription(option), option.mandatory);
+const argumentRow = (argument: Argument): readonly string[] =>
+  row(argument.name(), help.argumentDescription(argument), argument.required);
+
+/** The text that follows the flags in `--help`. Indented lines become code blocks. */
+function notesOf(command: Command): string {
+  const paragraphs = helpOf(command).slice(command.helpInformation().length).trim().split('\n\n');
+  return paragraphs
+    .map((paragraph) => {
+      const [title = '', ...lines] = paragraph.split(/\n {2}/);
+      const language = title === 'Examples:' ? 'sh' : 'text';
+      return lines.length === 0 ? prose(title) : `${title}\n\n\`\`\`${language}\n${lines.join('\n')}\n\`\`\``;
+    })
+    .join('\n\n');
+}
+
+function section(command: Command): string {
+  const isTopLevel = command.parent === program;
+  const options = command.options.filter((option) => !program.options.includes(option));
+  const description = command.description();
+  return [
+    `${isTopLevel ? '###' : '####'} ${nameOf(command)}`,
+    `${prose(description.charAt(0).toUpperCase() + description.slice(1))}.`,
+    `\`\`\`text\n${help.commandUsage(command)}\n\`\`\``,
+    table(['Argument', 'Meaning', 'Default'], command.registeredArguments.map(argumentRow)),
+    table(['Flag', 'Meaning', 'Default'], options.map(optionRow)),
+    // Subcommands repeat the notes of their parent.
+    isTopLevel ? notesOf(command) : '',
+  ].join('\n\n');
+}
+
+function indexRow(command: Command): readonly string[] {
+  return [`[\`${command.name()}\`](#baton-${command.name()})`, prose(command.description())];
+}
+
+const markdown = [
+  '<!-- Generated by npm run docs. Do not edit. -->',
+  '# Command line',
+  '`baton COMMAND --help` prints the same information for one command.',
+  notesOf(program),
+  table(['Command', 'Purpose'], subcommandsOf(program).map(indexRow)),
+  '## Global flags',
+  'All except `--version` may come before or after the command.',
+  table(['Flag', 'Meaning', 'Default'], help.visibleOptions(program).map(optionRow)),
+  'Results go to standard output; progress and warnings go to standard error. At a terminal, `status` and `describe` print summaries, and control characters in events and logs are escaped. Scripts should use `-o json`.',
+  '## Environment variables',
+  ENVIRONMENT,
+  '## Exit codes',
+  EXIT_CODES,
+  '## Commands',
+  ...commands.map(section),
+  '## Deployment tool',
+  '`node dist/cluster/deployment/cli.js` writes the configuration files, secrets and certificates for a cluster on [hosts](../operate/hosts.md) or in containers. It exits with 1 on any error. Its `--help`:',
+  `\`\`\`text\n${deploymentHelp}\`\`\``,
+].join('\n\n');
+const page = await format(markdown, { ...(await resolveConfig(PAGE)), filepath: PAGE });
+
+it('the page is up to date', async () => {
+  await expect(page).toMatchFileSnapshot(PAGE);
+});
+
+it('every flag in a --help is in the section of its command, or among the global flags', () => {
+  const sections = page.split(/^#+ /m);
+  const under = (title: string): string => sections.find((text) => text.startsWith(`${title}\n`)) ?? '';
+  const flagsIn = (text: string): string[] => text.match(/(?<=[\s`])--?[a-zA-Z][\w-]*/g) ?? [];
+  expect(commands.map(nameOf)).toEqual(
+    expect.arrayContaining(['baton dev', 'baton recover', 'baton token create']),
+  );
+  for (const command of [program, ...commands]) {
+    const terms = helpOf(command).match(/^ {2}-.*?(?= {2}|$)/gm) ?? [];
+    const documented = flagsIn(under(nameOf(command)) + under('Global flags'));
+    expect(terms.length, nameOf(command)).toBeGreaterThan(0);
+    expect(documented, nameOf(command)).toEqual(expect.arrayContaining(terms.flatMap(flagsIn)));
+  }
+});
