@@ -195,11 +195,16 @@ async function runSim({ quick, long }: SimBudget, workspace: string): Promise<Ve
   return { kind: 'passed', seeds };
 }
 
-export async function runSeeds({ length, from, count }: SeedRange, workspace: string): Promise<Verdict> {
+export async function runSeeds(
+  { length, from, count }: SeedRange,
+  workspace: string,
+  { isRough }: { readonly isRough: boolean } = { isRough: true },
+): Promise<Verdict> {
   const ended = await runNode(
     [
       ...['--import', 'tsx', 'test/mutants/seeds.ts'],
       ...['--length', length, '--from', String(from), '--count', String(count)],
+      ...(isRough ? [] : ['--as-drawn']),
     ],
     workspace,
     SEEDS_LIMIT_MS,

@@ -1,6 +1,6 @@
 /**
  * Runs inside a copy: seeds `--from N --count N` of one `--length`, one after the other, until one breaks a promise. Each is a
- * line of JSON on the standard output. Rougher than what `npm run sim` draws: see {@link roughen}.
+ * line of JSON on the standard output. Without `--as-drawn` it adds rare faults ({@link roughen}).
  */
 import { parseArgs } from 'node:util';
 import { drawOptions, type Length } from '../sim/options.ts';
@@ -15,7 +15,8 @@ export interface SeedLine {
 }
 
 async function runSeed(seed: number, length: Length): Promise<SeedLine> {
-  const { violations } = await simulate(seed, roughen(drawOptions(seed, length)));
+  const drawn = drawOptions(seed, length);
+  const { violations } = await simulate(seed, values['as-drawn'] ? drawn : roughen(drawn));
   // A fault that strikes nobody is no bug of the cluster.
   const violation = violations.find((text) => !text.includes('vacuous'));
   return { seed, violation, broken: /the run ended: (Reference|Syntax)Error:/.test(violation ?? '') };
@@ -26,6 +27,7 @@ const { values } = parseArgs({
     from: { type: 'string', default: '1' },
     count: { type: 'string', default: '1' },
     length: { type: 'string', default: 'quick' },
+    'as-drawn': { type: 'boolean', default: false },
   },
 });
 const from = Number(values.from);

@@ -8,7 +8,6 @@ import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describeCommit } from '../../cluster/commit.ts';
-import { roughen } from '../mutants/rough.ts';
 import { Flags } from '../setup/flags.ts';
 import { drawOptions, type Length, type SimOptions } from './options.ts';
 import { everyFailedSeed } from './regressions/seeds.ts';
@@ -143,11 +142,10 @@ async function runMany(count: number): Promise<number> {
 async function runRegressions(): Promise<boolean> {
   let failed = 0;
   const seeds = everyFailedSeed();
-  for (const { seed, length, rough } of seeds) {
-    const drawn = drawOptions(seed, length);
-    const { ok, violations } = await simulate(seed, rough ? roughen(drawn) : drawn);
+  for (const { seed, length } of seeds) {
+    const { ok, violations } = await simulate(seed, drawOptions(seed, length));
     if (!ok) failed++;
-    process.stdout.write(`seed ${seed} (${length}${rough ? ', rough' : ''}): ${ok ? 'ok' : violations[0]}\n`);
+    process.stdout.write(`seed ${seed} (${length}): ${ok ? 'ok' : violations[0]}\n`);
   }
   process.stdout.write(`${seeds.length - failed} of ${seeds.length} seeds that failed once hold\n`);
   return failed === 0;

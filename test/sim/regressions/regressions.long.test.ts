@@ -1,18 +1,23 @@
-/** What failed once does not fail again: see seeds.ts. */
-import { existsSync } from 'node:fs';
-import { expect, test } from 'vitest';
-import { roughen } from '../../mutants/rough.ts';
+/** Each regression seed passes, and fails when its bug is planted again. */
+import { afterAll, expect, test } from 'vitest';
+import { runSeeds } from '../../mutants/checks.ts';
+import { copyTree, plant, removeAllWorkspaces } from '../../mutants/workspace.ts';
 import { drawOptions } from '../options.ts';
 import { simulate } from '../run.ts';
-import { FAILED_SEEDS } from './seeds.ts';
+import { everyFailedSeed } from './seeds.ts';
 
-test.each(FAILED_SEEDS)(
-  'seed $seed ($length): $showed',
-  { timeout: 120_000 },
-  async ({ seed, length, rough, keptBy }) => {
-    const drawn = drawOptions(seed, length);
-    const { violations, story } = await simulate(seed, rough === true ? roughen(drawn) : drawn);
+const tree = copyTree();
+afterAll(removeAllWorkspaces);
+
+test.each(everyFailedSeed())(
+  'seed $seed ($length): $bug',
+  { timeout: 300_000 },
+  async ({ seed, length, edit }) => {
+    const { violations, story } = await simulate(seed, drawOptions(seed, length));
     expect(violations, story.join('\n')).toEqual([]);
-    expect(keptBy === undefined || existsSync(keptBy)).toBe(true);
+
+    const withBug = plant({ id: `seed-${seed}`, edits: [edit] }, tree);
+    const { kind } = await runSeeds({ length, from: seed, count: 1 }, withBug, { isRough: false });
+    expect(kind, 'the seed no longer finds its bug: remove it, and keep a scripted test').toBe('failed');
   },
 );
