@@ -191,7 +191,8 @@ export class ArtifactCache implements UnpackedArtifacts {
       await this.#extract(digest, beside);
       await rename(beside, directory);
     } catch (cause) {
-      await removeTree(beside);
+      // tar may still be creating files by path, which would make a plain removal fail.
+      await this.#discard(beside);
       if (await isThere(directory)) return;
       if (cause instanceof BatonError && cause.code === 'too-large') throw cause;
       throw new BatonError('damaged', 'the artifact cannot be unpacked', {
