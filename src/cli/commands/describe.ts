@@ -12,14 +12,9 @@ import type { Context } from '../context.ts';
 import { yamlText } from '../output.ts';
 import { amount, counted, millis } from '../quantities.ts';
 import { functionSummary } from '../summary/function.ts';
+import type { Recent } from '../summary/health.ts';
 import type { Layout } from '../summary/layout.ts';
-import {
-  dataPlaneSummary,
-  replicaSummary,
-  sandboxSummary,
-  workerSummary,
-  type Recent,
-} from '../summary/objects.ts';
+import { dataPlaneSummary, replicaSummary, sandboxSummary, workerSummary } from '../summary/objects.ts';
 import { functionRow, only, type FunctionRow, type Kind } from './kinds.ts';
 
 const DESCRIBED_EVENTS = 10;

@@ -1,11 +1,13 @@
 /** `baton status` shows the state of a cluster, local or not. */
 import type { Command } from 'commander';
 import { viewOf, type ClusterView } from '../../../cluster/local/local-cluster.ts';
-import type { ClusterStatus, Reconstruction } from '../../api/client/client.ts';
+import type { ApiClient, ClusterStatus, Reconstruction } from '../../api/client/client.ts';
 import { Context } from '../context.ts';
 import { renderTable, workerState } from '../output.ts';
+import { FAILURE_KINDS, type Recent } from '../summary/health.ts';
 import { statusSummary } from '../summary/status.ts';
 import type { Terminal } from '../terminal.ts';
+import { mayPass } from './events.ts';
 
 export function addStatusCommand(program: Command, terminal: Terminal): void {
   program
@@ -140,15 +142,34 @@ function termLine(term: number, of: ReconstructionShown): string {
   return `term ${term} for ${Math.round(of.ageMs / 1_000)} s (${cause}${election}): ${stages.join(', ')}\n`;
 }
 
+const MAX_FAILURES = 200;
+const FAILURES_TIMEOUT_MS = 2_000;
+
+/** The status reply does not distinguish a retry from a cold start. If the leader is lost meanwhile, the status is shown without them. */
+async function failures(client: ApiClient): Promise<Recent['events']> {
+  const request = { after: 0, afterTerm: 0, kinds: [...FAILURE_KINDS], function: '', limit: MAX_FAILURES };
+  try {
+    return (await client.call('listEvents', request, FAILURES_TIMEOUT_MS)).rows;
+  } catch (error) {
+    if (mayPass(error)) return [];
+    throw error;
+  }
+}
+
 async function runStatus(context: Context): Promise<void> {
   const cluster = context.localCluster();
-  const status = await context.withClient((client) => client.call('getStatus', {}));
+  const [status, recent] = await context.withClient(async (client) => {
+    const reply = await client.call('getStatus', {});
+    const isBelowScale = reply.functions.some(({ ready, desired }) => ready < desired);
+    const events = context.terminal.screen !== undefined && isBelowScale ? await failures(client) : [];
+    return [reply, { events, nowMs: Date.now() }] as const;
+  });
   const local = cluster === undefined ? undefined : viewOf(context.directory, cluster);
   const view = statusView(status, local);
   context.summary(
     view,
     () => renderStatus(view, status),
-    (layout) => statusSummary(layout, status, local),
+    (layout) => statusSummary(layout, status, local, recent),
   );
 }
 

@@ -11,9 +11,9 @@ import { keysText } from '../commands/answers.ts';
 import { hostUrl } from '../host-url.ts';
 import { ageText } from '../output.ts';
 import { amount, counted, millis } from '../quantities.ts';
-import { isShort } from './health.ts';
+import { isShort, type Recent } from './health.ts';
 import { blocks, type Layout, type Tone } from './layout.ts';
-import { ago, eventTable, sandboxTable, type Recent } from './objects.ts';
+import { ago, eventTable, sandboxTable } from './objects.ts';
 
 /** Keys that describe the code or have a field of their own. */
 const NOT_SETTINGS = new Set([
@@ -41,7 +41,7 @@ export function functionSummary(
   const [url] = urls;
   const tagUrls = url === undefined ? [] : Object.keys(fn.tags).map((tag) => `${url}--${tag}`);
   return blocks(
-    layout.headline(`Function ${fn.name}`, ...stateOf(fn)),
+    layout.headline(`Function ${fn.name}`, ...stateOf(fn, recent)),
     layout.fields([
       ['Waiting', (scale?.waitingFor ?? []).map((line) => masked(line, env))],
       ['URLs', url === undefined ? ['none: no data plane is live'] : [...urls, hostUrl(url), ...tagUrls]],
@@ -59,7 +59,7 @@ export function functionSummary(
   );
 }
 
-function stateOf(fn: FunctionMessage): [tone: Tone, state: string, detail: string] {
+function stateOf(fn: FunctionMessage, recent: Recent): [tone: Tone, state: string, detail: string] {
   const { ready, starting, desired, concurrency } = fn;
   if (ready + starting + desired === 0)
     return ['good', 'idle', 'scaled to zero; the next request starts a sandbox'];
@@ -70,7 +70,7 @@ function stateOf(fn: FunctionMessage): [tone: Tone, state: string, detail: strin
     ...(starting === 0 ? [] : [`${starting} starting`]),
     ...(concurrency === 0 ? [] : [`${counted(concurrency, 'request')} in flight`]),
   ].join(', ');
-  if (isShort(fn)) return ready === 0 ? ['bad', 'failing', detail] : ['warning', 'degraded', detail];
+  if (isShort(fn, recent)) return ready === 0 ? ['bad', 'failing', detail] : ['warning', 'degraded', detail];
   return ready === 0 ? ['warning', 'starting', detail] : ['good', 'ready', detail];
 }
 

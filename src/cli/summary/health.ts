@@ -1,5 +1,5 @@
 /** Finds the problems of a cluster in its status reply. */
-import type { ClusterStatus, Replica } from '../../api/client/client.ts';
+import type { ClusterStatus, Event, FunctionScale, Replica } from '../../api/client/client.ts';
 import { keysText } from '../commands/answers.ts';
 import type { Tone } from './layout.ts';
 
@@ -18,11 +18,25 @@ export type LocalProcesses = Readonly<
   >
 >;
 
+export interface Recent {
+  /** Oldest first. */
+  readonly events: readonly Event[];
+  readonly nowMs: number;
+}
+
+/** The events of a sandbox that failed. */
+export const FAILURE_KINDS: readonly string[] = ['start-failed', 'sandbox-gone'];
+/** Longer than the leader's longest backoff between two starts. */
+const FAILURE_WINDOW_MS = 120_000;
 /** Followers learn the commit index with the next heartbeat, so a few entries of lag are normal. */
 const MAX_LAG_ENTRIES = 32;
 
 /** @returns the most severe problems first */
-export function problemsOf(status: ClusterStatus, local: LocalProcesses | undefined): readonly Problem[] {
+export function problemsOf(
+  status: ClusterStatus,
+  local: LocalProcesses | undefined,
+  recent: Recent,
+): readonly Problem[] {
   const problems = [
     ...leaderProblems(status),
     ...stopped('NATS server', local?.nats),
@@ -30,7 +44,7 @@ export function problemsOf(status: ClusterStatus, local: LocalProcesses | undefi
     ...consistencyProblems(status),
     ...dataPlaneProblems(status, local),
     ...workerProblems(status, local),
-    ...functionProblems(status),
+    ...functionProblems(status, recent),
   ];
   return [...problems.filter(({ tone }) => tone === 'bad'), ...problems.filter(({ tone }) => tone !== 'bad')];
 }
@@ -166,13 +180,21 @@ function workerProblems(status: ClusterStatus, local: LocalProcesses | undefined
   ];
 }
 
-/** Sandboxes that are starting count: a cold start is not a problem. */
-export function isShort(fn: { ready: number; starting: number; desired: number }): boolean {
-  return fn.ready + fn.starting < fn.desired;
+/** Whether a function lacks sandboxes. A start in progress is no problem, unless it retries a recent failure. */
+export function isShort(
+  fn: Pick<FunctionScale, 'name' | 'ready' | 'starting' | 'desired'>,
+  { events, nowMs }: Recent,
+): boolean {
+  if (fn.ready >= fn.desired) return false;
+  const isFailure = (event: Event): boolean =>
+    event.function === fn.name &&
+    FAILURE_KINDS.includes(event.kind) &&
+    nowMs - event.wallMs < FAILURE_WINDOW_MS;
+  return fn.ready + fn.starting < fn.desired || events.some(isFailure);
 }
 
-function functionProblems({ functions }: ClusterStatus): readonly Problem[] {
-  const short = functions.filter(isShort).map(({ name, ready }) => ({ id: name, ready }));
+function functionProblems({ functions }: ClusterStatus, recent: Recent): readonly Problem[] {
+  const short = functions.filter((fn) => isShort(fn, recent)).map(({ name, ready }) => ({ id: name, ready }));
   const hint = 'for the reason: baton describe ID';
   return [
     ...warning(

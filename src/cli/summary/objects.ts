@@ -2,14 +2,8 @@
 import type { DataPlane, Event, Replica, Sandbox, Worker } from '../../api/client/client.ts';
 import { ageText, workerState } from '../output.ts';
 import { counted, millis } from '../quantities.ts';
-import { isUp } from './health.ts';
+import { FAILURE_KINDS, isUp, type Recent } from './health.ts';
 import { blocks, type Layout } from './layout.ts';
-
-export interface Recent {
-  /** Oldest first. */
-  readonly events: readonly Event[];
-  readonly nowMs: number;
-}
 
 export function workerSummary(
   layout: Layout,
@@ -117,10 +111,11 @@ export function eventTable(layout: Layout, { events, nowMs }: Recent): string {
   ]);
 }
 
-/** After the colon, a failure quotes the function's output. That may contain the variables of any revision, so it is omitted. */
-function messageOf({ kind, message }: Event): string {
-  const isFailure = kind === 'start-failed' || kind === 'sandbox-gone';
-  return message.split(isFailure ? /: |\n/ : '\n', 1)[0] ?? '';
+/** A failure quotes the function's output. That may contain the variables of any revision, so it is omitted. */
+function messageOf({ kind, subject, message }: Event): string {
+  return FAILURE_KINDS.includes(kind)
+    ? `${subject}; baton events shows the reason`
+    : (message.split('\n', 1)[0] ?? '');
 }
 
 export const ago = (ms: number): string => `${ms < 1_000 ? millis(Math.round(ms)) : ageText(ms)} ago`;

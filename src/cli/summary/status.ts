@@ -2,7 +2,7 @@
 import type { ClusterStatus, Worker } from '../../api/client/client.ts';
 import { ageText, workerState } from '../output.ts';
 import { counted } from '../quantities.ts';
-import { isShort, isUp, problemsOf, type LocalProcesses, type Problem } from './health.ts';
+import { isShort, isUp, problemsOf, type LocalProcesses, type Problem, type Recent } from './health.ts';
 import { blocks, type Layout } from './layout.ts';
 
 const CAUSES: Readonly<Record<string, string>> = {
@@ -17,8 +17,9 @@ export function statusSummary(
   layout: Layout,
   status: ClusterStatus,
   local: LocalProcesses | undefined,
+  recent: Recent,
 ): string {
-  const problems = problemsOf(status, local);
+  const problems = problemsOf(status, local, recent);
   return blocks(
     headline(layout, status, problems),
     problems.map(({ tone, text, hint }) => layout.item(tone, text, hint)).join(''),
@@ -48,7 +49,7 @@ export function statusSummary(
     layout.table(
       sorted(
         status.functions.map((fn) => ({ ...fn, id: fn.name })),
-        isShort,
+        (fn) => isShort(fn, recent),
       ),
       [
         { title: 'FUNCTION', value: ({ name }) => name },

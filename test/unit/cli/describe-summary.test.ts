@@ -21,7 +21,7 @@ const specOf = (keys: object): api.FunctionDocument =>
     ),
   );
 const event = (kind: string, text: string, subject = 'hello'): api.Event =>
-  message(api.Event, { kind, message: text, subject, wallMs: NOW_MS - 5_000 });
+  message(api.Event, { kind, message: text, subject, function: 'hello', wallMs: NOW_MS - 5_000 });
 const waitingFor = (line: string): Partial<api.FunctionMessage> => ({
   scale: message(api.ScaleReport, { waitingFor: [line] }),
 });
@@ -131,9 +131,14 @@ describe('the summary of a function', () => {
     expect(text).toMatch(/^Waiting +its last start failed \(exit 1: cannot reach \$DB\)$/m);
   });
 
+  it('calls it failing also while the next start is in progress', async () => {
+    const text = await summary({ ready: 0, starting: 1 }, [event('start-failed', 'exit 1')]);
+    expect(text).toMatch(/^Function hello is failing: 0\/1 sandboxes ready, 1 starting\n/);
+  });
+
   it('omits the output in events, which may contain the variables of another revision', async () => {
-    const text = await summary({}, [event('start-failed', 'exit 1; next try in 100 ms: bad key 0ld-s3cret')]);
-    expect(text).toMatch(/start-failed +exit 1; next try in 100 ms\n$/);
+    const text = await summary({}, [event('start-failed', '0ld-s3cret; retrying in 100 ms', 's1')]);
+    expect(text).toMatch(/start-failed +s1; baton events shows the reason\n$/);
   });
 });
 

@@ -4,6 +4,7 @@ import { problemsOf, type LocalProcesses } from '../../../src/cli/summary/health
 import {
   ClusterStatus,
   DataPlane,
+  Event,
   FunctionScale,
   Reconstruction,
   Replica,
@@ -45,7 +46,9 @@ const withW2 = (changes: Partial<Worker>): Partial<ClusterStatus> => ({
 const status = (changes: Partial<ClusterStatus>, ...flags: string[]): Promise<string> =>
   outputOf({ getStatus: { ...HEALTHY, ...changes } }, SCREEN, 'status', ...flags);
 const problems = (changes: Partial<ClusterStatus>, local?: LocalProcesses): string[] =>
-  problemsOf({ ...HEALTHY, ...changes }, local).map(({ tone, text }) => `${tone}: ${text}`);
+  problemsOf({ ...HEALTHY, ...changes }, local, { events: [], nowMs: 0 }).map(
+    ({ tone, text }) => `${tone}: ${text}`,
+  );
 
 describe('the summary', () => {
   it('of a healthy cluster opens with its health, and shows the versions', async () => {
@@ -167,6 +170,16 @@ describe('a problem', () => {
   it('is not a cold start, an idle function or a follower that is one heartbeat behind', () => {
     const functions = [fn('cold', 0, 1, 1), fn('idle', 0, 0, 0)];
     expect(problems({ functions, ...withR3({ appliedIndex: 99, stateHash: 'old' }) })).toEqual([]);
+  });
+
+  it.each([
+    ['a', 5_000, 'degraded'],
+    ['a', 600_000, 'healthy'],
+    ['b', 5_000, 'healthy'],
+  ])('is a start of a that retries a recent failure: %s failed %i ms ago, %s', async (name, msAgo, state) => {
+    const rows = [message(Event, { kind: 'start-failed', function: name, wallMs: Date.now() - msAgo })];
+    const replies = { getStatus: { ...HEALTHY, functions: [fn('a', 0, 1, 1)] }, listEvents: { rows } };
+    expect(await outputOf(replies, SCREEN, 'status')).toContain(`Cluster shop is ${state}:`);
   });
 
   it('that stops calls comes before the others', () => {
