@@ -3,7 +3,7 @@ import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { request } from 'node:http';
 import { once } from 'node:events';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { hashOfSecret, newSecret } from '../../src/api/resources/token-secret.ts';
 import { ApiClient } from '../../src/api/client/client.ts';
 import { renderError } from '../../src/cli/terminal.ts';
@@ -47,10 +47,21 @@ async function create(name: string, role: string, prefix = ''): Promise<void> {
 
 const invoke = (name: string): Promise<Answer> => http(`${cluster.view.dataPlanes[0]?.url}/function/${name}`);
 
-beforeAll(async () => {
-  await cluster.up('--workers', '1', '--data-planes', '1');
+async function findFollower(): Promise<void> {
   const { leader } = await as('root').call('getStatus', {});
   follower = cluster.view.replicas.findIndex(({ id }) => id !== leader);
+}
+
+/** For tests that stop replicas or change the leader. */
+async function restoreCluster(): Promise<void> {
+  await cluster.up();
+  await cluster.reconciled();
+  await findFollower();
+}
+
+beforeAll(async () => {
+  await cluster.up('--workers', '1', '--data-planes', '1');
+  await findFollower();
   const { digest, entry } = await cluster.upload(SOURCE);
   code = { artifact: digest, entry };
   for (const name of ['bank', 'shop-cart']) {
@@ -171,6 +182,10 @@ describe('a token with a prefix', () => {
       const sandbox = rows.find((row) => row.function === of)?.id ?? '';
       return (await as(name).call('getLogs', { ...LOGS, sandbox })).rows.length;
     };
+    await until(
+      'the output',
+      async () => (await lines('root', 'bank')) * (await lines('root', 'shop-cart')) > 0,
+    );
     expect([
       await lines('view', 'bank'),
       await lines('shop', 'bank'),
@@ -290,6 +305,7 @@ describe('a token', () => {
   });
 
   it('is named in the event of each of its changes', async () => {
+    onTestFinished(restoreCluster);
     await create('ada', 'operate');
     const ada = as('ada');
     await ada.call('transferLeadership', { to: '' });
@@ -307,16 +323,16 @@ describe('a token', () => {
     expect(rows[1]?.message).toBe('generation 1, by token ada');
   });
 
-  it('reads the metrics of a replica that has no leader', async () => {
+  it('reads the metrics of a replica that has no leader, outlasts a restart, and can be revoked while a replica stays down', async () => {
+    onTestFinished(restoreCluster);
+    await create('lasting', 'view');
     await cluster.json('stop', 'r2', 'r3');
-    await until('no leader', async () => (await as('view', 0).call('getReplica', {})).leader === '');
-    expect((await overHttp('view', 'GET /metrics', undefined, 0)).status).toBe(200);
-  });
+    await until('no leader', async () => (await as('lasting', 0).call('getReplica', {})).leader === '');
+    expect((await overHttp('lasting', 'GET /metrics', undefined, 0)).status).toBe(200);
 
-  it('outlasts a restart, and can be revoked while a replica stays down', async () => {
     await cluster.json('stop', 'r1');
     await cluster.start('r1', 'r2');
-    await as('operate', 0).revokeToken('view');
-    await expect(as('view', 1).call('listWorkers', {})).rejects.toMatchObject(UNAUTHORIZED);
-  });
+    await as('operate', 0).revokeToken('lasting');
+    await expect(as('lasting', 1).call('listWorkers', {})).rejects.toMatchObject(UNAUTHORIZED);
+  }, 60_000);
 });

@@ -2,7 +2,7 @@
 import { createHash, randomBytes } from 'node:crypto';
 import { closeSync, openSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { readBackup, restoreBackup } from '../../src/api/client/client-restore.ts';
 import { ApiClient } from '../../src/api/client/client.ts';
 import { baton, http, TestCluster, until, VERSIONED } from './harness.ts';
@@ -23,6 +23,11 @@ const names = async (): Promise<string[]> =>
 async function versionAt(address: string): Promise<unknown> {
   const { body } = await http(`${fresh.view.dataPlanes[0]?.url}/function/${address}`);
   return (JSON.parse(body) as { version?: string }).version ?? body;
+}
+
+async function restoreFile(): Promise<void> {
+  await fresh.json('restore', file);
+  await until('the restored function', async () => (await versionAt('shop--next')) === 'three');
 }
 
 beforeAll(async () => {
@@ -48,110 +53,133 @@ beforeAll(async () => {
       ANY,
     );
   secret = (await from.createToken({ name: 'ci', role: 'deploy', prefix: 'shop' })).token;
+  await old.json('backup', file);
 }, 120_000);
 afterAll(async () => {
   for (const client of [from, to]) client?.close();
   await Promise.all([old.close(), fresh.close()]);
 });
 
-it('is a private file without the secrets of tokens, the same from each replica', async () => {
-  writeFileSync(file, 'an earlier one', { mode: 0o644 });
-  expect(await old.json('backup', file)).toMatchObject(COUNTS);
-  expect(statSync(file).mode & 0o777).toBe(0o600);
-  expect(readFileSync(file).includes(secret)).toBe(false);
-  for (const replica of old.view.replicas) {
-    const bytes = await (await fetch(`${replica.http}/v1/backup`)).arrayBuffer();
-    expect(readFileSync(file).equals(Buffer.from(bytes))).toBe(true);
-  }
-});
+describe('a backup of a running cluster', () => {
+  beforeAll(async () => void (await old.up()));
 
-it('holds the state of its beginning, whatever changes while it is read', async () => {
-  const read: Uint8Array[] = [];
-  await from.backup(async (pieces) => {
-    for await (const { data } of pieces) if (read.push(data) === 1) await from.deleteFunction('shop');
+  const download = async (replica = old.view.replicas[0]): Promise<Buffer> =>
+    Buffer.from(await (await fetch(`${replica?.http}/v1/backup`)).arrayBuffer());
+
+  it('is a private file without the secrets of tokens, the same from each replica', async () => {
+    const own = `${file}.private`;
+    writeFileSync(own, 'an earlier one', { mode: 0o644 });
+    expect(await old.json('backup', own)).toMatchObject(COUNTS);
+    expect(statSync(own).mode & 0o777).toBe(0o600);
+    expect(readFileSync(own).includes(secret)).toBe(false);
+    for (const replica of old.view.replicas)
+      expect(readFileSync(own).equals(await download(replica))).toBe(true);
   });
-  expect(readFileSync(file).equals(Buffer.concat(read))).toBe(true);
-});
 
-it('that fails leaves the earlier file and nothing else', async () => {
-  await old.baton('down');
-  const before = [readdirSync(old.dir), statSync(file).size];
-  expect((await old.baton('backup', file)).code).toBe(1);
-  expect([readdirSync(old.dir), statSync(file).size]).toEqual(before);
-});
-
-const later = Buffer.from('baton backup 2\n');
-it.each<[string, (bytes: Buffer) => Uint8Array, string]>([
-  ['cut short', (bytes) => bytes.subarray(0, -100), 'is damaged or truncated'],
-  [
-    'changed in one bit',
-    (bytes) => bytes.fill(bytes.readUInt8(1e6) ^ 1, 1e6, 1e6 + 1),
-    'is damaged or truncated',
-  ],
-  ['empty', () => Buffer.alloc(0), 'is not a backup'],
-  [
-    'of a later format',
-    () => Buffer.concat([later, createHash('sha256').update(later).digest()]),
-    'was written by a later version',
-  ],
-])('that is %s is refused with one line before anything is restored', async (_what, change, said) => {
-  writeFileSync(`${file}.bad`, change(readFileSync(file)));
-  const stderr = expect.stringMatching(new RegExp(`^baton: \\S+ ${said}.* — .+\n$`));
-  expect(await fresh.baton('restore', `${file}.bad`)).toMatchObject({ code: 1, stderr });
-  expect((await to.call('listTokens', {})).rows).toEqual([]);
-});
-
-it.each([
-  ['other', 'is not in the backup'],
-  ['shop', 'differs from the backup'],
-])('changes nothing in a cluster that has its own function %s', async (name, said) => {
-  const { digest } = await to.upload(Buffer.from('its own'), '');
-  await to.putFunction({ name, artifact: digest, entry: 'a.js', initial: 0 }, ANY);
-  expect((await fresh.baton('restore', file)).stderr).toContain(said);
-  expect([await names(), (await to.call('listTokens', {})).rows]).toEqual([[name], []]);
-  await to.deleteFunction(name);
-});
-
-it('is restored whole by a second restore if the first was interrupted', async () => {
-  const descriptor = openSync(file, 'r');
-  let large = 0;
-  const restore = (entry: Uint8Array): Promise<void> =>
-    entry.length > 20_000 && ++large > 4 ? Promise.reject(new Error('interrupted')) : to.restore(entry);
-  const client = { call: to.call.bind(to), upload: to.upload.bind(to), restore };
-  const contents = await readBackup(descriptor, file, () => undefined);
-  await expect(restoreBackup(client, contents, () => undefined)).rejects.toThrow('interrupted');
-  closeSync(descriptor);
-  expect(await names()).toEqual(['shop']);
-
-  expect(await fresh.json('restore', file)).toMatchObject(COUNTS);
-  await fresh.json('backup', `${file}.again`);
-  expect(readFileSync(`${file}.again`).equals(readFileSync(file))).toBe(true);
-});
-
-it('brings back functions that answer by route, tag and number, and a token that rolls them back', async () => {
-  expect(await to.call('getFunction', { name: 'shop' })).toMatchObject({
-    generation: 3,
-    traffic: { 2: 90, 3: 10 },
+  it('holds the state of its beginning, whatever changes while it is read', async () => {
+    onTestFinished(async () => void (await old.json('restore', file)));
+    const before = await download();
+    const read: Uint8Array[] = [];
+    await from.backup(async (pieces) => {
+      for await (const { data } of pieces) if (read.push(data) === 1) await from.deleteFunction('shop');
+    });
+    expect(before.equals(Buffer.concat(read))).toBe(true);
   });
-  expect(['two', 'three']).toContain(await versionAt('shop'));
-  expect([await versionAt('shop--next'), await versionAt('shop--1')]).toEqual(['three', 'one']);
-  for (const version of ['two', 'one']) {
-    await fresh.json('rollback', 'shop', '--token', secret);
-    expect(await versionAt('shop')).toBe(version);
-  }
 });
 
-it('gives out no id again under a higher epoch, so workers and data planes can outlive all replicas', async () => {
-  const uids = async (): Promise<number[]> => (await to.call('listFunctions', {})).rows.map(({ uid }) => uid);
-  const before = await uids();
-  const config = ['--config', join(fresh.dir, 'r1', 'config.json')];
-  await fresh.json('stop', 'r1');
-  rmSync(join(fresh.dir, 'r1', 'data'), { recursive: true });
-  await baton('bootstrap', '--replica', 'r1', ...config);
-  expect((await baton('recover', '--force', ...config)).stdout).toContain('epoch 2');
-  await fresh.start('r1');
-  await fresh.json('restore', file);
-  expect(Math.min(...(await uids()))).toBeGreaterThan(Math.max(...before));
-  await until('the routes of the backup', async () => (await versionAt('shop')) === 'two');
-  expect([await versionAt('shop--next'), await versionAt('shop--1')]).toEqual(['three', 'one']);
+describe('a backup of a cluster that is gone', () => {
+  beforeAll(async () => void (await old.baton('down')));
+  afterEach(async () => {
+    // A client caches the commit index for its request ids, and a test may have erased the log.
+    to.close();
+    to = clientOf(fresh);
+    for (const name of await names()) await to.deleteFunction(name);
+    for (const { name } of (await to.call('listTokens', {})).rows) await to.revokeToken(name);
+  });
+
+  it('that fails leaves the earlier file and nothing else', async () => {
+    const before = [readdirSync(old.dir), statSync(file).size];
+    expect((await old.baton('backup', file)).code).toBe(1);
+    expect([readdirSync(old.dir), statSync(file).size]).toEqual(before);
+  });
+
+  const later = Buffer.from('baton backup 2\n');
+  it.each<[string, (bytes: Buffer) => Uint8Array, string]>([
+    ['cut short', (bytes) => bytes.subarray(0, -100), 'is damaged or truncated'],
+    [
+      'changed in one bit',
+      (bytes) => bytes.fill(bytes.readUInt8(1e6) ^ 1, 1e6, 1e6 + 1),
+      'is damaged or truncated',
+    ],
+    ['empty', () => Buffer.alloc(0), 'is not a backup'],
+    [
+      'of a later format',
+      () => Buffer.concat([later, createHash('sha256').update(later).digest()]),
+      'was written by a later version',
+    ],
+  ])('that is %s is refused with one line before anything is restored', async (_what, change, said) => {
+    writeFileSync(`${file}.bad`, change(readFileSync(file)));
+    const stderr = expect.stringMatching(new RegExp(`^baton: \\S+ ${said}.* — .+\n$`));
+    expect(await fresh.baton('restore', `${file}.bad`)).toMatchObject({ code: 1, stderr });
+    expect((await to.call('listTokens', {})).rows).toEqual([]);
+  });
+
+  it.each([
+    ['other', 'is not in the backup'],
+    ['shop', 'differs from the backup'],
+  ])('changes nothing in a cluster that has its own function %s', async (name, said) => {
+    const { digest } = await to.upload(Buffer.from('its own'), '');
+    await to.putFunction({ name, artifact: digest, entry: 'a.js', initial: 0 }, ANY);
+    expect((await fresh.baton('restore', file)).stderr).toContain(said);
+    expect([await names(), (await to.call('listTokens', {})).rows]).toEqual([[name], []]);
+  });
+
+  it('is restored whole by a second restore if the first was interrupted', async () => {
+    const descriptor = openSync(file, 'r');
+    let large = 0;
+    const restore = (entry: Uint8Array): Promise<void> =>
+      entry.length > 20_000 && ++large > 4 ? Promise.reject(new Error('interrupted')) : to.restore(entry);
+    const client = { call: to.call.bind(to), upload: to.upload.bind(to), restore };
+    const contents = await readBackup(descriptor, file, () => undefined);
+    await expect(restoreBackup(client, contents, () => undefined)).rejects.toThrow('interrupted');
+    closeSync(descriptor);
+    expect(await names()).toEqual(['shop']);
+
+    expect(await fresh.json('restore', file)).toMatchObject(COUNTS);
+    await fresh.json('backup', `${file}.again`);
+    expect(readFileSync(`${file}.again`).equals(readFileSync(file))).toBe(true);
+  });
+
+  it('brings back functions that answer by route, tag and number, and a token that rolls them back', async () => {
+    await restoreFile();
+    expect(await to.call('getFunction', { name: 'shop' })).toMatchObject({
+      generation: 3,
+      traffic: { 2: 90, 3: 10 },
+    });
+    expect(['two', 'three']).toContain(await versionAt('shop'));
+    expect([await versionAt('shop--next'), await versionAt('shop--1')]).toEqual(['three', 'one']);
+    for (const version of ['two', 'one']) {
+      await fresh.json('rollback', 'shop', '--token', secret);
+      expect(await versionAt('shop')).toBe(version);
+    }
+  });
+
+  it('gives out no id again under a higher epoch, so workers and data planes can outlive all replicas', async () => {
+    await restoreFile();
+    await to.rollbackFunction('shop', { ifGeneration: undefined, to: 1 });
+    expect(await versionAt('shop')).toBe('one');
+    const uids = async (): Promise<number[]> =>
+      (await to.call('listFunctions', {})).rows.map(({ uid }) => uid);
+    const before = await uids();
+    const config = ['--config', join(fresh.dir, 'r1', 'config.json')];
+    await fresh.json('stop', 'r1');
+    rmSync(join(fresh.dir, 'r1', 'data'), { recursive: true });
+    await baton('bootstrap', '--replica', 'r1', ...config);
+    expect((await baton('recover', '--force', ...config)).stdout).toContain('epoch 2');
+    await fresh.start('r1');
+    await fresh.json('restore', file);
+    expect(Math.min(...(await uids()))).toBeGreaterThan(Math.max(...before));
+    await until('the routes of the backup', async () => (await versionAt('shop')) === 'two');
+    expect([await versionAt('shop--next'), await versionAt('shop--1')]).toEqual(['three', 'one']);
+  }, 60_000);
 });

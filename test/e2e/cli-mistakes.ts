@@ -6,7 +6,7 @@ export const example = (name: string): string => join(packageRoot(), 'examples',
 
 type Mistake = readonly [what: string, code: number, args: readonly string[], message: RegExp];
 
-/** The last ones need a function `greeter` with two revisions. */
+/** The last ones need a function `revised` with two revisions. */
 export const MISTAKES: readonly Mistake[] = [
   [
     'a time that is none',
@@ -62,10 +62,10 @@ export const MISTAKES: readonly Mistake[] = [
   [
     'a revision that is none',
     1,
-    ['traffic', 'greeter', '9=100'],
-    /greeter has no revision 9 — available: 1, 2/,
+    ['traffic', 'revised', '9=100'],
+    /revised has no revision 9 — available: 1, 2/,
   ],
-  ['percentages that do not add up', 2, ['traffic', 'greeter', '1=50'], /1=50 is 50% in total/],
+  ['percentages that do not add up', 2, ['traffic', 'revised', '1=50'], /1=50 is 50% in total/],
   [
     'a tag that is none',
     1,

@@ -4,10 +4,10 @@ import { once } from 'node:events';
 import { accessSync, constants, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { batonProgram } from '../../cluster/package-root.ts';
 import { example, MISTAKES } from './cli-mistakes.ts';
-import { baton, http, TestCluster, until } from './harness.ts';
+import { baton, http, TestCluster, until, VERSIONED } from './harness.ts';
 
 interface SandboxRow {
   readonly id: string;
@@ -46,6 +46,18 @@ describe('the command line', () => {
     await cluster.close();
     rmSync(scratch, { recursive: true, force: true });
   });
+
+  /** For tests that stop processes. */
+  async function restoreCluster(): Promise<void> {
+    await cluster.up();
+    await cluster.reconciled();
+  }
+
+  async function register(name: string, VERSION = ''): Promise<void> {
+    const { digest: artifact, entry } = await cluster.upload(VERSIONED);
+    const put = await cluster.put(name, { artifact, entry, env: { VERSION } }, 0, '?trial=false');
+    expect(put.status, put.body).toBe(200);
+  }
 
   it('is a program: npx and a linked command run it as it is built', () => {
     expect(() => accessSync(batonProgram(), constants.X_OK)).not.toThrow();
@@ -164,35 +176,17 @@ describe('the command line', () => {
   }, 120_000);
 
   it('runs a program, captures its output, and shows it, also when its worker has started anew', async () => {
-    await cluster.json('deploy', example('python'), '--name', 'py');
-    const ran = await cluster.baton('invoke', 'py', '/where', '-d', 'posted');
+    onTestFinished(restoreCluster);
+    await cluster.json('deploy', example('python'), '--name', 'python');
+    const ran = await cluster.baton('invoke', 'python', '/where', '-d', 'posted');
     expect(JSON.parse(ran.stdout)).toMatchObject({ path: '/where', received: 'posted' });
     const hasLine = async (): Promise<boolean> =>
-      (await cluster.baton('logs', 'py')).stdout.includes('POST /where');
+      (await cluster.baton('logs', 'python')).stdout.includes('POST /where');
     await until('the line', hasLine);
     const workers = cluster.view.workers.map(({ id }) => id);
     await cluster.baton('stop', ...workers);
     await cluster.start(...workers);
     await until('the line again', hasLine);
-  });
-
-  it('follows logs until it is interrupted', async () => {
-    const follower = spawn(process.execPath, [
-      '--no-warnings',
-      batonProgram(),
-      'logs',
-      '-f',
-      'py',
-      '--dir',
-      cluster.dir,
-    ]);
-    let seen = '';
-    follower.stdout.on('data', (chunk: Buffer) => (seen += chunk.toString()));
-    await cluster.baton('invoke', 'py', '/followed');
-    await until('the followed line', () => seen.includes('GET /followed'));
-    follower.kill('SIGINT');
-    const [code] = (await once(follower, 'exit')) as [number];
-    expect(code).toBe(0);
   });
 
   it('deploys a directory whose name has a dot beside the one whose name is its beginning', async () => {
@@ -204,41 +198,6 @@ describe('the command line', () => {
     expect((await cluster.baton('invoke', 'api')).stdout).toBe('api');
     expect((await cluster.baton('invoke', 'api-v2')).stdout).toBe('api.v2');
     await cluster.baton('delete', 'api', 'api-v2');
-  });
-
-  it('get sandboxes lists what runs where', async () => {
-    const rows = await cluster.json<SandboxRow[]>('get', 'sandboxes');
-    const row = rows.find((candidate) => candidate.function === 'py');
-    expect(Object.keys(row ?? {})).toEqual(
-      expect.arrayContaining(['id', 'function', 'worker', 'pid', 'state', 'address']),
-    );
-    expect(row).toMatchObject({
-      state: 'ready',
-      address: expect.stringMatching(/^tcp:[\d.]+:\d+$/) as string,
-    });
-    expect(process.kill(row?.pid ?? 0, 0)).toBe(true);
-    for (const kind of ['functions', 'workers', 'data-planes', 'replicas']) {
-      const { stdout } = await cluster.baton('get', kind, '--json');
-      expect((JSON.parse(stdout) as unknown[]).length).toBeGreaterThan(0);
-      expect(stdout, 'nothing of the wire’s own').not.toContain('_unknownFields');
-    }
-  });
-
-  it('describe says why a function has its scale, and what happened to a worker and a sandbox', async () => {
-    const fn = await cluster.json<{ scale: { decision: { rule: string }; change: { to: number } } }>(
-      'describe',
-      'py',
-    );
-    expect(fn.scale).toMatchObject({
-      decision: { rule: expect.stringMatching(/^(idle|stable|panic)$/) as string },
-      change: { to: expect.any(Number) as number, why: expect.any(String) as string },
-    });
-    expect((await cluster.baton('describe', 'function', 'py')).stdout).toMatch(/^ {2}decided by: .* ago$/m);
-    const worker = await cluster.json<{ events: object[]; runs: object[] }>('describe', 'worker', 'w1');
-    expect(worker.events).toContainEqual(expect.objectContaining({ event: 'worker-joined', subject: 'w1' }));
-    const [row] = await cluster.json<SandboxRow[]>('get', 'sandboxes');
-    const sandbox = await cluster.json<{ events: object[] }>('describe', 'sandbox', row?.id ?? '');
-    expect(sandbox.events).toContainEqual(expect.objectContaining({ event: 'placed', subject: row?.id }));
   });
 
   it('describe says where the time of a cold start and of warm requests went', async () => {
@@ -274,75 +233,145 @@ describe('the command line', () => {
     expect(metrics.body).toContain('baton_data_plane_cold_start_seconds_count{stage="start"}');
   });
 
-  it('status has the keys that scripts read', async () => {
-    await cluster.reconciled();
-    const status = await cluster.status();
-    expect(status.leader).toMatch(/^r[123]$/);
-    expect(new Set(status.replicas.map(({ stateHash }) => stateHash)).size).toBe(1);
-    expect(new Set(status.replicas.map(({ pid }) => pid))).toEqual(
-      new Set(cluster.view.replicas.map(({ pid }) => pid)),
-    );
-    expect(status.workers.map(({ sandboxes }) => typeof sandboxes)).toEqual(['number', 'number']);
-    expect(status.functions.find(({ name }) => name === 'py')).toMatchObject({ ready: 1, desired: 1 });
-    expect(status.dataPlanes.every(({ endpointSeq, pid }) => endpointSeq > 0 && pid > 0)).toBe(true);
-    expect(status.reconstruction).toMatchObject({
-      phase: 'reconciled',
-      cause: expect.stringMatching(/^(advisory|probe|will|timeout|transfer)$/) as string,
-      knownWorkers: 2,
-      reportedWorkers: 2,
-      firstWorkerMs: expect.any(Number) as number,
-      allReportedMs: expect.any(Number) as number,
-      reconciledMs: expect.any(Number) as number,
+  describe('with a function that runs', () => {
+    // Events belong to a term, so the function starts after any change of leader.
+    beforeAll(async () => {
+      await cluster.json('deploy', example('python'), '--name', 'py', '--no-trial');
+      const { status, body } = await http(`${cluster.view.dataPlanes[0]?.url}/function/py`);
+      if (status !== 200) throw new Error(`py does not run: ${body}`);
     });
-    const { stdout } = await cluster.baton('status');
-    expect(stdout).toMatch(
-      /^term \d+ for \d+ s \(.*\): first worker after \d+ ms, 2 of 2 reported after \d+ ms, /m,
-    );
-  });
 
-  it('events are chosen by kind, function and number, and followed until it is interrupted', async () => {
-    const placed = await cluster.json<EventRow[]>('events', '--kind', 'placed,scaled', '--function', 'py');
-    expect(new Set(placed.map(({ kind }) => kind))).toEqual(new Set(['placed', 'scaled']));
-    expect(new Set(placed.map((row) => row.function))).toEqual(new Set(['py']));
-    expect(await cluster.json<EventRow[]>('events', '-n', '1')).toHaveLength(1);
-    const follower = spawn(process.execPath, [
-      ...['--no-warnings', batonProgram(), 'events', '-f', '-n', '0', '--json', '--kind', 'registered'],
-      ...['--dir', cluster.dir],
-    ]);
-    let seen = '';
-    follower.stdout.on('data', (chunk: Buffer) => (seen += chunk.toString()));
-    const names = (): string[] =>
-      seen.split('\n').flatMap((line) => (line === '' ? [] : [(JSON.parse(line) as EventRow).function]));
-    let version = 0;
-    await until('a followed event', async () => {
-      await cluster.json(
-        'deploy',
-        example('hello.ts'),
-        '--name',
-        'followed',
-        '--env',
-        `VERSION=${++version}`,
+    it('follows logs until it is interrupted', async () => {
+      const follower = spawn(process.execPath, [
+        '--no-warnings',
+        batonProgram(),
+        'logs',
+        '-f',
+        'py',
+        '--dir',
+        cluster.dir,
+      ]);
+      let seen = '';
+      follower.stdout.on('data', (chunk: Buffer) => (seen += chunk.toString()));
+      await cluster.baton('invoke', 'py', '/followed');
+      await until('the followed line', () => seen.includes('GET /followed'));
+      follower.kill('SIGINT');
+      const [code] = (await once(follower, 'exit')) as [number];
+      expect(code).toBe(0);
+    });
+
+    it('get sandboxes lists what runs where', async () => {
+      const rows = await cluster.json<SandboxRow[]>('get', 'sandboxes');
+      const row = rows.find((candidate) => candidate.function === 'py');
+      expect(Object.keys(row ?? {})).toEqual(
+        expect.arrayContaining(['id', 'function', 'worker', 'pid', 'state', 'address']),
       );
-      return names().includes('followed');
+      expect(row).toMatchObject({
+        state: 'ready',
+        address: expect.stringMatching(/^tcp:[\d.]+:\d+$/) as string,
+      });
+      expect(process.kill(row?.pid ?? 0, 0)).toBe(true);
+      for (const kind of ['functions', 'workers', 'data-planes', 'replicas']) {
+        const { stdout } = await cluster.baton('get', kind, '--json');
+        expect((JSON.parse(stdout) as unknown[]).length).toBeGreaterThan(0);
+        expect(stdout, 'nothing of the wire’s own').not.toContain('_unknownFields');
+      }
     });
-    expect(new Set(names()), 'nothing of before').toEqual(new Set(['followed']));
-    follower.kill('SIGINT');
-    const [code] = (await once(follower, 'exit')) as [number];
-    expect(code).toBe(0);
-  });
 
-  it('completes names, and is silent where there is no cluster', async () => {
-    const { stdout } = await cluster.baton('completion', 'bash');
-    expect(stdout).toContain('complete -F _baton baton');
-    expect((await cluster.baton('complete-names', 'functions')).stdout.split('\n')).toContain('py');
-    // In the order in which the leader heard them.
-    const workers = (await cluster.baton('complete-names', 'workers')).stdout;
-    expect(workers.trimEnd().split('\n').toSorted()).toEqual(['w1', 'w2']);
-    expect((await cluster.baton('complete-names', 'processes')).stdout.split('\n')).toContain('n1');
-    expect(await baton('complete-names', 'functions', '--dir', join(scratch, 'nowhere'))).toEqual({
-      code: 0,
-      stdout: '',
-      stderr: '',
+    it('describe says why a function has its scale, and what happened to a worker and a sandbox', async () => {
+      const fn = await cluster.json<{ scale: { decision: { rule: string }; change: { to: number } } }>(
+        'describe',
+        'py',
+      );
+      expect(fn.scale).toMatchObject({
+        decision: { rule: expect.stringMatching(/^(idle|stable|panic)$/) as string },
+        change: { to: expect.any(Number) as number, why: expect.any(String) as string },
+      });
+      expect((await cluster.baton('describe', 'function', 'py')).stdout).toMatch(/^ {2}decided by: .* ago$/m);
+      const worker = await cluster.json<{ events: object[]; runs: object[] }>('describe', 'worker', 'w1');
+      expect(worker.events).toContainEqual(
+        expect.objectContaining({ event: 'worker-joined', subject: 'w1' }),
+      );
+      const rows = await cluster.json<SandboxRow[]>('get', 'sandboxes');
+      const row = rows.find((candidate) => candidate.function === 'py');
+      const sandbox = await cluster.json<{ events: object[] }>('describe', 'sandbox', row?.id ?? '');
+      expect(sandbox.events).toContainEqual(expect.objectContaining({ event: 'placed', subject: row?.id }));
+    });
+
+    it('status has the keys that scripts read', async () => {
+      const status = await until('reports of all processes', async () => {
+        const found = await cluster.status();
+        const isApplied = new Set(found.replicas.map(({ stateHash }) => stateHash)).size === 1;
+        const isReported = found.dataPlanes.every(({ endpointSeq }) => endpointSeq > 0);
+        return found.reconstruction?.phase === 'reconciled' && isApplied && isReported && found;
+      });
+      expect(status.leader).toMatch(/^r[123]$/);
+      expect(new Set(status.replicas.map(({ stateHash }) => stateHash)).size).toBe(1);
+      expect(new Set(status.replicas.map(({ pid }) => pid))).toEqual(
+        new Set(cluster.view.replicas.map(({ pid }) => pid)),
+      );
+      expect(status.workers.map(({ sandboxes }) => typeof sandboxes)).toEqual(['number', 'number']);
+      expect(status.functions.find(({ name }) => name === 'py')).toMatchObject({ ready: 1, desired: 1 });
+      expect(status.dataPlanes.every(({ endpointSeq, pid }) => endpointSeq > 0 && pid > 0)).toBe(true);
+      expect(status.reconstruction).toMatchObject({
+        phase: 'reconciled',
+        cause: expect.stringMatching(/^(advisory|probe|will|timeout|transfer)$/) as string,
+        knownWorkers: 2,
+        reportedWorkers: 2,
+        firstWorkerMs: expect.any(Number) as number,
+        allReportedMs: expect.any(Number) as number,
+        reconciledMs: expect.any(Number) as number,
+      });
+      const { stdout } = await cluster.baton('status');
+      expect(stdout).toMatch(
+        /^term \d+ for \d+ s \(.*\): first worker after \d+ ms, 2 of 2 reported after \d+ ms, /m,
+      );
+    });
+
+    it('events are chosen by kind, function and number, and followed until it is interrupted', async () => {
+      const placed = await cluster.json<EventRow[]>('events', '--kind', 'placed,scaled', '--function', 'py');
+      expect(new Set(placed.map(({ kind }) => kind))).toEqual(new Set(['placed', 'scaled']));
+      expect(new Set(placed.map((row) => row.function))).toEqual(new Set(['py']));
+      expect(await cluster.json<EventRow[]>('events', '-n', '1')).toHaveLength(1);
+      const follower = spawn(process.execPath, [
+        ...['--no-warnings', batonProgram(), 'events', '-f', '-n', '0', '--json', '--kind', 'registered'],
+        ...['--dir', cluster.dir],
+      ]);
+      let seen = '';
+      follower.stdout.on('data', (chunk: Buffer) => (seen += chunk.toString()));
+      const names = (): string[] =>
+        seen.split('\n').flatMap((line) => (line === '' ? [] : [(JSON.parse(line) as EventRow).function]));
+      let version = 0;
+      await until('a followed event', async () => {
+        await cluster.json(
+          'deploy',
+          example('hello.ts'),
+          '--name',
+          'followed',
+          '--env',
+          `VERSION=${++version}`,
+        );
+        return names().includes('followed');
+      });
+      expect(new Set(names()), 'nothing of before').toEqual(new Set(['followed']));
+      follower.kill('SIGINT');
+      const [code] = (await once(follower, 'exit')) as [number];
+      expect(code).toBe(0);
+    });
+
+    it('completes names, and is silent where there is no cluster', async () => {
+      const { stdout } = await cluster.baton('completion', 'bash');
+      expect(stdout).toContain('complete -F _baton baton');
+      expect((await cluster.baton('complete-names', 'functions')).stdout.split('\n')).toContain('py');
+      // In the order in which the leader heard them.
+      const workers = (await cluster.baton('complete-names', 'workers')).stdout;
+      expect(workers.trimEnd().split('\n').toSorted()).toEqual(['w1', 'w2']);
+      expect((await cluster.baton('complete-names', 'processes')).stdout.split('\n')).toContain('n1');
+      expect(await baton('complete-names', 'functions', '--dir', join(scratch, 'nowhere'))).toEqual({
+        code: 0,
+        stdout: '',
+        stderr: '',
+      });
     });
   });
 
@@ -380,40 +409,53 @@ describe('the command line', () => {
   });
 
   it('what get shows as YAML can be applied again', async () => {
-    const shown = await cluster.baton('describe', 'two', '-o', 'json');
-    const { spec } = JSON.parse(shown.stdout) as { spec: object };
+    writeFileSync(join(scratch, 'again.mjs'), `export default () => 'again';`);
     const file = join(scratch, 'again.yaml');
+    writeFileSync(file, 'name: again\npath: ./again.mjs\nmax: 2\n');
+    await cluster.json('apply', '-f', file);
+    const shown = await cluster.baton('describe', 'again', '-o', 'json');
+    const { spec } = JSON.parse(shown.stdout) as { spec: object };
     writeFileSync(file, JSON.stringify(spec));
     expect(await cluster.json<unknown[]>('apply', '-f', file)).toMatchObject([
-      { name: 'two', generation: 1, unchanged: true },
+      { name: 'again', generation: 1, unchanged: true },
     ]);
   });
 
   it('transfer-leadership hands over, and a graceful stop of the leader too', async () => {
+    onTestFinished(restoreCluster);
     const before = (await cluster.status()).leader;
     const to = cluster.view.replicas.find(({ id }) => id !== before)?.id ?? '';
     expect(await cluster.json('transfer-leadership', to)).toMatchObject({ leader: to });
     await cluster.baton('stop', to);
     await until('another leader', async () => ![to, ''].includes((await cluster.status()).leader));
-    await cluster.start(to);
   });
 
   it('delete takes functions away, and their sandboxes', async () => {
-    await cluster.json('delete', 'one', 'two');
-    const { status } = await http(`${cluster.view.dataPlanes[1]?.url}/function/one`);
+    for (const name of ['first', 'second']) {
+      await register(name);
+      expect((await http(`${cluster.view.dataPlanes[1]?.url}/function/${name}`)).status).toBe(200);
+    }
+    await cluster.json('delete', 'first', 'second');
+    const { status } = await http(`${cluster.view.dataPlanes[1]?.url}/function/first`);
     expect(status).toBe(404);
     await until(
       'no sandboxes',
       async () =>
-        !(await cluster.json<SandboxRow[]>('get', 'sandboxes')).some(({ function: fn }) => fn === 'two'),
+        !(await cluster.json<SandboxRow[]>('get', 'sandboxes')).some(({ function: fn }) => fn === 'second'),
     );
   });
 
-  it.each(MISTAKES)('says what is wrong with %s in one line', async (_what, code, args, message) => {
-    const ran = await cluster.baton(...args);
-    expect(ran.code).toBe(code);
-    expect(ran.stderr.trim().split('\n')).toHaveLength(1);
-    expect(ran.stderr).toMatch(message);
+  describe('with a function that has two revisions', () => {
+    beforeAll(async () => {
+      for (const version of ['1', '2']) await register('revised', version);
+    });
+
+    it.each(MISTAKES)('says what is wrong with %s in one line', async (_what, code, args, message) => {
+      const ran = await cluster.baton(...args);
+      expect(ran.code).toBe(code);
+      expect(ran.stderr.trim().split('\n')).toHaveLength(1);
+      expect(ran.stderr).toMatch(message);
+    });
   });
 
   it('a module without a handler, and one that throws, are told with their own stack', async () => {

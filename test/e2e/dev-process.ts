@@ -38,8 +38,6 @@ export class DevProcess {
 
   /** Resolves when it has removed its files. */
   async stop(): Promise<void> {
-    const exited = once(this.child, 'exit');
-    this.child.kill('SIGINT');
-    await exited;
+    if (this.child.kill('SIGINT')) await once(this.child, 'exit');
   }
 }

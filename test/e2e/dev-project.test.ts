@@ -2,7 +2,7 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { DevProcess } from './dev-process.ts';
 import { http, until } from './harness.ts';
 
@@ -13,6 +13,8 @@ name: server
 path: server
 command: [node, serve.js]
 `;
+const EDITED_PROJECT = PROJECT.replace('PLACE: project', 'PLACE: elsewhere');
+const DOTENV = 'GREETING=from .env\n';
 const PROGRAM = `require('node:http').createServer((request, response) => {
   if (request.url === '/lines') for (const n of [0, 1, 2, 3, 4]) { console.log('out', n); console.error('err', n); }
   response.end(process.env.GREETING);
@@ -27,11 +29,18 @@ describe('baton dev in a project', () => {
   const serves = (url: string, text: string): Promise<boolean> =>
     until(`the answer ${text}`, async () => (await http(url)).body === text);
 
+  async function restoreProject(): Promise<void> {
+    write('baton.yaml', PROJECT);
+    write('.env', DOTENV);
+    await serves(hello, 'from .env, project');
+    await serves(server, 'from .env');
+  }
+
   beforeAll(async () => {
     mkdirSync(join(dir, 'server'));
     mkdirSync(join(dir, 'below'));
     write('baton.yaml', PROJECT);
-    write('.env', 'GREETING=from .env\n');
+    write('.env', DOTENV);
     write(
       'hello.js',
       `export default ({ url }, env) => {
@@ -63,34 +72,34 @@ describe('baton dev in a project', () => {
   });
 
   it('says how a process ended that was not told to', async () => {
+    onTestFinished(async () => void (await serves(hello, 'from .env, project')));
     for (const way of ['exit', 'kill']) await http(`${hello}/${way}`, { method: 'POST' });
     expect(await dev.line('hello: process exited unexpectedly: exit')).toMatch(/: exit 3;/);
     expect(await dev.line('hello: process exited unexpectedly: SIG')).toMatch(/: SIGKILL;/);
   });
 
-  it('says what is wrong with .env, and how to mend it', async () => {
+  it('reports an error in .env with its fix, and takes up a change of .env and of the project file', async () => {
+    onTestFinished(restoreProject);
     write('.env', 'GREETING: edited\n');
     expect(await dev.line('variables not loaded')).toBe(
       'variables not loaded: ../.env, line 1: not a variable assignment — write NAME=VALUE with a name of letters, digits and "_", or start a comment with #',
     );
-  });
-
-  it('takes up a change of .env, and of the project file', { timeout: 60_000 }, async () => {
     write('.env', 'GREETING=edited\n');
     expect(await serves(hello, 'edited, project')).toBe(true);
     expect(await serves(server, 'edited')).toBe(true);
-    write('baton.yaml', PROJECT.replace('PLACE: project', 'PLACE: elsewhere'));
+    write('baton.yaml', EDITED_PROJECT);
     expect(await serves(hello, 'edited, elsewhere')).toBe(true);
-  });
+  }, 60_000);
 
   it('says what is wrong in the project file, and goes on with what was there', async () => {
-    write('baton.yaml', PROJECT.replace('command:', 'comand:'));
+    onTestFinished(restoreProject);
+    write('baton.yaml', EDITED_PROJECT.replace('command:', 'comand:'));
     expect(await dev.line('baton:')).toBe(
       'baton: ../baton.yaml, document 2: comand: no such key — write command',
     );
-    expect((await http(hello)).body).toBe('edited, elsewhere');
-    write('baton.yaml', PROJECT);
-    expect(await serves(hello, 'edited, project')).toBe(true);
+    expect((await http(hello)).body).toBe('from .env, project');
+    write('baton.yaml', EDITED_PROJECT);
+    expect(await serves(hello, 'from .env, elsewhere')).toBe(true);
   });
 });
 

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { DevProcess } from './dev-process.ts';
 import { http, until } from './harness.ts';
 
@@ -19,17 +19,15 @@ describe('baton dev', () => {
   let url: string;
   const serves = async (text: string): Promise<boolean> => (await http(url)).body === text;
 
-  beforeAll(async () => {
-    mkdirSync(scratch);
+  beforeEach(async () => {
+    mkdirSync(scratch, { recursive: true });
     writeFileSync(helper, `export const word: string = 'first';`);
     writeFileSync(file, NUMBERED);
     dev = new DevProcess([file], { env: { TMPDIR: scratch } });
     [url = ''] = await dev.urls(1);
   });
-  afterAll(() => {
-    dev.child.kill('SIGKILL');
-    rmSync(dir, { recursive: true, force: true });
-  });
+  afterEach(() => dev.stop());
+  afterAll(() => rmSync(dir, { recursive: true, force: true }));
 
   it('serves one file, and again when it or what it imports changes', { timeout: 60_000 }, async () => {
     expect(await serves('first')).toBe(true);
@@ -42,19 +40,18 @@ describe('baton dev', () => {
   });
 
   it('says in one line where it is broken, and what was there goes on serving', async () => {
-    // The news of a generation may come after it is served.
-    await until('the news of the last change', () => dev.errors.includes('generation 3 at '));
+    await dev.line('serving ');
     dev.errors = '';
     writeFileSync(file, `export default () => {`);
     await until('the line', () => dev.errors.includes('baton: '));
     expect(dev.errors.trimEnd().split('\n')).toEqual([
       expect.stringMatching(/^baton: .*now\.ts: Unexpected end of file \(now\.ts:1:\d+\)/),
     ]);
-    expect(await serves('second third')).toBe(true);
+    expect(await serves('first')).toBe(true);
     dev.errors = '';
     writeFileSync(file, `throw new Error('at load');\nexport default () => 1;`);
     await until('its own error', () => dev.errors.includes('Error: at load'));
-    expect(await serves('second third')).toBe(true);
+    expect(await serves('first')).toBe(true);
     writeFileSync(file, `export default () => 'mended';`);
     await until('the repair', () => serves('mended'));
   });
@@ -64,13 +61,15 @@ describe('baton dev', () => {
       { headers: { 'content-type': 'text/event-stream' } })`;
     writeFileSync(file, `export default ({ url }) => url.endsWith('/events') ? ${silent} : 'streaming';`);
     await until('the version that streams', () => serves('streaming'));
-    const stream = http(`${url}/events`);
+    const stream = await fetch(`${url}/events`);
     writeFileSync(file, `export default () => 'edited';`);
-    expect(await stream).toMatchObject({ status: 200, body: '\0' });
+    expect([stream.status, await stream.text()]).toEqual([200, '\0']);
     expect(await serves('edited')).toBe(true);
   });
 
   it('leaves nothing behind when it is interrupted: no process, no file', { timeout: 60_000 }, async () => {
+    writeFileSync(file, `export default () => 'edited';`);
+    await until('the second version', () => serves('edited'));
     expect(processesNaming(scratch).length, 'itself, the bundler, runtimes').toBeGreaterThan(2);
     const exited = once(dev.child, 'exit');
     // As a terminal does it: everything in the foreground hears it.

@@ -52,24 +52,21 @@ describe.runIf(isAllowed)('a data directory in use', () => {
   });
   afterAll(() => cluster.close());
 
-  it.each([['recover', '--force'], ['control-plane'], ['bootstrap', '--replica', 'r1']])(
-    'is refused to baton %s in another container, and no file changes',
-    (...args) => {
+  it('is refused to commands in another container, which change no file, and is free after kill -9', async () => {
+    for (const args of [['recover', '--force'], ['control-plane'], ['bootstrap', '--replica', 'r1']]) {
       const before = files();
-      expect(inContainer(...args)).toEqual({
+      expect(inContainer(...args), `baton ${args[0]}`).toEqual({
         status: 1,
         output: `baton: ${data}/log/lock is held by another process, perhaps in another container — stop that process first; one directory belongs to one replica\n`,
       });
-      expect(files()).toEqual(before);
-    },
-  );
+      expect(files(), `after baton ${args[0]}`).toEqual(before);
+    }
 
-  it('is free after kill -9, and has what was registered before and after the refusals', async () => {
     await register('after');
     cluster.kill(...cluster.view.replicas.map(({ pid }) => pid));
     await until('recovery', () => inContainer('recover', '--force').output.includes('under epoch 2;'));
     await cluster.start('r1');
     const functions = await cluster.json<readonly { name: string }[]>('get', 'functions');
     expect(functions.map(({ name }) => name)).toEqual(['after', 'before']);
-  });
+  }, 90_000);
 });

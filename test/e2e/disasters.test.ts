@@ -2,7 +2,7 @@
 import { cpSync, existsSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { baton, http, TestCluster, until, VERSIONED } from './harness.ts';
 
 describe('power loss and a lost disk', () => {
@@ -11,11 +11,18 @@ describe('power loss and a lost disk', () => {
 
   beforeAll(async () => {
     await cluster.up();
+    const artifact = await cluster.upload(VERSIONED);
+    for (const [i, name] of names.entries()) {
+      const put = await cluster.put(name, { ...spec(artifact), env: { VERSION: 'kept' } }, i % 3);
+      if (put.status !== 200) throw new Error(`cannot register ${name}: ${put.body}`);
+    }
   });
+  // Starts the processes that a test has stopped, and waits until all serve.
+  afterEach(async () => void (await cluster.up()));
   afterAll(() => cluster.close());
 
-  const callAll = async (version: string): Promise<void> => {
-    for (const name of names) {
+  const callAll = async (version: string, functions = names): Promise<void> => {
+    for (const name of functions) {
       for (const { url } of cluster.view.dataPlanes) {
         const { status, body } = await http(`${url}/function/${name}`);
         expect([status, JSON.parse(body)]).toEqual([200, { version, path: '/' }]);
@@ -27,15 +34,13 @@ describe('power loss and a lost disk', () => {
     'brings every acknowledged function back after kill -9 of all processes',
     { timeout: 90_000 },
     async () => {
-      const artifact = await cluster.upload(VERSIONED);
-      for (const [i, name] of names.entries()) {
-        const put = await cluster.put(name, { ...spec(artifact), env: { VERSION: 'kept' } }, i % 3);
-        expect(put.status, put.body).toBe(200);
-      }
       await callAll('kept');
+      const document = { ...spec(await cluster.upload(VERSIONED)), env: { VERSION: 'kept' } };
+      const put = await cluster.put('last', document, 0, '?trial=false');
+      expect(put.status, put.body).toBe(200);
       cluster.kill(...cluster.pids());
       await cluster.up();
-      await callAll('kept');
+      await callAll('kept', [...names, 'last']);
     },
   );
 
@@ -66,7 +71,6 @@ describe('power loss and a lost disk', () => {
     await cluster.start(worker?.id ?? '');
     const { status, body } = await http(`${cluster.view.dataPlanes[0]?.url}/function/alpha`);
     expect([status, JSON.parse(body)]).toEqual([200, { version: 'kept', path: '/' }]);
-    await cluster.start(other?.id ?? '', ...cluster.view.workers.map(({ id }) => id));
   });
 
   it('says which replicas are missing when there is no quorum', { timeout: 60_000 }, async () => {
@@ -123,7 +127,7 @@ describe('no bus', () => {
   const cluster = new TestCluster();
 
   beforeAll(async () => {
-    await cluster.up();
+    await cluster.up('--workers', '1');
   });
   afterAll(() => cluster.close());
 

@@ -8,6 +8,8 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { http, TestCluster, VERSIONED } from './harness.ts';
 
 const ROUNDS = Number(process.env['BATON_ROUNDS'] ?? 12);
+/** Calls of each caller after the response to an update. */
+const CALLS_AFTER = 15;
 
 describe('registration, first call, update', () => {
   const cluster = new TestCluster();
@@ -33,7 +35,6 @@ describe('registration, first call, update', () => {
       for (let round = 0; round < ROUNDS; round++) {
         const name = `round-${round}`;
         for (const { url } of dataPlanes) expect((await http(`${url}/function/${name}`)).status).toBe(404);
-        await delay(10);
         const put = await cluster.put(name, spec('one'), round % replicas.length);
         expect(put.status, put.body).toBe(200);
         for (const { url } of dataPlanes) {
@@ -53,12 +54,12 @@ describe('registration, first call, update', () => {
     const { dataPlanes, replicas } = cluster.view;
     const agent = new Agent({ keepAlive: true });
     let acknowledged = false;
-    let running = true;
     const wrong: string[] = [];
     const loops = dataPlanes.flatMap(({ url }) =>
       [1, 2].map(async () => {
-        while (running) {
+        for (let callsAfter = 0; callsAfter < CALLS_AFTER;) {
           const sentAfter = acknowledged;
+          if (sentAfter) callsAfter++;
           const { status, body } = await http(`${url}/function/${name}`, { agent });
           if (status !== 200) wrong.push(`${status} ${body}`);
           else if (sentAfter && !body.includes('"two"')) wrong.push(`old answer after the update: ${body}`);
@@ -67,13 +68,11 @@ describe('registration, first call, update', () => {
       }),
     );
     const put = await cluster.put(name, spec('two'), (round + 1) % replicas.length);
-    expect(put.status, put.body).toBe(200);
-    const { laggards } = JSON.parse(put.body) as { laggards: string[] };
-    acknowledged = laggards.length === 0;
-    await delay(60);
-    running = false;
+    acknowledged = true;
     await Promise.all(loops);
     agent.destroy();
+    expect(put.status, put.body).toBe(200);
+    const { laggards } = JSON.parse(put.body) as { laggards: string[] };
     expect(laggards).toEqual([]);
     expect(wrong).toEqual([]);
   }

@@ -43,8 +43,8 @@ describe.skipIf(missing !== '')(`an image${missing && `: ${missing}`}`, () => {
   beforeAll(async () => {
     [registry, guarded] = await Promise.all([startRegistry(), startRegistry({ isPrivate: true })]);
     vi.stubEnv('REGISTRY_AUTH_FILE', join(directory, 'auth.json'));
-    logIn('wrong');
-    await cluster.up('--replicas', '1');
+    logIn('secret');
+    await cluster.up('--replicas', '1', '--data-planes', '1');
   });
   afterAll(async () => {
     vi.unstubAllEnvs();
@@ -135,6 +135,7 @@ describe.skipIf(missing !== '')(`an image${missing && `: ${missing}`}`, () => {
     expect(await refusal(`${registry.address}/app:other`)).toBe(
       `baton: HOST/app:other: built for s390x, not for ${imageArchitecture(process.arch)} — build it for the workers’ architecture, or select that with --platform\n`,
     );
+    logIn('wrong');
     expect(await refusal(`${guarded.address}/app:1`)).toBe(
       'baton: HOST/app:1: the registry denied access — log in with skopeo login HOST, or correct the image name\n',
     );

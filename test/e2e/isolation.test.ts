@@ -1,8 +1,9 @@
 /** The table of docs/operate/isolation.md. `npm run test:neighbours` also times the neighbour, which needs a quiet machine. */
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { examineHost } from '../../src/sandbox/jail/host.ts';
 import { ATTEMPTS, LIMIT_MIB } from '../jails/attempts.ts';
 import { GRACE_MS, Scene } from '../jails/scene.ts';
+import { until } from './harness.ts';
 
 const { canIsolate } = await examineHost({ runtime: 'crun' });
 
@@ -16,11 +17,14 @@ describe.runIf(canIsolate)('a function in a jail', () => {
     expect(await scene.attempt(code)).toBe('here');
   });
 
-  it.each(ATTEMPTS)('cannot $what, and its neighbour answers meanwhile', async ({ code, outcome }) => {
-    const attempt = scene.attempt(code);
-    await scene.neighbourDuring(attempt);
-    expect(await attempt).toMatch(outcome);
-  });
+  it.each(ATTEMPTS.filter(({ endsSandbox }) => !endsSandbox))(
+    'cannot $what, and its neighbour answers meanwhile',
+    async ({ code, outcome }) => {
+      const attempt = scene.attempt(code);
+      await scene.neighbourDuring(attempt);
+      expect(await attempt).toMatch(outcome);
+    },
+  );
 
   it('that ignores SIGTERM is killed after its grace, and its neighbour answers meanwhile', async () => {
     await scene.deployStubborn();
@@ -29,7 +33,16 @@ describe.runIf(canIsolate)('a function in a jail', () => {
     expect(await ending).toBeGreaterThanOrEqual(GRACE_MS);
   });
 
-  it('that has ended for its memory leaves an event that says so', async () => {
-    expect((await scene.cluster.baton('events')).stdout).toContain(`memoryLimitMiB is ${LIMIT_MIB}`);
-  });
+  it.each(ATTEMPTS.filter(({ endsSandbox }) => endsSandbox))(
+    'cannot $what: its neighbour answers meanwhile, and an event names the limit',
+    async ({ code, outcome }) => {
+      onTestFinished(() => scene.deployObedient());
+      const attempt = scene.attempt(code);
+      await scene.neighbourDuring(attempt);
+      expect(await attempt).toMatch(outcome);
+      await until('the event', async () =>
+        (await scene.cluster.baton('events')).stdout.includes(`memoryLimitMiB is ${LIMIT_MIB}`),
+      );
+    },
+  );
 });

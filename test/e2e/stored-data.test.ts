@@ -28,56 +28,63 @@ beforeAll(async () => {
 });
 afterAll(() => cluster.close());
 
-it('opens whole', { timeout: 90_000 }, async () => {
-  // A data plane knows from its own file what there is.
-  await cluster.start('n1', 'dp1');
-  const plane = cluster.view.dataPlanes[0]?.url;
-  const ready = await until('the data plane', async () => {
-    const answer = await http(`${plane}/readyz`);
-    return answer.status === 200 && answer;
-  });
-  expect(JSON.parse(ready.body)).toMatchObject({ leader: false });
+it(
+  'opens whole, and has a backup whose entries pass the checks of a restore',
+  { timeout: 120_000 },
+  async () => {
+    // A data plane knows from its own file what there is.
+    await cluster.start('n1', 'dp1');
+    const plane = cluster.view.dataPlanes[0]?.url;
+    const ready = await until('the data plane', async () => {
+      const answer = await http(`${plane}/readyz`);
+      return answer.status === 200 && answer;
+    });
+    expect(JSON.parse(ready.body)).toMatchObject({ leader: false });
 
-  await cluster.up();
-  expect(await cluster.json('get', 'functions')).toMatchObject(stored);
-  const status = await until('three replicas of one state', async () => {
-    const found = await cluster.status();
-    const hashes = new Set(found.replicas.map(({ stateHash }) => stateHash));
-    return hashes.size === 1 && found.replicas.every(({ voter }) => voter) && found;
-  });
-  expect(status.term).toBeGreaterThan(STORED_TERM);
-  expect(status.workers).toMatchObject([{ id: 'w1', cordoned: true }]);
+    await cluster.up();
+    expect(await cluster.json('get', 'functions')).toMatchObject(stored);
+    const status = await until('three replicas of one state', async () => {
+      const found = await cluster.status();
+      const hashes = new Set(found.replicas.map(({ stateHash }) => stateHash));
+      return hashes.size === 1 && found.replicas.every(({ voter }) => voter) && found;
+    });
+    expect(status.term).toBeGreaterThan(STORED_TERM);
+    expect(status.workers).toMatchObject([{ id: 'w1', cordoned: true }]);
 
-  expect((await cluster.baton('uncordon', 'w1')).code).toBe(0);
-  const call = (name: string): Promise<Answer> => http(`${plane}/function/${name}/path`);
-  const greetingOf = async (name: string): Promise<unknown> => {
-    const { status, body } = await call(name);
-    expect(status, body).toBe(200);
-    return (JSON.parse(body) as { greeting: unknown }).greeting;
-  };
-  expect(await greetingOf('greet')).toBe('welcome');
-  expect(await greetingOf('late')).toBe('late');
-  expect(await greetingOf('single')).toBe('alone');
-  expect((await call('server')).body).toBe('served /path');
-  expect((await call('gone')).status).toBe(404);
+    expect((await cluster.baton('uncordon', 'w1')).code).toBe(0);
+    const call = (name: string): Promise<Answer> => http(`${plane}/function/${name}/path`);
+    const greetingOf = async (name: string): Promise<unknown> => {
+      const { status, body } = await call(name);
+      expect(status, body).toBe(200);
+      return (JSON.parse(body) as { greeting: unknown }).greeting;
+    };
+    expect(await greetingOf('greet')).toBe('welcome');
+    expect(await greetingOf('late')).toBe('late');
+    expect(await greetingOf('single')).toBe('alone');
+    expect((await call('server')).body).toBe('served /path');
+    expect((await call('gone')).status).toBe(404);
 
-  // A retry hears what was decided then.
-  const gone = `${cluster.view.replicas[0]?.http}/v1/functions/gone`;
-  expect((await http(`${gone}?requestId=1-format1`, { method: 'DELETE' })).status).toBe(200);
-  expect((await http(gone, { method: 'DELETE' })).status).toBe(404);
+    // A retry hears what was decided then.
+    const gone = `${cluster.view.replicas[0]?.http}/v1/functions/gone`;
+    expect((await http(`${gone}?requestId=1-format1`, { method: 'DELETE' })).status).toBe(200);
+    expect((await http(gone, { method: 'DELETE' })).status).toBe(404);
 
-  const next = await cluster.json('deploy', join(fixture, 'functions', 'greet.js'), '--env', 'GREETING=new');
-  expect(next).toMatchObject({ uid: stored.find(({ name }) => name === 'greet')?.uid, generation: 4 });
-  expect(await greetingOf('greet')).toBe('new');
-});
+    const next = await cluster.json(
+      'deploy',
+      join(fixture, 'functions', 'greet.js'),
+      '--env',
+      'GREETING=new',
+    );
+    expect(next).toMatchObject({ uid: stored.find(({ name }) => name === 'greet')?.uid, generation: 4 });
+    expect(await greetingOf('greet')).toBe('new');
 
-it('has a backup whose entries pass the checks of a restore', async () => {
-  const file = join(cluster.dir, 'backup');
-  await cluster.json('backup', file);
-  await cluster.json('delete', 'late');
-  expect(await cluster.json('restore', file)).toMatchObject({ functions: stored.length });
-  expect((await http(`${cluster.view.dataPlanes[0]?.url}/function/late`)).status).toBe(200);
-});
+    const file = join(cluster.dir, 'backup');
+    await cluster.json('backup', file);
+    await cluster.json('delete', 'late');
+    expect(await cluster.json('restore', file)).toMatchObject({ functions: stored.length });
+    expect((await http(`${cluster.view.dataPlanes[0]?.url}/function/late`)).status).toBe(200);
+  },
+);
 
 /** Those that it was written with may be another's. */
 async function moveToFreePorts(path: string): Promise<void> {

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { connect as connectTls, createSecureContext, type SecureContextOptions } from 'node:tls';
 import { credentials } from '@grpc/grpc-js';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { issue, newAuthority, type Issued } from '../../cluster/tls/authority.ts';
 import { readAuthority } from '../../cluster/tls/directories.ts';
 import { loadLocalCluster, type LocalCluster } from '../../src/config/cluster.ts';
@@ -30,14 +30,24 @@ async function deploy(name: string, source: string, ...flags: string[]) {
   await cluster.json('deploy', join(cluster.dir, `${name}.js`), ...flags);
 }
 
+async function findSandbox(): Promise<void> {
+  await cluster.reconciled();
+  const { address } = await until('the sandbox of inner', async () => {
+    const rows = await cluster.json<{ function: string; state: string; address: string }[]>(
+      'get',
+      'sandboxes',
+    );
+    return rows.find((row) => row.function === 'inner' && row.state === 'ready');
+  });
+  sandbox = new URL(address.replace('tls:', 'tls://'));
+}
+
 beforeAll(async () => {
   await cluster.up('--tls', '--nats', '3', '--workers', '1');
   ours = readAuthority(join(cluster.dir, 'tls', 'authority'));
   ports = loadLocalCluster(cluster.dir);
   await deploy('inner', `export default () => 'inner';`, '--min', '1', '--concurrency', '1');
-  await cluster.reconciled();
-  const rows = await cluster.json<{ address: string }[]>('get', 'sandboxes');
-  sandbox = new URL(rows[0]?.address.replace('tls:', 'tls://') ?? '');
+  await findSandbox();
 });
 afterAll(() => cluster.close());
 
@@ -175,6 +185,8 @@ it('the command line says in one line what is wrong with its certificate', async
 });
 
 it('takes up a new authority in every process, and none is restarted', async () => {
+  // A sandbox that is unreachable during the change may be replaced.
+  onTestFinished(findSandbox);
   const pids = cluster.pids();
   rmSync(join(cluster.dir, 'tls'), { recursive: true });
   await cluster.up();

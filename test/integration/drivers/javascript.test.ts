@@ -314,7 +314,7 @@ export default {
         export default () => new Response(new ReadableStream({
           start(controller) {
             controller.enqueue(bytes('begun '));
-            setTimeout(() => { try { controller.enqueue(bytes('finished')); controller.close(); } catch {} }, 600);
+            if (${isInUse}) setTimeout(() => { try { controller.enqueue(bytes('finished')); controller.close(); } catch {} }, 600);
           },
           cancel: () => console.log('cancelled'),
         }), { headers: { 'content-type': 'text/event-stream; charset=utf-8' } });`),

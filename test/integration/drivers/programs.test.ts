@@ -111,11 +111,11 @@ describe('a program', () => {
     async () => {
       const slow = `
 import { createServer } from 'node:http';
-createServer((request, response) => setTimeout(() => response.end('done'), 600))
+createServer((request, response) => { console.log('called'); setTimeout(() => response.end('done'), 600); })
   .listen(Number(process.env.PORT), process.env.HOST);`;
       const { id, address } = await bench.start({ 'program.mjs': slow }, RUN_NODE_PROGRAM);
       const answer = call(address, { method: 'POST', agent: false }, 'to be done');
-      await new Promise((resolve) => setTimeout(resolve, 100));
+      await vi.waitFor(() => expect(bench.textOf(id)).toEqual(['called']), WAIT);
       const beganMs = performance.now();
       bench.driver.drain(id, 20_000, true);
       expect(await answer).toMatchObject({ status: 200, body: 'done' });

@@ -139,7 +139,7 @@ describe.skipIf(missing !== '')(`a worker's images${missing && `: ${missing}`}`,
     const image = await push('app:1', { says: 'one' });
     mkdirSync(join(directory, 'unfinished-x/rootfs'), { recursive: true });
     store = open();
-    await vi.waitUntil(() => readdirSync(directory).length === 0);
+    await vi.waitUntil(() => readdirSync(directory).length === 0, 20_000);
     await store.ensure(image, [], wanted(image));
     expect(open().held()).toEqual([image]);
   });

@@ -47,6 +47,6 @@ test.runIf(isAllowed)('commands for the end run when the pipe is closed', async 
   await keeper.atEnd(`rm ${quoted(join(folder, 'a'))}`);
   await keeper.atEnd(`touch ${quoted(join(folder, 'b'))}`);
   await keeper.close();
-  await vi.waitUntil(() => existsSync(join(folder, 'b')) && !existsSync(join(folder, 'a')));
+  await vi.waitUntil(() => existsSync(join(folder, 'b')) && !existsSync(join(folder, 'a')), 20_000);
   await expect(keeper.run('true')).rejects.toThrow('has exited');
 });

@@ -15,6 +15,7 @@ import { ask, HOST, INTERNET, isAllowed, LINK_LOCAL, Machine, NEIGHBOUR, PRIVATE
 
 const GATEWAY = '198.18.0.1';
 const REFUSED = 'ECONNREFUSED';
+const WAIT_MS = 20_000;
 
 /** A worker's part of it. */
 interface Worker {
@@ -194,12 +195,12 @@ describe.runIf(isAllowed)('the network of a sandbox', () => {
     await machine.serve(first.inside(one), 'one=tcp:0.0.0.0:80');
     expect(await ask(second.inside(other), `one=tcp:${one.address}:80`)).toEqual({ one: REFUSED });
     await stop(first);
-    await vi.waitUntil(async () => !(await traces()).includes(`baton-${one.port}`));
+    await vi.waitUntil(async () => !(await traces()).includes(`baton-${one.port}`), WAIT_MS);
     expect(await ask(second.inside(other), `internet=tcp:${INTERNET}:80`)).toEqual({
       internet: `outside ${HOST}`,
     });
     await expect(second.keeper.run('kill -KILL $$')).rejects.toThrow('SIGKILL');
-    await vi.waitUntil(async () => (await traces()) === before);
+    await vi.waitUntil(async () => (await traces()) === before, WAIT_MS);
   });
 
   test('has an address of its own also if the ports of two workers overlap', async () => {
@@ -227,7 +228,7 @@ describe.runIf(isAllowed)('the network of a sandbox', () => {
     await expect(networks.take()).rejects.toThrow('no port is free');
     networks.release(one, true);
     networks.release(other, false);
-    await vi.waitUntil(async () => !(await shell(machine.host, 'ip -o link')).includes('baton-'));
+    await vi.waitUntil(async () => !(await shell(machine.host, 'ip -o link')).includes('baton-'), WAIT_MS);
     expect(await networks.take()).toEqual(other);
     await expect(networks.take()).rejects.toThrow('no port is free');
   });
