@@ -1,9 +1,10 @@
-/** A cluster that the first released version wrote, opened by this one: fixtures/format-1 says what it holds. */
+/** Data that earlier releases wrote, opened by this one: fixtures/format-1 (f1505d3) and fixtures/format-2 (8021aab). */
 import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { freePorts } from '../../cluster/local/ports.ts';
 import { packageRoot } from '../../cluster/package-root.ts';
+import { BACKUP, CLUSTER, reported } from '../fixtures/format-2/written.ts';
 import { http, TestCluster, until, type Answer } from './harness.ts';
 
 interface StoredFunction {
@@ -43,10 +44,12 @@ it(
 
     await cluster.up();
     expect(await cluster.json('get', 'functions')).toMatchObject(stored);
-    const status = await until('three replicas of one state', async () => {
+    const status = await until('three replicas of one state, and the worker', async () => {
       const found = await cluster.status();
       const hashes = new Set(found.replicas.map(({ stateHash }) => stateHash));
-      return hashes.size === 1 && found.replicas.every(({ voter }) => voter) && found;
+      // A leader knows of a cordon only from the worker's report.
+      const isReported = found.workers.every(({ state }) => state === 'alive');
+      return hashes.size === 1 && found.replicas.every(({ voter }) => voter) && isReported && found;
     });
     expect(status.term).toBeGreaterThan(STORED_TERM);
     expect(status.workers).toMatchObject([{ id: 'w1', cordoned: true }]);
@@ -85,6 +88,35 @@ it(
     expect((await http(`${cluster.view.dataPlanes[0]?.url}/function/late`)).status).toBe(200);
   },
 );
+
+it('opens a data directory of 8021aab with the same state hash', { timeout: 90_000 }, async () => {
+  const opened = new TestCluster();
+  onTestFinished(() => opened.close());
+  cpSync(CLUSTER, opened.dir, { recursive: true });
+  await moveToFreePorts(join(opened.dir, 'cluster.json'));
+  await opened.up();
+  expect((await opened.status()).replicas).toMatchObject([{ stateHash: reported.stateHash }]);
+  expect(await opened.json('get', 'functions')).toMatchObject(reported.functions);
+  await expectFormat2(opened);
+});
+
+it('restores a backup of 8021aab into a new cluster', { timeout: 90_000 }, async () => {
+  const restored = new TestCluster();
+  onTestFinished(() => restored.close());
+  await restored.up('--replicas', '1', '--data-planes', '1', '--workers', '1');
+  expect(await restored.json('restore', BACKUP)).toMatchObject({ functions: reported.functions.length });
+  await expectFormat2(restored);
+});
+
+/** The cluster has the tokens and the code of format-2, and writes the same backup as 8021aab did. */
+async function expectFormat2(target: TestCluster): Promise<void> {
+  expect(await target.json('token', 'list')).toMatchObject(reported.tokens);
+  const { body } = await http(`${target.view.dataPlanes[0]?.url}/function/greet--first`);
+  expect(JSON.parse(body)).toMatchObject({ greeting: 'one' });
+  const file = join(target.dir, 'backup');
+  await target.json('backup', file);
+  expect(readFileSync(file)).toEqual(readFileSync(BACKUP));
+}
 
 /** Those that it was written with may be another's. */
 async function moveToFreePorts(path: string): Promise<void> {
