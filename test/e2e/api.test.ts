@@ -233,6 +233,8 @@ describe('the API', () => {
   });
 
   it('counts garbage on the bus, logs it once, and goes on', async () => {
+    const { digest, entry } = await cluster.upload(VERSIONED);
+    expect((await cluster.put('steady', { artifact: digest, entry })).status).toBe(200);
     const { nats, host, passwords } = loadLocalCluster(cluster.dir);
     const worker = await connect({
       servers: `${host}:${nats[0]?.port ?? 0}`,
@@ -250,7 +252,7 @@ describe('the API', () => {
       /^baton_dropped_messages\{[^}]+\} 50$/m.test((await http(`${url}/metrics`)).body),
     );
     expect((await cluster.status()).term).toBe(term);
-    expect((await http(`${cluster.view.dataPlanes[0]?.url}/function/once`)).status).toBe(200);
+    expect((await http(`${cluster.view.dataPlanes[0]?.url}/function/steady`)).status).toBe(200);
   });
 
   it('brings the whole error to a client, and tells a cluster that is not there', async () => {
