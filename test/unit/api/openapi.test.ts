@@ -7,7 +7,8 @@ import { startReplica, type TestReplica } from './replica.ts';
 let replica: TestReplica;
 let document: OpenApi;
 
-const get = async (path: string): Promise<object> => (await fetch(replica.http + path)).json() as object;
+const get = async (path: string): Promise<object> =>
+  (await (await fetch(replica.http + path)).json()) as object;
 
 beforeAll(async () => {
   replica = await startReplica();
