@@ -23,6 +23,8 @@ export function isolationNote(workers: readonly Reported[]): string | undefined 
     plain.map(({ isolation }) => REASON.exec(isolation)?.groups?.['reason']),
   );
   const remedy =
-    others.length === 0 && reason !== undefined ? reason : 'run baton doctor to see what to install';
+    others.length === 0 && reason !== undefined
+      ? reason
+      : 'run baton doctor to list the missing requirements';
   return `functions are not isolated on ${names.join(', ')}${more}: ${remedy}`;
 }

@@ -325,7 +325,7 @@ function tooFew(failed: readonly Failure[]): BatonError {
       fields: { missing },
       hint:
         refused.length === 0
-          ? 'start the missing replicas (baton status lists them) and deploy again'
+          ? 'start the missing replicas (see baton status) and deploy again'
           : "fix these errors (see the replicas' logs) and deploy again",
       cause: failed[0]?.error,
     },

@@ -84,7 +84,7 @@ function progress({ phase, left, moving, finishing, waiting }: Drain): string {
 function ended({ worker, phase }: Drain): BatonError {
   if (phase === 'dead')
     return new BatonError('unavailable', `worker ${worker} is dead: its sandboxes are gone`, {
-      hint: 'they are replaced on other workers; baton get sandboxes lists them',
+      hint: 'they are replaced on other workers; run baton get sandboxes to list them',
     });
   return new BatonError('conflict', `the drain of ${worker} was canceled`, {
     hint: 'baton cordon or uncordon cancels a drain; run baton drain to restart it',

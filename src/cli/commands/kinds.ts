@@ -36,7 +36,7 @@ export function only<Row extends { readonly id: string }>(
   const found = rows.filter(({ id }) => id === name);
   if (found.length === 0)
     throw new BatonError('not-found', `no ${name} among the ${kind}`, {
-      hint: `baton get ${kind} lists them`,
+      hint: `run baton get ${kind} to list the ${kind}`,
     });
   return found;
 }

@@ -16,7 +16,10 @@ export const PROBE_MS = 30_000;
 /** The reason that is no fault: the sandbox has ended. */
 export const NO_SANDBOX = 'the sandbox does not accept connections';
 
-/** The sandbox is not to blame: its backlog is full, or its worker has no descriptor left. */
+/**
+ * The sandbox is not to blame: its backlog is full, or its worker has no descriptor left.
+ * Data planes of earlier releases compare this text, so it must not be reworded.
+ */
 export const OVERLOADED = 'there is no room for a connection';
 
 export const isTls = (address: SandboxAddress): boolean => address.startsWith('tls:');

@@ -114,7 +114,7 @@ it.each([
   [
     'and who knows the remedies, if there are several',
     [MISSING, 'none: only root can start jails — run it as root'],
-    'functions are not isolated on w1, w2: run baton doctor to see what to install',
+    'functions are not isolated on w1, w2: run baton doctor to list the missing requirements',
   ],
   ['but not of workers where it is so by choice', ['none, as configured', 'jail (crun)'], undefined],
 ])('says in one line that functions are not isolated, %s', async (_what, isolations, line) => {
