@@ -145,7 +145,7 @@ describe('each role, trying what another may do', () => {
   it.each(table)('%s is for %s; others are refused with one line', async (...[line, allowed, grpc, body]) => {
     const said = (name: string): Promise<string> => grpc(as(name)).then(() => 'done', renderError);
     const toRoot = await said('root');
-    expect(toRoot).not.toMatch(/may not|internal|no replica/);
+    expect(toRoot).not.toMatch(/may not|internal|no replica|no leader/);
     for (const name of ['view', 'deploy', 'operate', 'shop']) {
       const may = allowed.split(' ').includes(name);
       expect(await said(name)).toMatch(may ? toRoot : new RegExp(`^baton: token ${name} may not .+ — .+\n$`));
