@@ -18,6 +18,8 @@ const ENVIRONMENT = `
 | \`BATON_TOKEN\` | Default for \`--token\`. Without either, a local cluster's own token is used. |
 | \`BATON_CERTS\` | Default for \`--certs\`. Used only with \`--server\`: a local cluster has its own certificates. |
 | \`BATON_LOG\` | \`debug\` makes \`baton dev\` print the log of its in-process cluster. |
+| \`BATON_PORT_RANGE\` | The ports that \`baton up\` chooses from for a new local cluster, as \`FROM-TO\`. Default: \`10000-19999\`. |
+| \`BATON_NATS_SERVER\` | The path of the \`nats-server\` for a [local cluster](../operate/local-cluster.md#the-nats-server). |
 | \`CI\` | If not empty, \`deploy\` and \`apply\` print a warning instead of asking before they replace a function. |
 | \`NO_COLOR\` | Turns off colors in \`status\` and \`describe\`. |
 `;
