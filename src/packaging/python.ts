@@ -133,6 +133,7 @@ function requirements(directory: string): readonly string[] {
 }
 
 function missingPackages(directory: string, python: string, names: readonly string[]): readonly string[] {
+  if (names.length === 0) return [];
   const program = python.includes('/') ? join(directory, python) : python;
   try {
     const output = execFileSync(program, ['-c', MISSING, ...names], {
