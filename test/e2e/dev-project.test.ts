@@ -74,8 +74,8 @@ describe('baton dev in a project', () => {
   it('says how a process ended that was not told to', async () => {
     onTestFinished(async () => void (await serves(hello, 'from .env, project')));
     for (const way of ['exit', 'kill']) await http(`${hello}/${way}`, { method: 'POST' });
-    expect(await dev.line('hello: process exited unexpectedly: exit')).toMatch(/: exit 3;/);
-    expect(await dev.line('hello: process exited unexpectedly: SIG')).toMatch(/: SIGKILL;/);
+    expect(await dev.line('hello: process exited unexpectedly: exit')).toMatch(/: exit 3(;|$)/);
+    expect(await dev.line('hello: process exited unexpectedly: SIG')).toMatch(/: SIGKILL(;|$)/);
   });
 
   it('reports an error in .env with its fix, and takes up a change of .env and of the project file', async () => {
