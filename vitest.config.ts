@@ -9,6 +9,17 @@ const LONG = [
   'test/{unit,property,sim}/**/*.long.test.ts',
   'test/mutants/**/*.test.ts',
   'test/unit/{bench,chaos,mutants,sim}/**/*.test.ts',
+  'test/unit/house/{commit,flags,layers,result-file}.test.ts',
+];
+/**
+ * These replace modules, change globals for good, or change directory, which esbuild reads once.
+ * The other logic tests share processes, so each module is loaded and optimized once.
+ */
+const ISOLATED = [
+  'test/unit/{cli,local}/up.test.ts',
+  'test/unit/cli/{cluster-above,default-name,project}.test.ts',
+  'test/unit/packaging/packaged-digest.test.ts',
+  'test/unit/runtime/**/*.test.ts',
 ];
 const LONG_SYSTEM = ['test/{integration,e2e}/**/*.long.test.ts'];
 const FAILOVER = e2e('leader-kill');
@@ -30,7 +41,13 @@ const processes: Options = { globalSetup: ['test/setup/build.ts'] };
 
 /** Projects run in this order, one after the other. package.json groups them into tiers (docs/internals/testing.md). */
 const PROJECTS: Readonly<Record<string, Options>> = {
-  logic: { ...logic, include: ['test/{unit,golden,property,sim}/**/*.test.ts'], exclude: LONG },
+  logic: {
+    ...logic,
+    isolate: false,
+    include: ['test/{unit,golden,property,sim}/**/*.test.ts'],
+    exclude: [...LONG, ...ISOLATED],
+  },
+  'logic-isolated': { ...logic, include: ISOLATED },
   failover: { ...processes, include: FAILOVER },
   'system-exclusive': { ...processes, maxWorkers: 1, include: EXCLUSIVE },
   'system-parallel': {
@@ -54,9 +71,9 @@ const config: ViteUserConfig = defineConfig({
       test: {
         name,
         pool: 'forks',
-        testTimeout: 30_000,
+        testTimeout: 60_000,
         hookTimeout: 180_000,
-        setupFiles: ['test/setup/port-range.ts'],
+        setupFiles: ['test/setup/port-range.ts', 'test/setup/restore.ts'],
         sequence: { groupOrder },
         ...options,
       },

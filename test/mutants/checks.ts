@@ -154,7 +154,7 @@ async function runVitest(
   const ended = await runNode(
     [
       bin('vitest/vitest.mjs'),
-      ...['run', '--project', 'logic', ...flags, '--maxWorkers', '1'],
+      ...['run', '--project', 'logic*', ...flags, '--maxWorkers', '1'],
       ...['--reporter', 'json', '--outputFile', report, ...paths],
     ],
     workspace,
