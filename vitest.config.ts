@@ -28,6 +28,7 @@ const SHARED = e2e('grpc', 'habits');
 /** These assert a duration, count on a stable leader under load, or inspect the whole host. */
 const EXCLUSIVE = [
   ...e2e('draining', 'first-call', 'hanging', 'hosts', 'isolation', 'partitions', 'updates'),
+  'test/integration/drivers/programs.test.ts',
   'test/integration/jail/doctor.test.ts',
   'test/integration/nats-moves.test.ts',
 ];

@@ -23,7 +23,9 @@ it('a killed leader costs no request, no sandbox and no registration', { timeout
   const urls = cluster.view.dataPlanes.map(({ url }) => url);
 
   expect((await cluster.put('warm', { ...document('warm'), min: 1, max: 1 })).status).toBe(200);
-  expect((await cluster.put('cold', document('cold'), 0, '?trial=false')).status).toBe(200);
+  expect((await cluster.put('cold', { ...document('cold'), initial: 0 }, 0, '?trial=false')).status).toBe(
+    200,
+  );
   const before = await sandboxes();
   expect(before).toEqual([expect.stringMatching(/^warm-/)]);
 
