@@ -64,7 +64,9 @@ describe.runIf(isAllowed)('a data directory in use', () => {
 
     await register('after');
     cluster.kill(...cluster.view.replicas.map(({ pid }) => pid));
-    await until('recovery', () => inContainer('recover', '--force').output.includes('under epoch 2;'));
+    await until('recovery', () =>
+      inContainer('recover', '--force').output.includes('a voter again in epoch 2;'),
+    );
     await cluster.start('r1');
     const functions = await cluster.json<readonly { name: string }[]>('get', 'functions');
     expect(functions.map(({ name }) => name)).toEqual(['after', 'before']);

@@ -25,6 +25,9 @@ interface Described {
   readonly spec: { readonly image: string; readonly command: readonly string[] };
 }
 
+/** Only a slow pull prints its progress. */
+const withoutProgress = (stderr: string): string => stderr.replaceAll(/^\S+: pulling .*\n/gm, '');
+
 describe.skipIf(missing !== '')(`an image${missing && `: ${missing}`}`, () => {
   const cluster = new TestCluster();
   const directory = mkdtempSync(join(tmpdir(), 'baton-auth-'));
@@ -38,7 +41,10 @@ describe.skipIf(missing !== '')(`an image${missing && `: ${missing}`}`, () => {
   };
   const described = (): Promise<Described> => cluster.json<Described>('describe', 'function', 'app');
   const refusal = async (image: string): Promise<string> =>
-    (await cluster.baton('deploy', '--image', image)).stderr.replaceAll(/127\.0\.0\.1:\d+/g, 'HOST');
+    withoutProgress((await cluster.baton('deploy', '--image', image)).stderr).replaceAll(
+      /127\.0\.0\.1:\d+/g,
+      'HOST',
+    );
 
   beforeAll(async () => {
     [registry, guarded] = await Promise.all([startRegistry(), startRegistry({ isPrivate: true })]);
@@ -56,9 +62,8 @@ describe.skipIf(missing !== '')(`an image${missing && `: ${missing}`}`, () => {
     const image = `${registry.address}/team/app`;
     const says = async (): Promise<string> => (await cluster.baton('invoke', 'app')).stdout;
     const first = await registry.push('team/app:1', { says: 'one' });
-    expect((await cluster.baton('deploy', '--image', `${image}:1`)).stderr).toBe(
-      `app: ${image}:1 is ${first.slice(0, 12)}\n`,
-    );
+    const { stderr } = await cluster.baton('deploy', '--image', `${image}:1`);
+    expect(withoutProgress(stderr)).toBe(`app: ${image}:1 is ${first.slice(0, 12)}\n`);
     const second = await registry.push('team/app:1', { says: 'two' });
     expect(await described()).toMatchObject({
       revision: 1,

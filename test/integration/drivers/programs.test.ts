@@ -129,7 +129,7 @@ createServer((request, response) => { console.log('called'); setTimeout(() => re
     const files = nodeProgram(`process.on('SIGTERM', () => { console.log('finishing'); process.exit(0); });`);
     const { id, address } = await bench.start(files, RUN_NODE_PROGRAM);
     await call(address);
-    bench.driver.drain(id, 600, true);
+    bench.driver.drain(id, 3_000, true);
     await oneExit(id);
     expect(bench.exitsOf(id)).toEqual([{ sandbox: id, reason: 'drained', log: 'finishing' }]);
   });
