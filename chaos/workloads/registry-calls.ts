@@ -41,6 +41,7 @@ async function send(client: ApiClient, call: RegistryCall, timeoutMs: number): P
         entry: 'index.mjs',
         env: { VERSION: input.version },
         command: [],
+        args: [],
         resources: undefined,
         selector: {},
       };

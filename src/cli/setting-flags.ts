@@ -8,6 +8,9 @@ export interface SettingFlags {
   readonly min?: number;
   readonly max?: number;
   readonly timeout?: number;
+  readonly startTimeout?: number;
+  readonly scratch?: string;
+  readonly arg?: readonly string[];
   readonly env?: readonly string[];
   readonly envFile?: readonly string[];
   readonly set?: readonly string[];
@@ -34,6 +37,16 @@ export function addSettingOptions(command: Command): Command {
       'time limit for the response headers: a duration such as 30s, or milliseconds (default: 60s)',
       milliseconds('--timeout'),
     )
+    .option(
+      '--start-timeout <time>',
+      'time limit for a sandbox to become ready (default: the worker’s, 10s)',
+      milliseconds('--start-timeout'),
+    )
+    .option(
+      '--scratch <size>',
+      'space for the files that a jail writes, such as 2Gi (default: half the memory limit, at least 512Mi)',
+    )
+    .option('--arg <word>', 'argument for an image’s ENTRYPOINT, instead of its CMD; repeatable', collect)
     .option('--env <key=value>', 'set an environment variable; KEY- unsets it; repeatable', collect)
     .option(
       '--env-file <file>',

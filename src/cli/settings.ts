@@ -37,12 +37,15 @@ export function changesOf(flags: SettingFlags): readonly Change[] {
     min: flags.min,
     max: flags.max,
     timeoutMs: flags.timeout,
+    startTimeoutMs: flags.startTimeout,
+    args: flags.arg,
     traffic: flags.traffic,
     tag: flags.tag,
   };
   const files = (flags.envFile ?? []).map(readVariables);
   return [
     ...(flags.set ?? []).flatMap(settingOf),
+    ...(flags.scratch === undefined ? [] : settingOf(`scratch=${flags.scratch}`)),
     ...files.flatMap(variableChanges),
     ...(flags.env ?? []).map((text): Change => {
       const [inner, value] = pairOf('--env', text);
@@ -77,11 +80,13 @@ function settingOf(text: string): readonly Change[] {
     const [key = outer, name = inner] = Object.hasOwn(SHORT_KEYS, short) ? (SHORT_KEYS[short] ?? []) : [];
     return [{ key, inner: name === '' ? undefined : name, value }];
   }
+  if (path === 'args' && /^\[|\s/.test(value))
+    throw usage('--set', 'args is a list', 'pass each word with --arg');
   if (inner === '' && hasKeys(outer))
     throw usage('--set', `${outer} has nested keys`, `write ${outer}.KEY=VALUE`);
   const written = canonicalDocument({ [outer]: inner === '' ? value : { [inner]: value } });
   return Object.entries(written as Record<string, unknown>).flatMap(([key, canonical]): Change[] =>
-    typeof canonical === 'object' && canonical !== null
+    typeof canonical === 'object' && canonical !== null && !Array.isArray(canonical)
       ? Object.entries(canonical).map(([name, leaf]): Change => ({ key, inner: name, value: leaf }))
       : [{ key, inner: undefined, value: canonical }],
   );

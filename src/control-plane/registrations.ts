@@ -8,15 +8,22 @@ import { limits } from '../lib/limits.ts';
 import type { PutRequest, PutResult, RouteRequest, RouteResult } from '../api/server/backend.ts';
 import { unknownFunction } from '../api/errors.ts';
 import type { TrialPlan } from '../core/leader/nodes.ts';
-import { nextNumber, revisionInUse } from '../core/metadata/changes.ts';
+import { nextNumber, returnsToEarlier, revisionInUse } from '../core/metadata/changes.ts';
 import { splitAddress } from '../core/model/address.ts';
 import { keptArtifact } from '../core/model/function.ts';
-import type { MetadataOutcome, ProposedCommand, RequestId } from '../core/model/metadata.ts';
+import type {
+  MetadataOutcome,
+  ProposedCommand,
+  PutFunction,
+  RequestId,
+  RouteFunction,
+} from '../core/model/metadata.ts';
 import type { ApiToken } from '../core/model/token.ts';
 import type { Clock } from '../ports/system.ts';
 import type { Artifacts } from './artifacts.ts';
 import type { ControlPlaneConfig } from './config.ts';
 import type { Leadership } from './leadership.ts';
+import { isTooNew } from './proposal-errors.ts';
 import type { RaftDriver } from './raft-driver.ts';
 
 /** No function reaches this generation: each put adds one. */
@@ -77,7 +84,7 @@ export class Registrations {
     let outcome: MetadataOutcome;
     this.#count(request.name, 1);
     try {
-      outcome = await this.#replica.commit({ kind: 'put-function', ...asked, deployment }, by);
+      outcome = await this.#commitReversibly({ kind: 'put-function', ...asked, deployment }, by);
     } finally {
       this.#count(request.name, -1);
       // If the command took effect, the leader has adopted the trial already.
@@ -112,8 +119,22 @@ export class Registrations {
 
   async route(request: RouteRequest, by: ApiToken): Promise<RouteResult> {
     const leadership = this.#replica.leading();
-    const outcome = await this.#replica.commit({ kind: 'route-function', ...request }, by);
+    const { isRollback, ...asked } = request;
+    const command = { kind: 'route-function', ...asked } as const;
+    const outcome = await (isRollback
+      ? this.#replica.commit(command, by)
+      : this.#commitReversibly(command, by));
     return this.#followed(leadership, outcome, request.name);
+  }
+
+  /** Keeps the present main revision as the target of a rollback. A replica that is older or down does not block the change. */
+  #commitReversibly(command: PutFunction | RouteFunction, by: ApiToken): Promise<MetadataOutcome> {
+    const record = this.#replica.driver().state.get(command.name);
+    if (record === undefined || !returnsToEarlier(record, command)) return this.#replica.commit(command, by);
+    return this.#replica.commit({ ...command, isReversible: true }, by).catch((error: unknown) => {
+      if (isTooNew(error)) return this.#replica.commit(command, by);
+      throw error;
+    });
   }
 
   /** The function as it is now, once data planes follow the change. */

@@ -9,8 +9,8 @@ import type { SettingFlags } from '../cli/setting-flags.ts';
 import { changedSettings, changesOf, variableChanges } from '../cli/settings.ts';
 import { renderError } from '../cli/terminal.ts';
 
-/** Keys about other revisions and about workers, of which there is one. */
-const WITHOUT_EFFECT = ['traffic', 'tag', 'selector'];
+/** Keys about other revisions and about workers, of which there is one. A fixed port needs a jail. */
+const WITHOUT_EFFECT = ['traffic', 'tag', 'selector', 'port'];
 
 export class DevPlan {
   readonly #words: ReturnType<typeof pathAndCommand>;
@@ -75,6 +75,11 @@ export class DevPlan {
       const beside = dotenvFiles(one).flatMap((file) => variableChanges(variables.get(file) ?? {}));
       // Flags count more than files.
       const document = changedSettings(one.document, [...beside, ...overrides.changes]);
+      if (document['port'] !== undefined)
+        this.#notes = [
+          ...this.#notes,
+          `${one.document.name}: port is ignored: under baton dev a program must listen on $PORT`,
+        ];
       for (const key of WITHOUT_EFFECT) delete document[key];
       return { ...one, document };
     });

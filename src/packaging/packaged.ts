@@ -1,5 +1,6 @@
 /** Code or a container image, ready to be deployed. */
 import type { Uploaded } from '../api/client/client.ts';
+import type { ImagePorts } from '../sandbox/process/port-choice.ts';
 import type { PackagedFunction, Sources } from './package-function.ts';
 
 export interface Packaged {
@@ -16,6 +17,8 @@ export interface Packaged {
   readonly content: Uploaded | undefined;
   /** The files that it is made from; undefined: it is an image. */
   readonly sources?: Sources;
+  /** Undefined: it is not an image. */
+  readonly imagePorts?: ImagePorts;
   /** Where it comes from, for people. */
   readonly origin: string;
   /** What the user should know about it, one line each. */

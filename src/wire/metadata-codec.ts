@@ -3,7 +3,12 @@ import { functionName, functionUid, revisionId } from '../lib/ids.ts';
 import { assert, unreachable } from '../lib/assert.ts';
 import { limits } from '../lib/limits.ts';
 import { recordFromFormat1 } from '../core/model/format-1.ts';
-import type { FunctionRecord, FunctionSpec, Revision } from '../core/model/function.ts';
+import {
+  specVersionOf,
+  type FunctionRecord,
+  type FunctionSpec,
+  type Revision,
+} from '../core/model/function.ts';
 import { ROLES, type ApiToken } from '../core/model/token.ts';
 import type {
   MetadataCommand,
@@ -29,7 +34,7 @@ import {
 import { encode, enumeration, known, oneOf, required, unpackWhole } from './wire-error.ts';
 
 /** The newest command version that this build can apply. Replicas announce it to each other. */
-export const COMMAND_VERSION = 3;
+export const COMMAND_VERSION = 4;
 
 /**
  * The lowest version that can apply the command. A command with a new kind or a new field needs the next version, and is only proposed once
@@ -38,20 +43,27 @@ export const COMMAND_VERSION = 3;
 export function commandVersionOf(command: ProposedCommand): number {
   switch (command.kind) {
     case 'put-function': {
+      if (command.isReversible || hasKeysOfVersion4(command.spec)) return 4;
       const { memoryLimitMiB, ready, runtime, egress } = command.spec.sandbox;
       const isOld = memoryLimitMiB === undefined && ready === undefined && egress === undefined;
       return isOld && runtime !== 'image' ? 1 : 2;
     }
     case 'route-function':
+      return command.isReversible ? 4 : 1;
     case 'delete-function':
       return 1;
     case 'create-token':
     case 'revoke-token':
-    case 'restore-revision':
       return 3;
+    case 'restore-revision':
+      return hasKeysOfVersion4(command.revision.spec) ? 4 : 3;
     default:
       return unreachable(command, 'metadata command');
   }
+}
+
+function hasKeysOfVersion4({ sandbox }: FunctionSpec): boolean {
+  return specVersionOf(sandbox) > 0;
 }
 
 type Command = NonNullable<wire.MetadataCommand['command']>;
@@ -104,6 +116,10 @@ export function decodeMetadataCommand(bytes: Uint8Array): MetadataCommand {
     const command = known(message.command, 'metadata command');
     const requestId = requestIdFrom(command.value.requestId);
     const ifGeneration = 'ifGeneration' in command.value ? command.value.ifGeneration : undefined;
+    const reversible =
+      'isReversible' in command.value &&
+      command.value.isReversible === true &&
+      ({ isReversible: true } as const);
     switch (command.$case) {
       case 'deployFunction': {
         const { name, spec, origin, percent, tag, deployment } = command.value;
@@ -118,6 +134,7 @@ export function decodeMetadataCommand(bytes: Uint8Array): MetadataCommand {
           percent,
           tag,
           deployment: { epoch, createdMs, keep },
+          ...reversible,
         };
       }
       case 'routeFunction':
@@ -128,6 +145,7 @@ export function decodeMetadataCommand(bytes: Uint8Array): MetadataCommand {
           name: functionName(command.value.name),
           routes: routesOf(command.value),
           tags: command.value.tags.map(({ name, number }) => ({ name, number })),
+          ...reversible,
         };
       case 'deleteFunction':
         return { kind: 'delete-function', requestId, ifGeneration, name: functionName(command.value.name) };

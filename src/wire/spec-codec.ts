@@ -30,18 +30,22 @@ export function routingFrom(message: wire.RoutingSpec | undefined): RoutingSpec 
 }
 
 export function sandboxSpecTo(spec: SandboxSpec): wire.SandboxSpec {
-  const { resources, memoryLimitMiB: memoryLimitMib, ...rest } = spec;
+  const { resources, memoryLimitMiB: memoryLimitMib, scratchMiB: scratchMib, args = [], ...rest } = spec;
   const { cpuMillis, memoryMiB } = resources;
   return {
     ...rest,
     memoryLimitMib,
+    scratchMib,
+    args,
     artifact: digestTo(spec.artifact),
     resources: { cpuMillis, memoryMib: memoryMiB },
   };
 }
 
 export function sandboxSpecFrom(message: wire.SandboxSpec | undefined): SandboxSpec {
-  const { memoryLimitMib, ready, image, egress, ...spec } = fieldsOf(required(message, 'sandbox'));
+  const { memoryLimitMib, ready, image, egress, port, args, startTimeoutMs, scratchMib, ...spec } = fieldsOf(
+    required(message, 'sandbox'),
+  );
   if (spec.env.length > limits.envVars) throw new WireError('malformed', 'sandbox.env');
   return {
     ...spec,
@@ -54,6 +58,10 @@ export function sandboxSpecFrom(message: wire.SandboxSpec | undefined): SandboxS
     ...(ready === undefined ? {} : { ready }),
     ...(image === undefined ? {} : { image }),
     ...(egress === undefined ? {} : { egress: egressFrom(egress) }),
+    ...(port === undefined ? {} : { port }),
+    ...(args.length === 0 ? {} : { args }),
+    ...(startTimeoutMs === undefined ? {} : { startTimeoutMs }),
+    ...(scratchMib === undefined ? {} : { scratchMiB: scratchMib }),
   };
 }
 

@@ -150,6 +150,7 @@ function heartbeatFrom(message: wire.WorkerHeartbeat): WorkerHeartbeat {
     driver: message.driver,
     isolation: message.isolation,
     isolates: message.isolates,
+    ...(message.specVersion === undefined ? {} : { specVersion: message.specVersion }),
     fence: fenceFrom(message.fence),
     lastCommand: message.lastCommand,
     sinceVersion: message.sinceVersion,

@@ -87,6 +87,38 @@ describe.skipIf(missing !== '')(`an image${missing && `: ${missing}`}`, () => {
     expect((await cluster.baton('invoke', 'web')).stdout).toBe('exposed');
   });
 
+  it('may have a fixed port, even on loopback, and arguments for its entrypoint', async () => {
+    const script = `use IO::Socket::INET; my $server = IO::Socket::INET->new(LocalAddr => '127.0.0.1:8080', Listen => 9) or die;
+      $SIG{PIPE} = 'IGNORE'; while (my $peer = $server->accept) { while (<$peer>) { last if /^\\r$/ }
+      print $peer "HTTP/1.1 200 OK\\r\\nConnection: close\\r\\n\\r\\n@ARGV" }`;
+    await registry.push('fixed:1', { config: { Entrypoint: ['perl', '-e', script, '--'], Cmd: ['unused'] } });
+    const deploy = ['--dir', cluster.dir, 'deploy', '--image', `${registry.address}/fixed:1`];
+    await baton(...deploy, '--port', '8080', '--arg', 'one', '--arg', '--two');
+    expect((await cluster.baton('invoke', 'fixed')).stdout).toBe('one --two');
+    await baton(...deploy, '--set', 'port-', '--env', 'PORT=8080', '--', '--host', '$HOST');
+    expect((await cluster.baton('invoke', 'fixed')).stdout).toBe('--host 0.0.0.0');
+  });
+
+  it('that exposes another port than its PORT is served on either, with a warning', async () => {
+    const config = { ExposedPorts: { '80/tcp': {} }, Env: ['PATH=/usr/bin', 'PORT=3000'] };
+    await registry.push('unsure:1', { says: 'fallback', config });
+    const { stderr } = await cluster.baton('deploy', '--image', `${registry.address}/unsure:1`);
+    expect(stderr).toContain('unsure: warning: the image exposes 80 but sets PORT=3000');
+    expect((await cluster.baton('invoke', 'unsure')).stdout).toBe('fallback');
+  });
+
+  it.each([
+    [['--scratch', '700Mi'], '700'],
+    [['--set', 'scratch-', '--set', 'memoryLimit=4Gi'], '2048'],
+  ])('has the scratch space that %j gives it', async (flags, sizeMiB) => {
+    const script = `my $buffer = "\\0" x 120; my $path = '/tmp'; syscall(${process.arch === 'x64' ? 137 : 43}, $path, $buffer) == 0 or die;
+      my (undef, $size, $blocks) = unpack('q3', $buffer); open(my $says, '>', '/srv/says') or die;
+      print {$says} $size * $blocks / 2**20; close $says; do "/srv/server.pl"`;
+    await registry.push('roomy:1', { config: { Cmd: ['-e', script] } });
+    await cluster.baton('deploy', '--image', `${registry.address}/roomy:1`, ...flags);
+    expect((await cluster.baton('invoke', 'roomy')).stdout).toBe(sizeMiB);
+  });
+
   it('finds its memory limit where runtimes look for it, and cannot change it', async () => {
     const script = `my ($file) = grep { -e } map { "/sys/fs/cgroup/$_" } 'memory.max', 'memory/memory.limit_in_bytes';
       open(my $limit, '<', $file) or die; open(my $says, '>', '/srv/says') or die;

@@ -232,7 +232,7 @@ export const rollbackFunction: Call<'rollbackFunction'> = {
       throw invalidField('to', 'revisions begin at 1', 'omit it for the revision that served before');
     const routes = to === undefined ? 'back' : [{ number: to, percent: 100 }];
     return route(
-      { ...mutationOf(request, by), name: reachedName(by, request.name), routes, tags: [] },
+      { ...mutationOf(request, by), name: reachedName(by, request.name), routes, tags: [], isRollback: true },
       context,
     );
   },

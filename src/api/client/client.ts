@@ -134,8 +134,9 @@ export class ApiClient {
   /** @throws BatonError `invalid-argument` before anything is sent when the document is wrong */
   async putFunction(document: unknown, options: PutOptions): Promise<api.PutFunctionReply> {
     const message = writtenToWire(document);
-    // Only an image needs the long timeout of the call.
-    const timeoutMs = message.runtime === 'image' ? undefined : this.#timeoutMs;
+    // Only an image needs the long timeout of the call. Others get their own start timeout in addition.
+    const timeoutMs =
+      message.runtime === 'image' ? undefined : this.#timeoutMs + (message.startTimeoutMs ?? 0);
     return this.mutate('putFunction', { ...options, function: message }, timeoutMs);
   }
 

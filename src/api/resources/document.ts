@@ -5,10 +5,18 @@ import { canonicalDocument } from './written.ts';
 
 /** Unset fields stay unset: the parser adds the defaults. */
 export function documentFromWire(message: api.FunctionDocument): Record<string, unknown> {
-  const { resources, memoryLimitMib: memoryLimitMiB, _unknownFields: _newer, ...rest } = message;
+  const {
+    resources,
+    memoryLimitMib: memoryLimitMiB,
+    scratchMib: scratchMiB,
+    args,
+    _unknownFields: _newer,
+    ...rest
+  } = message;
   const document: Record<string, unknown> = {};
-  for (const [key, value] of Object.entries({ ...rest, memoryLimitMiB }))
+  for (const [key, value] of Object.entries({ ...rest, memoryLimitMiB, scratchMiB }))
     if (value !== undefined) document[key] = value;
+  if (args.length > 0) document['args'] = args;
   if (resources !== undefined) {
     const { cpuMillis, memoryMib } = resources;
     document['resources'] = {
@@ -27,11 +35,22 @@ export function writtenToWire(written: unknown): api.FunctionDocument {
 }
 
 export function documentToWire(document: WrittenDocument): api.FunctionDocument {
-  const { resources, memoryLimitMiB, command = [], env = {}, selector = {}, ...rest } = document;
+  const {
+    resources,
+    memoryLimitMiB,
+    scratchMiB,
+    args = [],
+    command = [],
+    env = {},
+    selector = {},
+    ...rest
+  } = document;
   return {
     ...rest,
     memoryLimitMib: memoryLimitMiB,
+    scratchMib: scratchMiB,
     command,
+    args,
     env,
     selector,
     resources: resources && { cpuMillis: resources.cpuMillis, memoryMib: resources.memoryMiB },

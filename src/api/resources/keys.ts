@@ -7,6 +7,8 @@ export const SHORT_KEYS: Readonly<Record<string, readonly string[]>> = {
   stableWindow: ['stableWindowMs'],
   scaleDownDelay: ['scaleDownDelayMs'],
   scaleToZeroGrace: ['scaleToZeroGraceMs'],
+  startTimeout: ['startTimeoutMs'],
+  scratch: ['scratchMiB'],
   memory: ['resources', 'memoryMiB'],
   memoryLimit: ['memoryLimitMiB'],
   cpu: ['resources', 'cpuMillis'],
@@ -20,7 +22,7 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   ...named('initial', 'initialscale'),
   ...named('concurrency', 'containerconcurrency', 'maxconcurrency'),
   ...named('env', 'environment', 'environmentvariables', 'variables', 'vars', 'envs', 'envvars'),
-  ...named('command', 'cmd', 'args', 'entrypoint', 'run', 'exec', 'start'),
+  ...named('command', 'cmd', 'entrypoint', 'run', 'exec', 'start'),
   ...named('path', 'source', 'src', 'file', 'dir', 'directory', 'code', 'main', 'handler', 'build', 'module'),
   ...named('image', 'containerimage', 'dockerimage', 'container'),
   ...named('selector', 'labels', 'nodeselector'),
@@ -30,11 +32,10 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   ...named('ready', 'readinessprobe', 'healthcheck', 'health', 'readiness', 'healthcheckpath', 'probe'),
   ...named('cpu: 500m', 'cpus', 'vcpu', 'cpulimit'),
   ...named('memory: 128Mi and cpu: 500m', 'limits', 'requests'),
-};
-
-const OMITTED: Readonly<Record<string, string>> = {
-  port: 'omit it: a program listens on the port in $PORT',
-  ports: 'omit it: a program listens on the port in $PORT',
+  ...named('args', 'arguments'),
+  ...named('port', 'ports', 'containerport', 'targetport', 'internalport', 'expose'),
+  ...named('startTimeout: 1m', 'startuptimeout', 'startupprobe', 'boottimeout', 'inittimeout'),
+  ...named('scratch: 1Gi', 'ephemeralstorage', 'tmp', 'tmpfs', 'tmpsize', 'disk'),
 };
 
 function named(key: string, ...others: readonly string[]): Readonly<Record<string, string>> {
@@ -48,7 +49,6 @@ function named(key: string, ...others: readonly string[]): Readonly<Record<strin
 export function keyHint(key: string, known: readonly string[]): string | undefined {
   if (key.startsWith('//')) return 'begin a comment with #';
   const letters = lettersOf(key);
-  if (Object.hasOwn(OMITTED, letters)) return OMITTED[letters];
   const meant = Object.hasOwn(ELSEWHERE, letters) ? ELSEWHERE[letters] : similar(letters, known);
   const isElsewhere = meant === 'path' && !known.includes(meant);
   return meant === undefined || isElsewhere ? undefined : `write ${meant}`;

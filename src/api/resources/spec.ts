@@ -7,6 +7,7 @@ import {
   EGRESS,
   FUNCTION_RUNTIMES,
   LOAD_BALANCING,
+  MEMORY_LIMIT_MIB,
   PLACEMENT_STRATEGIES,
   type EnvVar,
   type FunctionSpec,
@@ -73,6 +74,10 @@ const sandbox = {
     .optional(),
   image: z.string().optional(),
   egress: z.enum(EGRESS).optional(),
+  port: whole(1, 65_535).optional(),
+  args: z.array(z.string().max(limits.commandWordChars)).max(limits.commandWords).optional(),
+  startTimeoutMs: whole(100, 600_000).optional(),
+  scratchMiB: whole(1, 1_048_576).optional(),
 };
 
 /** The part for the leader. */
@@ -167,8 +172,9 @@ export function parseFunctionDocument(document: unknown, where = ''): FunctionDe
       'document',
       'docs/reference/function-keys.md lists the keys, their ranges and defaults',
     );
-  const parsed = result.data;
-  const problem = problemOf(parsed);
+  // The wire does not distinguish an empty list from none.
+  const parsed = { ...result.data, args: result.data.args?.length === 0 ? undefined : result.data.args };
+  const problem = problemOf(parsed) ?? startProblemOf(parsed);
   if (problem !== undefined) throw invalidField(`${where}${problem[0]}`, problem[1], problem[2]);
   const { tag, traffic } = parsed;
   const name = parsed.name as FunctionName;
@@ -258,6 +264,26 @@ function problemOf(parsed: Parsed): Problem | undefined {
   return selector.length > limits.labels
     ? ['selector', `more than ${limits.labels} labels`, 'use fewer labels']
     : undefined;
+}
+
+function startProblemOf(parsed: Parsed): Problem | undefined {
+  const { runtime, port, command, args, scratchMiB = 0, memoryLimitMiB = MEMORY_LIMIT_MIB } = parsed;
+  if (runtime === 'javascript' && port !== undefined)
+    return [
+      'port',
+      'a javascript function does not listen on a port',
+      'omit it, or deploy a program that listens',
+    ];
+  if (runtime !== 'image' && args !== undefined)
+    return ['args', 'only an image takes args', 'omit it, and add the arguments to the command'];
+  if ([...command, ...(args ?? [])].reduce((sum, word) => sum + 3 * word.length, 0) > limits.commandLineBytes)
+    return ['args', `more than ${limits.commandLineBytes} bytes`, 'put them into a file of the image'];
+  if (scratchMiB <= memoryLimitMiB) return undefined;
+  return [
+    'scratchMiB',
+    `${scratchMiB} is above memoryLimitMiB ${memoryLimitMiB}`,
+    'raise memoryLimitMiB: files in a jail count as memory',
+  ];
 }
 
 /** The inverse of {@link parseFunctionDocument}: the output of `get -o yaml` can be applied again. */

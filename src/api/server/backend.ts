@@ -19,7 +19,9 @@ export interface MemberView {
 }
 
 export type PutRequest = Omit<PutFunction, 'kind' | 'deployment'> & { readonly trial: boolean };
-export type RouteRequest = Omit<RouteFunction, 'kind'>;
+export interface RouteRequest extends Omit<RouteFunction, 'kind' | 'isReversible'> {
+  readonly isRollback?: true;
+}
 
 export interface RouteResult {
   readonly record: FunctionRecord;

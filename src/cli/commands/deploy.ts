@@ -25,6 +25,8 @@ interface DeployFlags extends SettingFlags, PutFlags {
   readonly replica?: string;
   readonly image?: string;
   readonly platform?: string;
+  /** Not among the shared flags: for `dev`, --port is its own listener. */
+  readonly port?: number;
 }
 
 export function addDeployCommand(program: Command, terminal: Terminal): void {
@@ -47,6 +49,11 @@ export function addDeployCommand(program: Command, terminal: Terminal): void {
     .option('--platform <platform>', PLATFORM_HELP)
     .option('--replica <id>', 'send the request to this replica of a local cluster');
   addSettingOptions(command)
+    .option(
+      '--port <port>',
+      'fixed port on which a program or image serves requests (default: $PORT, or an exposed port)',
+      wholeNumber('--port'),
+    )
     .option(
       '--traffic <percent>',
       'percentage of requests for this revision (default: 100)',
@@ -84,7 +91,8 @@ async function deploy(
   flags: DeployFlags,
   { path, command }: ReturnType<typeof pathAndCommand>,
 ): Promise<void> {
-  const overrides = { name: flags.name, command, changes: changesOf(flags) };
+  const port = flags.port === undefined ? [] : [{ key: 'port', inner: undefined, value: flags.port }];
+  const overrides = { name: flags.name, command, changes: [...changesOf(flags), ...port] };
   const deployed = await deployTarget(context, path, overrides, flags);
   for (const { reply, described } of deployed) tell(context, reply, described, flags);
   for (const [file, names] of untakenVariables(deployed.map(({ described }) => described)))

@@ -9,6 +9,7 @@ import { parseFunctionDocument } from '../../api/resources/spec.ts';
 import { isBatonError } from '../../lib/errors.ts';
 import type { FunctionName } from '../../lib/ids.ts';
 import type { Context } from '../context.ts';
+import { noticesOf } from '../notices.ts';
 import { confirmReplacement } from '../origin.ts';
 import { packagedCode, type Packaged } from '../../packaging/packaged.ts';
 import { variableFiles } from '../../packaging/variable-files.ts';
@@ -44,9 +45,9 @@ export async function putCode(context: Context, client: ApiClient, wanted: Wante
     const generation = current?.generation ?? 0;
     const { ifGeneration = generation } = flags;
     const packaged = await withVariableFiles(wanted, documentOf(wanted, current)['env']);
-    if (attempt === 1) tellNotices(context, name, packaged.notices);
     const { content, keys, origin } = packaged;
     const document = documentOf({ ...wanted, packaged }, current);
+    if (attempt === 1) tellNotices(context, name, noticesOf(document, packaged));
     // With another --if-generation the cluster refuses the request, so there is no need to ask.
     if (flags.yes !== true && current !== undefined && ifGeneration === generation)
       await confirmReplacement(context, current, { document, origin });
@@ -72,10 +73,12 @@ async function withVariableFiles({ packaged, path, command }: Wanted, env: unkno
 
 /** @throws BatonError `invalid-argument` that names the key */
 function documentOf(
-  { name, changes, packaged }: Wanted,
+  { name, changes, packaged, command }: Wanted,
   current: FunctionMessage | undefined,
 ): Record<string, unknown> {
   const inForce = current?.spec && documentFromWire(current.spec);
+  // Earlier arguments belong to an image's earlier command.
+  if (command.length > 0 || packaged.keys.runtime !== 'image') delete inForce?.['args'];
   const document: Record<string, unknown> = { ...changedSettings(inForce, changes), name, ...packaged.keys };
   if (current !== undefined && isRouted(document)) demandRevisions(current);
   parseFunctionDocument(document);

@@ -4,6 +4,7 @@ import type { Context } from '../context.ts';
 import { usage } from '../flags.ts';
 import type { Described } from '../functions-file.ts';
 import type { Platform } from '../../packaging/images/platform.ts';
+import { noticesOf } from '../notices.ts';
 import { confirmReplacement } from '../origin.ts';
 import { prepare, type Prepared } from '../prepare.ts';
 import { oneByOne, tellNotices } from './answers.ts';
@@ -30,7 +31,7 @@ export async function prepareAll(
   const prepared: Prepared[] = [];
   for (const one of described) prepared.push(await prepare(one, platform));
   for (const { document, packaged } of prepared)
-    tellNotices(context, String(document.name), packaged?.notices ?? []);
+    tellNotices(context, String(document.name), noticesOf(document, packaged));
   return prepared;
 }
 

@@ -50,6 +50,7 @@ export class WorkerView {
   driver = '';
   isolation = '';
   isolates = false;
+  specVersion = 0;
   labels: readonly Label[] = [];
   natsServer = '';
   /** Ready and starting by revision, from the hello; used until the inventory arrives. */
@@ -133,6 +134,7 @@ export class WorkerView {
       this.driver = heartbeat.driver;
       this.isolation = heartbeat.isolation;
       this.isolates = heartbeat.isolates;
+      this.specVersion = heartbeat.specVersion ?? 0;
       this.labels = heartbeat.labels;
       this.natsServer = heartbeat.natsServer;
     }

@@ -14,6 +14,7 @@ import type { RevisionLoad } from '../model/data-plane-report.ts';
 import { NO_FENCE, NO_INCARNATION, type Fence, type Incarnation } from '../model/fence.ts';
 import {
   needsIsolation,
+  specVersionOf,
   percentOf,
   type FunctionRecord,
   type FunctionSpec,
@@ -61,7 +62,12 @@ export function take(room: Room, { cpuMillis, memoryMiB }: ResourceSpec, sandbox
 
 /** What a worker must have for a sandbox of this specification. */
 export function fitRequestOf({ sandbox, scaling }: FunctionSpec): FitRequest {
-  return { resources: sandbox.resources, selector: scaling.selector, isolated: needsIsolation(sandbox) };
+  return {
+    resources: sandbox.resources,
+    selector: scaling.selector,
+    isolated: needsIsolation(sandbox),
+    specVersion: specVersionOf(sandbox),
+  };
 }
 
 export class WorkerNode implements Candidate {
@@ -106,6 +112,10 @@ export class WorkerNode implements Candidate {
 
   get isolates(): boolean {
     return this.view.isolates;
+  }
+
+  get specVersion(): number {
+    return this.view.specVersion;
   }
 
   get capacity(): WorkerCapacity {

@@ -48,11 +48,16 @@ export function startTrial(s: LeaderState, trial: number, plan: TrialPlan, first
   if (seq === 0 && first?.failure !== undefined) return tellFailure(s, first);
   if (seq === 0) return fail('the worker has too many pending commands');
   s.addCreated(placed, seq);
-  const deadlineMs = first?.deadlineMs ?? s.nowMs + s.options.trialTimeoutMs;
+  const deadlineMs = first?.deadlineMs ?? s.nowMs + timeoutOf(s, plan);
   const isSecond = first !== undefined;
   const failure = first?.failure;
   s.trials.set(sandbox, { trial, sandbox, plan, deadlineMs, placed, isSecond, failure, done: false });
   s.sandboxEvent('placed', placed, `trial on ${worker.id}`);
+}
+
+/** A function's own start timeout extends its trial. */
+function timeoutOf(s: LeaderState, { spec }: TrialPlan): number {
+  return s.options.trialTimeoutMs + (spec.sandbox.startTimeoutMs ?? 0);
 }
 
 /** How long a worker may be silent about an image that it pulls for a trial. */
@@ -61,7 +66,7 @@ const PULL_MS = 30_000;
 /** The worker pulls the image first: that does not count as the start. */
 export function proceed(s: LeaderState, placed: Placed, progress: string): void {
   const trial = s.trials.get(placed.id);
-  if (trial !== undefined) trial.deadlineMs = s.nowMs + Math.max(PULL_MS, s.options.trialTimeoutMs);
+  if (trial !== undefined) trial.deadlineMs = s.nowMs + Math.max(PULL_MS, timeoutOf(s, trial.plan));
   s.sandboxEvent('pulling', placed, progress);
 }
 
@@ -79,13 +84,13 @@ export function settleTrial(s: LeaderState, sandbox: SandboxId, status: SandboxS
   }
   trial.failure = status ?? trial.failure;
   // A trial that took most of its time to fail is not repeated: the second would time out, and hide the reason.
-  const hasTime = s.nowMs < trial.deadlineMs - s.options.trialTimeoutMs / 2;
+  const hasTime = s.nowMs < trial.deadlineMs - timeoutOf(s, trial.plan) + s.options.trialTimeoutMs / 2;
   if (!trial.isSecond && (status === undefined || hasTime)) s.failedTrials.push(trial);
   else tellFailure(s, trial);
 }
 
-function tellTimeout(s: LeaderState, { trial }: Trial): void {
-  const message = `did not become ready in ${s.options.trialTimeoutMs} ms`;
+function tellTimeout(s: LeaderState, { trial, plan }: Trial): void {
+  const message = `did not become ready in ${timeoutOf(s, plan)} ms`;
   s.effect({ kind: 'trial', trial, result: { ok: false, reason: 'timeout', message, log: '' } });
 }
 

@@ -31,7 +31,8 @@ export function deploy(
     revisions: revisions ?? [revision],
     previous: current?.previous ?? [],
   };
-  return { record: changed(current, pruned(withPrevious(current, next), deployment.keep)), revision: number };
+  const record = pruned(withPrevious(current, next, command), deployment.keep);
+  return { record: changed(current, record), revision: number };
 }
 
 /** A revision in use with the same specification: the deployment adds no new one. */
@@ -64,9 +65,10 @@ export function nextNumber(current: FunctionRecord | undefined): number {
 /** @returns the changed record; or the first requested number that no revision has; or 0 if there is no revision to go back to */
 export function reroute(
   current: FunctionRecord,
-  { routes: wanted, tags: retagged }: RouteFunction,
+  command: RouteFunction,
   index: number,
 ): FunctionRecord | number {
+  const { routes: wanted, tags: retagged } = command;
   const byNumber = new Map(current.revisions.map((revision) => [revision.number, revision.id]));
   let routes = current.routes;
   if (wanted === 'back') {
@@ -89,7 +91,18 @@ export function reroute(
     tags = withTag(tags, name, revision);
   }
   const generation = current.generation + 1;
-  return changed(current, withPrevious(current, { ...current, generation, specIndex: index, routes, tags }));
+  const next = { ...current, generation, specIndex: index, routes, tags };
+  return changed(current, withPrevious(current, next, command));
+}
+
+/** Whether the command makes an earlier main revision the main one again. */
+export function returnsToEarlier(current: FunctionRecord, command: PutFunction | RouteFunction): boolean {
+  const index = current.specIndex + 1;
+  const next =
+    command.kind === 'put-function'
+      ? deploy(current, command, index).record
+      : reroute(current, command, index);
+  return typeof next !== 'number' && current.previous.some((id) => id === next.routes[0]?.revision);
 }
 
 /** A rollback returns to the main revision if a later one has some traffic too, otherwise to the main revision before it. */
@@ -99,11 +112,16 @@ function revisionBefore({ routes, revisions, previous }: FunctionRecord): Revisi
   return latest?.id === main ? previous.at(-1) : main;
 }
 
-/** After a return to an earlier main revision, those that came after it are no targets of a rollback. */
-function withPrevious(current: FunctionRecord | undefined, next: FunctionRecord): FunctionRecord {
+/** After a rollback to an earlier main revision, those that came after it are no targets of another rollback. */
+function withPrevious(
+  current: FunctionRecord | undefined,
+  next: FunctionRecord,
+  { isReversible }: PutFunction | RouteFunction,
+): FunctionRecord {
   const before = current?.routes[0]?.revision;
   const main = next.routes[0]?.revision;
   if (before === undefined || main === undefined || before === main) return next;
+  if (isReversible) return { ...next, previous: [...next.previous.filter((id) => id !== main), before] };
   const at = next.previous.indexOf(main);
   return { ...next, previous: at === -1 ? [...next.previous, before] : next.previous.slice(0, at) };
 }

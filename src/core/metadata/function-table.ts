@@ -86,9 +86,11 @@ export class FunctionTable implements ReplicatedTable<Command, Snapshot> {
   fingerprint(command: Command): number {
     const { requestId: _id, ...content } = command;
     if (content.kind === 'put-function') {
-      const { deployment: _by, ...asked } = content;
+      const { deployment: _by, isReversible: _added, ...asked } = content;
       return hashLane(canonical(asked));
     }
+    if (content.kind === 'route-function')
+      return hashLane(canonical({ ...content, isReversible: undefined }));
     if (content.kind === 'restore-revision') return hashLane(canonical({ ...content, epoch: 0 }));
     // Computed as in format 1: some replicas have it from an old snapshot, others compute it from the log.
     return hashLane(

@@ -66,6 +66,22 @@ export interface SandboxSpec {
   readonly image?: string | undefined;
   /** Undefined: all. */
   readonly egress?: Egress | undefined;
+  /** Not `javascript`: the fixed port that receives requests. Undefined: $PORT, or a port that the image exposes. */
+  readonly port?: number | undefined;
+  /** `image`: arguments for its Entrypoint or for `command`, instead of its Cmd. Never empty. */
+  readonly args?: readonly string[] | undefined;
+  /** Undefined: the worker's setting. */
+  readonly startTimeoutMs?: number | undefined;
+  /** Space for the files that a jail writes. Undefined: half of the memory limit, and at least `limits.jailWritableMiB`. */
+  readonly scratchMiB?: number | undefined;
+}
+
+/** Workers announce this. Rises with each release that adds keys to {@link SandboxSpec}: an older worker would ignore them. */
+export const SPEC_VERSION = 1;
+
+/** The lowest {@link SPEC_VERSION} of a worker that can run it. */
+export function specVersionOf({ port, args, startTimeoutMs, scratchMiB }: SandboxSpec): number {
+  return [port, args, startTimeoutMs, scratchMiB].some((value) => value !== undefined) ? 1 : 0;
 }
 
 /** The artifact that replicas keep for it. Undefined: its image is in a registry. */
@@ -76,9 +92,13 @@ export function keptArtifact({
   return image === undefined ? artifact : undefined;
 }
 
-/** Whether only a worker that isolates its sandboxes can run it. */
-export function needsIsolation({ runtime, egress }: Pick<SandboxSpec, 'runtime' | 'egress'>): boolean {
-  return runtime === 'image' || egress === 'none';
+/** Whether only a worker that isolates its sandboxes can run it. Without jails, sandboxes would share a fixed port. */
+export function needsIsolation({
+  runtime,
+  egress,
+  port,
+}: Pick<SandboxSpec, 'runtime' | 'egress' | 'port'>): boolean {
+  return runtime === 'image' || egress === 'none' || port !== undefined;
 }
 
 export const MEMORY_LIMIT_MIB = 1_024;

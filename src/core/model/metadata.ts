@@ -26,7 +26,15 @@ export interface Deployment {
   readonly keep: number;
 }
 
-export interface PutFunction extends Mutation {
+interface TrafficChange extends Mutation {
+  /**
+   * If an earlier main revision becomes the main one again, a rollback undoes that. Undefined: the change itself counts as a rollback.
+   * Added by the leader, like {@link Deployment}, and only where it makes a difference: replicas before command version 4 cannot apply it.
+   */
+  readonly isReversible?: true;
+}
+
+export interface PutFunction extends TrafficChange {
   readonly kind: 'put-function';
   readonly name: FunctionName;
   readonly spec: FunctionSpec;
@@ -39,7 +47,7 @@ export interface PutFunction extends Mutation {
 }
 
 /** Revisions are given by number. */
-export interface RouteFunction extends Mutation {
+export interface RouteFunction extends TrafficChange {
   readonly kind: 'route-function';
   readonly name: FunctionName;
   /** `keep`: no change. `back`: all traffic to the revision that was the main one before. */

@@ -31,6 +31,8 @@ export interface WorkerHeartbeat {
   readonly isolation: string;
   /** It can run images, and functions without egress. Workers of earlier versions cannot, and do not say it. */
   readonly isolates: boolean;
+  /** Its `SPEC_VERSION`. Undefined: 0. */
+  readonly specVersion?: number;
   /** Functions select workers by these. Sorted by name. */
   readonly labels: readonly Label[];
   /** Highest fence that this worker has seen. It is persisted before the worker acts under it. */

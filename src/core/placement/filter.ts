@@ -8,6 +8,8 @@ export interface Candidate {
   readonly availability: 'available' | 'cordoned' | 'unreachable';
   readonly labels: readonly Label[];
   readonly isolates: boolean;
+  /** Its `SPEC_VERSION`. Undefined: 0. */
+  readonly specVersion?: number;
 }
 
 export interface FitRequest {
@@ -15,6 +17,8 @@ export interface FitRequest {
   readonly selector: readonly Label[];
   /** Only a worker that isolates its sandboxes can run it. */
   readonly isolated: boolean;
+  /** Workers of a lower version would ignore some of its keys. Undefined: 0. */
+  readonly specVersion?: number;
   /** Workers to leave out; undefined: none. */
   readonly avoided?: { has(candidate: Candidate): boolean } | undefined;
 }
@@ -25,19 +29,28 @@ const BLOCKERS = [
   { bit: 2, one: 'cordoned', many: 'cordoned' },
   { bit: 4, one: 'does not match the selector', many: 'do not match the selector' },
   { bit: 64, one: 'cannot isolate functions', many: 'cannot isolate functions' },
+  {
+    bit: 128,
+    one: 'needs an upgrade for the function’s keys',
+    many: 'need an upgrade for the function’s keys',
+  },
   { bit: 8, one: 'is at the sandbox limit', many: 'are at the sandbox limit' },
   { bit: 16, one: 'lacks CPU', many: 'lack CPU' },
   { bit: 32, one: 'lacks memory', many: 'lack memory' },
 ] as const;
-const [UNREACHABLE, CORDONED, UNSELECTED, OPEN, SLOTS, CPU, MEMORY] = BLOCKERS;
+const [UNREACHABLE, CORDONED, UNSELECTED, OPEN, OUTDATED, SLOTS, CPU, MEMORY] = BLOCKERS;
 
 /** 0: it fits. As in kube-scheduler, all missing resources are named, but only the first of the other blockers. */
-export function blockersOf(candidate: Candidate, { resources, selector, isolated }: FitRequest): number {
+export function blockersOf(
+  candidate: Candidate,
+  { resources, selector, isolated, specVersion = 0 }: FitRequest,
+): number {
   const { capacity, allocated, availability } = candidate;
   if (availability === 'unreachable') return UNREACHABLE.bit;
   if (availability === 'cordoned') return CORDONED.bit;
   if (!matches(candidate.labels, selector)) return UNSELECTED.bit;
   if (isolated && !candidate.isolates) return OPEN.bit;
+  if (specVersion > (candidate.specVersion ?? 0)) return OUTDATED.bit;
   return (
     (allocated.sandboxes + 1 > capacity.sandboxes ? SLOTS.bit : 0) |
     (allocated.cpuMillis + resources.cpuMillis > capacity.cpuMillis ? CPU.bit : 0) |

@@ -10,6 +10,7 @@ import type { Digest, RevisionId, SandboxId } from '../../lib/ids.ts';
 import { unreachable } from '../../lib/assert.ts';
 import type { CommandEnvelope, CreateSandbox, WorkerCommand, WorkerNotice } from '../model/command.ts';
 import { compareFence, orderIncarnation, type Fence } from '../model/fence.ts';
+import { SPEC_VERSION } from '../model/function.ts';
 import type { SandboxState, SandboxStatus } from '../model/sandbox.ts';
 import type { RevisionCounts, WorkerHeartbeat } from '../model/worker-report.ts';
 import { HeldArtifacts, NO_ARTIFACT_CHANGES, type ArtifactChanges } from './held-artifacts.ts';
@@ -26,6 +27,7 @@ export class WorkerCore {
   readonly #split: SplitStatuses;
   readonly #sandboxes = new Map<SandboxId, SandboxStatus>();
   readonly #trialDeadlines = new Map<SandboxId, number>();
+  readonly #trialLifetimes = new Map<SandboxId, number>();
   readonly #artifacts: HeldArtifacts;
   /** The artifact of each sandbox. */
   readonly #sources = new Map<SandboxId, Digest>();
@@ -169,7 +171,8 @@ export class WorkerCore {
   onProgress(id: SandboxId, reason: string, nowMs: number): void {
     const status = this.#sandboxes.get(id);
     if (status?.state !== 'starting') return;
-    if (this.#trialDeadlines.has(id)) this.#trialDeadlines.set(id, nowMs + this.#options.trialLifetimeMs);
+    if (this.#trialDeadlines.has(id))
+      this.#trialDeadlines.set(id, nowMs + (this.#trialLifetimes.get(id) ?? 0));
     this.#change({ ...status, reason });
   }
 
@@ -177,6 +180,7 @@ export class WorkerCore {
   onGone(id: SandboxId, reason: string, log: string): void {
     const status = this.#sandboxes.get(id);
     if (status === undefined) return;
+    this.#trialLifetimes.delete(id);
     this.#sources.delete(id);
     this.#trialDeadlines.delete(id);
     this.#sandboxes.delete(id);
@@ -286,7 +290,9 @@ export class WorkerCore {
     }
     this.#note(status);
     this.#sources.set(sandbox, create.spec.artifact);
-    if (trial) this.#trialDeadlines.set(sandbox, nowMs + this.#options.trialLifetimeMs);
+    const lifetimeMs = this.#options.trialLifetimeMs + (create.spec.startTimeoutMs ?? 0);
+    if (trial) this.#trialDeadlines.set(sandbox, nowMs + lifetimeMs);
+    if (trial) this.#trialLifetimes.set(sandbox, lifetimeMs);
     this.#effects.push({ kind: 'start', create });
   }
 
@@ -368,6 +374,7 @@ export class WorkerCore {
       driver,
       isolation,
       isolates,
+      specVersion: SPEC_VERSION,
       labels,
       fence: this.#fence,
       lastCommand: this.#sentCommand,

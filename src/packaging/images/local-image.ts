@@ -23,6 +23,7 @@ import { BatonError } from '../../lib/errors.ts';
 import { limits } from '../../lib/limits.ts';
 import { COPY_AS_GZIP, skopeoError } from '../../sandbox/images/skopeo.ts';
 import type { Packaged } from '../packaged.ts';
+import { imagePortsOf } from './image-ports.ts';
 import type { BuiltFor, Platform } from './platform.ts';
 import { runSkopeo } from './run-skopeo.ts';
 
@@ -53,6 +54,7 @@ export async function localImage(
   for (const signal of SIGNALS) process.once(signal, onSignal);
   const directory = mkdtempSync(join(tmpdir(), 'baton-image-'));
   let made: { readonly artifact: string; readonly content: Uploaded };
+  let configuration: string;
   try {
     const plain = kind === 'docker-archive:' ? await uncompressed(written, path, directory) : path;
     // A relative path, since a colon in a directory above would begin the tag.
@@ -62,6 +64,7 @@ export async function localImage(
     const target = `oci:${layout}:image`;
     await copy(written, layout, [...platform.flags, ...COPY_AS_GZIP, source, target], stop);
     platform.demand(written, JSON.parse(await inspect(written, [target], stop.signal)) as BuiltFor);
+    configuration = await inspect(written, ['--config', target], stop.signal);
     const file = join(directory, 'image.tar');
     made = { artifact: await pack(layout, file), content: fileContent(file) };
   } finally {
@@ -75,6 +78,7 @@ export async function localImage(
       image: undefined,
     },
     content,
+    imagePorts: imagePortsOf(configuration),
     origin: `${hostname()}:${kind}${path}`,
     notices: [],
   };

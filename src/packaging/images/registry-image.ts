@@ -4,6 +4,7 @@ import { digest } from '../../lib/ids.ts';
 import { isLoopbackRegistry, parseImageName, pinnedImage } from '../../sandbox/images/image-name.ts';
 import { skopeoError } from '../../sandbox/images/skopeo.ts';
 import type { Packaged } from '../packaged.ts';
+import { imagePortsOf } from './image-ports.ts';
 import type { BuiltFor, Platform } from './platform.ts';
 import { runSkopeo } from './run-skopeo.ts';
 
@@ -40,7 +41,11 @@ export async function registryImage(
   const inspected = JSON.parse(stdout) as Inspected;
   platform.demand(written, inspected);
   const artifact = digest(inspected.Digest.replace('sha256:', ''));
+  const pinned = `docker://${pinnedImage(repository, artifact)}`;
+  // Only for warnings, so a failure does not stop the deployment.
+  const configuration = await runSkopeo([...platform.flags, 'inspect', '--config', ...plain, pinned]);
   return {
+    ...(configuration.ok && { imagePorts: imagePortsOf(configuration.stdout) }),
     keys: {
       ...{ runtime: 'image', entry: '', command, artifact, artifactBytes: 0 },
       image: pinnedImage(repository, artifact),

@@ -1,10 +1,11 @@
 /** What runs in an unpacked image, from its configuration (https://github.com/opencontainers/image-spec/blob/main/config.md). */
-import { chmodSync, readFileSync, writeFileSync } from 'node:fs';
+import { chmodSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { BatonError } from '../../lib/errors.ts';
 import { imageArchitecture } from './image-name.ts';
 import { JAIL_USERS } from '../jail/jail-users.ts';
+import { tcpPorts } from '../process/port-choice.ts';
 import { makeImageDirectory, readImageFile } from './image-files.ts';
 import { imageUser, type ImageUser } from './image-user.ts';
 
@@ -12,6 +13,8 @@ import { imageUser, type ImageUser } from './image-user.ts';
 export const ROOTFS = 'rootfs';
 /** Beside it: what this module writes. */
 const PROGRAM = 'program.json';
+/** Missing in images that were unpacked before functions had `args`. */
+const ENTRYPOINT = 'entrypoint.json';
 
 export interface ImageProgram {
   readonly argv: readonly string[];
@@ -63,24 +66,25 @@ export function recordProgram(directory: string, layout: string): void {
   const tmp = makeImageDirectory(join(directory, ROOTFS), '/tmp', JAIL_USERS.first, JAIL_USERS.first);
   if (tmp !== undefined) chmodSync(tmp, 0o1777);
   writeFileSync(join(directory, PROGRAM), JSON.stringify(program));
+  writeFileSync(join(directory, ENTRYPOINT), JSON.stringify(entrypointOf(parsed.config?.Entrypoint)));
+}
+
+/** Dockerfiles write ENTRYPOINT [""] to drop that of their base image. */
+function entrypointOf(written: z.infer<typeof words>): readonly string[] {
+  return written?.join(' ') ? written : [];
 }
 
 function programOf(rootfs: string, { config }: z.infer<typeof imageConfig>): ImageProgram {
   const { User, ExposedPorts, Env, Entrypoint, Cmd, WorkingDir, StopSignal } = config ?? {};
   const user = imageUser(rootfs, User ?? '');
-  // Dockerfiles write ENTRYPOINT [""] to drop that of their base image.
-  const entrypoint = Entrypoint?.join(' ') ? Entrypoint : [];
   const env = Env ?? [];
   const lacks = (name: string): boolean => !env.some((variable) => variable.startsWith(`${name}=`));
   return {
-    argv: [...entrypoint, ...(Cmd ?? [])],
+    argv: [...entrypointOf(Entrypoint), ...(Cmd ?? [])],
     env: [...(lacks('PATH') ? [PATH] : []), ...(lacks('HOME') ? [`HOME=${user.home}`] : []), ...env],
     workingDirectory: WorkingDir || '/',
     user,
-    ports: Object.keys(ExposedPorts ?? {})
-      .flatMap((port) => /^(\d{1,5})(?:\/tcp)?$/.exec(port)?.[1] ?? [])
-      .map(Number)
-      .toSorted((a, b) => a - b),
+    ports: tcpPorts(ExposedPorts),
     stopSignal: StopSignal || 'SIGTERM',
   };
 }
@@ -88,15 +92,36 @@ function programOf(rootfs: string, { config }: z.infer<typeof imageConfig>): Ima
 /**
  * @param directory what the image store returned; the image's root is `rootfs` in it
  * @param command the function's own argv; empty: the image's Entrypoint and Cmd
+ * @param args follow the command or the Entrypoint, instead of the Cmd
  * @throws BatonError `trial-failed` if neither has one
  */
-export function imageProgram(directory: string, command: readonly string[]): ImageProgram {
+export function imageProgram(
+  directory: string,
+  command: readonly string[],
+  args: readonly string[] = [],
+): ImageProgram {
   const program = JSON.parse(readFileSync(join(directory, PROGRAM), 'utf8')) as ImageProgram;
-  const argv = command.length > 0 ? command : program.argv;
+  const given = [...command, ...args];
+  // A command that begins with an option names no program.
+  const hasProgram = command[0]?.startsWith('-') === false;
+  const argv =
+    given.length === 0 ? program.argv : [...(hasProgram ? [] : readEntrypoint(directory)), ...given];
   if (argv.length === 0)
     throw new BatonError(
       'trial-failed',
       'the image has neither an Entrypoint nor a Cmd: set a command for the function',
     );
   return { ...program, argv };
+}
+
+function readEntrypoint(directory: string): readonly string[] {
+  const file = join(directory, ENTRYPOINT);
+  if (existsSync(file)) return JSON.parse(readFileSync(file, 'utf8')) as string[];
+  throw new BatonError(
+    'unsupported',
+    'an earlier version of baton unpacked this image, and did not record its ENTRYPOINT',
+    {
+      hint: 'set the function’s command to the ENTRYPOINT',
+    },
+  );
 }

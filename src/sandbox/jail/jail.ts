@@ -14,6 +14,7 @@ import { ROOTFS, type ImageProgram } from '../images/image-program.ts';
 import { connectedPorts } from '../process/connected-ports.ts';
 import { accepts } from '../process/connecting.ts';
 import type { Command, Place } from '../process/place.ts';
+import type { PortChoice } from '../process/port-choice.ts';
 import { textOf } from '../process/proc.ts';
 import { bundleOf, type Surroundings } from './bundle.ts';
 import type { JailCgroups } from './cgroups.ts';
@@ -30,6 +31,8 @@ const UNUSED = { memoryLimitMiB: MEMORY_LIMIT_MIB, cpuMillis: 50 };
 /** The status of a shell or a runtime whose process was ended by a signal is that signal's number and this. */
 const ENDED_BY_SIGNAL = 128;
 const LOOK_AGAIN_MS = 50;
+/** How much later than its fallback port a program's preferred port may open. */
+const FALLBACK_AFTER_MS = 1_000;
 /**
  * The first process of a jail inherits orphans (pid_namespaces(7)). A shell reaps them while it waits for its command; under most programs
  * they would stay zombies, until no process could start. It outlasts SIGTERM, and does not write how the command ended.
@@ -68,9 +71,9 @@ export class Jail implements Place {
   #runtime: ChildProcess | undefined;
   #hasRun = false;
   #memoryLimitMiB = MEMORY_LIMIT_MIB;
-  /** Ports on which an image may listen instead of $PORT. */
-  #exposed: readonly number[] = [];
-  /** The one of them on which it does. */
+  #ports: PortChoice | undefined;
+  #fallbackOpenedMs: number | undefined;
+  /** The port on which it listens instead of its network's own. */
   #redirectedTo: number | undefined;
   #stopSignal: NodeJS.Signals = 'SIGTERM';
   /** An image has its own first process, as under a container engine. */
@@ -139,8 +142,15 @@ export class Jail implements Place {
         `cd ${quoted(files)} && mount -cin -t overlay -o ${quoted(options)} baton ${quoted(this.#files)} && cd /`,
       ),
       this.#limit(spec),
+      this.#resize(spec),
       spec.egress === 'none' ? networks.shut(this.#network) : undefined,
     ]);
+  }
+
+  async #resize({ scratchMiB, memoryLimitMiB = MEMORY_LIMIT_MIB }: StartRequest['spec']): Promise<void> {
+    const sizeMiB = scratchMiB ?? Math.max(limits.jailWritableMiB, Math.floor(memoryLimitMiB / 2));
+    if (sizeMiB === limits.jailWritableMiB) return;
+    await this.#site.keeper.run(`mount -o remount,size=${sizeMiB}m ${quoted(this.#folder)}`);
   }
 
   async #limit({ memoryLimitMiB = MEMORY_LIMIT_MIB, resources }: StartRequest['spec']): Promise<void> {
@@ -174,7 +184,7 @@ export class Jail implements Place {
     this.#hasRun = true;
     const { argv, env, cwd, hasChannel, image } = command;
     const { runtime } = this.#site;
-    this.#exposed = image?.ports ?? [];
+    this.#ports = command.ports;
     this.#stopSignal = signalNamed(image?.stopSignal);
     const options = ['--pid-file', join(this.#folder, 'pid'), '--bundle', this.#folder, this.#id];
     this.#hasInit = image === undefined;
@@ -230,15 +240,21 @@ export class Jail implements Place {
 
   async findListener(port: number): Promise<string | undefined> {
     const { address } = this.#network;
-    if (await accepts(address, port)) return this.#site.host ?? address;
-    for (const exposed of this.#exposed) {
-      if (exposed === port || !(await accepts(address, exposed))) continue;
-      await this.#site.networks.redirect(this.#network, exposed);
-      this.#exposed = [];
-      this.#redirectedTo = exposed;
-      return this.findListener(port);
-    }
-    return undefined;
+    const open = await this.#openPort(this.#ports ?? { candidates: [port] });
+    if (open === undefined) return undefined;
+    if (open === port) return this.#site.host ?? address;
+    await this.#site.networks.redirect(this.#network, open);
+    this.#ports = undefined;
+    this.#redirectedTo = open;
+    return this.findListener(port);
+  }
+
+  async #openPort({ candidates, fallback }: Omit<PortChoice, 'variable'>): Promise<number | undefined> {
+    const { address } = this.#network;
+    for (const candidate of candidates) if (await accepts(address, candidate)) return candidate;
+    if (fallback === undefined || !(await accepts(address, fallback))) return undefined;
+    this.#fallbackOpenedMs ??= performance.now();
+    return performance.now() - this.#fallbackOpenedMs < FALLBACK_AFTER_MS ? undefined : fallback;
   }
 
   async isConnected(port: number): Promise<boolean> {

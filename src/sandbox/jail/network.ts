@@ -149,7 +149,7 @@ export class SandboxNetworks {
   async redirect({ path, port }: SandboxNetwork, to: number): Promise<void> {
     const rules =
       'add table ip baton; add chain ip baton exposed { type nat hook prerouting priority dstnat; }; ' +
-      `add rule ip baton exposed iifname eth0 tcp dport ${port} redirect to :${to}`;
+      `add rule ip baton exposed iifname eth0 tcp dport ${port} dnat to :${to}`;
     await this.#options.keeper.run(`nsenter --net=${path} nft '${rules}'`);
   }
 

@@ -4,6 +4,7 @@ import type { SandboxId } from '../../lib/ids.ts';
 import type { StartRequest } from '../../ports/sandbox-driver.ts';
 import type { Clock, Logger, Random } from '../../ports/system.ts';
 import type { ImageProgram } from '../images/image-program.ts';
+import type { PortChoice } from './port-choice.ts';
 import type { PortRange } from './ports.ts';
 
 export interface PlaceOptions {
@@ -55,6 +56,8 @@ export interface Command {
   readonly hasChannel: boolean;
   /** Of a container image; undefined: the files are those of {@link Places.directoryOf}. */
   readonly image?: ImageProgram;
+  /** Only in jails. Undefined: it listens on the place's port. */
+  readonly ports?: PortChoice;
 }
 
 export interface Place {

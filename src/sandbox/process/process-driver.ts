@@ -32,6 +32,9 @@ import { SandboxLifecycle } from './sandbox-lifecycle.ts';
 import { SHIM, StemCells, type Cell } from './stem-cells.ts';
 
 const START_TIMEOUT_MS = 10_000;
+const SLOW_START_HINT = 'if it needs longer, raise the function’s startTimeoutMs (--start-timeout)';
+const PORT_HINT =
+  'set the function’s port (--port) to the one that serves requests, or raise its startTimeoutMs';
 /** A program that starts is looked at after this part of the time that it has taken so far. */
 const READY_POLL_SHARE = 1 / 25;
 const MAX_READY_POLL_MS = 50;
@@ -114,12 +117,14 @@ export class ProcessDriver implements SandboxDriver {
     const { lifecycle, ended } = running;
     let timer: NodeJS.Timeout | undefined;
     const isModule = request.spec.runtime === 'javascript';
+    const { startTimeoutMs = this.#startTimeoutMs } = request.spec;
     const late = new Promise<never>((_resolve, reject) => {
       const fail = (): void => {
         const what = isModule ? 'did not load' : this.#howFarItCame(running, request.spec);
-        reject(new BatonError('trial-failed', `the function ${what} within ${this.#startTimeoutMs} ms`));
+        const hint = what.startsWith('listens on') && this.isolates ? PORT_HINT : SLOW_START_HINT;
+        reject(new BatonError('trial-failed', `the function ${what} within ${startTimeoutMs} ms; ${hint}`));
       };
-      timer = setTimeout(fail, this.#startTimeoutMs);
+      timer = setTimeout(fail, startTimeoutMs);
     });
     try {
       const work = isModule ? this.#startModule(request, running) : this.#startProgram(request, running);
@@ -217,7 +222,9 @@ export class ProcessDriver implements SandboxDriver {
     const child = place.run(this.#options.mergesOutput ? { ...command, argv: merged } : command);
     let isStarting = true;
     running.lifecycle.adopt(child, 'program', (how) =>
-      isStarting ? `${how} before it listened on $PORT${suspicion()}` : how,
+      isStarting
+        ? `${how} before it listened on ${request.spec.port === undefined ? '$PORT' : `port ${request.spec.port}`}${suspicion()}`
+        : how,
     );
     this.#limitMemory(running, child, request.spec);
     const spawnedMs = clock.now();
@@ -286,16 +293,17 @@ export class ProcessDriver implements SandboxDriver {
   }
 
   /** For a program that is late. */
-  #howFarItCame({ lifecycle, port, status }: Running, { ready }: SandboxSpec): string {
+  #howFarItCame({ lifecycle, port, status }: Running, { ready, port: fixed }: SandboxSpec): string {
     if (status !== undefined)
       return `returned ${status === 0 ? 'no response' : status} at ${ready}, and no 2xx or 3xx`;
     const places = listenersOf(lifecycle.id);
-    if (places.length === 0) return 'did not listen on $HOST:$PORT';
+    const named = fixed === undefined ? undefined : `${this.#places.listenHost}:${fixed}`;
+    if (places.length === 0) return `did not listen on ${named ?? '$HOST:$PORT'}`;
     const told = places.some((place) => place.port === port)
       ? `$HOST:$PORT (${this.#places.listenHost}:${port})`
       : `$PORT (${port})`;
     const own = places.slice(0, 3).map((place) => `${place.host}:${place.port}`);
-    return `listens on ${own.join(', ')}, but did not listen on ${told}`;
+    return `listens on ${own.join(', ')}, but did not listen on ${named ?? told}`;
   }
 
   drain(sandbox: SandboxId, graceMs: number, isInUse = false): void {

@@ -4,6 +4,7 @@ import type { StartRequest } from '../../ports/sandbox-driver.ts';
 import { imageProgram } from '../images/image-program.ts';
 import { fullEnvironment, ownEnvironment, withAddress } from './environment.ts';
 import type { Command, Places } from './place.ts';
+import { choosePorts } from './port-choice.ts';
 import { foreignBuild, obstacleTo, type ProgramFile } from './program-file.ts';
 
 export interface Program {
@@ -44,34 +45,40 @@ export function tmpVariable({ isolates }: Places): Command['env'] {
 }
 
 function inArtifact(request: StartRequest, places: Places, port: number): Program {
+  const ports = choosePorts(request.spec, undefined, port);
   const env: Command['env'] = {
     // Without this, Python buffers kilobytes of output to a pipe.
     ...environmentOf(request, places, { PYTHONUNBUFFERED: '1', HOST: places.listenHost }),
-    PORT: String(port),
+    PORT: ports.variable,
   };
   const argv = withAddress(request.spec.command, env);
   const file: ProgramFile = { command: argv, directory: request.artifactDir, path: env['PATH'] ?? '' };
   const obstacle = obstacleTo(file);
   if (obstacle !== undefined) throw new BatonError('trial-failed', obstacle);
   const cwd = places.directoryOf(request.artifactDir);
-  return { command: { argv, env, cwd, hasChannel: false }, suspicion: () => foreignBuild(file) };
+  return { command: { argv, env, cwd, hasChannel: false, ports }, suspicion: () => foreignBuild(file) };
 }
 
 function inImage(request: StartRequest, places: Places, port: number): Program {
-  const image = imageProgram(request.artifactDir, request.spec.command);
+  const { command, args = [] } = request.spec;
+  const image = imageProgram(request.artifactDir, command, args);
+  const ports = choosePorts(request.spec, image, port);
+  // Not for every image: to some, HOST is their public name.
+  const usesHost = [...command, ...args].some((word) => /\$\{?HOST\b/.test(word));
   const own = Object.fromEntries(
     image.env.map((variable) => [variable.replace(/=.*/s, ''), variable.replace(/^[^=]*=/, '')]),
   );
   const env: Command['env'] = {
     ...callerVariable(places),
+    ...(usesHost && { HOST: places.listenHost }),
     ...own,
     ...ownEnvironment({ ...request, artifactDir: own['HOME'] ?? '/' }),
     ...places.mark,
-    PORT: String(port),
+    PORT: ports.variable,
   };
   const argv = withAddress(image.argv, env);
   return {
-    command: { argv, env, cwd: image.workingDirectory, hasChannel: false, image },
+    command: { argv, env, cwd: image.workingDirectory, hasChannel: false, image, ports },
     suspicion: () => '',
   };
 }

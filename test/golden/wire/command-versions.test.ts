@@ -53,6 +53,11 @@ it.each([
   [2, { ready: '/healthz' }],
   [2, { runtime: 'image' }],
   [2, { egress: 'none' }],
+  [2, { runtime: 'image', args: [] }],
+  [4, { runtime: 'image', args: ['-v'] }],
+  [4, { port: 8080 }],
+  [4, { startTimeoutMs: 30_000 }],
+  [4, { scratchMiB: 600 }],
 ])('a command has version %i with %o', (version, more) => {
   const document = { name: 'a', artifact: 'a'.repeat(64), runtime: 'program', command: ['a'], ...more };
   const { name, spec } = parseFunctionDocument(document);

@@ -109,7 +109,7 @@ describe('a written document', () => {
     ['timeout_ms', 'write timeoutMs'],
     ['concurency', 'write concurrency'],
     ['evn', 'write env'],
-    ['port', 'omit it: a program listens on the port in $PORT'],
+    ['containerPort', 'write port'],
     ['labels', 'write selector'],
     ['path', 'docs/reference/function-keys.md lists the keys, their ranges and defaults'],
     ['// a comment', 'begin a comment with #'],

@@ -78,7 +78,7 @@ export const API_ERRORS: Readonly<Record<ErrorCode, ErrorEntry>> = {
       "The new revision failed its trial start, so nothing was changed. `fields.log` has the function's own error and stack trace.",
     retry: NO_EFFECT,
     remedy:
-      'Fix the error in the log; `baton dev` runs the function locally. For a slow start, raise `startTimeoutMs` on the workers and `leader.trialTimeoutMs` on the replicas.',
+      'Fix the error in the log; `baton dev` runs the function locally. For a slow start, raise the function’s `startTimeoutMs`.',
   },
   'no-capacity': {
     meaning:

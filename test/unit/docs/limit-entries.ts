@@ -110,7 +110,11 @@ export const LIMIT_ENTRIES: Readonly<Record<keyof typeof limits, LimitEntry>> = 
     'Opening another fails with `EMFILE`.',
     "the worker's own `ulimit -n`, if lower",
   ],
-  jailWritableMiB: [SANDBOXES, 'Files written in a jail, including `/tmp`', 'Writes fail with `ENOSPC`.'],
+  jailWritableMiB: [
+    SANDBOXES,
+    'Files written in a jail, including `/tmp`, unless `scratchMiB` or a higher `memoryLimitMiB` is set',
+    'Writes fail with `ENOSPC`.',
+  ],
   startBackoffMs: [
     SANDBOXES,
     'Longest backoff after failed starts',

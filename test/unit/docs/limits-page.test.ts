@@ -50,7 +50,7 @@ Defaults and ranges are in [function keys](function-keys.md) and [configuration]
 | Concurrent requests per sandbox | function key \`concurrency\` | Further requests are queued, and more sandboxes start. |
 | Sandboxes per revision | function key \`max\` | No more sandboxes start. |
 | Memory per sandbox | function key \`memoryLimitMiB\` | The sandbox is killed. |
-| Time for a sandbox to start | worker key \`startTimeoutMs\` | The start fails and is retried. |
+| Time for a sandbox to start | function or worker key \`startTimeoutMs\` | The start fails and is retried. |
 | Time for the trial start of a new revision | control plane key \`leader.trialTimeoutMs\` | Rejected with \`trial-failed\`. |
 | Revisions kept without traffic or a tag | control plane key \`leader.keptRevisions\` | The oldest are deleted. |
 | CPU and memory reserved per worker | worker key \`capacity\` | Sandboxes are placed on other workers, or wait for capacity. |

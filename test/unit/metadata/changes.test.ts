@@ -1,10 +1,16 @@
 /** What becomes of a function that is deployed, routed, tagged and rolled back. Its revisions go by their numbers. */
 import { beforeEach, describe, expect, it } from 'vitest';
+import { returnsToEarlier } from '../../../src/core/metadata/changes.ts';
 import { MetadataState } from '../../../src/core/metadata/metadata-state.ts';
 import type { FunctionRecord } from '../../../src/core/model/function.ts';
-import type { MetadataOutcome } from '../../../src/core/model/metadata.ts';
+import type { MetadataOutcome, PutFunction, RouteFunction } from '../../../src/core/model/metadata.ts';
 import { functionName, revisionId, type RevisionId } from '../../../src/lib/ids.ts';
 import { limits } from '../../../src/lib/limits.ts';
+import {
+  commandVersionOf,
+  decodeMetadataCommand,
+  encodeMetadataCommand,
+} from '../../../src/wire/metadata-codec.ts';
 import {
   put,
   putOfFormat1,
@@ -218,6 +224,26 @@ describe('a rollback', () => {
     expect(kept()).toEqual([1, 2, 4, 5]);
     reroute({ routes: 'back' });
     expect(traffic()).toEqual([[1, 100]]);
+  });
+
+  it.each([
+    ['a deployment of a tagged revision', (): Mutation => put(FN, { version: 1 })],
+    ['a change of traffic', (): Mutation => route(FN, { routes: { 1: 100 } })],
+  ])('undoes %s that returned to an earlier revision', (_, change) => {
+    deploy(1, { tag: 'first' });
+    deployAll(2, 3);
+    const command = change() as PutFunction | RouteFunction;
+    expect(returnsToEarlier(record(), command)).toBe(true);
+    expect(returnsToEarlier(record(), put(FN, { version: 4 }))).toBe(false);
+    const reversible = { ...command, isReversible: true } as const;
+    expect(commandVersionOf(reversible)).toBe(4);
+    const outcome = apply(decodeMetadataCommand(encodeMetadataCommand(reversible)) as Mutation);
+    expect(traffic()).toEqual([[1, 100]]);
+    expect(apply(command), 'a retry under another leader is the same request').toEqual(outcome);
+    for (const number of [3, 2]) {
+      reroute({ routes: 'back' });
+      expect(traffic()).toEqual([[number, 100]]);
+    }
   });
 
   it('ends a canary', () => {

@@ -106,6 +106,10 @@ const laterKeys = fc.record(
     ready: text,
     image: text,
     egress: fc.constantFrom(...EGRESS),
+    port: fc.nat(65_535),
+    args: fc.array(fc.string(), { minLength: 1, maxLength: 3 }),
+    startTimeoutMs: fc.nat(),
+    scratchMiB: fc.nat(),
   },
   { requiredKeys: [] },
 );

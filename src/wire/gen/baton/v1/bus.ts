@@ -153,6 +153,8 @@ export interface WorkerHeartbeat {
   readonly draining: boolean;
   /** It can run images, and functions without egress. */
   readonly isolates: boolean;
+  /** The newest function keys that it applies (SPEC_VERSION). Absent: 0. */
+  readonly specVersion?: number | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -1452,6 +1454,7 @@ function createBaseWorkerHeartbeat(): WorkerHeartbeat {
     artifactsRemoved: [],
     draining: false,
     isolates: false,
+    specVersion: undefined,
     _unknownFields: {},
   };
 }
@@ -1508,6 +1511,9 @@ export const WorkerHeartbeat: MessageFns<WorkerHeartbeat> = {
     }
     if (message.isolates !== false) {
       writer.uint32(136).bool(message.isolates);
+    }
+    if (message.specVersion !== undefined) {
+      writer.uint32(160).uint32(message.specVersion);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -1667,6 +1673,14 @@ export const WorkerHeartbeat: MessageFns<WorkerHeartbeat> = {
             }
 
             message.isolates = reader.bool();
+            continue;
+          }
+          case 20: {
+            if (tag !== 160) {
+              break;
+            }
+
+            message.specVersion = reader.uint32();
             continue;
           }
         }

@@ -145,6 +145,10 @@ export interface SandboxSpec {
   readonly ready?: string | undefined;
   readonly image?: string | undefined;
   readonly egress?: string | undefined;
+  readonly port?: number | undefined;
+  readonly args: readonly string[];
+  readonly startTimeoutMs?: number | undefined;
+  readonly scratchMib?: number | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -906,6 +910,10 @@ function createBaseSandboxSpec(): SandboxSpec {
     ready: undefined,
     image: undefined,
     egress: undefined,
+    port: undefined,
+    args: [],
+    startTimeoutMs: undefined,
+    scratchMib: undefined,
     _unknownFields: {},
   };
 }
@@ -944,6 +952,18 @@ export const SandboxSpec: MessageFns<SandboxSpec> = {
     }
     if (message.egress !== undefined) {
       writer.uint32(90).string(message.egress);
+    }
+    if (message.port !== undefined) {
+      writer.uint32(160).uint32(message.port);
+    }
+    for (const v of message.args) {
+      writer.uint32(170).string(v!);
+    }
+    if (message.startTimeoutMs !== undefined) {
+      writer.uint32(176).uint32(message.startTimeoutMs);
+    }
+    if (message.scratchMib !== undefined) {
+      writer.uint32(184).uint32(message.scratchMib);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -1055,6 +1075,38 @@ export const SandboxSpec: MessageFns<SandboxSpec> = {
             }
 
             message.egress = reader.string();
+            continue;
+          }
+          case 20: {
+            if (tag !== 160) {
+              break;
+            }
+
+            message.port = reader.uint32();
+            continue;
+          }
+          case 21: {
+            if (tag !== 170) {
+              break;
+            }
+
+            message.args.push(reader.string());
+            continue;
+          }
+          case 22: {
+            if (tag !== 176) {
+              break;
+            }
+
+            message.startTimeoutMs = reader.uint32();
+            continue;
+          }
+          case 23: {
+            if (tag !== 184) {
+              break;
+            }
+
+            message.scratchMib = reader.uint32();
             continue;
           }
         }

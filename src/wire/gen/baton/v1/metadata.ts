@@ -84,6 +84,7 @@ export interface DeployFunction {
   readonly percent: number;
   readonly tag: string;
   readonly deployment: Deployment | undefined;
+  readonly isReversible?: boolean | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -107,6 +108,7 @@ export interface RouteFunction {
   readonly change: Routes;
   readonly routes: readonly NumberedRoute[];
   readonly tags: readonly NumberedTag[];
+  readonly isReversible?: boolean | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -861,6 +863,7 @@ function createBaseDeployFunction(): DeployFunction {
     percent: 0,
     tag: "",
     deployment: undefined,
+    isReversible: undefined,
     _unknownFields: {},
   };
 }
@@ -890,6 +893,9 @@ export const DeployFunction: MessageFns<DeployFunction> = {
     }
     if (message.deployment !== undefined) {
       Deployment.encode(message.deployment, writer.uint32(66).fork()).join();
+    }
+    if (message.isReversible !== undefined) {
+      writer.uint32(72).bool(message.isReversible);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -977,6 +983,14 @@ export const DeployFunction: MessageFns<DeployFunction> = {
             }
 
             message.deployment = Deployment.decode(reader, reader.uint32());
+            continue;
+          }
+          case 9: {
+            if (tag !== 72) {
+              break;
+            }
+
+            message.isReversible = reader.bool();
             continue;
           }
         }
@@ -1154,6 +1168,7 @@ function createBaseRouteFunction(): RouteFunction {
     change: 0,
     routes: [],
     tags: [],
+    isReversible: undefined,
     _unknownFields: {},
   };
 }
@@ -1177,6 +1192,9 @@ export const RouteFunction: MessageFns<RouteFunction> = {
     }
     for (const v of message.tags) {
       NumberedTag.encode(v!, writer.uint32(50).fork()).join();
+    }
+    if (message.isReversible !== undefined) {
+      writer.uint32(56).bool(message.isReversible);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -1248,6 +1266,14 @@ export const RouteFunction: MessageFns<RouteFunction> = {
             }
 
             message.tags.push(NumberedTag.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.isReversible = reader.bool();
             continue;
           }
         }

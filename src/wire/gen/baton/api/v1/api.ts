@@ -163,7 +163,17 @@ export interface FunctionDocument {
     | string
     | undefined;
   /** all or none. */
-  readonly egress?: string | undefined;
+  readonly egress?:
+    | string
+    | undefined;
+  /** For programs and images: the fixed port that receives requests. */
+  readonly port?:
+    | number
+    | undefined;
+  /** For images: arguments for the ENTRYPOINT, instead of the CMD. */
+  readonly args: readonly string[];
+  readonly startTimeoutMs?: number | undefined;
+  readonly scratchMib?: number | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -1674,6 +1684,10 @@ function createBaseFunctionDocument(): FunctionDocument {
     ready: undefined,
     image: undefined,
     egress: undefined,
+    port: undefined,
+    args: [],
+    startTimeoutMs: undefined,
+    scratchMib: undefined,
     _unknownFields: {},
   };
 }
@@ -1781,6 +1795,18 @@ export const FunctionDocument: MessageFns<FunctionDocument> = {
     }
     if (message.egress !== undefined) {
       writer.uint32(274).string(message.egress);
+    }
+    if (message.port !== undefined) {
+      writer.uint32(320).uint32(message.port);
+    }
+    for (const v of message.args) {
+      writer.uint32(330).string(v!);
+    }
+    if (message.startTimeoutMs !== undefined) {
+      writer.uint32(336).uint32(message.startTimeoutMs);
+    }
+    if (message.scratchMib !== undefined) {
+      writer.uint32(344).uint32(message.scratchMib);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -2082,6 +2108,38 @@ export const FunctionDocument: MessageFns<FunctionDocument> = {
             }
 
             message.egress = reader.string();
+            continue;
+          }
+          case 40: {
+            if (tag !== 320) {
+              break;
+            }
+
+            message.port = reader.uint32();
+            continue;
+          }
+          case 41: {
+            if (tag !== 330) {
+              break;
+            }
+
+            message.args.push(reader.string());
+            continue;
+          }
+          case 42: {
+            if (tag !== 336) {
+              break;
+            }
+
+            message.startTimeoutMs = reader.uint32();
+            continue;
+          }
+          case 43: {
+            if (tag !== 344) {
+              break;
+            }
+
+            message.scratchMib = reader.uint32();
             continue;
           }
         }

@@ -1,0 +1,11 @@
+/** Notices for a deployment: those of its packaging, and warnings about settings that may not have the intended effect. */
+import { parseFunctionDocument } from '../api/resources/spec.ts';
+import type { Packaged } from '../packaging/packaged.ts';
+import { portWarning } from '../sandbox/process/port-choice.ts';
+
+/** @param document valid and complete */
+export function noticesOf(document: unknown, packaged: Packaged | undefined): readonly string[] {
+  const { sandbox } = parseFunctionDocument(document).spec;
+  const warnings = [portWarning(sandbox, packaged?.imagePorts) ?? []].flat();
+  return [...(packaged?.notices ?? []), ...warnings.map((warning) => `warning: ${warning}`)];
+}

@@ -1,0 +1,38 @@
+/** The keys port, args, startTimeoutMs and scratchMiB take effect or are rejected by name. */
+import { expect, it } from 'vitest';
+import { documentFromWire, writtenToWire } from '../../../src/api/resources/document.ts';
+import { parseFunctionDocument } from '../../../src/api/resources/spec.ts';
+import { fitRequestOf } from '../../../src/core/leader/nodes.ts';
+import { SPEC_VERSION } from '../../../src/core/model/function.ts';
+import { explainNoRoom, fits, type Candidate } from '../../../src/core/placement/filter.ts';
+
+const base = { name: 'a', artifact: 'a'.repeat(64), entry: 'index.mjs' };
+const keys = { runtime: 'image', port: 80, args: ['-v'] };
+
+it('they reach the leader, also in their short forms', () => {
+  const message = writtenToWire({ ...base, ...keys, startTimeout: '2m', scratch: '1Gi' });
+  const { sandbox } = parseFunctionDocument(documentFromWire(message)).spec;
+  expect(sandbox).toMatchObject({ ...keys, startTimeoutMs: 120_000, scratchMiB: 1_024 });
+});
+
+it.each([
+  [{ port: 80 }, 'port: a javascript function does not listen'],
+  [{ args: ['-v'] }, 'args: only an image'],
+  [{ scratchMiB: 2_048 }, 'scratchMiB: 2048 is above memoryLimitMiB 1024'],
+])('%j is rejected', (more, message) => {
+  expect(() => parseFunctionDocument({ ...base, ...more })).toThrow(message);
+});
+
+it('a worker that would ignore them gets only functions without them', () => {
+  const old: Candidate = {
+    capacity: { cpuMillis: 1_000, memoryMiB: 1_000, sandboxes: 1 },
+    allocated: { cpuMillis: 0, memoryMiB: 0, sandboxes: 0 },
+    availability: 'available',
+    labels: [],
+    isolates: true,
+  };
+  const request = fitRequestOf(parseFunctionDocument({ ...base, startTimeoutMs: 30_000 }).spec);
+  expect(explainNoRoom([old], request)).toBe('0 of 1 workers: 1 needs an upgrade for the function’s keys');
+  expect(fits({ ...old, specVersion: SPEC_VERSION }, request)).toBe(true);
+  expect(fits(old, fitRequestOf(parseFunctionDocument(base).spec))).toBe(true);
+});
