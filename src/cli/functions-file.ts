@@ -3,9 +3,11 @@
  * function in its own directory if it names no other.
  */
 import { existsSync, readdirSync, statSync } from 'node:fs';
-import { basename, dirname, extname, join, resolve } from 'node:path';
+import { basename, dirname, extname, join, relative, resolve } from 'node:path';
 import { canonicalDocument } from '../api/client/client.ts';
+import { readTextFile } from '../config/text.ts';
 import { defaultName, imageFunctionName } from './default-name.ts';
+import { parseVariables } from './env-file.ts';
 import { usage } from './flags.ts';
 import { nameOfInput, readTextInput } from './input.ts';
 import { yamlDocuments } from './yaml.ts';
@@ -18,6 +20,8 @@ export interface Described {
   readonly path: string | undefined;
   /** Directory of the file that describes it; undefined: no file does. */
   readonly base: string | undefined;
+  /** Absolute paths of the files that its key `envFile` names. The document has their variables. */
+  readonly envFiles?: readonly string[];
   /** Prefix that names the place in errors. */
   readonly where: string;
 }
@@ -52,7 +56,9 @@ export async function functionsIn(file: string): Promise<readonly Described[]> {
   const base = resolve(file === '-' || PIPES.test(file) ? '.' : dirname(file));
   const ownPath = PROJECT_FILES.includes(basename(file)) ? base : undefined;
   const described = yamlDocuments(await readTextInput(file), source).flatMap(({ where, content }) =>
-    entriesOf(content, where).map((entry) => describe(entry.content, entry.where, base, ownPath)),
+    entriesOf(content, where).map((entry) =>
+      withEnvFiles(describe(entry.content, entry.where, base, ownPath), base),
+    ),
   );
   if (described.length === 0) throw usage(source, 'no documents', 'see docs/reference/function-keys.md');
   return described;
@@ -89,10 +95,10 @@ function describe(content: unknown, where: string, base: string, ownPath: string
   if (!isMap(content))
     throw usage(where, 'not a function document', 'write KEY: value, as in docs/reference/function-keys.md');
   const written = Object.fromEntries(Object.entries(content).filter(([key]) => !isExtension(key)));
-  const { path: given, ...document } = canonicalDocument(written, `${where}: `, ['path']) as Record<
-    string,
-    unknown
-  >;
+  const { path: given, ...document } = canonicalDocument(written, `${where}: `, [
+    'path',
+    'envFile',
+  ]) as Record<string, unknown>;
   const { image } = document;
   if (typeof image === 'string') {
     if (given !== undefined)
@@ -112,6 +118,23 @@ function describe(content: unknown, where: string, base: string, ownPath: string
   if (path === undefined)
     throw usage(`${where}: path`, 'missing', 'set the location of the code, such as path: ./hello.ts');
   return { document: { name: defaultName(path), ...document }, path, base, where: `${where}: ` };
+}
+
+/** Replaces the key `envFile` by the variables in its files. Later files override earlier ones, and `env` overrides all. */
+function withEnvFiles(described: Described, base: string): Described {
+  const { envFile, ...document } = described.document;
+  if (envFile === undefined) return described;
+  const key = `${described.where}envFile`;
+  const envFiles = [envFile].flat().map((name: unknown) => {
+    if (typeof name !== 'string' || name === '')
+      throw usage(key, 'not a path', 'write envFile: .env, or a list of paths');
+    const file = resolve(base, name);
+    if (statSync(file, { throwIfNoEntry: false })?.isFile() === true) return file;
+    throw usage(key, `there is no file ${name}`, 'create it, or give its path relative to this file');
+  });
+  const variables = envFiles.map((file) => parseVariables(readTextFile(file), relative('.', file)));
+  const env: unknown = Object.assign({}, ...variables, document['env']);
+  return { ...described, document: { ...document, env }, envFiles };
 }
 
 /** Keys for anchors and notes, as in Compose files. */

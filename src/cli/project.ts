@@ -67,7 +67,8 @@ export async function projectFunctions(file: string, overrides: Overrides): Prom
   if (all.length === 1) return all.map((described) => overridden(described, overrides));
   const names = [...new Set(all.map(({ document }) => String(document.name)))].join(', ');
   if (name === undefined) {
-    if (changes.length === 0 && command.length === 0) return all;
+    if (changes.every(({ isShared }) => isShared) && command.length === 0)
+      return all.map((described) => overridden(described, overrides));
     throw usage('--name', `missing: ${basename(file)} has several functions`, `choose one of ${names}`);
   }
   const chosen = all.filter(({ document }) => document.name === name);

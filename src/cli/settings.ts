@@ -13,6 +13,8 @@ export interface Change {
   readonly inner: string | undefined;
   /** Undefined: reset to the default. */
   readonly value: unknown;
+  /** It comes from a file of variables, and applies to all functions of a project. */
+  readonly isShared?: true;
 }
 
 /** Keys that other flags and arguments set, with the way to do it. */
@@ -23,6 +25,7 @@ const DERIVED: Readonly<Record<string, string>> = {
   command: 'write it after "--": baton deploy DIR -- ./serve --fast',
   path: 'pass it as the argument',
   image: 'use --image',
+  envFile: 'use --env-file',
   runtime: 'omit it: it is derived from the path',
   artifact: 'omit it: it is built from the path',
   artifactBytes: 'omit it: it is derived from the path',
@@ -65,7 +68,7 @@ function readVariables(file: string): Readonly<Record<string, string>> {
 }
 
 export function variableChanges(variables: Readonly<Record<string, string>>): readonly Change[] {
-  return Object.entries(variables).map(([inner, value]) => ({ key: 'env', inner, value }));
+  return Object.entries(variables).map(([inner, value]) => ({ key: 'env', inner, value, isShared: true }));
 }
 
 function settingOf(text: string): readonly Change[] {

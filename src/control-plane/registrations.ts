@@ -219,6 +219,10 @@ export class Registrations {
       return { leadership, sandbox: undefined, skipped: 'no worker is available for a trial start' };
     const result = await leadership.trial(plan);
     if (result.ok) return { leadership, sandbox: result.sandbox, skipped: '' };
+    if (result.isPermanent)
+      throw new BatonError('trial-failed', `${plan.name} cannot run in this cluster: ${result.message}`, {
+        hint: 'nothing was changed; change the function or the workers, or register it for a future worker with --no-trial',
+      });
     if (result.reason === 'no-capacity') return { leadership, sandbox: undefined, skipped: result.message };
     throw new BatonError('trial-failed', `${plan.name} failed to start: ${result.message}`, {
       fields: { log: result.log },

@@ -4,6 +4,7 @@ import type { Command } from 'commander';
 import { defaultName } from '../cli/default-name.ts';
 import { dotenvFiles, readDotenv } from '../cli/dotenv.ts';
 import type { Described } from '../cli/functions-file.ts';
+import { placeholderWarnings } from '../cli/placeholders.ts';
 import { overridden, pathAndCommand, projectFunctions, targetOf, type Overrides } from '../cli/project.ts';
 import type { SettingFlags } from '../cli/setting-flags.ts';
 import { changedSettings, changesOf, variableChanges } from '../cli/settings.ts';
@@ -48,7 +49,7 @@ export class DevPlan {
     const isImage = ({ document }: Described): boolean => document['image'] !== undefined;
     const functions = described.filter((one) => !isImage(one));
     const dotenv = [...new Set(functions.flatMap(dotenvFiles))];
-    this.#files = [...this.#files, ...dotenv];
+    this.#files = [...this.#files, ...dotenv, ...functions.flatMap(({ envFiles = [] }) => envFiles)];
     const images = described
       .filter(isImage)
       .map(
@@ -72,9 +73,16 @@ export class DevPlan {
     });
     this.#notes = [...images, ...taken];
     return functions.map((one) => {
-      const beside = dotenvFiles(one).flatMap((file) => variableChanges(variables.get(file) ?? {}));
+      // A file that the key envFile names keeps the precedence that it has in a deployment.
+      const beside = dotenvFiles(one)
+        .filter((file) => one.envFiles?.includes(file) !== true)
+        .flatMap((file) => variableChanges(variables.get(file) ?? {}));
       // Flags count more than files.
       const document = changedSettings(one.document, [...beside, ...overrides.changes]);
+      this.#notes = [
+        ...this.#notes,
+        ...placeholderWarnings(document).map((line) => `${one.document.name}: ${line}`),
+      ];
       if (document['port'] !== undefined)
         this.#notes = [
           ...this.#notes,

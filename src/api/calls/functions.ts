@@ -12,6 +12,7 @@ import {
   allScales,
   callersOf,
   changesOf,
+  differencesToServed,
   functionView,
   revisionViews,
   scaleReportOf,
@@ -145,6 +146,7 @@ export const putFunction: Call<'putFunction'> = {
       revision: revision.number,
       unchanged: isUnchanged,
       changes: changesOf(record, revision),
+      ...differencesToServed(record, revision, isUnchanged),
       traffic: trafficOf(record),
     };
   },

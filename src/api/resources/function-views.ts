@@ -6,7 +6,7 @@ import type { RevisionId } from '../../lib/ids.ts';
 import type * as api from '../../wire/gen/baton/api/v1/api.ts';
 import type { LeaderState } from '../server/backend.ts';
 import { documentToWire } from './document.ts';
-import { changedKeys } from './spec-changes.ts';
+import { changedKeys, differencesOf, type Differences } from './spec-changes.ts';
 import { toFunctionDocument } from './spec.ts';
 
 type Scale = Omit<RevisionRow, 'revision'>;
@@ -107,6 +107,23 @@ export function changesOf({ name, revisions }: FunctionRecord, { number, spec }:
   const before = revisions.findLast((revision) => revision.number < number);
   if (before === undefined) return [];
   return changedKeys(toFunctionDocument({ name, spec: before.spec }), toFunctionDocument({ name, spec }));
+}
+
+/** Compares a deployed revision with the one that had the most traffic before the deployment. */
+export function differencesToServed(
+  record: FunctionRecord,
+  deployed: Revision,
+  isUnchanged: boolean,
+): Differences {
+  const { name, routes, previous, revisions } = record;
+  const main = routes[0]?.revision;
+  const id = main === deployed.id ? previous.at(-1) : main;
+  const served = revisions.find((revision) => revision.id === id);
+  if (served === undefined || isUnchanged) return { added: [], changed: [], removed: [] };
+  return differencesOf(
+    toFunctionDocument({ name, spec: served.spec }),
+    toFunctionDocument({ name, spec: deployed.spec }),
+  );
 }
 
 export function scaleReportOf({ decision, beginsWith, waitingFor, change }: ScaleView): api.ScaleReport {

@@ -32,6 +32,7 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   ...named('ready', 'readinessprobe', 'healthcheck', 'health', 'readiness', 'healthcheckpath', 'probe'),
   ...named('cpu: 500m', 'cpus', 'vcpu', 'cpulimit'),
   ...named('memory: 128Mi and cpu: 500m', 'limits', 'requests'),
+  ...named('envFile', 'envfiles', 'dotenv'),
   ...named('args', 'arguments'),
   ...named('port', 'ports', 'containerport', 'targetport', 'internalport', 'expose'),
   ...named('startTimeout: 1m', 'startuptimeout', 'startupprobe', 'boottimeout', 'inittimeout'),
@@ -50,7 +51,7 @@ export function keyHint(key: string, known: readonly string[]): string | undefin
   if (key.startsWith('//')) return 'begin a comment with #';
   const letters = lettersOf(key);
   const meant = Object.hasOwn(ELSEWHERE, letters) ? ELSEWHERE[letters] : similar(letters, known);
-  const isElsewhere = meant === 'path' && !known.includes(meant);
+  const isElsewhere = (meant === 'path' || meant === 'envFile') && !known.includes(meant);
   return meant === undefined || isElsewhere ? undefined : `write ${meant}`;
 }
 

@@ -8,6 +8,19 @@ export function changedKeys(before: object, after: object): string[] {
   return [...new Set([...current.keys(), ...old.keys()])].filter((key) => old.get(key) !== current.get(key));
 }
 
+export type Differences = Readonly<Record<'added' | 'changed' | 'removed', readonly string[]>>;
+
+/** {@link changedKeys} by kind. */
+export function differencesOf(before: object, after: object): Differences {
+  const [old, current] = [leavesOf(before), leavesOf(after)];
+  const keys = changedKeys(before, after);
+  return {
+    added: keys.filter((key) => old.get(key) === undefined),
+    changed: keys.filter((key) => old.get(key) !== undefined && current.get(key) !== undefined),
+    removed: keys.filter((key) => current.get(key) === undefined),
+  };
+}
+
 /** Values as JSON text, by path. */
 function leavesOf(document: object): ReadonlyMap<string, string> {
   const leaves = new Map<string, string>();

@@ -7,12 +7,19 @@ const MAX_KEYS = 8;
 
 /** `hello, generation 4` or `hello, unchanged`, then a line about the revision. */
 export function versionText(reply: PutFunctionReply): string {
-  const { name, generation, revision, unchanged, changes, traffic } = reply;
+  const { name, generation, revision, unchanged, traffic } = reply;
   // An older cluster has no revisions.
   if (revision === 0) return changedText(name, generation, false, '');
-  const what = unchanged || changes.length === 0 ? '' : ` (${keysText(changes)})`;
+  const changes = unchanged ? '' : changesText(reply);
+  const what = changes === '' ? '' : ` (${changes})`;
   const share = traffic[revision] === 100 ? 'all traffic' : `traffic ${pairsText(traffic)}`;
   return changedText(name, generation, unchanged, `revision ${revision}${what}, ${share}`);
+}
+
+/** `added env.A; removed env.B`. An older cluster does not report the kinds. */
+function changesText(reply: PutFunctionReply): string {
+  const kinds = (['added', 'changed', 'removed'] as const).filter((kind) => reply[kind].length > 0);
+  return kinds.map((kind) => `${kind} ${keysText(reply[kind])}`).join('; ') || keysText(reply.changes);
 }
 
 export function changedText(name: string, generation: number, unchanged: boolean, what: string): string {

@@ -21,7 +21,10 @@ export function addApplyCommand(program: Command, terminal: Terminal): void {
     .requiredOption('-f, --file <file...>', 'files, or directories of YAML files; - reads standard input')
     .option('--platform <platform>', PLATFORM_HELP)
     .option('--no-trial', 'skip the trial starts, which check that each function starts')
-    .option('-y, --yes', 'replace functions that were deployed from elsewhere without asking')
+    .option(
+      '-y, --yes',
+      'do not ask before removing variables, or replacing functions that were deployed from elsewhere',
+    )
     .action(async (flags: ApplyFlags, command: Command) => apply(new Context(terminal, command), flags));
 }
 
@@ -38,9 +41,23 @@ async function apply(context: Context, flags: ApplyFlags): Promise<void> {
     warnLaggards(context, reply.name, reply.laggards);
   }
   context.value(
-    replies.map(({ name, uid, generation, revision, unchanged, changes, traffic, urls }) => {
-      return { name, uid, generation, revision, unchanged, changes, traffic, urls };
-    }),
+    replies.map(
+      ({ name, uid, generation, revision, unchanged, changes, added, changed, removed, traffic, urls }) => {
+        return {
+          name,
+          uid,
+          generation,
+          revision,
+          unchanged,
+          changes,
+          added,
+          changed,
+          removed,
+          traffic,
+          urls,
+        };
+      },
+    ),
     () => replies.map(versionText).join(''),
   );
 }

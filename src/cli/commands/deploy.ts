@@ -66,7 +66,10 @@ export function addDeployCommand(program: Command, terminal: Terminal): void {
       wholeNumber('--if-generation'),
     )
     .option('--no-trial', 'skip the trial start, which checks that the function starts')
-    .option('-y, --yes', 'replace a function that was deployed from elsewhere without asking')
+    .option(
+      '-y, --yes',
+      'do not ask before removing variables, or replacing a function that was deployed from elsewhere',
+    )
     .addHelpText(
       'after',
       `
@@ -142,7 +145,7 @@ async function deployProject(
     platformOf(flags.platform),
   );
   return context.withClient(async (client) => {
-    const deployed = await putFunctions(context, client, prepared, flags);
+    const deployed = await putFunctions(context, client, prepared, flags, overrides.changes);
     const left = overrides.name === undefined ? await undescribed(client, file, prepared) : [];
     for (const name of left)
       context.progress(
@@ -184,11 +187,39 @@ type Answer = Omit<PutFunctionReply, 'specIndex' | 'trialSkipped'> & {
 };
 
 function answerOf({ reply, described }: Deployed): Answer {
-  const { name, uid, generation, revision, unchanged, changes, traffic, urls, laggards } = reply;
+  const {
+    name,
+    uid,
+    generation,
+    revision,
+    unchanged,
+    changes,
+    added,
+    changed,
+    removed,
+    traffic,
+    urls,
+    laggards,
+  } = reply;
   const { tag = '' } = described.document;
   const tagUrls = tag === '' ? [] : urls.map((url) => `${url}--${String(tag)}`);
   const hostUrls = [...urls, ...tagUrls].flatMap((url) => hostUrl(url) ?? []);
-  return { name, uid, generation, revision, unchanged, changes, traffic, urls, tagUrls, hostUrls, laggards };
+  return {
+    name,
+    uid,
+    generation,
+    revision,
+    unchanged,
+    changes,
+    added,
+    changed,
+    removed,
+    traffic,
+    urls,
+    tagUrls,
+    hostUrls,
+    laggards,
+  };
 }
 
 function textOf(reply: PutFunctionReply, { urls, tagUrls, hostUrls }: Answer): string {

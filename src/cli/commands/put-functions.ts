@@ -6,7 +6,10 @@ import type { Described } from '../functions-file.ts';
 import type { Platform } from '../../packaging/images/platform.ts';
 import { noticesOf } from '../notices.ts';
 import { confirmReplacement } from '../origin.ts';
+import { placeholderWarnings } from '../placeholders.ts';
 import { prepare, type Prepared } from '../prepare.ts';
+import { confirmRemovals } from '../removed-variables.ts';
+import type { Change } from '../settings.ts';
 import { oneByOne, tellNotices } from './answers.ts';
 import { currentFunction, demandRevisions } from './current.ts';
 import { withPulls } from './pulls.ts';
@@ -31,7 +34,10 @@ export async function prepareAll(
   const prepared: Prepared[] = [];
   for (const one of described) prepared.push(await prepare(one, platform));
   for (const { document, packaged } of prepared)
-    tellNotices(context, String(document.name), noticesOf(document, packaged));
+    tellNotices(context, String(document.name), [
+      ...noticesOf(document, packaged),
+      ...placeholderWarnings(document),
+    ]);
   return prepared;
 }
 
@@ -45,14 +51,18 @@ function demandDistinct(described: readonly Described[]): void {
   }
 }
 
-/** All questions are asked before the first function is changed. */
+/**
+ * All questions are asked before the first function is changed.
+ * @param changes the flags that the documents already include
+ */
 export async function putFunctions(
   context: Context,
   client: ApiClient,
   prepared: readonly Prepared[],
   flags: PutFlags,
+  changes: readonly Change[] = [],
 ): Promise<readonly Deployed[]> {
-  for (const item of prepared) await demandReplaceable(context, client, item, flags);
+  for (const item of prepared) await demandReplaceable(context, client, item, flags, changes);
   const replies = await oneByOne(prepared, 'applied', (item) => put(context, client, item, flags));
   return replies.map((reply, i) => ({ reply, described: prepared[i] as Prepared }));
 }
@@ -67,13 +77,17 @@ async function demandReplaceable(
   client: ApiClient,
   { document, packaged }: Prepared,
   { yes }: PutFlags,
+  changes: readonly Change[],
 ): Promise<void> {
-  const isQuestion = packaged !== undefined && yes !== true;
+  const isQuestion = yes !== true && (packaged !== undefined || context.terminal.ask !== undefined);
   if (!isRouted(document) && !isQuestion) return;
   const current = await currentFunction(client, String(document.name));
   if (current === undefined) return;
   if (isRouted(document)) demandRevisions(current);
-  if (isQuestion) await confirmReplacement(context, current, { document, origin: packaged.origin });
+  if (!isQuestion) return;
+  if (packaged !== undefined)
+    await confirmReplacement(context, current, { document, origin: packaged.origin });
+  await confirmRemovals(context, current, document, changes);
 }
 
 async function put(

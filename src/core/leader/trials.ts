@@ -5,22 +5,35 @@
 import { revisionId, type SandboxId } from '../../lib/ids.ts';
 import { canonicalSpec } from '../metadata/canonical.ts';
 import type { SandboxStatus } from '../model/sandbox.ts';
+import { couldFit } from '../placement/filter.ts';
 import { ensureOwner, ownerOfNew } from './ownership.ts';
-import { newPlaced, type Placed, type RevisionNode, type Trial, type TrialPlan } from './nodes.ts';
+import {
+  fitRequestOf,
+  newPlaced,
+  type Placed,
+  type RevisionNode,
+  type Trial,
+  type TrialPlan,
+} from './nodes.ts';
 import type { LeaderState } from './state.ts';
 
 const NO_REVISION = revisionId(0);
 
 /** @param first the failed trial that this one repeats, within the same deadline */
 export function startTrial(s: LeaderState, trial: number, plan: TrialPlan, first?: Trial): void {
-  const fail = (message: string): void =>
-    s.effect({ kind: 'trial', trial, result: { ok: false, reason: 'no-capacity', message, log: '' } });
+  const fail = (message: string, isPermanent = false): void =>
+    s.effect({
+      kind: 'trial',
+      trial,
+      result: { ok: false, reason: 'no-capacity', message, log: '', ...(isPermanent && { isPermanent }) },
+    });
   const { uid, name, number, generation, spec } = plan;
   const worker = s.place(spec, s.placer.newTurn(), first && new Set([first.placed.worker]));
   // The first failure is more useful than "no other worker has room".
   if (first?.failure !== undefined && (typeof worker === 'string' || worker === first.placed.worker))
     return tellFailure(s, first);
-  if (typeof worker === 'string') return fail(`no worker has capacity for a trial (${worker})`);
+  if (typeof worker === 'string')
+    return fail(`no worker has capacity for a trial (${worker})`, fitsNoWorker(s, plan));
   const sandbox = s.nextSandboxId(name);
   const placed = newPlaced({
     id: sandbox,
@@ -53,6 +66,17 @@ export function startTrial(s: LeaderState, trial: number, plan: TrialPlan, first
   const failure = first?.failure;
   s.trials.set(sandbox, { trial, sandbox, plan, deadlineMs, placed, isSecond, failure, done: false });
   s.sandboxEvent('placed', placed, `trial on ${worker.id}`);
+}
+
+/** False while the leader may not know all workers. */
+function fitsNoWorker(s: LeaderState, { spec }: TrialPlan): boolean {
+  const request = fitRequestOf(spec);
+  const workers = [...s.workers.values()];
+  return (
+    s.closed &&
+    workers.length > 0 &&
+    workers.every((worker) => worker.view.isKnown && !couldFit(worker, request))
+  );
 }
 
 /** A function's own start timeout extends its trial. */

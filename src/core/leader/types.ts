@@ -37,6 +37,8 @@ export type TrialResult =
   | {
       readonly ok: false;
       readonly reason: 'failed' | 'no-capacity' | 'timeout';
+      /** With `no-capacity`: no worker could run it even when idle, so waiting does not help. */
+      readonly isPermanent?: true;
       readonly message: string;
       readonly log: string;
     };

@@ -62,6 +62,24 @@ export function fits(candidate: Candidate, request: FitRequest): boolean {
   return blockersOf(candidate, request) === 0 && request.avoided?.has(candidate) !== true;
 }
 
+const NOTHING: WorkerCapacity = { cpuMillis: 0, memoryMiB: 0, sandboxes: 0 };
+
+/** Whether it would fit if the worker were empty and available. */
+export function couldFit(
+  { capacity, labels, isolates, specVersion = 0 }: Candidate,
+  request: FitRequest,
+): boolean {
+  const empty: Candidate = {
+    capacity,
+    labels,
+    isolates,
+    specVersion,
+    allocated: NOTHING,
+    availability: 'available',
+  };
+  return blockersOf(empty, request) === 0;
+}
+
 /** Whether each label of the selector is there, with its value. */
 function matches(labels: readonly Label[], selector: readonly Label[]): boolean {
   for (const { name, value } of selector) {

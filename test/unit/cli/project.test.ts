@@ -11,9 +11,12 @@ import { startReplica, type TestReplica } from '../api/replica.ts';
 const before = process.cwd();
 let replica: TestReplica;
 let folder: string;
+/** Undefined: the input is not a terminal. */
+let ask: ((question: string) => Promise<string>) | undefined;
 
 beforeEach(async () => {
   replica = await startReplica();
+  ask = undefined;
   folder = join(realpathSync(mkdtempSync(join(tmpdir(), 'baton-project-'))), 'shop');
   write('api.py', '');
   process.chdir(folder);
@@ -34,7 +37,7 @@ async function baton(...argv: string[]): Promise<{ code: number; out: string; er
   const terminal = {
     out: (text: string | Uint8Array) => void (said.out += Buffer.from(text as string).toString()),
     err: (text: string) => void (said.err += text),
-    ask: undefined,
+    ask,
   };
   const options = { terminal, version: '0', self: [], addProcessCommands: () => undefined };
   const code = await run(options, ['--server', replica.grpc, ...argv]);
@@ -49,6 +52,62 @@ function specOf(name: string): FunctionSpec {
 
 const ONE = 'path: api.py\nmin: 1\nenv: { GREETING: hi }\n';
 const TWO = 'name: api\npath: api.py\n---\nname: web\npath: web\ncommand: ./serve\n';
+
+describe('the variables of a project', () => {
+  const variablesOf = (name: string): string[] =>
+    specOf(name).sandbox.env.map((variable) => `${variable.name}=${variable.value}`);
+
+  it('are reported as added, changed or removed, compared with the revision that served', async () => {
+    write('baton.yaml', ONE);
+    await baton('deploy', '--env', 'PASSWORD=x');
+    await baton('deploy', '--traffic', '0', '--env', 'OTHER=1');
+    expect((await baton('deploy', '--env', 'GREETING=ho', '--env', 'NEW=1')).out).toContain(
+      'revision 3 (added env.NEW; changed env.GREETING; removed env.PASSWORD), all traffic',
+    );
+  });
+
+  it('are removed only after a question at a terminal, unless a flag unsets them', async () => {
+    write('baton.yaml', ONE);
+    await baton('deploy', '--env', 'A=1', '--env', 'B=2', '--env', 'C=3');
+    const questions: string[] = [];
+    const answers = ['', 'y'];
+    ask = async (question) => answers[questions.push(question) - 1] ?? '';
+    expect((await baton('deploy', '--env', 'C-')).err).toContain('api was not changed');
+    expect(questions).toEqual(['api has variables that the file does not set: A, B; remove them? [y/N] ']);
+    expect(variablesOf('api')).toContain('A=1');
+    await baton('deploy', '--env', 'B=2');
+    expect(variablesOf('api')).toEqual(['B=2', 'GREETING=hi']);
+    await baton('deploy', '--yes');
+    expect([variablesOf('api'), questions.length]).toEqual([['GREETING=hi'], 2]);
+  });
+
+  it('come from envFile, then env, then flags', async () => {
+    write('baton.yaml', `${ONE}envFile: [one.env, deep/two.env]\n`);
+    expect((await baton('deploy')).err).toContain('envFile: there is no file one.env');
+    write('one.env', 'A=1\nB=1\nGREETING=1\n');
+    write('deep/two.env', 'B=2\nC=2\n');
+    process.chdir('deep');
+    await baton('deploy', '--env', 'C=3');
+    expect(variablesOf('api')).toEqual(['A=1', 'B=2', 'C=3', 'GREETING=hi']);
+  });
+
+  it('in --env-file go to all its functions', async () => {
+    write('baton.yaml', TWO);
+    write('web/serve', '#!/bin/sh\n');
+    write('live.env', 'A=1\n');
+    await baton('deploy', '--env-file', 'live.env');
+    expect([variablesOf('api'), variablesOf('web')]).toEqual([['A=1'], ['A=1']]);
+  });
+
+  it('keep a placeholder as written, with a warning that hides the rest of the value', async () => {
+    write('baton.yaml', 'path: api.py\nenv:\n  URL: db://secret@${DB_HOST:-x}/a\n  PRICE: $5\n');
+    expect((await baton('deploy')).err).toBe(
+      'api: warning: env.URL: ${DB_HOST} is not expanded; set the value with the key envFile, --env-file or --env URL=VALUE\n',
+    );
+    expect(variablesOf('api')).toContain('URL=db://secret@${DB_HOST:-x}/a');
+    expect((await baton('deploy', '--env', 'URL=db://a')).err).toBe('');
+  });
+});
 
 describe('a project file', () => {
   it('is read without a path, and again changes nothing', async () => {

@@ -121,7 +121,7 @@ describe('a second deployment', () => {
       });
     };
     expect((await deploy('--env', 'B=2')).out).toContain(
-      'hello, generation 3\n  revision 2 (env.B), all traffic\n',
+      'hello, generation 3\n  revision 2 (added env.B), all traffic\n',
     );
     const refused = await deploy('--env', 'C=3', '--if-generation', '2');
     expect([refused.code, refused.err]).toEqual([1, 'baton: it is at generation 3\n']);
@@ -183,7 +183,7 @@ it('apply says everything, tries a version before it counts, and knows traffic a
   const file = join(folder, 'all.yaml');
   writeFileSync(file, 'name: hello\npath: first/hello.py\ntraffic: 20\ntag: next\n');
   expect((await baton('apply', '-f', file)).out).toBe(
-    'hello, generation 2\n  revision 2 (env.A), traffic 1=80 2=20\n',
+    'hello, generation 2\n  revision 2 (removed env.A), traffic 1=80 2=20\n',
   );
   expect((await baton('apply', '-f', file)).out).toContain('hello, unchanged\n  generation 2, revision 2');
   expect((await baton('apply', '-f', file, '--no-trial')).err).toBe('registered without trial starts\n');

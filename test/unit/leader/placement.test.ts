@@ -99,6 +99,24 @@ describe('a leader places', () => {
     expect(allocated()).toEqual({ cpuMillis: 0, memoryMiB: 0, sandboxes: 0 });
   });
 
+  it.each([
+    ['only workers with other labels', [SSD], true],
+    ['a suitable worker that is cordoned', [], undefined],
+  ])('a trial that finds %s reports whether waiting can help', (_, selector, isPermanent) => {
+    const stage = new Stage().reconciled();
+    stage.worker('w1');
+    if (isPermanent === undefined) stage.cordon('w1', true);
+    const { spec } = stage.put('hello', 0);
+    stage.run(100);
+    stage.try('hello', { ...spec, scaling: { ...spec.scaling, selector } });
+    const results = stage.leader
+      .takeEffects(stage.nowMs)
+      .flatMap((effect) => (effect.kind === 'trial' ? [effect.result] : []));
+    expect(results.map((result) => !result.ok && [result.reason, result.isPermanent])).toEqual([
+      ['no-capacity', isPermanent],
+    ]);
+  });
+
   it('no trial where none fits, and says the same', () => {
     const stage = new Stage().reconciled();
     stage.worker('w1');

@@ -223,6 +223,12 @@ export interface PutFunctionReply {
   readonly changes: readonly string[];
   /** Percentages of the requests by revision number. */
   readonly traffic: { [key: number]: number };
+  /** Keys that the revision has, and the one that had the most traffic before does not. */
+  readonly added: readonly string[];
+  /** Keys that both have, with different values. */
+  readonly changed: readonly string[];
+  /** Keys that only the earlier revision has. */
+  readonly removed: readonly string[];
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -2435,6 +2441,9 @@ function createBasePutFunctionReply(): PutFunctionReply {
     unchanged: false,
     changes: [],
     traffic: {},
+    added: [],
+    changed: [],
+    removed: [],
     _unknownFields: {},
   };
 }
@@ -2474,6 +2483,15 @@ export const PutFunctionReply: MessageFns<PutFunctionReply> = {
     globalThis.Object.entries(message.traffic).forEach(([key, value]: [string, number]) => {
       PutFunctionReply_TrafficEntry.encode({ key: key as any, value }, writer.uint32(90).fork()).join();
     });
+    for (const v of message.added) {
+      writer.uint32(162).string(v!);
+    }
+    for (const v of message.changed) {
+      writer.uint32(170).string(v!);
+    }
+    for (const v of message.removed) {
+      writer.uint32(178).string(v!);
+    }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
         const tag = parseInt(key, 10);
@@ -2587,6 +2605,30 @@ export const PutFunctionReply: MessageFns<PutFunctionReply> = {
             if (entry11.value !== undefined) {
               message.traffic[entry11.key] = entry11.value;
             }
+            continue;
+          }
+          case 20: {
+            if (tag !== 162) {
+              break;
+            }
+
+            message.added.push(reader.string());
+            continue;
+          }
+          case 21: {
+            if (tag !== 170) {
+              break;
+            }
+
+            message.changed.push(reader.string());
+            continue;
+          }
+          case 22: {
+            if (tag !== 178) {
+              break;
+            }
+
+            message.removed.push(reader.string());
             continue;
           }
         }
