@@ -2,13 +2,14 @@
  * The program inside a JavaScript sandbox: a generic process (a stem cell), booted ahead of time, that loads one function on command. It
  * ends when the worker closes the channel.
  */
-import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import { Socket } from 'node:net';
 import { pathToFileURL } from 'node:url';
 import { inspect } from 'node:util';
 import { keepRequests } from './caller-signal.ts';
 import { contextFactory } from './context.ts';
 import { DrainingServer } from './draining-server.ts';
+import { findServer, forwardEvents } from './exported-server.ts';
 import { noteFetchedBodies } from './fetched-bodies.ts';
 import { eachLine, STDERR_BEGINS, STDERR_ENDS } from './lines.ts';
 import { adviceFor, findApplication } from './node-application.ts';
@@ -37,6 +38,8 @@ const NO_HANDLER =
 const channel = new Socket({ fd: CHANNEL, readable: true, writable: true });
 const pending = new Set<Promise<unknown>>();
 let server: DrainingServer | undefined;
+/** The module's own server, if it exports one. */
+let exported: Server | undefined;
 /** Undefined until somebody asks for a WebSocket. */
 let webSockets: typeof WebSockets | undefined;
 
@@ -82,6 +85,7 @@ async function start(command: StartModule): Promise<void> {
     const module = (await import(pathToFileURL(command.module).href)) as Record<string, unknown>;
     const application = await findApplication(module);
     const handler = findHandler(module);
+    exported = application && findServer(module);
     if (application !== undefined) answer = (incoming, response) => application(incoming, response);
     else if (handler !== undefined) answer = answerer(handler, command);
   } catch (error) {
@@ -90,6 +94,7 @@ async function start(command: StartModule): Promise<void> {
   if (answer === undefined) return fail(new TypeError(NO_HANDLER));
   const loadedMs = performance.now();
   server = new DrainingServer(answer, command.isLimited, answer);
+  if (exported !== undefined) forwardEvents(server, exported);
   const { http } = server;
   http.once('error', fail);
   const done = (): void => {
@@ -147,14 +152,24 @@ async function drain({ isInUse, withinMs, graceMs }: Drain): Promise<void> {
         `ctx.waitUntil: pending work (${pending.size}) is aborted: it did not finish within ${Math.round(graceMs)} ms`,
       );
   };
-  setTimeout(cutOff, graceMs - Math.min(LAST_LINE_MS, graceMs / 4));
+  setTimeout(cutOff, graceMs - Math.min(LAST_LINE_MS, graceMs / 4)).unref();
   if (!isInUse) endEventStreams();
   const served = untilServed();
-  await Promise.race([served, new Promise((resolve) => setTimeout(resolve, withinMs))]);
+  await Promise.race([served, new Promise((resolve) => setTimeout(resolve, withinMs).unref())]);
   await webSockets?.closeSockets();
   await served;
   await untilSettled();
-  process.exit(0);
+  stop();
+}
+
+/** As under plain Node, a module that handles SIGTERM exits by itself, or when it has no work left. */
+function stop(): void {
+  if (process.listenerCount('SIGTERM') === 0) {
+    exported?.emit('close');
+    process.exit(0);
+  }
+  channel.unref();
+  process.emit('SIGTERM', 'SIGTERM');
 }
 
 async function untilServed(): Promise<void> {

@@ -229,7 +229,7 @@ export class ProcessDriver implements SandboxDriver {
     this.#limitMemory(running, child, request.spec);
     const spawnedMs = clock.now();
     const host = await this.#untilListening(running.lifecycle, place, port);
-    if (host !== undefined) await this.#untilReady(running, host, request.spec);
+    if (host !== undefined) await this.#untilReady(running, host, request);
     isStarting = false;
     if (host === undefined || running.lifecycle.isEnding) return running.ended;
     const stages: StartStage[] = [
@@ -266,12 +266,12 @@ export class ProcessDriver implements SandboxDriver {
     return undefined;
   }
 
-  async #untilReady(running: Running, host: string, { ready }: SandboxSpec): Promise<void> {
+  async #untilReady(running: Running, host: string, { name, spec: { ready } }: StartRequest): Promise<void> {
     const { lifecycle, port } = running;
     if (ready === undefined || port === undefined) return;
     const beganMs = this.#options.clock.now();
     while (!lifecycle.isEnding) {
-      running.status = await statusAt(host, port, ready);
+      running.status = await statusAt(host, port, ready, name);
       if (isReady(running.status)) return;
       await this.#pause(beganMs);
     }

@@ -3,17 +3,30 @@ import { request } from 'node:http';
 
 const ANSWER_WITHIN_MS = 1_000;
 
-/** @param host as in a URL @returns its status; 0: no answer */
-export function statusAt(host: string, port: number, path: string): Promise<number> {
+/** Responses of frameworks to a Host header that is not on their list. */
+const UNKNOWN_HOST: ReadonlySet<number> = new Set([400, 403, 404, 421]);
+
+/**
+ * A jail's address changes with each start, so the Host header has names that a program can allow in advance.
+ * @param host as in a URL
+ * @param name of the function
+ * @returns its status; 0: no answer
+ */
+export async function statusAt(host: string, port: number, path: string, name: string): Promise<number> {
+  let status = 0;
+  for (const header of ['localhost', `${name}.baton.localhost`, '127.0.0.1']) {
+    status = await statusOf(`http://${host}:${port}${path}`, header);
+    if (!UNKNOWN_HOST.has(status)) break;
+  }
+  return status;
+}
+
+function statusOf(url: string, host: string): Promise<number> {
   return new Promise((resolve) => {
-    const asked = request(
-      `http://${host}:${port}${path}`,
-      { agent: false, headers: { 'user-agent': 'baton' } },
-      (answer) => {
-        resolve(answer.statusCode ?? 0);
-        answer.destroy();
-      },
-    );
+    const asked = request(url, { agent: false, headers: { host, 'user-agent': 'baton' } }, (answer) => {
+      resolve(answer.statusCode ?? 0);
+      answer.destroy();
+    });
     asked.setTimeout(ANSWER_WITHIN_MS, () => asked.destroy());
     asked.once('error', () => resolve(0));
     asked.end();

@@ -42,6 +42,32 @@ describe('a module with a handler', () => {
     expect(await call(address, { method: 'PUT' })).toMatchObject({ status: 200, body: 'PUT' });
   });
 
+  test('that exports a server gets its events, and can close it at SIGTERM', async () => {
+    const source = `import { createServer } from 'node:http';
+      const server = createServer((incoming, response) => response.end('plain'));
+      for (const event of ['listening', 'connection', 'close']) server.once(event, () => console.log(event));
+      server.on('upgrade', (incoming, socket) => socket.end('HTTP/1.1 200 OK\\r\\n\\r\\nupgrade'));
+      process.on('SIGTERM', () => server.close((error) => console.log('error:', error)));
+      export default server;`;
+    const { id, address } = await bench.start(module(source));
+    expect((await call(address)).body).toBe('plain');
+    expect((await call(address, { headers: { connection: 'upgrade', upgrade: 'x' } })).body).toBe('upgrade');
+    bench.driver.drain(id, 60_000);
+    await oneExit(id);
+    expect(bench.textOf(id)).toEqual(['listening', 'connection', 'close', 'error: undefined']);
+  });
+
+  test('gets SIGTERM after its background work, and may finish its own', async () => {
+    const source = `process.once('SIGTERM', () => setTimeout(() => console.log('flushed'), 50));
+      export default (request, env, ctx) => ctx.waitUntil(new Promise((done) => setTimeout(done, 100)).then(() => console.log('done')));`;
+    const { id, address } = await bench.start(module(source));
+    await call(address);
+    bench.driver.drain(id, 60_000);
+    await oneExit(id);
+    expect(bench.textOf(id)).toEqual(['done', 'flushed']);
+    expect(bench.exitsOf(id)[0]?.reason).toBe('drained');
+  });
+
   test('knows who it is, sees its own environment and nothing of the worker’s', async () => {
     const { id, address } = await bench.start(
       module(`export default { fetch: (request, env, { waitUntil, ...context }) =>
