@@ -32,7 +32,7 @@ type Table = ReplicatedTable<Mutation, object>;
 export class MetadataState {
   readonly #limits: MetadataLimits;
   readonly #tables = new Tables();
-  readonly #all: readonly Table[] = Object.values<Table>({ ...this.#tables });
+  readonly #all: readonly Table[] = Object.values(this.#tables);
   #requests: RequestTable;
   #requestLanes: Lanes = [0, 0, 0, 0];
   #appliedIndex = 0;
