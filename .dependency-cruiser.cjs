@@ -21,6 +21,7 @@ const proxy = '^src/proxy/';
 const runtime = '^src/runtime/';
 const sandbox = '^src/sandbox/';
 const imageName = '^src/sandbox/images/image-name';
+const portChoice = '^src/sandbox/process/port-choice';
 const packaging = '^src/packaging/';
 const cli = '^src/cli/';
 const cluster = '^cluster/';
@@ -74,7 +75,7 @@ module.exports = {
     rule(
       'packaging-is-local',
       packaging,
-      [lib, config, ...apiClient, imageName, `${sandbox}images/skopeo`],
+      [lib, config, ...apiClient, imageName, portChoice, `${sandbox}images/skopeo`],
       'it turns files into artifacts, and needs no cluster',
     ),
     {
@@ -92,7 +93,7 @@ module.exports = {
     rule(
       'cli-is-a-client',
       cli,
-      [...apiClient, packaging, imageName, lib, tls, config, cluster],
+      [...apiClient, packaging, imageName, portChoice, lib, tls, config, cluster],
       'it talks to the API',
     ),
     {

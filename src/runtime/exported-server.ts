@@ -17,7 +17,10 @@ export function findServer(module: Readonly<Record<string, unknown>>): Server | 
 /** Call before `own` listens. */
 export function forwardEvents(own: DrainingServer, exported: Server): void {
   const { http } = own;
-  for (const event of OVERRIDES.filter((name) => exported.listenerCount(name) > 0))
+  // Under a concurrency limit `own` handles clientError: Fastify's listener would free a slot whose handler still runs.
+  const isForwarded = (name: string): boolean =>
+    exported.listenerCount(name) > 0 && http.listenerCount(name) === 0;
+  for (const event of OVERRIDES.filter(isForwarded))
     http.on(event, (...given: unknown[]) => exported.emit(event, ...given));
   // node:http's own listener would parse the connection a second time.
   const builtIn = new Set(new Server().listeners('connection'));

@@ -88,9 +88,15 @@ describe.skipIf(missing !== '')(`an image${missing && `: ${missing}`}`, () => {
   });
 
   it('may have a fixed port, even on loopback, and arguments for its entrypoint', async () => {
-    const script = `use IO::Socket::INET; my $server = IO::Socket::INET->new(LocalAddr => '127.0.0.1:8080', Listen => 9) or die;
-      $SIG{PIPE} = 'IGNORE'; while (my $peer = $server->accept) { while (<$peer>) { last if /^\\r$/ }
-      print $peer "HTTP/1.1 200 OK\\r\\nConnection: close\\r\\n\\r\\n@ARGV" }`;
+    // The image has no Perl modules.
+    const script = `socket(my $server, 2, 1, 0) or die; bind($server, pack('SnC4x8', 2, 8080, 127, 0, 0, 1)) or die;
+      listen($server, 128) or die; my $body = join(' ', @ARGV);
+      while (accept(my $caller, $server)) {
+        my $head = '';
+        while ($head !~ /\\r\\n\\r\\n/) { sysread($caller, $head, 4096, length $head) or last }
+        syswrite($caller, "HTTP/1.1 200 OK\\r\\nconnection: close\\r\\ncontent-length: " . length($body) . "\\r\\n\\r\\n$body");
+        close($caller);
+      }`;
     await registry.push('fixed:1', { config: { Entrypoint: ['perl', '-e', script, '--'], Cmd: ['unused'] } });
     const deploy = ['--dir', cluster.dir, 'deploy', '--image', `${registry.address}/fixed:1`];
     await baton(...deploy, '--port', '8080', '--arg', 'one', '--arg', '--two');

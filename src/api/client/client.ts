@@ -11,6 +11,7 @@ import { callOf } from '../calls/index.ts';
 import { newSecret } from '../resources/token-secret.ts';
 import { writtenToWire } from '../resources/document.ts';
 import { GrpcChannel, type Uploaded } from './grpc-channel.ts';
+import { demandKnownKeys } from './newer-keys.ts';
 import { tlsProblemAt } from '../grpc-tls.ts';
 import type { MutationMethod, ReplyOf, RequestOf, StreamMethod, UnaryMethod } from '../methods.ts';
 import { allPages } from '../resources/pages.ts';
@@ -131,9 +132,10 @@ export class ApiClient {
     return this.#withRetries(timeoutMs, (channel, leftMs) => channel.upload(bytes, digest, leftMs));
   }
 
-  /** @throws BatonError `invalid-argument` before anything is sent when the document is wrong */
+  /** @throws BatonError `invalid-argument` before anything is sent when the document is wrong; `unsupported` if a replica is too old for it */
   async putFunction(document: unknown, options: PutOptions): Promise<api.PutFunctionReply> {
     const message = writtenToWire(document);
+    await demandKnownKeys(message, () => this.call('getStatus', {}));
     // Only an image needs the long timeout of the call. Others get their own start timeout in addition.
     const timeoutMs =
       message.runtime === 'image' ? undefined : this.#timeoutMs + (message.startTimeoutMs ?? 0);

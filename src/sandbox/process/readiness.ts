@@ -7,14 +7,15 @@ const ANSWER_WITHIN_MS = 1_000;
 const UNKNOWN_HOST: ReadonlySet<number> = new Set([400, 403, 404, 421]);
 
 /**
- * A jail's address changes with each start, so the Host header has names that a program can allow in advance.
+ * A jail's address changes with each start, so the Host header has names that a program can allow in advance. The address comes last,
+ * for programs that accept only the one that they listen on.
  * @param host as in a URL
  * @param name of the function
  * @returns its status; 0: no answer
  */
 export async function statusAt(host: string, port: number, path: string, name: string): Promise<number> {
   let status = 0;
-  for (const header of ['localhost', `${name}.baton.localhost`, '127.0.0.1']) {
+  for (const header of ['localhost', `${name}.baton.localhost`, '127.0.0.1', `${host}:${port}`]) {
     status = await statusOf(`http://${host}:${port}${path}`, header);
     if (!UNKNOWN_HOST.has(status)) break;
   }

@@ -6,6 +6,7 @@ import { toGrpc } from '../../../src/api/errors.ts';
 import { BatonError } from '../../../src/lib/errors.ts';
 import {
   BatonService,
+  ClusterStatus,
   DeleteFunctionReply,
   PutFunctionReply,
   Replica,
@@ -25,6 +26,7 @@ async function replica(
   errors: BatonError[],
   timeoutMs = 5_000,
   role = 'leader',
+  versions: readonly string[] = [],
 ): Promise<{ client: ApiClient; ids: string[]; address: string }> {
   const ids: string[] = [];
   const mutation =
@@ -42,12 +44,18 @@ async function replica(
   server.addService(
     {
       getReplica: BatonService.getReplica,
+      getStatus: BatonService.getStatus,
       putFunction: BatonService.putFunction,
       deleteFunction: BatonService.deleteFunction,
     },
     {
       getReplica: (_call: unknown, done: sendUnaryData<unknown>) =>
         done(null, { ...Replica.decode(EMPTY), role, commitIndex: 9 }),
+      getStatus: (_call: unknown, done: sendUnaryData<unknown>) =>
+        done(null, {
+          ...ClusterStatus.decode(EMPTY),
+          replicas: versions.map((version, i) => ({ ...Replica.decode(EMPTY), id: `r${i + 1}`, version })),
+        }),
       putFunction: mutation({ ...PutFunctionReply.decode(EMPTY), uid: 3, generation: 1 }),
       deleteFunction: mutation({ ...DeleteFunctionReply.decode(EMPTY), uid: 3 }),
     },
@@ -134,6 +142,30 @@ describe('a leader that is too young to tell', () => {
       120,
     );
     await expect(put(client)).rejects.toMatchObject({ code: 'not-synced', message: young.message });
+  });
+});
+
+describe('a function with keys that an earlier release would ignore', () => {
+  const keys = { runtime: 'image', port: 80, args: ['-v'], startTimeout: '1m', scratch: '1Gi' };
+  const deploy = (client: ApiClient): Promise<unknown> =>
+    client.putFunction(
+      { name: 'shop', artifact: 'a'.repeat(64), ...keys },
+      { ifGeneration: undefined, trial: false },
+    );
+
+  it('is refused by their names while a replica runs that release, and other functions are not', async () => {
+    const { client, ids } = await replica([], 5_000, 'leader', ['0.3.0', '0.1.0']);
+    await expect(deploy(client)).rejects.toMatchObject({
+      code: 'unsupported',
+      message: 'shop: replica r2 runs baton 0.1.0, which would ignore port, args, startTimeoutMs, scratchMiB',
+    });
+    expect(ids).toEqual([]);
+    await expect(put(client)).resolves.toMatchObject({ uid: 3 });
+  });
+
+  it('is deployed once all replicas are upgraded', async () => {
+    const { client } = await replica([], 5_000, 'leader', ['0.3.0', '0.3.0+g1a2b3c4']);
+    await expect(deploy(client)).resolves.toMatchObject({ uid: 3 });
   });
 });
 

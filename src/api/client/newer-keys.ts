@@ -1,0 +1,30 @@
+/** A leader of an earlier release drops function keys that it does not know, without an error. So the client refuses them. */
+import { BatonError } from '../../lib/errors.ts';
+import type * as api from '../../wire/gen/baton/api/v1/api.ts';
+import { documentFromWire } from '../resources/document.ts';
+
+/** The releases f1505d3 and 8021aab both report it. */
+const OLD_VERSION = '0.1.0';
+const NEWER_KEYS = ['port', 'args', 'startTimeoutMs', 'scratchMiB'];
+
+/**
+ * Any replica may lead when the deployment arrives, so all must know its keys.
+ * @param readStatus is called only if the function has such a key
+ * @throws BatonError `unsupported` that names the keys
+ */
+export async function demandKnownKeys(
+  message: api.FunctionDocument,
+  readStatus: () => Promise<api.ClusterStatus>,
+): Promise<void> {
+  const document = documentFromWire(message);
+  const keys = NEWER_KEYS.filter((key) => Object.hasOwn(document, key));
+  if (keys.length === 0) return;
+  const { replicas } = await readStatus();
+  const old = replicas.find(({ version }) => version === OLD_VERSION);
+  if (old === undefined) return;
+  throw new BatonError(
+    'unsupported',
+    `${message.name}: replica ${old.id} runs baton ${OLD_VERSION}, which would ignore ${keys.join(', ')}`,
+    { hint: 'upgrade all replicas first, or omit these keys' },
+  );
+}
