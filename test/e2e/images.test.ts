@@ -105,12 +105,12 @@ describe.skipIf(missing !== '')(`an image${missing && `: ${missing}`}`, () => {
     expect((await cluster.baton('invoke', 'fixed')).stdout).toBe('--host 0.0.0.0');
   });
 
-  it('that exposes another port than its PORT is served on either, with a warning', async () => {
+  it('that exposes another port than its PORT is served on $PORT, with a warning', async () => {
     const config = { ExposedPorts: { '80/tcp': {} }, Env: ['PATH=/usr/bin', 'PORT=3000'] };
-    await registry.push('unsure:1', { says: 'fallback', config });
+    await registry.push('unsure:1', { says: 'assigned', config });
     const { stderr } = await cluster.baton('deploy', '--image', `${registry.address}/unsure:1`);
     expect(stderr).toContain('unsure: warning: the image exposes 80 but sets PORT=3000');
-    expect((await cluster.baton('invoke', 'unsure')).stdout).toBe('fallback');
+    expect((await cluster.baton('invoke', 'unsure')).stdout).toBe('assigned');
   });
 
   it.each([

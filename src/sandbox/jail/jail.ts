@@ -31,8 +31,6 @@ const UNUSED = { memoryLimitMiB: MEMORY_LIMIT_MIB, cpuMillis: 50 };
 /** The status of a shell or a runtime whose process was ended by a signal is that signal's number and this. */
 const ENDED_BY_SIGNAL = 128;
 const LOOK_AGAIN_MS = 50;
-/** How much later than its fallback port a program's preferred port may open. */
-const FALLBACK_AFTER_MS = 1_000;
 /**
  * The first process of a jail inherits orphans (pid_namespaces(7)). A shell reaps them while it waits for its command; under most programs
  * they would stay zombies, until no process could start. It outlasts SIGTERM, and does not write how the command ended.
@@ -72,7 +70,6 @@ export class Jail implements Place {
   #hasRun = false;
   #memoryLimitMiB = MEMORY_LIMIT_MIB;
   #ports: PortChoice | undefined;
-  #fallbackOpenedMs: number | undefined;
   /** The port on which it listens instead of its network's own. */
   #redirectedTo: number | undefined;
   #stopSignal: NodeJS.Signals = 'SIGTERM';
@@ -240,7 +237,7 @@ export class Jail implements Place {
 
   async findListener(port: number): Promise<string | undefined> {
     const { address } = this.#network;
-    const open = await this.#openPort(this.#ports ?? { candidates: [port] });
+    const open = await this.#openPort(this.#ports?.candidates ?? [port]);
     if (open === undefined) return undefined;
     if (open === port) return this.#site.host ?? address;
     await this.#site.networks.redirect(this.#network, open);
@@ -249,12 +246,10 @@ export class Jail implements Place {
     return this.findListener(port);
   }
 
-  async #openPort({ candidates, fallback }: Omit<PortChoice, 'variable'>): Promise<number | undefined> {
+  async #openPort(candidates: readonly number[]): Promise<number | undefined> {
     const { address } = this.#network;
     for (const candidate of candidates) if (await accepts(address, candidate)) return candidate;
-    if (fallback === undefined || !(await accepts(address, fallback))) return undefined;
-    this.#fallbackOpenedMs ??= performance.now();
-    return performance.now() - this.#fallbackOpenedMs < FALLBACK_AFTER_MS ? undefined : fallback;
+    return undefined;
   }
 
   async isConnected(port: number): Promise<boolean> {

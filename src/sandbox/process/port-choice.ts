@@ -5,8 +5,6 @@ export interface PortChoice {
   readonly variable: string;
   /** The first of these that accepts connections receives the requests. */
   readonly candidates: readonly number[];
-  /** Receives them if it accepts connections for a while and no candidate does. */
-  readonly fallback?: number;
 }
 
 /** The part of an image's configuration that concerns ports. */
@@ -28,9 +26,6 @@ export function choosePorts(spec: PortSpec, image: ImagePorts | undefined, assig
   const exposed = image?.ports ?? [];
   if (image !== undefined && ofFunction !== undefined)
     return { variable: String(ofFunction), candidates: [...new Set([ofFunction, ...exposed])] };
-  // Usually a proxy on the exposed port, in front of an application on $PORT. But a base image may have exposed it.
-  if (ofImage !== undefined && exposed.length > 0 && !exposed.includes(ofImage))
-    return { variable: String(ofImage), candidates: exposed, fallback: ofImage };
   return { variable: String(assigned), candidates: [...new Set([assigned, ...exposed])] };
 }
 
@@ -45,11 +40,12 @@ export function portWarning(
   if (written !== undefined && !isApplied && spec.runtime !== 'javascript')
     return 'env.PORT is ignored, because baton assigns $PORT; for a fixed port, set port (--port)';
   if (spec.port !== undefined || isApplied || image === undefined) return undefined;
-  const { fallback } = choosePorts(spec, image, 0);
+  const ofImage = variableOf(image);
   const exposes = `the image exposes ${image.ports.join(', ')}`;
   const fix = 'set port (--port) to choose';
-  if (fallback !== undefined)
-    return `${exposes} but sets PORT=${fallback}: requests go to an exposed port, or to ${fallback} if none opens; ${fix}`;
+  // The exposed port may be a proxy in front of the application, or only its metrics.
+  if (ofImage !== undefined && image.ports.length > 0 && !image.ports.includes(ofImage))
+    return `${exposes} but sets PORT=${ofImage}: baton replaces $PORT, and requests go to whichever port opens first; ${fix}`;
   if (image.ports.length < 2) return undefined;
   return `${exposes}: requests go to $PORT or one of these, whichever opens first; ${fix}`;
 }

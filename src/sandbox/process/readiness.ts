@@ -3,8 +3,8 @@ import { request } from 'node:http';
 
 const ANSWER_WITHIN_MS = 1_000;
 
-/** Responses of frameworks to a Host header that is not on their list. */
-const UNKNOWN_HOST: ReadonlySet<number> = new Set([400, 403, 404, 421]);
+/** No response, and Service Unavailable. Any other failure may be a framework's rejection of the Host header. */
+const STILL_STARTING: ReadonlySet<number> = new Set([0, 503]);
 
 /**
  * A jail's address changes with each start, so the Host header has names that a program can allow in advance. The address comes last,
@@ -17,7 +17,7 @@ export async function statusAt(host: string, port: number, path: string, name: s
   let status = 0;
   for (const header of ['localhost', `${name}.baton.localhost`, '127.0.0.1', `${host}:${port}`]) {
     status = await statusOf(`http://${host}:${port}${path}`, header);
-    if (!UNKNOWN_HOST.has(status)) break;
+    if (isReady(status) || STILL_STARTING.has(status)) break;
   }
   return status;
 }

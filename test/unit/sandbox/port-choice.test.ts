@@ -12,7 +12,7 @@ it.each([
   { ports: [80, 9090], variable: '20000', candidates: [ASSIGNED, 80, 9090], warns: 'exposes 80, 9090' },
   { ports: [80, 9090], port: 9090, variable: '9090', candidates: [9090] },
   { ports: [3000], ofImage: 3000, variable: '20000', candidates: [ASSIGNED, 3000] },
-  { ports: [80], ofImage: 3000, variable: '3000', candidates: [80], fallback: 3000, warns: 'sets PORT=3000' },
+  { ports: [80], ofImage: 3000, variable: '20000', candidates: [ASSIGNED, 80], warns: 'sets PORT=3000' },
   { ports: [80], ofImage: 3000, port: 80, variable: '3000', candidates: [80] },
   { ports: [80], ofFunction: '8080', variable: '8080', candidates: [8080, 80] },
   { ports: [], ofFunction: 'http', variable: '20000', candidates: [ASSIGNED], warns: 'env.PORT is ignored' },
