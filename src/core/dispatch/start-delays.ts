@@ -15,15 +15,21 @@ const AGAIN_MS = 100;
 const SHORTLY_MS = 5_000;
 /** Without a start for this long nothing is known: the next one tells. */
 const STALE_MS = 1_000;
+/** Fewer starts than this within {@link STALE_MS} are no overload, however late: a slow link or a lost worker delays them. */
+const MIN_STARTS = 10;
 
 export class StartDelays {
   /** Since when all starts have been late; undefined: the last one was not. */
   #lateSinceMs: number | undefined = undefined;
   #startedMs = Number.NEGATIVE_INFINITY;
+  /** Times of the last {@link MIN_STARTS} starts, oldest first. */
+  readonly #recentMs: number[] = Array.from({ length: MIN_STARTS }, () => Number.NEGATIVE_INFINITY);
   #overloadedMs = Number.NEGATIVE_INFINITY;
 
   started(coldStart: ColdStart, nowMs: number): void {
     this.#startedMs = nowMs;
+    this.#recentMs.shift();
+    this.#recentMs.push(nowMs);
     const delayMs = (totalOf(coldStart) - coldStart.start) / 1_000;
     if (delayMs < LATE_MS) this.#lateSinceMs = undefined;
     else this.#lateSinceMs ??= nowMs;
@@ -31,6 +37,7 @@ export class StartDelays {
 
   isOverloaded(nowMs: number): boolean {
     if (this.#lateSinceMs === undefined || nowMs - this.#startedMs > STALE_MS) return false;
+    if (this.#startedMs - (this.#recentMs[0] ?? 0) > STALE_MS) return false;
     const lastingMs = nowMs - this.#overloadedMs < SHORTLY_MS ? AGAIN_MS : LASTING_MS;
     if (this.#startedMs - this.#lateSinceMs < lastingMs) return false;
     this.#overloadedMs = nowMs;

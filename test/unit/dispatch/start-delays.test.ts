@@ -37,6 +37,13 @@ it('functions that take long to start are none', () => {
   expect(delays.isOverloaded(2_000)).toBe(false);
 });
 
+it('two late starts a second, as over a slow link, are none', () => {
+  for (let atMs = 0; atMs <= 10_000; atMs += 500) {
+    startIn(800, atMs);
+    expect(delays.isOverloaded(atMs)).toBe(false);
+  }
+});
+
 it('starts that waited for a new leader are none, however long nobody calls after them', () => {
   startsIn(900, 0, 100);
   for (let atMs = 100; atMs <= 2_000; atMs += 50) expect(delays.isOverloaded(atMs)).toBe(false);
