@@ -99,7 +99,7 @@ describe('a function document', () => {
     const rows = tableRows('docs/reference/function-keys.md', 'Key').flatMap(({ Key = '' }) =>
       Key.split(', '),
     );
-    expect(rows.toSorted()).toEqual([...keys, 'path'].toSorted());
+    expect(rows.toSorted()).toEqual([...keys, 'path', 'envFile'].toSorted());
   });
 
   const many = Object.fromEntries(Array.from({ length: limits.labels + 1 }, (_, i) => [`k${i}`, '']));
