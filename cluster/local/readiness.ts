@@ -27,7 +27,7 @@ interface Worker {
 interface Status {
   readonly leader: string;
   readonly dataPlanes: readonly { readonly id: string; readonly live: boolean; readonly url: string }[];
-  readonly workers: readonly { readonly id: string; readonly state: string }[];
+  readonly workers: readonly { readonly id: string; readonly state: string; readonly driver: string }[];
 }
 
 /** Undefined when there is no answer of status 200. */
@@ -71,7 +71,10 @@ export async function missingToServe(cluster: LocalCluster, identity?: Identity)
     const url = status?.dataPlanes.find((plane) => plane.id === id && plane.live)?.url ?? '';
     if (url === '' || (await getJson(`${url}/readyz`, undefined, identity)) === undefined) missing.push(id);
   }
-  const alive = new Set(status?.workers.filter(({ state }) => state === 'alive').map(({ id }) => id));
+  // A worker can count as alive before its first report, which brings its driver, capacity and cordon.
+  const alive = new Set(
+    status?.workers.filter(({ state, driver }) => state === 'alive' && driver !== '').map(({ id }) => id),
+  );
   for (const { id, fleet } of cluster.workers) {
     const own = fleet === undefined ? [id] : fleetIds(id, fleet);
     if (!own.every((worker) => alive.has(worker))) missing.push(id);

@@ -48,7 +48,7 @@ it(
       const found = await cluster.status();
       const hashes = new Set(found.replicas.map(({ stateHash }) => stateHash));
       // A leader knows of a cordon only from the worker's report.
-      const isReported = found.workers.every(({ state }) => state === 'alive');
+      const isReported = found.workers.every(({ cordoned }) => cordoned);
       return hashes.size === 1 && found.replicas.every(({ voter }) => voter) && isReported && found;
     });
     expect(status.term).toBeGreaterThan(STORED_TERM);
