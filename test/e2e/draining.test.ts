@@ -40,7 +40,7 @@ describe('a worker', () => {
     (await cluster.json<SandboxRow[]>('get', 'sandboxes')).filter(({ worker }) => worker === 'w1');
 
   /** @returns its URLs */
-  async function deployOnBoth(): Promise<string[]> {
+  async function deployOnW1(): Promise<string[]> {
     const file = join(scratch, 'moving.mjs');
     writeFileSync(
       file,
@@ -49,10 +49,13 @@ describe('a worker', () => {
         return new Response('done');
       } };`,
     );
+    await cluster.json('cordon', 'w2');
     const { urls } = await cluster.json<{ urls: string[] }>('deploy', file, '--min', '2', '--max', '2');
-    await until('one on each worker', async () =>
-      (await onW1()).some(({ function: fn, state }) => fn === 'moving' && state === 'ready'),
-    );
+    await until('both sandboxes on w1', async () => {
+      const ready = (await onW1()).filter(({ function: fn, state }) => fn === 'moving' && state === 'ready');
+      return ready.length === 2;
+    });
+    await cluster.json('uncordon', 'w2');
     return urls;
   }
 
@@ -76,7 +79,7 @@ describe('a worker', () => {
   });
 
   it('drain moves what serves, whoever leads, without a failed request, and is remembered', async () => {
-    const urls = await deployOnBoth();
+    const urls = await deployOnW1();
     const statuses: number[] = [];
     const call = async (url: string): Promise<void> => void statuses.push((await http(url)).status);
     let isOver = false;
@@ -120,7 +123,7 @@ describe('a worker', () => {
   });
 
   it('drain says what is in the way of the rest, and uncordon ends it', async () => {
-    await deployOnBoth();
+    await deployOnW1();
     // Once w1 is drained, the leader has its report, and so counts it as cordoned.
     await cluster.json('drain', 'w1');
     const { code, stderr } = await cluster.baton('drain', 'w2', '--timeout', '1s');
