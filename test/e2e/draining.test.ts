@@ -39,6 +39,15 @@ describe('a worker', () => {
   const onW1 = async (): Promise<SandboxRow[]> =>
     (await cluster.json<SandboxRow[]>('get', 'sandboxes')).filter(({ worker }) => worker === 'w1');
 
+  /** Waits for the old process' death first: until then the leader shows that one's state. */
+  async function restartW1(): Promise<void> {
+    await cluster.baton('stop', 'w1');
+    await until('the death of w1', async () =>
+      (await cluster.status()).workers.some(({ id, state }) => id === 'w1' && state === 'dead'),
+    );
+    await cluster.start('w1');
+  }
+
   /** @returns its URLs */
   async function deployOnW1(): Promise<string[]> {
     const file = join(scratch, 'moving.mjs');
@@ -61,8 +70,7 @@ describe('a worker', () => {
 
   it('cordon keeps new sandboxes away, also after the worker was restarted', async () => {
     await cluster.json('cordon', 'w1');
-    await cluster.baton('stop', 'w1');
-    await cluster.start('w1');
+    await restartW1();
     await until(
       'the worker',
       async () => (await cluster.status()).workers.find(({ id }) => id === 'w1')?.cordoned === true,
@@ -113,8 +121,7 @@ describe('a worker', () => {
       ),
     );
 
-    await cluster.baton('stop', 'w1');
-    await cluster.start('w1');
+    await restartW1();
     const stateOf = async (id: string): Promise<string> => {
       const { stdout } = await cluster.baton('get', 'workers');
       return stdout.split('\n').find((line) => line.startsWith(`${id} `)) ?? '';
