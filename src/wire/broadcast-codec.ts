@@ -16,7 +16,7 @@ import type { StartTimes } from '../core/model/timing.ts';
 import { endpointFrom, fenceFrom, ownerFrom } from './common-codec.ts';
 import { recordOfFormat1 } from './format-1.ts';
 import * as wire from './gen/baton/v1/bus.ts';
-import { routedFrom } from './spec-codec.ts';
+import { routedFrom, routedTo } from './spec-codec.ts';
 import { encode, known, pack, required, unpack } from './wire-error.ts';
 
 export const encodeBeacon = (beacon: Beacon): Uint8Array => pack(wire.Beacon, beacon);
@@ -119,7 +119,7 @@ export function decodeEndpointSnapshot(bytes: Uint8Array): EndpointSnapshot {
 }
 
 export function encodeSpecBatch(batch: SpecBatch): Uint8Array {
-  return pack(wire.SpecBatch, batch);
+  return pack(wire.SpecBatch, { ...batch, put: batch.put.map(routedTo) });
 }
 
 export function decodeSpecBatch(bytes: Uint8Array): SpecBatch {
@@ -142,7 +142,7 @@ function encodeAlone(record: RoutedFunction): Uint8Array {
     fence: undefined,
     specIndex: 0,
     functions: [],
-    routed: [record],
+    routed: [routedTo(record)],
   });
   alone.set(record, bytes);
   return bytes;

@@ -17,7 +17,7 @@ import type { Endpoint } from '../core/model/sandbox.ts';
 import type { ColdStart } from '../core/model/timing.ts';
 import { endpointFrom, fenceFrom, incarnationFrom } from './common-codec.ts';
 import * as wire from './gen/baton/v1/bus.ts';
-import { routedFrom } from './spec-codec.ts';
+import { routedFrom, routedTo } from './spec-codec.ts';
 import { enumeration, known, pack, unpack, WireError } from './wire-error.ts';
 
 const pullStreams = enumeration<PullStream>('stream', { endpoints: 1, specs: 2 });
@@ -143,7 +143,9 @@ export function decodeLookup(bytes: Uint8Array): Lookup {
   return unpack('lookup', wire.Lookup, bytes, ({ name }) => ({ name: functionName(name) }));
 }
 
-export const encodeLookupReply = (reply: LookupReply): Uint8Array => pack(wire.LookupReply, reply);
+export function encodeLookupReply(reply: LookupReply): Uint8Array {
+  return pack(wire.LookupReply, { ...reply, record: reply.record && routedTo(reply.record) });
+}
 
 export function decodeLookupReply(bytes: Uint8Array): LookupReply {
   return unpack('lookup reply', wire.LookupReply, bytes, ({ fence, specIndex, record }) => ({

@@ -26,6 +26,7 @@ import {
   digestTo,
   routesFrom,
   routingFrom,
+  routingTo,
   sandboxSpecFrom,
   sandboxSpecTo,
   scalingFrom,
@@ -34,7 +35,7 @@ import {
 import { encode, enumeration, known, oneOf, required, unpackWhole } from './wire-error.ts';
 
 /** The newest command version that this build can apply. Replicas announce it to each other. */
-export const COMMAND_VERSION = 4;
+export const COMMAND_VERSION = 5;
 
 /**
  * The lowest version that can apply the command. A command with a new kind or a new field needs the next version, and is only proposed once
@@ -42,12 +43,8 @@ export const COMMAND_VERSION = 4;
  */
 export function commandVersionOf(command: ProposedCommand): number {
   switch (command.kind) {
-    case 'put-function': {
-      if (command.isReversible || hasKeysOfVersion4(command.spec)) return 4;
-      const { memoryLimitMiB, ready, runtime, egress } = command.spec.sandbox;
-      const isOld = memoryLimitMiB === undefined && ready === undefined && egress === undefined;
-      return isOld && runtime !== 'image' ? 1 : 2;
-    }
+    case 'put-function':
+      return Math.max(command.isReversible ? 4 : 1, versionOfKeys(command.spec));
     case 'route-function':
       return command.isReversible ? 4 : 1;
     case 'delete-function':
@@ -56,14 +53,18 @@ export function commandVersionOf(command: ProposedCommand): number {
     case 'revoke-token':
       return 3;
     case 'restore-revision':
-      return hasKeysOfVersion4(command.revision.spec) ? 4 : 3;
+      return Math.max(3, versionOfKeys(command.revision.spec));
     default:
       return unreachable(command, 'metadata command');
   }
 }
 
-function hasKeysOfVersion4({ sandbox }: FunctionSpec): boolean {
-  return specVersionOf(sandbox) > 0;
+function versionOfKeys({ sandbox, routing }: FunctionSpec): number {
+  if (specVersionOf(sandbox) === 2 || routing.bufferBodyMiB !== undefined) return 5;
+  if (specVersionOf(sandbox) === 1) return 4;
+  const { memoryLimitMiB, ready, runtime, egress } = sandbox;
+  const isOld = memoryLimitMiB === undefined && ready === undefined && egress === undefined;
+  return isOld && runtime !== 'image' ? 1 : 2;
 }
 
 type Command = NonNullable<wire.MetadataCommand['command']>;
@@ -193,7 +194,7 @@ function tokenFrom({ name, role, prefix, hash, createdMs }: wire.ApiToken): ApiT
 }
 
 function specTo({ routing, sandbox, scaling }: FunctionSpec): wire.RevisionSpec {
-  return { routing, sandbox: sandboxSpecTo(sandbox), scaling };
+  return { routing: routingTo(routing), sandbox: sandboxSpecTo(sandbox), scaling };
 }
 
 function specFrom(message: wire.RevisionSpec | undefined): FunctionSpec {

@@ -24,28 +24,47 @@ const placementFrom = oneOf('placement', ['default', ...PLACEMENT_STRATEGIES]);
 export const digestTo = (value: Digest): Uint8Array => fromHex(value);
 export const digestFrom = (bytes: Uint8Array): Digest => digest(toHex(bytes));
 
+export function routingTo({ bufferBodyMiB, ...routing }: RoutingSpec): wire.RoutingSpec {
+  return { ...routing, bufferBodyMib: bufferBodyMiB };
+}
+
 export function routingFrom(message: wire.RoutingSpec | undefined): RoutingSpec {
-  const routing = fieldsOf(required(message, 'routing'));
-  return { ...routing, loadBalancing: balancingFrom(routing.loadBalancing) };
+  const { bufferBodyMib, ...routing } = fieldsOf(required(message, 'routing'));
+  return {
+    ...routing,
+    loadBalancing: balancingFrom(routing.loadBalancing),
+    ...(bufferBodyMib === undefined ? {} : { bufferBodyMiB: bufferBodyMib }),
+  };
 }
 
 export function sandboxSpecTo(spec: SandboxSpec): wire.SandboxSpec {
-  const { resources, memoryLimitMiB: memoryLimitMib, scratchMiB: scratchMib, args = [], ...rest } = spec;
+  const { resources, memoryLimitMiB: memoryLimitMib, scratchMiB: scratchMib, ...rest } = spec;
   const { cpuMillis, memoryMiB } = resources;
   return {
     ...rest,
     memoryLimitMib,
     scratchMib,
-    args,
+    args: spec.args ?? [],
+    hostPorts: spec.hostPorts ?? [],
     artifact: digestTo(spec.artifact),
     resources: { cpuMillis, memoryMib: memoryMiB },
   };
 }
 
 export function sandboxSpecFrom(message: wire.SandboxSpec | undefined): SandboxSpec {
-  const { memoryLimitMib, ready, image, egress, port, args, startTimeoutMs, scratchMib, ...spec } = fieldsOf(
-    required(message, 'sandbox'),
-  );
+  const {
+    memoryLimitMib,
+    ready,
+    image,
+    egress,
+    port,
+    args,
+    startTimeoutMs,
+    scratchMib,
+    hostPorts,
+    user,
+    ...spec
+  } = fieldsOf(required(message, 'sandbox'));
   if (spec.env.length > limits.envVars) throw new WireError('malformed', 'sandbox.env');
   return {
     ...spec,
@@ -62,6 +81,8 @@ export function sandboxSpecFrom(message: wire.SandboxSpec | undefined): SandboxS
     ...(args.length === 0 ? {} : { args }),
     ...(startTimeoutMs === undefined ? {} : { startTimeoutMs }),
     ...(scratchMib === undefined ? {} : { scratchMiB: scratchMib }),
+    ...(hostPorts.length === 0 ? {} : { hostPorts }),
+    ...(user === undefined ? {} : { user }),
   };
 }
 
@@ -90,6 +111,13 @@ export function routesFrom(routes: readonly wire.Route[]): RoutedFunction['route
 
 export function tagsFrom(tags: readonly wire.Tag[]): RoutedFunction['tags'] {
   return tags.map(({ name, revision }) => ({ name, revision: revisionId(revision) }));
+}
+
+export function routedTo(routed: RoutedFunction): wire.RoutedFunction {
+  return {
+    ...routed,
+    revisions: routed.revisions.map((one) => ({ ...one, routing: routingTo(one.routing) })),
+  };
 }
 
 export function routedFrom(message: wire.RoutedFunction): RoutedFunction {

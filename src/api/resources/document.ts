@@ -9,14 +9,17 @@ export function documentFromWire(message: api.FunctionDocument): Record<string, 
     resources,
     memoryLimitMib: memoryLimitMiB,
     scratchMib: scratchMiB,
+    bufferBodyMib: bufferBodyMiB,
     args,
+    hostPorts,
     _unknownFields: _newer,
     ...rest
   } = message;
   const document: Record<string, unknown> = {};
-  for (const [key, value] of Object.entries({ ...rest, memoryLimitMiB, scratchMiB }))
+  for (const [key, value] of Object.entries({ ...rest, memoryLimitMiB, scratchMiB, bufferBodyMiB }))
     if (value !== undefined) document[key] = value;
   if (args.length > 0) document['args'] = args;
+  if (hostPorts.length > 0) document['hostPorts'] = hostPorts;
   if (resources !== undefined) {
     const { cpuMillis, memoryMib } = resources;
     document['resources'] = {
@@ -39,6 +42,8 @@ export function documentToWire(document: WrittenDocument): api.FunctionDocument 
     resources,
     memoryLimitMiB,
     scratchMiB,
+    bufferBodyMiB,
+    hostPorts = [],
     args = [],
     command = [],
     env = {},
@@ -49,6 +54,8 @@ export function documentToWire(document: WrittenDocument): api.FunctionDocument 
     ...rest,
     memoryLimitMib: memoryLimitMiB,
     scratchMib: scratchMiB,
+    bufferBodyMib: bufferBodyMiB,
+    hostPorts,
     command,
     args,
     env,

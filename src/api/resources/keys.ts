@@ -9,6 +9,7 @@ export const SHORT_KEYS: Readonly<Record<string, readonly string[]>> = {
   scaleToZeroGrace: ['scaleToZeroGraceMs'],
   startTimeout: ['startTimeoutMs'],
   scratch: ['scratchMiB'],
+  bufferBody: ['bufferBodyMiB'],
   memory: ['resources', 'memoryMiB'],
   memoryLimit: ['memoryLimitMiB'],
   cpu: ['resources', 'cpuMillis'],

@@ -48,6 +48,7 @@ const routing = {
   queueTimeoutMs: whole(1, 600_000).default(30_000),
   concurrency: whole(0, 10_000).default(0),
   loadBalancing: z.enum(LOAD_BALANCING).default('two-choices'),
+  bufferBodyMiB: whole(0, 64).optional(),
 };
 
 /** The part for workers. */
@@ -78,6 +79,11 @@ const sandbox = {
   args: z.array(z.string().max(limits.commandWordChars)).max(limits.commandWords).optional(),
   startTimeoutMs: whole(100, 600_000).optional(),
   scratchMiB: whole(1, 1_048_576).optional(),
+  hostPorts: z.array(whole(1, 65_535)).max(64).optional(),
+  user: z
+    .string()
+    .regex(/^[\w.$-]{1,32}(:[\w.$-]{1,32})?$/, 'write USER or USER:GROUP, by name or number')
+    .optional(),
 };
 
 /** The part for the leader. */
@@ -173,7 +179,8 @@ export function parseFunctionDocument(document: unknown, where = ''): FunctionDe
       'docs/reference/function-keys.md lists the keys, their ranges and defaults',
     );
   // The wire does not distinguish an empty list from none.
-  const parsed = { ...result.data, args: result.data.args?.length === 0 ? undefined : result.data.args };
+  const { args, hostPorts } = result.data;
+  const parsed = { ...result.data, args: unlessEmpty(args), hostPorts: unlessEmpty(hostPorts) };
   const problem = problemOf(parsed) ?? startProblemOf(parsed);
   if (problem !== undefined) throw invalidField(`${where}${problem[0]}`, problem[1], problem[2]);
   const { tag, traffic } = parsed;
@@ -186,6 +193,9 @@ export function parseFunctionDocument(document: unknown, where = ''): FunctionDe
   };
   return { name, spec, traffic, tag };
 }
+
+const unlessEmpty = <Item>(list: Item[] | undefined): Item[] | undefined =>
+  list?.length === 0 ? undefined : list;
 
 /** An image has the digest of its manifest for an artifact. Only the digest says for all time what runs. */
 function withImage(document: unknown, where: string): unknown {
@@ -276,6 +286,7 @@ function startProblemOf(parsed: Parsed): Problem | undefined {
     ];
   if (runtime !== 'image' && args !== undefined)
     return ['args', 'only an image takes args', 'omit it, and add the arguments to the command'];
+  if (runtime !== 'image' && parsed.user !== undefined) return ['user', 'only an image has users', 'omit it'];
   if ([...command, ...(args ?? [])].reduce((sum, word) => sum + 3 * word.length, 0) > limits.commandLineBytes)
     return ['args', `more than ${limits.commandLineBytes} bytes`, 'put them into a file of the image'];
   if (scratchMiB <= memoryLimitMiB) return undefined;

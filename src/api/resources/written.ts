@@ -12,6 +12,7 @@ type Entries = Readonly<Record<string, unknown>>;
 /** The JSON Schema of a key. */
 interface KeySchema {
   readonly type?: string;
+  readonly items?: KeySchema;
   readonly properties?: Readonly<Record<string, KeySchema>>;
   readonly additionalProperties?: KeySchema | boolean;
 }
@@ -78,7 +79,7 @@ function canonicalValue(value: unknown, key: string, known: KeySchema, path: str
     case 'string':
       return textOf(value, path);
     case 'array':
-      return wordsOf(value, path);
+      return known.items?.type === 'integer' ? numbersOf(value, key, path) : wordsOf(value, path);
     case 'object': {
       const { properties } = known;
       if (isEmpty(value)) return {};
@@ -173,6 +174,15 @@ function textOf(value: unknown, path: string): unknown {
     throw invalidField(path, 'null is not text', 'write "" for an empty string, or "null" for the word');
   if (typeof value === 'object') throw invalidField(path, 'not text', 'write it in quotes');
   return value;
+}
+
+/** A list, one number, or numbers with commas between them. */
+function numbersOf(value: unknown, key: string, path: string): unknown {
+  if (isEmpty(value)) return [];
+  const items: unknown = typeof value === 'string' ? (value.match(/[^\s,[\]]+/g) ?? []) : value;
+  return [items]
+    .flat()
+    .map((item: unknown, i) => canonicalValue(item, key, { type: 'integer' }, `${path}.${i}`));
 }
 
 function wordsOf(value: unknown, path: string): unknown {

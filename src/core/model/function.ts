@@ -43,6 +43,8 @@ export interface RoutingSpec {
   /** The concurrency limit: requests in flight per sandbox, across all data planes. 0: no limit. */
   readonly concurrency: number;
   readonly loadBalancing: LoadBalancing;
+  /** A request body without a length is buffered up to this size, so that it gets a Content-Length. Undefined or 0: none is. */
+  readonly bufferBodyMiB?: number | undefined;
 }
 
 /** The part that workers need. */
@@ -74,13 +76,19 @@ export interface SandboxSpec {
   readonly startTimeoutMs?: number | undefined;
   /** Space for the files that a jail writes. Undefined: half of the memory limit, and at least `limits.jailWritableMiB`. */
   readonly scratchMiB?: number | undefined;
+  /** Ports of the worker's host that it reaches as localhost:PORT. Never empty. Undefined: all that the worker opens. */
+  readonly hostPorts?: readonly number[] | undefined;
+  /** `image`: USER or USER:GROUP, by name or number. Undefined: the image's. */
+  readonly user?: string | undefined;
 }
 
 /** Workers announce this. Rises with each release that adds keys to {@link SandboxSpec}: an older worker would ignore them. */
-export const SPEC_VERSION = 1;
+export const SPEC_VERSION = 2;
 
 /** The lowest {@link SPEC_VERSION} of a worker that can run it. */
-export function specVersionOf({ port, args, startTimeoutMs, scratchMiB }: SandboxSpec): number {
+export function specVersionOf(spec: SandboxSpec): number {
+  const { port, args, startTimeoutMs, scratchMiB, hostPorts, user } = spec;
+  if (hostPorts !== undefined || user !== undefined) return 2;
   return [port, args, startTimeoutMs, scratchMiB].some((value) => value !== undefined) ? 1 : 0;
 }
 

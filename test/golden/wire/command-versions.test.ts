@@ -58,6 +58,10 @@ it.each([
   [4, { port: 8080 }],
   [4, { startTimeoutMs: 30_000 }],
   [4, { scratchMiB: 600 }],
+  [1, { hostPorts: [] }],
+  [5, { hostPorts: [5432] }],
+  [5, { runtime: 'image', user: 'www-data' }],
+  [5, { bufferBodyMiB: 1 }],
 ])('a command has version %i with %o', (version, more) => {
   const document = { name: 'a', artifact: 'a'.repeat(64), runtime: 'program', command: ['a'], ...more };
   const { name, spec } = parseFunctionDocument(document);

@@ -75,7 +75,8 @@ describe('the secrets of a function', () => {
     SECRETS.filter((secret) => Buffer.from(bytes).includes(secret));
   const fence = { epoch: 1, term: 1 };
   // Whoever forgets to leave them out cannot send them all the same.
-  const functions = [routedFunction(record), record] as const;
+  const whole = { ...record, revisions: record.revisions.map((one) => ({ ...one, ...one.spec })) };
+  const functions = [routedFunction(record), whole] as const;
 
   it.each([
     [
@@ -83,7 +84,7 @@ describe('the secrets of a function', () => {
       encodeSpecBatch({ fence, prevSpecIndex: 1, specIndex: 7, put: functions as never, deleted: [] }),
     ],
     ['a snapshot', encodeSpecSnapshot({ fence, specIndex: 7, functions: functions as never })],
-    ['the answer to a lookup', encodeLookupReply({ fence, specIndex: 7, record: record as never })],
+    ['the answer to a lookup', encodeLookupReply({ fence, specIndex: 7, record: whole as never })],
   ])('are not in %s', (_, bytes) => {
     expect(Buffer.from(bytes).includes(record.name)).toBe(true);
     expect(found(bytes)).toEqual([]);

@@ -79,12 +79,10 @@ const resources = fc.record({ cpuMillis: uint32, memoryMiB: uint32 });
 
 export const loadBalancing: Arbitrary<LoadBalancing> = fc.constantFrom(...LOAD_BALANCING);
 
-export const routingSpec: Arbitrary<RoutingSpec> = fc.record({
-  timeoutMs: uint32,
-  queueTimeoutMs: uint32,
-  concurrency: uint32,
-  loadBalancing,
-});
+export const routingSpec: Arbitrary<RoutingSpec> = fc.record(
+  { timeoutMs: uint32, queueTimeoutMs: uint32, concurrency: uint32, loadBalancing, bufferBodyMiB: uint32 },
+  { requiredKeys: ['timeoutMs', 'queueTimeoutMs', 'concurrency', 'loadBalancing'] },
+);
 
 type FirstKeys = 'runtime' | 'artifact' | 'artifactBytes' | 'entry' | 'command' | 'env' | 'resources';
 
@@ -110,6 +108,8 @@ const laterKeys = fc.record(
     args: fc.array(fc.string(), { minLength: 1, maxLength: 3 }),
     startTimeoutMs: fc.nat(),
     scratchMiB: fc.nat(),
+    hostPorts: fc.array(fc.nat(65_535), { minLength: 1, maxLength: 3 }),
+    user: text,
   },
   { requiredKeys: [] },
 );

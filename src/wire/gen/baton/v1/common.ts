@@ -128,6 +128,7 @@ export interface RoutingSpec {
   readonly queueTimeoutMs: number;
   readonly concurrency: number;
   readonly loadBalancing: string;
+  readonly bufferBodyMib?: number | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -149,6 +150,8 @@ export interface SandboxSpec {
   readonly args: readonly string[];
   readonly startTimeoutMs?: number | undefined;
   readonly scratchMib?: number | undefined;
+  readonly hostPorts: readonly number[];
+  readonly user?: string | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -803,7 +806,14 @@ export const ResourceSpec: MessageFns<ResourceSpec> = {
 };
 
 function createBaseRoutingSpec(): RoutingSpec {
-  return { timeoutMs: 0, queueTimeoutMs: 0, concurrency: 0, loadBalancing: "", _unknownFields: {} };
+  return {
+    timeoutMs: 0,
+    queueTimeoutMs: 0,
+    concurrency: 0,
+    loadBalancing: "",
+    bufferBodyMib: undefined,
+    _unknownFields: {},
+  };
 }
 
 export const RoutingSpec: MessageFns<RoutingSpec> = {
@@ -819,6 +829,9 @@ export const RoutingSpec: MessageFns<RoutingSpec> = {
     }
     if (message.loadBalancing !== "") {
       writer.uint32(34).string(message.loadBalancing);
+    }
+    if (message.bufferBodyMib !== undefined) {
+      writer.uint32(40).uint32(message.bufferBodyMib);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -876,6 +889,14 @@ export const RoutingSpec: MessageFns<RoutingSpec> = {
             message.loadBalancing = reader.string();
             continue;
           }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.bufferBodyMib = reader.uint32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -914,6 +935,8 @@ function createBaseSandboxSpec(): SandboxSpec {
     args: [],
     startTimeoutMs: undefined,
     scratchMib: undefined,
+    hostPorts: [],
+    user: undefined,
     _unknownFields: {},
   };
 }
@@ -964,6 +987,16 @@ export const SandboxSpec: MessageFns<SandboxSpec> = {
     }
     if (message.scratchMib !== undefined) {
       writer.uint32(184).uint32(message.scratchMib);
+    }
+    if (message.hostPorts.length !== 0) {
+      writer.uint32(194).fork();
+      for (const v of message.hostPorts) {
+        writer.uint32(v);
+      }
+      writer.join();
+    }
+    if (message.user !== undefined) {
+      writer.uint32(202).string(message.user);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -1107,6 +1140,32 @@ export const SandboxSpec: MessageFns<SandboxSpec> = {
             }
 
             message.scratchMib = reader.uint32();
+            continue;
+          }
+          case 24: {
+            if (tag === 192) {
+              message.hostPorts.push(reader.uint32());
+
+              continue;
+            }
+
+            if (tag === 194) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.hostPorts.push(reader.uint32());
+              }
+
+              continue;
+            }
+
+            break;
+          }
+          case 25: {
+            if (tag !== 202) {
+              break;
+            }
+
+            message.user = reader.string();
             continue;
           }
         }

@@ -173,7 +173,17 @@ export interface FunctionDocument {
   /** For images: arguments for the ENTRYPOINT, instead of the CMD. */
   readonly args: readonly string[];
   readonly startTimeoutMs?: number | undefined;
-  readonly scratchMib?: number | undefined;
+  readonly scratchMib?:
+    | number
+    | undefined;
+  /** Ports on the worker's loopback interface that the function needs. */
+  readonly hostPorts: readonly number[];
+  /** For images: USER or USER:GROUP, by name or number, instead of the image's. */
+  readonly user?:
+    | string
+    | undefined;
+  /** Request bodies without a length are buffered up to this size, and get a Content-Length. 0: none are. */
+  readonly bufferBodyMib?: number | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -1694,6 +1704,9 @@ function createBaseFunctionDocument(): FunctionDocument {
     args: [],
     startTimeoutMs: undefined,
     scratchMib: undefined,
+    hostPorts: [],
+    user: undefined,
+    bufferBodyMib: undefined,
     _unknownFields: {},
   };
 }
@@ -1813,6 +1826,19 @@ export const FunctionDocument: MessageFns<FunctionDocument> = {
     }
     if (message.scratchMib !== undefined) {
       writer.uint32(344).uint32(message.scratchMib);
+    }
+    if (message.hostPorts.length !== 0) {
+      writer.uint32(354).fork();
+      for (const v of message.hostPorts) {
+        writer.uint32(v);
+      }
+      writer.join();
+    }
+    if (message.user !== undefined) {
+      writer.uint32(362).string(message.user);
+    }
+    if (message.bufferBodyMib !== undefined) {
+      writer.uint32(368).uint32(message.bufferBodyMib);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -2146,6 +2172,40 @@ export const FunctionDocument: MessageFns<FunctionDocument> = {
             }
 
             message.scratchMib = reader.uint32();
+            continue;
+          }
+          case 44: {
+            if (tag === 352) {
+              message.hostPorts.push(reader.uint32());
+
+              continue;
+            }
+
+            if (tag === 354) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.hostPorts.push(reader.uint32());
+              }
+
+              continue;
+            }
+
+            break;
+          }
+          case 45: {
+            if (tag !== 362) {
+              break;
+            }
+
+            message.user = reader.string();
+            continue;
+          }
+          case 46: {
+            if (tag !== 368) {
+              break;
+            }
+
+            message.bufferBodyMib = reader.uint32();
             continue;
           }
         }
