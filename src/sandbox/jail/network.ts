@@ -218,6 +218,7 @@ export class SandboxNetworks {
     this.#work ??= this.#renew().finally(() => {
       this.#work = undefined;
       if (this.#waiting.length > 0 && !this.#isClosed) this.#begin();
+      else if (this.#ended.size > 0 && !this.#isClosed) this.#beginLater();
     });
   }
 
