@@ -11,6 +11,18 @@ interface Cause {
 
 const CAUSES: readonly Cause[] = [
   {
+    says: /toomanyrequests|too many requests|(?:HTTP|code:?|status:?|registry) 429\b/i,
+    code: 'disconnected',
+    message: 'the registry’s rate limit is reached',
+    hint: 'try again later, log in with skopeo login {registry}, or set a mirror in /etc/containers/registries.conf',
+  },
+  {
+    says: /Source image rejected/,
+    code: 'forbidden',
+    message: 'the signature policy rejects the image',
+    hint: 'sign the image, or change /etc/containers/policy.json',
+  },
+  {
     says: /no image found in (manifest list|image index)/,
     code: 'unsupported',
     message: 'no image for this CPU architecture',
@@ -23,7 +35,7 @@ const CAUSES: readonly Cause[] = [
     hint: 'fix auth.json, or recreate it: skopeo login {registry}',
   },
   {
-    says: /unauthorized|authentication required|denied|invalid username/,
+    says: /unauthorized|authentication required|denied|unable to retrieve auth token/,
     code: 'unauthorized',
     message: 'the registry denied access',
     hint: 'log in with skopeo login {registry}, or correct the image name',
@@ -74,7 +86,7 @@ const EXPLAINED: ReadonlySet<ErrorCode> = new Set(['not-found', 'unauthorized', 
  */
 export function skopeoError(output: string, image: string, repository: string): BatonError {
   const said = /msg="((?:[^"\\]|\\.)*)"/.exec(output)?.[1] ?? output.trim().split('\n').at(-1) ?? '';
-  const { code, message, hint } = CAUSES.find(({ says }) => says.test(said)) ?? UNKNOWN;
+  const { code, message, hint } = CAUSES.find(({ says }) => says.test(withoutNames(said))) ?? UNKNOWN;
   const registry = repository.split('/')[0] ?? '';
   // Skopeo begins with the name, and says the same several times.
   const cause = new Error(
@@ -90,6 +102,11 @@ export function skopeoError(output: string, image: string, repository: string): 
   });
 }
 
+/** skopeo repeats names, tags, hosts and paths, and an image may be called `certificate-api` or `access-denied`. */
+function withoutNames(said: string): string {
+  return said.replaceAll(/\bmanifest \S+ in |\blookup \S+|\\"[^\s"]+"|\S+[/.:@]\S+/g, ' ');
+}
+
 /** @param program skopeo or umoci, which is not there */
 export function toolMissing(program: string): BatonError {
   return new BatonError('unavailable', `images need ${program}, which is not installed here`, {
@@ -97,5 +114,14 @@ export function toolMissing(program: string): BatonError {
   });
 }
 
-/** Begins a copy for umoci, whose older versions unpack no layers of zstd. */
-export const COPY_AS_GZIP: readonly string[] = ['copy', '--quiet', '--dest-compress-format', 'gzip'];
+/**
+ * Begins a copy for umoci, whose older versions unpack no layers of zstd. An OCI layout cannot hold signatures; skopeo still checks them as
+ * policy.json demands.
+ */
+export const COPY_AS_GZIP: readonly string[] = [
+  'copy',
+  '--quiet',
+  '--remove-signatures',
+  '--dest-compress-format',
+  'gzip',
+];
