@@ -11,6 +11,7 @@ export interface SettingFlags {
   readonly startTimeout?: number;
   readonly scratch?: string;
   readonly arg?: readonly string[];
+  readonly user?: string;
   readonly env?: readonly string[];
   readonly envFile?: readonly string[];
   readonly set?: readonly string[];

@@ -42,6 +42,7 @@ export function changesOf(flags: SettingFlags): readonly Change[] {
     timeoutMs: flags.timeout,
     startTimeoutMs: flags.startTimeout,
     args: flags.arg,
+    user: flags.user,
     traffic: flags.traffic,
     tag: flags.tag,
   };

@@ -65,6 +65,8 @@ export const limits = {
   sandboxesPerWorker: 4_096,
   jailProcesses: 1_024,
   jailOpenFiles: 65_536,
+  /** A larger file of the host's /etc is not copied for jails. */
+  jailEtcFileBytes: 16_777_216,
   /** Space for writes to /tmp and to the function's directory. */
   jailWritableMiB: 512,
   /** Longest pause after failed starts. */

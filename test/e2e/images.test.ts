@@ -7,7 +7,7 @@ import { missingForImages, startRegistry, type Registry } from '../integration/i
 import { tryJails } from '../../src/sandbox/jail/trial.ts';
 import { imageArchitecture } from '../../src/sandbox/images/image-name.ts';
 import { writeImage } from '../fixtures/container-image.ts';
-import { baton, TestCluster, type Ran } from './harness.ts';
+import { baton, http, TestCluster, type Ran } from './harness.ts';
 
 /** Empty: images run here. */
 async function whyNot(): Promise<string> {
@@ -134,6 +134,36 @@ describe.skipIf(missing !== '')(`an image${missing && `: ${missing}`}`, () => {
     expect((await cluster.baton('invoke', 'sized')).stdout).toBe('225');
   });
 
+  it('lets root change the files of other users and /etc/hosts, and become another user; or runs as `user`', async () => {
+    const script = `if ($< == 0) {
+        open(my $file, '>>', $_) or die "$_: $!" for '/srv/says', '/etc/hosts';
+        $< = $> = 1000;
+        exec $^X, '/srv/server.pl';
+      }
+      do "/srv/server.pl"`;
+    await registry.push('steps:1', { owner: 70_000, config: { Cmd: ['-e', script] } });
+    const idWith = async (...flags: readonly string[]): Promise<string> => {
+      await cluster.baton('deploy', '--image', `${registry.address}/steps:1`, ...flags);
+      return (await http(`${cluster.view.dataPlanes[0]?.url}/function/steps/id`)).body;
+    };
+    expect(await idWith()).toMatch(/^1000 0/);
+    expect(await idWith('--user', '70000:extra')).toMatch(/^70000 1002/);
+  });
+
+  it('names the ENTRYPOINT that a failing command has replaced', async () => {
+    await registry.push('replaced:1');
+    const { stderr } = await baton(
+      '--dir',
+      cluster.dir,
+      'deploy',
+      '--image',
+      `${registry.address}/replaced:1`,
+      '--',
+      'serve',
+    );
+    expect(stderr).toContain('the command replaces the image’s ENTRYPOINT ["/usr/bin/perl"]');
+  });
+
   it('can stand in a file', async () => {
     const digest = await registry.push('shop:2');
     const file = join(directory, 'shop.yaml');
@@ -159,9 +189,9 @@ describe.skipIf(missing !== '')(`an image${missing && `: ${missing}`}`, () => {
   });
 
   it('that a worker cannot start is refused with the worker’s advice', async () => {
-    await registry.push('high:1', { config: { User: '70000' } });
-    expect(await refusal(`${registry.address}/high:1`)).toContain(
-      'jails support no user ID above 65535; set USER in its Dockerfile to a number below 65536',
+    await registry.push('unknown:1', { config: { User: 'app' } });
+    expect(await refusal(`${registry.address}/unknown:1`)).toContain(
+      'the image runs as app, and has no such user; set USER in its Dockerfile to a number',
     );
   });
 

@@ -35,6 +35,7 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   ...named('memory: 128Mi and cpu: 500m', 'limits', 'requests'),
   ...named('envFile', 'envfiles', 'dotenv'),
   ...named('args', 'arguments'),
+  ...named('user', 'runas', 'runasuser', 'uid', 'username'),
   ...named('port', 'ports', 'containerport', 'targetport', 'internalport', 'expose'),
   ...named('startTimeout: 1m', 'startuptimeout', 'startupprobe', 'boottimeout', 'inittimeout'),
   ...named('scratch: 1Gi', 'ephemeralstorage', 'tmp', 'tmpfs', 'tmpsize', 'disk'),

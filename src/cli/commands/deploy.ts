@@ -55,6 +55,10 @@ export function addDeployCommand(program: Command, terminal: Terminal): void {
       wholeNumber('--port'),
     )
     .option(
+      '--user <user[:group]>',
+      'user that runs an image’s program, by name or number (default: the image’s)',
+    )
+    .option(
       '--traffic <percent>',
       'percentage of requests for this revision (default: 100)',
       percentage('--traffic'),

@@ -79,6 +79,7 @@ function documentOf(
   const inForce = current?.spec && documentFromWire(current.spec);
   // Earlier arguments belong to an image's earlier command.
   if (command.length > 0 || packaged.keys.runtime !== 'image') delete inForce?.['args'];
+  if (packaged.keys.runtime !== 'image') delete inForce?.['user'];
   const document: Record<string, unknown> = { ...changedSettings(inForce, changes), name, ...packaged.keys };
   if (current !== undefined && isRouted(document)) demandRevisions(current);
   parseFunctionDocument(document);

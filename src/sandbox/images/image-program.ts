@@ -2,6 +2,7 @@
 import { chmodSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { z } from 'zod';
+import type { SandboxSpec } from '../../core/model/function.ts';
 import { BatonError } from '../../lib/errors.ts';
 import { imageArchitecture } from './image-name.ts';
 import { JAIL_USERS } from '../jail/jail-users.ts';
@@ -76,7 +77,7 @@ function entrypointOf(written: z.infer<typeof words>): readonly string[] {
 
 function programOf(rootfs: string, { config }: z.infer<typeof imageConfig>): ImageProgram {
   const { User, ExposedPorts, Env, Entrypoint, Cmd, WorkingDir, StopSignal } = config ?? {};
-  const user = imageUser(rootfs, User ?? '');
+  const user = imageUser(rootfs, User ?? '', 'image');
   const env = Env ?? [];
   const lacks = (name: string): boolean => !env.some((variable) => variable.startsWith(`${name}=`));
   return {
@@ -91,27 +92,42 @@ function programOf(rootfs: string, { config }: z.infer<typeof imageConfig>): Ima
 
 /**
  * @param directory what the image store returned; the image's root is `rootfs` in it
- * @param command the function's own argv; empty: the image's Entrypoint and Cmd
- * @param args follow the command or the Entrypoint, instead of the Cmd
- * @throws BatonError `trial-failed` if neither has one
+ * @param spec an empty `command` stands for the image's Entrypoint and Cmd; `args` follow the command or the Entrypoint, instead of the Cmd
+ * @throws BatonError `trial-failed` if neither has a command; as {@link imageUser}
  */
 export function imageProgram(
   directory: string,
-  command: readonly string[],
-  args: readonly string[] = [],
+  { command, args = [], user }: Pick<SandboxSpec, 'command' | 'args' | 'user'>,
 ): ImageProgram {
   const program = JSON.parse(readFileSync(join(directory, PROGRAM), 'utf8')) as ImageProgram;
   const given = [...command, ...args];
-  // A command that begins with an option names no program.
-  const hasProgram = command[0]?.startsWith('-') === false;
   const argv =
-    given.length === 0 ? program.argv : [...(hasProgram ? [] : readEntrypoint(directory)), ...given];
+    given.length === 0
+      ? program.argv
+      : [...(namesProgram(command) ? [] : readEntrypoint(directory)), ...given];
   if (argv.length === 0)
     throw new BatonError(
       'trial-failed',
       'the image has neither an Entrypoint nor a Cmd: set a command for the function',
     );
-  return { ...program, argv };
+  if (user === undefined) return { ...program, argv };
+  const chosen = imageUser(join(directory, ROOTFS), user, 'function');
+  const env = program.env.map((one) => (one === `HOME=${program.user.home}` ? `HOME=${chosen.home}` : one));
+  return { ...program, argv, env, user: chosen };
+}
+
+/** A command that begins with an option does not. */
+function namesProgram(command: readonly string[]): boolean {
+  return command[0]?.startsWith('-') === false;
+}
+
+/** For the error of a failed start: `docker run IMAGE WORDS` keeps the Entrypoint, and people expect the same. Empty: it was kept. */
+export function replacedEntrypoint(directory: string, command: readonly string[]): string {
+  if (!namesProgram(command) || !existsSync(join(directory, ENTRYPOINT))) return '';
+  const entrypoint = readEntrypoint(directory);
+  if (entrypoint.every((word, i) => word === command[i])) return '';
+  const shown = JSON.stringify(entrypoint).slice(0, 200);
+  return `; the command replaces the image’s ENTRYPOINT ${shown}: to keep that, pass the words as args (--arg)`;
 }
 
 function readEntrypoint(directory: string): readonly string[] {
@@ -119,9 +135,6 @@ function readEntrypoint(directory: string): readonly string[] {
   if (existsSync(file)) return JSON.parse(readFileSync(file, 'utf8')) as string[];
   throw new BatonError(
     'unsupported',
-    'an earlier version of baton unpacked this image, and did not record its ENTRYPOINT',
-    {
-      hint: 'set the function’s command to the ENTRYPOINT',
-    },
+    'an earlier version of baton unpacked this image, and did not record its ENTRYPOINT; set the function’s command to the ENTRYPOINT',
   );
 }

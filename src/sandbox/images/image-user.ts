@@ -14,8 +14,11 @@ export interface ImageUser {
   readonly home: string;
 }
 
-/** @throws BatonError `not-found` for a name that the image does not know */
-export function imageUser(rootfs: string, written: string): ImageUser {
+/**
+ * @param source who names the user: the image's configuration, or the function's key `user`
+ * @throws BatonError for a name that the image does not know
+ */
+export function imageUser(rootfs: string, written: string, source: 'image' | 'function'): ImageUser {
   const [user = '', group = ''] = written.split(':');
   const users = linesOf(rootfs, '/etc/passwd');
   const wanted = user === '' ? '0' : user;
@@ -26,10 +29,14 @@ export function imageUser(rootfs: string, written: string): ImageUser {
   // With a group of its own choice it is in no other.
   const others =
     group === '' && name !== '' ? groups.filter(([, , , members]) => hasMember(members, name)) : [];
+  const idOf = (text: string, kind: 'user' | 'group'): number => {
+    if (/^\d+$/.test(text) && Number(text) < JAIL_USERS.count) return Number(text);
+    throw unusable(text, kind, written, source);
+  };
   return {
-    uid: idOf(uid, 'user', written),
-    gid: idOf(gid, 'group', written),
-    groups: others.map(([, , other = '']) => idOf(other, 'group', written)),
+    uid: idOf(uid, 'user'),
+    gid: idOf(gid, 'group'),
+    groups: others.map(([, , other = '']) => idOf(other, 'group')),
     home,
   };
 }
@@ -42,11 +49,20 @@ function linesOf(rootfs: string, path: string): readonly (readonly string[])[] {
 const hasMember = (members: string | undefined, name: string): boolean =>
   (members ?? '').split(',').includes(name);
 
-function idOf(text: string, what: string, written: string): number {
-  const isNumber = /^\d+$/.test(text);
-  if (isNumber && Number(text) < JAIL_USERS.count) return Number(text);
-  const why = isNumber ? `jails support no ${what} ID above ${JAIL_USERS.count - 1}` : `has no such ${what}`;
-  throw new BatonError('not-found', `the image runs as ${written}, and ${why}`, {
-    hint: 'set USER in its Dockerfile to a number below 65536, or to a name in its /etc/passwd',
-  });
+function unusable(text: string, kind: string, written: string, source: 'image' | 'function'): BatonError {
+  const tooHigh = /^\d+$/.test(text) && `jails support no ${kind} ID above ${JAIL_USERS.count - 1}`;
+  const choice = `a number, or to a name in the image’s /etc/${kind === 'user' ? 'passwd' : 'group'}`;
+  // The reason of a failed start has no separate hint.
+  if (source === 'function')
+    return new BatonError(
+      'trial-failed',
+      `user: ${tooHigh || `the image has no ${kind} ${text}`}; set it to ${choice}`,
+    );
+  return new BatonError(
+    'not-found',
+    `the image runs as ${written}, and ${tooHigh || `has no such ${kind}`}`,
+    {
+      hint: `set USER in its Dockerfile to ${choice}`,
+    },
+  );
 }

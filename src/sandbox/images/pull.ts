@@ -98,7 +98,7 @@ async function unpackLayout(
 /** The highest number of a user that Linux has. */
 const LAST_USER = 4_294_967_294;
 
-/** Users of the image become those of jails. Files of higher users, as archives of npm packages bring them, are nobody's in a jail. */
+/** Users of the image become those of jails. Files of users above their range are nobody's in a jail. */
 export async function unpackImage(options: ToolOptions): Promise<void> {
   const { first } = JAIL_USERS;
   const map = `0:${first}:${LAST_USER - first}`;
@@ -109,6 +109,7 @@ export async function unpackImage(options: ToolOptions): Promise<void> {
     throw new BatonError('damaged', 'the image cannot be unpacked', {
       cause: new Error(stderr.trim().split('\n').at(-1)?.slice(0, 1_000)),
     });
+  await ownImpliedDirectories(options);
   try {
     recordProgram(cwd, join(cwd, LAYOUT));
   } catch (cause) {
@@ -116,6 +117,16 @@ export async function unpackImage(options: ToolOptions): Promise<void> {
     throw new BatonError('damaged', 'the image has no valid configuration', { cause });
   }
   await rm(join(cwd, LAYOUT), { recursive: true });
+}
+
+/** A layer need not list the parents of its files. umoci creates those as the host's root, so that root in a jail could not write there. */
+async function ownImpliedDirectories(options: ToolOptions): Promise<void> {
+  const { first } = JAIL_USERS;
+  const each = (...command: readonly string[]): readonly string[] => ['-exec', ...command, '{}', '+'];
+  const changes = [...each('chmod', '755'), ...each('chown', `${first}:${first}`)];
+  const { ok, stderr } = await runTool('find', [ROOTFS, '-type', 'd', '-user', '0', ...changes], options);
+  if (!ok)
+    throw new BatonError('io', 'the image cannot be stored', { cause: new Error(stderr.split('\n')[0]) });
 }
 
 /** What has arrived of it. */

@@ -1,6 +1,8 @@
 /** The configuration of one jail, for an OCI runtime (https://github.com/opencontainers/runtime-spec/blob/main/config.md). */
 import { readFileSync } from 'node:fs';
+import { dirname } from 'node:path';
 import { limits } from '../../lib/limits.ts';
+import { CGROUPS } from './cgroup-home.ts';
 import { seccomp } from './seccomp.ts';
 import { JAIL_USERS } from './jail-users.ts';
 
@@ -15,18 +17,36 @@ export interface JailedProcess {
 }
 
 export interface Surroundings {
-  /** The root file system. It is not written to unless it is the sandbox's own. */
   readonly root: string;
+  /** The root is the sandbox's own, an image: it is writable, and its set-user-ID files and file capabilities apply. */
   readonly isRootWritable: boolean;
   /** Directories of the host by their place inside. What is mounted on them later appears inside, too. */
   readonly shared: Readonly<Record<string, string>>;
+  /** A sysfs of its network. The runtime cannot mount one, because the jail's user namespace does not own the network. */
+  readonly sys?: string;
   readonly network: string;
   readonly cgroup: string;
   /** Debian's runsc cannot join a network from a user namespace. Its own kernel keeps the users, under the numbers that the host has. */
   readonly isGvisor: boolean;
 }
 
-const NOBODY_GAINS = { bounding: [], effective: [], inheritable: [], permitted: [], ambient: [] };
+/**
+ * Docker's defaults (moby, oci/defaults.go). They apply only to what the jail's user namespace owns (user_namespaces(7)). The network
+ * namespace and the host's files belong to the host, so root in a jail can open no raw socket, create no device and read no private file.
+ * NET_RAW and MKNOD are listed because the kernel refuses to execute a file that has a capability outside the bounding set.
+ */
+const CAPABILITIES = `AUDIT_WRITE CHOWN DAC_OVERRIDE FOWNER FSETID KILL MKNOD NET_BIND_SERVICE NET_RAW
+  SETFCAP SETGID SETPCAP SETUID SYS_CHROOT`
+  .split(/\s+/)
+  .map((name) => `CAP_${name}`);
+
+const MASKED = [
+  ...['acpi', 'asound', 'kcore', 'keys', 'latency_stats', 'sched_debug', 'scsi', 'timer_list'].map(
+    (name) => `/proc/${name}`,
+  ),
+  '/sys/firmware',
+  '/sys/devices/virtual/powercap',
+];
 
 /** The hard limit, by proc_pid_limits(5). */
 function openFilesOfThisProcess(): number {
@@ -39,6 +59,9 @@ export function bundleOf(process: JailedProcess, around: Surroundings): Readonly
   const { uid, gid, groups } = process.user ?? { uid: 0, gid: 0, groups: [] };
   const ids = [{ containerID: 0, hostID: JAIL_USERS.first, size: JAIL_USERS.count }];
   const first = around.isGvisor ? JAIL_USERS.first : 0;
+  // Without a user namespace, capabilities would apply to the host's files.
+  const bounding = around.isGvisor ? [] : CAPABILITIES;
+  const held = uid === 0 ? bounding : [];
   return {
     ociVersion: '1.0.2',
     process: {
@@ -46,29 +69,14 @@ export function bundleOf(process: JailedProcess, around: Surroundings): Readonly
       args: process.args,
       env: Object.entries(process.env).map(([name, value]) => `${name}=${value}`),
       cwd: process.cwd,
-      capabilities: NOBODY_GAINS,
+      capabilities: { bounding, effective: held, permitted: held, inheritable: [], ambient: [] },
       oomScoreAdj: KILLED_FIRST,
-      noNewPrivileges: true,
+      noNewPrivileges: around.isGvisor || !around.isRootWritable,
       rlimits: [{ type: 'RLIMIT_NOFILE', hard: openFiles, soft: openFiles }],
     },
     root: { path: around.root, readonly: !around.isRootWritable },
     hostname: 'sandbox',
-    mounts: [
-      { destination: '/proc', type: 'proc', source: 'proc', options: ['nosuid', 'noexec', 'nodev'] },
-      temporary('/dev', 'mode=755', 'size=64k', 'noexec'),
-      {
-        destination: '/dev/pts',
-        type: 'devpts',
-        source: 'devpts',
-        options: ['nosuid', 'noexec', 'newinstance', 'ptmxmode=0666', 'mode=0620'],
-      },
-      ...Object.entries(around.shared).map(([destination, source]) => ({
-        destination,
-        type: 'bind',
-        source,
-        options: ['rbind', 'rslave', 'nosuid', 'nodev'],
-      })),
-    ],
+    mounts: mountsOf(around),
     linux: {
       namespaces: [
         { type: 'pid' },
@@ -82,10 +90,29 @@ export function bundleOf(process: JailedProcess, around: Surroundings): Readonly
       cgroupsPath: around.cgroup,
       rootfsPropagation: 'rslave',
       seccomp,
-      maskedPaths: ['/proc/kcore', '/proc/keys', '/proc/timer_list', '/proc/sched_debug', '/proc/acpi'],
+      maskedPaths: MASKED,
       readonlyPaths: ['/proc/bus', '/proc/fs', '/proc/irq', '/proc/sys', '/proc/sysrq-trigger'],
     },
   };
+}
+
+function mountsOf({ shared, sys, isGvisor }: Surroundings): readonly object[] {
+  const terminals = ['nosuid', 'noexec', 'newinstance', 'ptmxmode=0666', 'mode=0620'];
+  // Version 1 has a directory for each controller, which a sysfs has no place for.
+  const hasControllers = Object.keys(shared).some((place) => dirname(place) === CGROUPS);
+  return [
+    { destination: '/proc', type: 'proc', source: 'proc', options: ['nosuid', 'noexec', 'nodev'] },
+    temporary('/dev', 'mode=755', 'size=64k', 'noexec'),
+    { destination: '/dev/pts', type: 'devpts', source: 'devpts', options: terminals },
+    // gVisor has a /sys of its own.
+    ...(sys === undefined || isGvisor ? [] : [bound('/sys', sys, 'ro', 'noexec')]),
+    ...(hasControllers ? [temporary(CGROUPS, 'mode=755', 'size=4k', 'noexec')] : []),
+    ...Object.entries(shared).map(([destination, source]) => bound(destination, source)),
+  ];
+}
+
+function bound(destination: string, source: string, ...options: readonly string[]): object {
+  return { destination, type: 'bind', source, options: ['rbind', 'rslave', 'nosuid', 'nodev', ...options] };
 }
 
 function temporary(destination: string, ...options: readonly string[]): Readonly<Record<string, unknown>> {

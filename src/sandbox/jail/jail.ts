@@ -1,7 +1,7 @@
 /** The jail of one sandbox, from its empty file system to its removal. */
 import { spawn, type ChildProcess, type StdioOptions } from 'node:child_process';
 import { once } from 'node:events';
-import { closeSync, constants, openSync, writeFileSync } from 'node:fs';
+import { chmodSync, chownSync, closeSync, constants, openSync, readFileSync, writeFileSync } from 'node:fs';
 import { Socket } from 'node:net';
 import { constants as system } from 'node:os';
 import { dirname, join } from 'node:path';
@@ -52,6 +52,8 @@ export interface JailSite {
   readonly cgroups: JailCgroups;
   /** Gives files to the users inside. In a jail the host's users are nobody, and nobody could write there. */
   own(directory: string): Promise<void>;
+  /** Adds the files of packages that the host has installed since the last start. */
+  updateEtc(): void;
 }
 
 /** Where a function's files are, inside. gVisor keeps a shared directory open, so it sees only what is later mounted below one. */
@@ -97,8 +99,9 @@ export class Jail implements Place {
     const folder = quoted(this.#folder);
     await keeper.runBeside(
       `umask 022 && mount -t tmpfs -o X-mount.mkdir,mode=711,size=${limits.jailWritableMiB}m baton ${folder} && cd ${folder} && ` +
-        `mkdir -m 1777 tmp shm && mkdir -p app/${FILES} upper work run && mkfifo -m 666 out err && : >in && ` +
+        `mkdir -m 1777 tmp shm && mkdir -p app/${FILES} upper work run sys && mkfifo -m 666 out err && : >in && ` +
         'mount -t tmpfs -o mode=755,size=1m,nosymfollow baton run && ' +
+        `nsenter --net=${quoted(this.#network.path)} mount -cin -t sysfs -o ro,nosuid,nodev,noexec sysfs ${folder}/sys && ` +
         `chown ${JAIL_USERS.first}:${JAIL_USERS.first} upper run tmp shm`,
     );
     await once(this.#spawnShell(), 'spawn');
@@ -129,11 +132,15 @@ export class Jail implements Place {
   async bring({ artifactDir, spec }: StartRequest): Promise<void> {
     const { keeper, networks } = this.#site;
     const files = spec.runtime === 'image' ? join(artifactDir, ROOTFS) : artifactDir;
-    if (spec.runtime !== 'image') await this.#site.own(files);
+    if (spec.runtime !== 'image') {
+      this.#site.updateEtc();
+      await this.#site.own(files);
+    }
     // A relative path, since colons and commas mean something among these options.
     const layers = `lowerdir=.,upperdir=${this.#folder}/upper,workdir=${this.#folder}/work`;
-    // An image may have a device file for any device of the host.
-    const options = `nodev,${layers}`;
+    // An image may have a device file for any device of the host. Without metacopy, `chown -R` would copy every file into memory. A forged
+    // redirect (https://docs.kernel.org/filesystems/overlayfs.html) can lead only to the function's own files.
+    const options = `nodev,metacopy=on,${layers}`;
     await Promise.all([
       keeper.run(
         `cd ${quoted(files)} && mount -cin -t overlay -o ${quoted(options)} baton ${quoted(this.#files)} && cd /`,
@@ -197,6 +204,7 @@ export class Jail implements Place {
     const { root, cgroups, runtime } = this.#site;
     const common = {
       network: this.#network.path,
+      sys: join(this.#folder, 'sys'),
       cgroup: cgroups.pathOf(this.#id),
       isGvisor: runtime.isGvisor,
     };
@@ -214,11 +222,20 @@ export class Jail implements Place {
       const node = isHidden && { [process.execPath]: join(root, process.execPath) };
       return { ...common, root, isRootWritable: false, shared: { ...shared, ...node } };
     }
-    const names = ['hosts', 'hostname', 'resolv.conf'].map((name) => [`/etc/${name}`, `${root}/etc/${name}`]);
+    const names = ['hosts', 'hostname', 'resolv.conf'].map((name) => [`/etc/${name}`, this.#copyOfEtc(name)]);
     // gVisor gives the limit as the size of its memory.
     const limits = !runtime.isGvisor && cgroups.share(this.#id);
     const shared = { ...memory, ...limits, ...Object.fromEntries(names) };
     return { ...common, root: this.#files, isRootWritable: true, shared };
+  }
+
+  /** Entry scripts append to /etc/hosts, so each jail has its own. @returns the path among the keeper's mounts */
+  #copyOfEtc(name: string): string {
+    const { keeper, root } = this.#site;
+    writeFileSync(this.#own(name), readFileSync(keeper.fromOutside(join(root, 'etc', name))));
+    chmodSync(this.#own(name), 0o644);
+    chownSync(this.#own(name), JAIL_USERS.first, JAIL_USERS.first);
+    return join(this.#folder, name);
   }
 
   /** The jail's first process, or gVisor's kernel, as the host sees it; the others end with it. */

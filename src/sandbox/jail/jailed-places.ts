@@ -1,5 +1,5 @@
 /**
- * A jail for each sandbox, made by an OCI runtime: namespaces and a control group of its own, no privileges, and a file system that holds
+ * A jail for each sandbox, made by an OCI runtime: namespaces and a control group of its own, no privileges on the host, and a file system that holds
  * the host's programs and the function's files. What a sandbox writes is kept in memory that counts as its own.
  *
  *   JA1  what is mounted for jails is mounted by the keeper, so it goes when the worker does;
@@ -17,6 +17,7 @@ import { directoryInside, Jail, type JailSite } from './jail.ts';
 import { Keeper, quoted } from './keeper.ts';
 import { REST_MS, SandboxNetworks } from './network.ts';
 import { OciRuntime } from './oci-runtime.ts';
+import { PublicEtc } from './public-etc.ts';
 import { makeRoot } from './root.ts';
 import { JAIL_USERS } from './jail-users.ts';
 
@@ -48,6 +49,7 @@ export class JailedPlaces implements Places, JailSite {
   /** Artifacts whose files are being given to the users inside. */
   readonly #owning = new Map<string, Promise<unknown>>();
   #prepared: Promise<void> | undefined;
+  #etc: PublicEtc | undefined;
   /** Furnished ahead, for the next start. Undefined inside: that failed. */
   #spare: Promise<Jail | undefined> | undefined;
   #rest: NodeJS.Timeout | undefined;
@@ -107,6 +109,8 @@ export class JailedPlaces implements Places, JailSite {
     const { resolvConf, callerHosts } = this.networks;
     const addShim = `cp ${quoted(SHIM)} ${quoted(join(this.root, PROGRAMS))}`;
     await this.keeper.run(`${makeRoot(this.root, { path, resolvConf, callerHosts })} && ${addShim}`);
+    this.#etc = new PublicEtc(this.keeper.fromOutside(join(this.root, 'etc')));
+    this.#etc.update();
     // Sandboxes have lost their networks, and no other can start: the process ends, for its supervisor to start it again.
     this.keeper.onLost((error) => {
       throw error;
@@ -144,6 +148,10 @@ export class JailedPlaces implements Places, JailSite {
 
   directoryOf(): string {
     return directoryInside(this.runtime);
+  }
+
+  updateEtc(): void {
+    this.#etc?.update();
   }
 
   async own(artifactDir: string): Promise<void> {

@@ -71,6 +71,7 @@ nsenter --net=${NAMESPACES}/${port} sh -c '
 cd ${SETTINGS}
 echo 1 >ipv4/conf/eth0/route_localnet
 echo 0 >ipv4/ip_unprivileged_port_start
+echo 0 2147483647 >ipv4/ping_group_range
 [ ! -d ipv6 ] || echo 1 >ipv6/conf/eth0/disable_ipv6
 exec ip -batch -' <<'END'
 link set lo up

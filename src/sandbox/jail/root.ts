@@ -4,14 +4,20 @@
 import { existsSync, lstatSync, readdirSync, readlinkSync, statSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { delimiter, dirname, isAbsolute, join, resolve } from 'node:path';
+import { textOf } from '../process/proc.ts';
 import { quoted } from './keeper.ts';
 import { JAIL_USERS } from './jail-users.ts';
+import { MOUNTED } from './public-etc.ts';
 
 /** Where distributions keep programs and their libraries. */
 const SYSTEM = ['/usr', '/bin', '/sbin', '/lib', '/lib32', '/lib64', '/libx32', '/nix/store', '/gnu/store'];
-/** What programs read in /etc, none of which is secret. */
-const CONFIGURATION =
-  /^(?:alternatives|ca-certificates|crypto-policies|fonts|ld\.so\..*|localtime|magic|mime\.types|nsswitch\.conf|pki|protocols|services|ssl|terminfo|timezone|(?:java|python).*)$/;
+/** Packages generate these, and links in /usr lead to them. */
+const GENERATED = [
+  '/var/cache/fontconfig',
+  ...['aspell', 'gems', 'ghostscript', 'libreoffice', 'texmf'].map((name) => `/var/lib/${name}`),
+];
+/** The ids of the accounts that packages create, such as www-data (login.defs(5)). */
+const LAST_SYSTEM_ID = 999;
 /** Version managers keep what the programs on a PATH need beside the directory on it. */
 const BESIDE_PROGRAMS = ['lib', 'lib64', 'libexec', 'share', 'versions', 'version', 'plugins'];
 const PROGRAMS = /^(?:bin|sbin|shims)$/;
@@ -31,15 +37,15 @@ export function makeRoot(root: string, { path, resolvConf, callerHosts }: RootOp
     .filter(isAbsolute)
     .map((folder) => resolve(folder))
     .filter((folder) => !isOfSystem(folder));
-  const places = [...SYSTEM, ...own.flatMap(programsAt)];
-  const etc = readdirSync('/etc').filter((name) => CONFIGURATION.test(name));
+  const places = [...SYSTEM, ...GENERATED, ...own.flatMap(programsAt)];
+  const etc = readdirSync('/etc').filter((name) => MOUNTED.test(name));
   const { first } = JAIL_USERS;
   const texts = {
     hosts: `127.0.0.1 localhost sandbox\n${callerHosts}`,
     hostname: 'sandbox\n',
     'resolv.conf': resolvConf,
-    passwd: `root:x:0:0:root:/app:/bin/sh\nnobody:x:65534:65534:nobody:/:/bin/false\nsandbox:x:${first}:${first}::/app:/bin/sh\n`,
-    group: 'root:x:0:\nnogroup:x:65534:\n',
+    passwd: `root:x:0:0:root:/app:/bin/sh\nnobody:x:65534:65534:nobody:/:/bin/false\nsandbox:x:${first}:${first}::/app:/bin/sh\n${systemAccounts('passwd', ([name, , uid, gid]) => `${name}:x:${uid}:${gid}::/:/bin/false`)}`,
+    group: `root:x:0:\nnogroup:x:65534:\n${systemAccounts('group', ([name, , gid]) => `${name}:x:${gid}:`)}`,
   };
   return [
     `cd ${quoted(root)}`,
@@ -52,6 +58,16 @@ export function makeRoot(root: string, { path, resolvConf, callerHosts }: RootOp
     readOnlyBelow(root),
     'cd /',
   ].join(' && ');
+}
+
+/** The host's programs switch to these accounts by name. Only names and ids are kept. */
+function systemAccounts(file: string, lineOf: (fields: readonly string[]) => string): string {
+  return textOf(join('/etc', file))
+    .split('\n')
+    .map((line) => line.split(':'))
+    .filter(([, , id]) => Number(id) > 0 && Number(id) <= LAST_SYSTEM_ID)
+    .map((fields) => `${lineOf(fields)}\n`)
+    .join('');
 }
 
 /**

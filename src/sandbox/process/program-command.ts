@@ -1,7 +1,7 @@
 /** What runs a program: a command in the function's files, or a container image. */
 import { BatonError } from '../../lib/errors.ts';
 import type { StartRequest } from '../../ports/sandbox-driver.ts';
-import { imageProgram } from '../images/image-program.ts';
+import { imageProgram, replacedEntrypoint } from '../images/image-program.ts';
 import { fullEnvironment, ownEnvironment, withAddress } from './environment.ts';
 import type { Command, Places } from './place.ts';
 import { choosePorts } from './port-choice.ts';
@@ -61,24 +61,25 @@ function inArtifact(request: StartRequest, places: Places, port: number): Progra
 
 function inImage(request: StartRequest, places: Places, port: number): Program {
   const { command, args = [] } = request.spec;
-  const image = imageProgram(request.artifactDir, command, args);
+  const image = imageProgram(request.artifactDir, request.spec);
   const ports = choosePorts(request.spec, image, port);
   // Not for every image: to some, HOST is their public name.
   const usesHost = [...command, ...args].some((word) => /\$\{?HOST\b/.test(word));
   const own = Object.fromEntries(
     image.env.map((variable) => [variable.replace(/=.*/s, ''), variable.replace(/^[^=]*=/, '')]),
   );
+  const home = request.spec.env.find(({ name }) => name === 'HOME')?.value ?? own['HOME'] ?? '/';
   const env: Command['env'] = {
     ...callerVariable(places),
     ...(usesHost && { HOST: places.listenHost }),
     ...own,
-    ...ownEnvironment({ ...request, artifactDir: own['HOME'] ?? '/' }),
+    ...ownEnvironment({ ...request, artifactDir: home }),
     ...places.mark,
     PORT: ports.variable,
   };
   const argv = withAddress(image.argv, env);
   return {
     command: { argv, env, cwd: image.workingDirectory, hasChannel: false, image, ports },
-    suspicion: () => '',
+    suspicion: () => replacedEntrypoint(request.artifactDir, command),
   };
 }

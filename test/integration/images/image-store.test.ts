@@ -105,7 +105,7 @@ describe.skipIf(missing !== '')(`a worker's images${missing && `: ${missing}`}`,
     };
     const image = await push('app:2', { config });
     const place = await store.ensure(image, [], wanted(image));
-    expect(imageProgram(place, [])).toEqual({
+    expect(imageProgram(place, { command: [] })).toEqual({
       argv: ['/usr/bin/perl', '/srv/server.pl'],
       env: ['HOME=/srv', 'PATH=/usr/bin', 'FROM=image'],
       workingDirectory: '/srv',
@@ -113,7 +113,40 @@ describe.skipIf(missing !== '')(`a worker's images${missing && `: ${missing}`}`,
       ports: [80, 8080],
       stopSignal: 'SIGINT',
     });
-    expect(imageProgram(place, ['perl', '-v']).argv).toEqual(['perl', '-v']);
+    expect(imageProgram(place, { command: ['perl', '-v'] }).argv).toEqual(['perl', '-v']);
+  });
+
+  it('run as the function’s user, with its groups and home', async () => {
+    const image = await push('app:1', {});
+    const place = await store.ensure(image, [], wanted(image));
+    const as = (user: string): object => imageProgram(place, { command: [], user });
+    expect(as('web')).toMatchObject({
+      user: { uid: 1000, gid: 1001, groups: [1002] },
+      env: expect.arrayContaining(['HOME=/srv']) as string[],
+    });
+    expect(as('70000:extra')).toMatchObject({ user: { uid: 70_000, gid: 1002, groups: [] } });
+    expect(() => as('web:none')).toThrow('user: the image has no group none');
+  });
+
+  it('belong to root of the jails where a layer lists no parent directory', async () => {
+    const image = await push('app:1', { listsDirectories: false });
+    const place = await store.ensure(image, [], wanted(image));
+    const { uid, gid, mode } = statSync(join(place, 'rootfs/usr/bin'));
+    expect([uid, gid, mode & 0o777]).toEqual([JAIL_USERS.first, JAIL_USERS.first, 0o755]);
+  });
+
+  it('may be signed', async () => {
+    const image = await push('app:1', {});
+    const [settings, signatures] = [
+      join(directory, '.config/containers/registries.d'),
+      join(directory, `app@sha256=${image}`),
+    ];
+    for (const folder of [settings, signatures]) mkdirSync(folder, { recursive: true });
+    writeFileSync(join(settings, 'own.yaml'), `default-docker: { sigstore: 'file://${directory}' }`);
+    // The default policy checks no signature. skopeo recognizes one by the first byte of an OpenPGP packet.
+    writeFileSync(join(signatures, 'signature-1'), Buffer.from([0xa3, 1, 2, 3]));
+    vi.stubEnv('HOME', directory);
+    expect(await store.ensure(image, [], wanted(image))).toBe(join(directory, image));
   });
 
   it('go by last use when there are too many bytes, but not while a sandbox runs in one', async () => {
@@ -179,19 +212,21 @@ describe.skipIf(missing !== '')(`a worker's images${missing && `: ${missing}`}`,
     );
   });
 
-  it('may have files of users above 65535, but not run as one', async () => {
+  it('may have files of high users, but not run as one above the range of jails', async () => {
     const image = await push('app:1', { owner: 1_516_583_083 });
     const place = await store.ensure(image, [], wanted(image));
     expect(statSync(join(place, 'rootfs/srv/says')).uid).toBe(JAIL_USERS.first + 1_516_583_083);
-    const high = await push('app:1', { config: { User: '1000680000' } });
+    const high = await push('app:1', { config: { User: '2147483647' } });
     await expect(store.ensure(high, [], wanted(high))).rejects.toThrow(
-      'jails support no user ID above 65535',
+      'jails support no user ID above 2147483646',
     );
   });
 
   it('run their Cmd alone if their Entrypoint is one empty word', async () => {
     const image = await push('app:1', { config: { Entrypoint: [''], Cmd: ['perl'] } });
-    expect(imageProgram(await store.ensure(image, [], wanted(image)), []).argv).toEqual(['perl']);
+    expect(imageProgram(await store.ensure(image, [], wanted(image)), { command: [] }).argv).toEqual([
+      'perl',
+    ]);
   });
 
   it('are removed once when two pulls make room at the same time', async () => {

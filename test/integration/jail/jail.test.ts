@@ -1,9 +1,9 @@
 /** Jails of each OCI runtime that works on this host. What code cannot do in them is in test/e2e/isolation.test.ts. */
 import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, statSync, writeFileSync } from 'node:fs';
+import { chmodSync, mkdirSync, mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
-import { totalmem } from 'node:os';
+import { homedir, totalmem } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { examineHost } from '../../../src/sandbox/jail/host.ts';
@@ -45,17 +45,44 @@ function withJails(runtime: string, stemCells: number): void {
 }
 
 describe.runIf(canIsolate).each(runtimes)('code in a jail of %s', (runtime) => {
+  let tools: string;
+  beforeAll(() => {
+    // A jail's own /tmp would hide it.
+    tools = mkdtempSync(join(homedir(), '.baton-tools-'));
+    chmodSync(tools, 0o755);
+    writeFileSync(join(tools, 'public'), 'text');
+    writeFileSync(join(tools, 'private'), 'text', { mode: 0o600 });
+    vi.stubEnv('PATH', `${process.env['PATH']}:${tools}`);
+    return () => {
+      vi.unstubAllEnvs();
+      rmSync(tools, { recursive: true });
+    };
+  });
   withJails(runtime, 1);
 
-  test('has its own files and processes, and no capabilities', async () => {
+  test('has its own files and processes', async () => {
     const own = await bench.start(MODULE);
     const write = `fs.writeFileSync('new', 'x'); fs.writeFileSync('/tmp/a', 'x'); return fs.readdirSync('.')`;
     expect(await attempt(own, write)).toBe('main.mjs,new');
     expect(() => statSync(join(bench.directory, 'artifacts', own.id, 'new'))).toThrow('ENOENT');
     expect(await attempt(own, `fs.statSync(${JSON.stringify(bench.directory)})`)).toBe('ENOENT');
     expect(await attempt(own, `return fs.readdirSync('/proc').filter(Number).length`)).toBe('2');
-    expect(await attempt(own, `return fs.readFileSync('/proc/1/status')`)).toMatch(/^CapEff:\s0+$/m);
     expect(statSync('/dev/null').uid).toBe(ownerOfNull);
+  });
+
+  test('cannot read a private file of the host in a shared directory, as any of its users', async () => {
+    const own = await bench.start(MODULE);
+    const read = (name: string): string => `return fs.readFileSync(${JSON.stringify(join(tools, name))})`;
+    expect(await attempt(own, read('public'))).toBe('text');
+    expect(await attempt(own, read('private'))).toBe('EACCES');
+    expect(await attempt(own, `process.setuid(0); ${read('private')}`)).toMatch(/^(?:EACCES|EPERM)$/);
+  });
+
+  test('finds the processors in /sys, and the name of the system in /etc', async () => {
+    const own = await bench.start(MODULE);
+    const read = (file: string): Promise<string> => attempt(own, `return fs.readFileSync('${file}')`);
+    expect(await read('/sys/devices/system/cpu/possible')).toMatch(/^0/);
+    expect(await read('/etc/os-release')).toBe(textOf('/etc/os-release'));
   });
 
   test('has sockets only of the families that its network confines', async () => {
@@ -146,9 +173,38 @@ describe.runIf(canIsolate)('a jail', () => {
     expect(await attempt(own, `fs.readFileSync('null'); return 'opened'`)).toBe('EACCES');
   });
 
-  test('lets a server go on that begins as root and changes its user', async () => {
-    const change = `fs.chownSync('/tmp', 101, 101); process.setgid(101); process.setuid(101); return 'goes on'`;
-    expect(await attempt(await bench.start(MODULE), change)).toBe('goes on');
+  test('lets a server that begins as root give files to another user, and become that user', async () => {
+    const change = `fs.chownSync('main.mjs', 101, 70000); process.setgroups([5]); process.setgid(101); process.setuid(101);
+      return sh('id -u; id -G; stat -c %u:%g main.mjs; touch /app/new')`;
+    expect(await attempt(await bench.start(MODULE), change)).toMatch(/^101\n101 5\n101:70000\n.*denied/);
+  });
+
+  test('changes the owner of files that are larger than its scratch space', async () => {
+    const own = await bench.start({ ...MODULE, large: 'x'.repeat(3 << 20) }, { scratchMiB: 1 });
+    expect(await attempt(own, `fs.chownSync('large', 1, 1); return fs.readFileSync('large').length`)).toBe(
+      `${3 << 20}`,
+    );
+  });
+
+  test('gives root no raw socket, no way to change its network, and a read-only /sys with only its own interfaces', async () => {
+    const own = await bench.start(MODULE);
+    expect(await attempt(own, `return sh("perl -e 'socket(S, 2, 3, 1) or print $!'")`)).toMatch(
+      /not permitted/,
+    );
+    expect(await attempt(own, `return sh('ip address add 127.0.0.9/32 dev lo')`)).toMatch(/not permitted/);
+    expect(await attempt(own, `return sh('cd /sys/class/net; echo baton* eth* lo')`)).toBe(
+      'baton* eth0 lo\n',
+    );
+    expect(await attempt(own, `return sh('grep " /sys " /proc/mounts')`)).toMatch(/^sysfs \/sys sysfs ro,/);
+  });
+
+  test('allows the personalities that Docker allows, and no NUMA policy', async () => {
+    const own = await bench.start(MODULE);
+    expect(await attempt(own, `return sh('setarch --uname-2.6 echo runs')`)).toBe('runs\n');
+    expect(await attempt(own, `return sh('setarch --addr-no-randomize true')`)).toMatch(/not implemented/);
+    const [mbind, setPolicy] = process.arch === 'x64' ? [237, 238] : [235, 237];
+    const script = `syscall($_, 0, 0, 0, 0, 0, 0), print $! + 0, q( ) for ${mbind}, ${setPolicy}`;
+    expect(await attempt(own, `return sh("perl -e '${script}'")`)).toBe('38 38 ');
   });
 
   test('serves a program that listens on `localhost`', async () => {

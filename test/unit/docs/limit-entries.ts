@@ -110,6 +110,7 @@ export const LIMIT_ENTRIES: Readonly<Record<keyof typeof limits, LimitEntry>> = 
     'Opening another fails with `EMFILE`.',
     "the worker's own `ulimit -n`, if lower",
   ],
+  jailEtcFileBytes: [SANDBOXES, "A public file of the host's `/etc`", 'Jails do not have it.'],
   jailWritableMiB: [
     SANDBOXES,
     'Files written in a jail, including `/tmp`, unless `scratchMiB` or a higher `memoryLimitMiB` is set',
