@@ -125,14 +125,6 @@ export function callerCallId(headers: HeaderList): string | undefined {
   return given !== undefined && CALL_ID.test(given) ? given : undefined;
 }
 
-/** The name of a requested feature that is not supported. */
-export function unsupportedWish(headers: HeaderList): string | undefined {
-  for (const [name, value] of headers) {
-    if (name === 'prefer' && hasToken(value, 'respond-async')) return 'asynchronous invocation';
-  }
-  return undefined;
-}
-
 function hasToken(value: string, wanted: string): boolean {
   return value.split(',').some((part) => part.split(';')[0]?.trim().toLowerCase() === wanted);
 }

@@ -24,6 +24,7 @@ import type { ByteSource } from '../ports/byte-stream.ts';
 import type { HeaderList, InboundRequest } from '../ports/http-front.ts';
 import type { Clock } from '../ports/system.ts';
 import type { Exchange, Upstream, UpstreamFailure } from '../ports/upstream.ts';
+import { addAffinity, AFFINITY_HEADER, type Affinity } from './affinity.ts';
 import { respondError, type ErrorReason } from './answers.ts';
 import { callerToTell } from './caller.ts';
 import { withTimeLeft } from './grpc-deadline.ts';
@@ -31,6 +32,7 @@ import { headerOf, requestHeaders, requestHeadersFromPeer, responseHeaders } fro
 import type { DataPlaneMetrics } from './metrics.ts';
 import { OnceBody } from './once-body.ts';
 import { hopHeaders, type TablePosition } from './peer-hop.ts';
+import { checkSandbox } from './sandbox-check.ts';
 import { serverTiming, timingWish, wantsTiming } from './server-timing.ts';
 
 /** Attempts for a request that this data plane could not send. */
@@ -71,6 +73,7 @@ export interface InvocationOptions {
   /** How long its caller waits; infinite unless it said so. */
   readonly deadlineMs: number;
   readonly viaPeer: boolean;
+  readonly affinity: Affinity | undefined;
   /** Called instead of an answer if the revision was deleted or lost its traffic while the request was queued. The request must be routed again. */
   readonly onRerouted: () => void;
 }
@@ -108,9 +111,14 @@ export class Invocation {
   /** @param queueMs how long the request may wait for a slot */
   begin(queueMs: number, peerIsAhead: boolean): void {
     const { clock, dispatcher, run } = this.#context;
-    const { revision, viaPeer, deadlineMs } = this.#options;
+    const { revision, viaPeer, deadlineMs, affinity } = this.#options;
     const now = clock.now();
-    const options = { deadlineMs: Math.min(now + queueMs, deadlineMs), viaPeer, peerIsAhead };
+    const options = {
+      deadlineMs: Math.min(now + queueMs, deadlineMs),
+      viaPeer,
+      peerIsAhead,
+      affinity: affinity?.token,
+    };
     this.#ticket = dispatcher.submit(revision.id, this, options, now);
     run();
   }
@@ -180,8 +188,9 @@ export class Invocation {
       },
       {
         onInterim: (status, headers) => this.#inform(status, headers, false),
+        onSlowBody: () => dispatcher.streams(ticket, clock.now()),
         onResponse: (status, headers, body) => {
-          dispatcher.answered(ticket, clock.now());
+          if (dispatcher.answered(ticket, clock.now())) this.#context.run();
           this.#respond(status, headers, body, false);
         },
         onFailure: (failure, error) => this.#onFailure(failure, error, ticket, endpoint, attempt),
@@ -221,7 +230,7 @@ export class Invocation {
   forward(ticket: Ticket<Invocation>, owner: RevisionOwner): void {
     if (this.#left) return this.#giveBack(ticket, false);
     this.#ticket = ticket;
-    const { request, target, revision } = this.#options;
+    const { request, target, revision, affinity } = this.#options;
     const { upstream, clock, metrics, peerToken, position, dispatcher, run } = this.#context;
     this.#dispatchedMs = clock.now();
     metrics.forwarded.inc();
@@ -241,6 +250,7 @@ export class Invocation {
           ...this.#headers(),
           ...hopHeaders({ revision: revision.id, queueMs, position: position() }, peerToken),
           ...timingWish(request.headers),
+          ...(affinity === undefined ? [] : [[AFFINITY_HEADER, affinity.token] as const]),
         ],
         body: this.#body,
         contentLength: request.contentLength,
@@ -287,7 +297,7 @@ export class Invocation {
     endpoint: EndpointState,
     attempt: Attempt,
   ): void {
-    const { dispatcher, clock, metrics, endings, run, onRefused, onSilent } = this.#context;
+    const { dispatcher, clock, metrics, endings, run, onRefused } = this.#context;
     switch (failure) {
       case 'refused':
       case 'unsent': {
@@ -320,10 +330,8 @@ export class Invocation {
         );
       case 'timeout':
         // With a concurrency limit the slot is watched instead (`quarantine`).
-        if (this.#options.revision.routing.concurrency === 0 && endpoint.answers === attempt.answersBefore) {
-          dispatcher.silent(ticket, clock.now());
-          onSilent();
-        }
+        if (this.#options.revision.routing.concurrency === 0 && endpoint.answers === attempt.answersBefore)
+          checkSandbox(this.#context, endpoint, this.#options.request.isGrpc === true);
         return this.#fail('function-timeout');
       case 'unsupported':
         return this.#fail('unsupported', error.message);
@@ -363,14 +371,25 @@ export class Invocation {
     if (this.#answered) return body.cancel();
     this.#answered = true;
     const { metrics, clock } = this.#context;
-    const { request, callId } = this.#options;
+    const { request, callId, affinity } = this.#options;
     metrics.requests.inc({ outcome: (fromPeer ? headerOf(headers, 'x-baton-error') : undefined) ?? 'ok' });
     const now = clock.now();
     metrics.headSeconds.observe((now - this.#dispatchedMs) / 1_000);
     const answer = responseHeaders(headers, callId, fromPeer);
     // The owner has measured the requests that were forwarded to it.
     if (!fromPeer && this.#ticket !== undefined) this.#noteTimes(this.#ticket, now, answer);
+    if (affinity !== undefined) this.#addAffinity(answer, affinity);
     request.respond(status, answer, body);
+  }
+
+  #addAffinity(answer: [string, string][], affinity: Affinity): void {
+    const { request, target, name, revision } = this.#options;
+    const isHttps = callerToTell(request, target, name, this.#context.isTrustedProxy).proto === 'https';
+    addAffinity(answer, affinity, {
+      revision: revision.number,
+      token: this.#ticket?.endpoint?.token,
+      isHttps,
+    });
   }
 
   #noteTimes(

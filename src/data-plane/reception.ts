@@ -6,12 +6,15 @@ import { toHex } from '../lib/hex.ts';
 import { revisionId, type FunctionName } from '../lib/ids.ts';
 import { splitAddress } from '../core/model/address.ts';
 import type { RoutedRevision } from '../core/model/function.ts';
+import type { ByteSource } from '../ports/byte-stream.ts';
 import type { InboundRequest } from '../ports/http-front.ts';
 import type { Clock, Random } from '../ports/system.ts';
+import { affinityOf, affinityOfHop, type Affinity } from './affinity.ts';
 import { respondError, respondText, type ErrorReason } from './answers.ts';
+import { BufferedBody, BufferedRequest, lacksLength, type BufferBudget } from './buffered-request.ts';
 import type { DataPlaneConfig } from './config.ts';
 import { deadlineOf } from './grpc-deadline.ts';
-import { callerCallId, unsupportedWish } from './headers.ts';
+import { callerCallId } from './headers.ts';
 import { Invocation, type InvocationContext, type InvocationOptions } from './invocation.ts';
 import type { LeaderLink } from './leader-link.ts';
 import type { LookupAnswer, Lookups, LookupWaiter } from './lookups.ts';
@@ -24,6 +27,7 @@ import type { Tables } from './tables.ts';
 
 /** Between two looks for a revision that another data plane knows already. */
 const HOP_RETRY_MS = 20;
+const MIB = 1_048_576;
 
 export interface ReceptionOptions {
   readonly config: DataPlaneConfig;
@@ -49,6 +53,7 @@ interface Call {
 
 export class Reception {
   readonly #options: ReceptionOptions;
+  readonly #buffers: BufferBudget = { usedBytes: 0 };
 
   constructor(options: ReceptionOptions) {
     this.#options = options;
@@ -77,9 +82,6 @@ export class Reception {
           `${JSON.stringify(wanted.name)} is not a valid function name`,
         );
       case 'function': {
-        const wish = unsupportedWish(request.headers);
-        if (wish !== undefined)
-          return this.#refuse(request, callId, 'unsupported', `${wish}: not supported yet`);
         const { address, target } = wanted;
         return this.#find({ request, callId, address, target, deadlineMs: this.#deadlineOf(request) });
       }
@@ -93,9 +95,21 @@ export class Reception {
     const { request, callId, address, deadlineMs } = call;
     if (startupGate.isClosed) return this.#findLater(call);
     const fn = tables.specs.find(address);
-    if (fn !== undefined) return this.#invoke(call, fn.name, tables.routes.choose(fn));
+    if (fn !== undefined) {
+      const affinity = tables.routes.hasAffinity(fn) ? affinityOf(request.headers, address) : undefined;
+      return this.#invoke(call, fn.name, tables.routes.choose(fn, affinity?.revision), affinity);
+    }
     const called = tables.specs.findRevision(address);
-    if (called !== undefined) return this.#invoke(call, called.name, called.revision);
+    if (called !== undefined) {
+      const { name, revision } = called;
+      const hasAffinity = revision.routing.loadBalancing === 'cookie';
+      return this.#invoke(
+        call,
+        name,
+        revision,
+        hasAffinity ? affinityOf(request.headers, address) : undefined,
+      );
+    }
     if (!tables.synced && !link.hasLeader) return this.#refuse(request, callId, 'not-synced');
     const waiter: LookupWaiter = {
       deadlineMs: Math.min(clock.now() + config.lookupTimeoutMs, deadlineMs),
@@ -146,11 +160,41 @@ export class Reception {
       : `function ${address} not found`;
   }
 
-  #invoke(call: Call, name: FunctionName, revision: RoutedRevision): void {
+  #invoke(call: Call, name: FunctionName, revision: RoutedRevision, affinity: Affinity | undefined): void {
     const { request, callId, target, deadlineMs } = call;
+    const { bufferBodyMiB = 0 } = revision.routing;
+    if (bufferBodyMiB > 0 && lacksLength(request))
+      return this.#buffer(call, request.body, bufferBodyMiB * MIB, (buffered) =>
+        this.#invoke(buffered, name, revision, affinity),
+      );
     const onRerouted = (): void => this.#find(call);
-    const options = { request, callId, target, name, revision, deadlineMs, viaPeer: false, onRerouted };
+    const options = {
+      request,
+      callId,
+      target,
+      name,
+      revision,
+      deadlineMs,
+      viaPeer: false,
+      affinity,
+      onRerouted,
+    };
     this.#begin(options, revision.routing.queueTimeoutMs, false);
+  }
+
+  /** A slow upload occupies no sandbox meanwhile. If functions have changed by its end, the revision is chosen again. */
+  #buffer(call: Call, source: ByteSource, mostBytes: number, invoke: (buffered: Call) => void): void {
+    const { tables, metrics } = this.#options;
+    const { specIndex } = tables.specs;
+    const request = new BufferedRequest(call.request, new BufferedBody(source, this.#buffers));
+    request.onGone((how) => {
+      if (how === 'stalled') this.#refuse(request, call.callId, 'request-timeout');
+      else metrics.requests.inc({ outcome: 'client-left' });
+    });
+    request.body.fill(mostBytes, () => {
+      if (tables.specs.specIndex === specIndex) invoke({ ...call, request });
+      else this.#find({ ...call, request });
+    });
   }
 
   #begin(options: InvocationOptions, queueMs: number, peerIsAhead: boolean): void {
@@ -197,7 +241,8 @@ export class Reception {
     const { target } = request;
     const onRerouted = (): void => this.#refuse(request, callId, 'not-owner');
     const deadlineMs = this.#deadlineOf(request);
-    const options = { request, callId, target, ...called, deadlineMs, viaPeer: true, onRerouted };
+    const affinity = affinityOfHop(request.headers);
+    const options = { request, callId, target, ...called, deadlineMs, viaPeer: true, affinity, onRerouted };
     this.#begin(options, hop.queueMs, isAhead(hop.position, this.#options.context.position()));
   }
 

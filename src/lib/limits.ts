@@ -28,6 +28,8 @@ export const limits = {
   pageBytes: 2_097_152,
   apiBodyBytes: 1_048_576,
   apiMessageBytes: 4_194_304,
+  /** HTTP/2 receive window of an upload or a backup. */
+  apiWindowBytes: 8_388_608,
   /** Time to receive a whole request of the HTTP API. */
   apiRequestMs: 120_000,
   /** A path is 4,096 bytes at most, and a host name 255. */
@@ -115,6 +117,16 @@ export const limits = {
   /** Unanswered requests on one HTTP/1.1 connection; more are not read. */
   pipelinedRequests: 64,
   streamsPerConnection: 250,
+  /** Largest HTTP/2 receive window of a stream, and that of its connection. */
+  http2WindowBytes: 16_777_216,
+  /** Budget for the HTTP/2 windows of one listener, or of the connections to sandboxes. */
+  http2BufferBytes: 268_435_456,
+  /** Request bodies that one data plane holds for `bufferBodyMiB`. */
+  bufferedBodiesBytes: 268_435_456,
+  /** Requests of one revision that wait for the sandbox of their cookie while another one is free. */
+  affinityWaiters: 1_000,
+  /** Time for a sandbox to react to a check, after a request timed out there. */
+  sandboxCheckMs: 5_000,
   /** Retries after a lost sandbox. If a worker fails, all its sandboxes are lost within milliseconds, so the first retry may meet another one. */
   crashRetries: 2,
   /** A larger message closes its connection with code 1009. */

@@ -16,8 +16,8 @@ export interface UpstreamRequest {
   /** Called by HTTP/2 with prior knowledge. */
   readonly isGrpc?: boolean | undefined;
   /**
-   * From the request head written to the response head; 0 is no limit. A gRPC call may take as long as its caller wants: for it, this is how
-   * long the sandbox may not even acknowledge what it is sent.
+   * From the request head written to the response head, without the time spent waiting for `body`; 0 is no limit. A gRPC call may take as long
+   * as its caller wants: for it, this is how long the sandbox may not even acknowledge what it is sent.
    */
   readonly headTimeoutMs: number;
   /**
@@ -44,6 +44,8 @@ export type UpstreamFailure = 'refused' | 'unsent' | 'lost' | 'timeout' | 'proto
 export interface UpstreamHandlers {
   /** An interim answer, such as 103. 100 is the client's own affair. */
   onInterim?(status: number, headers: HeaderList): void;
+  /** The exchange outlasts `headTimeoutMs`, because its body is slow to arrive. May be called repeatedly. */
+  onSlowBody?(): void;
   /** Headers without framing other than content-length. */
   onResponse(status: number, headers: HeaderList, body: ByteSource): void;
   /** Before any response head; a failure after it goes to the body's sink. */

@@ -7,7 +7,7 @@ import { digestFrom, labelsFrom, resourcesFrom } from './spec-codec.ts';
 import { enumeration, fieldsOf, required } from './wire-error.ts';
 
 const runtimes = enumeration<Exclude<FunctionRuntime, 'image'>>('runtime', { javascript: 1, program: 2 });
-const balancing = enumeration<LoadBalancing>('loadBalancing', {
+const balancing = enumeration<Exclude<LoadBalancing, 'cookie'>>('loadBalancing', {
   'two-choices': 1,
   'round-robin': 2,
   random: 3,

@@ -8,6 +8,7 @@ import {
   LOAD_BALANCING,
   PLACEMENT_STRATEGIES,
   type RoutedFunction,
+  type RoutedRevision,
   type RoutingSpec,
   type SandboxSpec,
   type ScalingSpec,
@@ -116,8 +117,16 @@ export function tagsFrom(tags: readonly wire.Tag[]): RoutedFunction['tags'] {
 export function routedTo(routed: RoutedFunction): wire.RoutedFunction {
   return {
     ...routed,
-    revisions: routed.revisions.map((one) => ({ ...one, routing: routingTo(one.routing) })),
+    revisions: routed.revisions.map(routedRevisionTo),
   };
+}
+
+/** A data plane of an earlier release rejects the whole message for an unknown policy, but skips an unknown field. */
+function routedRevisionTo(revision: RoutedRevision): wire.RoutedRevision {
+  const routing = routingTo(revision.routing);
+  return routing.loadBalancing === 'cookie'
+    ? { ...revision, routing: { ...routing, loadBalancing: 'two-choices' }, hasAffinity: true }
+    : { ...revision, routing };
 }
 
 export function routedFrom(message: wire.RoutedFunction): RoutedFunction {
@@ -127,10 +136,10 @@ export function routedFrom(message: wire.RoutedFunction): RoutedFunction {
     specIndex: message.specIndex,
     routes: routesFrom(message.routes),
     tags: tagsFrom(message.tags),
-    revisions: message.revisions.map(({ id, number, routing, isProgram }) => ({
+    revisions: message.revisions.map(({ id, number, routing, isProgram, hasAffinity }) => ({
       id: revisionId(id),
       number,
-      routing: routingFrom(routing),
+      routing: { ...routingFrom(routing), ...(hasAffinity === true && { loadBalancing: 'cookie' }) },
       isProgram,
     })),
   };

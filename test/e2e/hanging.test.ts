@@ -22,7 +22,7 @@ const PROGRAM = `require('node:http').createServer(({ url }, response) => {
   response.end('ok');
 }).listen(process.env.PORT, process.env.HOST);`;
 
-it.each([
+it.concurrent.each([
   ['module', MODULE, []],
   ['program', PROGRAM, ['--', 'node', 'index.js']],
 ])('a %s answers again after one call that hung, and an event says why', async (name, source, command) => {

@@ -15,6 +15,7 @@ import {
 } from '@grpc/grpc-js';
 import { BatonError } from '../../lib/errors.ts';
 import { hostAndPort } from '../../lib/host-port.ts';
+import { limits } from '../../lib/limits.ts';
 import type { Identity } from '../../tls/identity.ts';
 import { BatonClient, type Artifact } from '../../wire/gen/baton/api/v1/api.ts';
 import { fromGrpc } from '../errors.ts';
@@ -26,6 +27,11 @@ const UPLOAD_PIECE = 262_144;
 /** Keepalive: how often a replica is pinged during a call, and how long it may take to answer. */
 const PING_EVERY_MS = 4_000;
 const PING_TIMEOUT_MS = 3_000;
+/** A backup has a connection of its own with a wide window. On a slow link, the reply to a ping queues behind a window of data. */
+const FOR_BACKUPS = {
+  'grpc-node.flow_control_window': limits.apiWindowBytes,
+  'grpc.keepalive_timeout_ms': 120_000,
+};
 
 /** What is uploaded: bytes in memory, or in a file. */
 export interface Uploaded {
@@ -64,6 +70,7 @@ function credentialsFor(host: string, identity: Identity | undefined): ChannelCr
 export class GrpcChannel {
   readonly address: string;
   readonly #client: BatonClient;
+  readonly #open: (options?: object) => BatonClient;
   readonly #metadata: Metadata;
   #connectMs: number | undefined;
 
@@ -71,17 +78,20 @@ export class GrpcChannel {
     this.address = address;
     this.#connectMs = connectMs;
     const { host } = hostAndPort(address);
-    this.#client = new BatonClient(address, credentialsFor(host, identity), {
-      // The library would send an address as the server's name, which Node warns of (DEP0123).
-      ...(identity && isIP(host) !== 0 && { 'grpc.ssl_target_name_override': 'baton' }),
-      // Reconnect soon after a replica is back.
-      'grpc.initial_reconnect_backoff_ms': 50,
-      'grpc.max_reconnect_backoff_ms': 500,
-      'grpc.keepalive_time_ms': PING_EVERY_MS,
-      'grpc.keepalive_timeout_ms': PING_TIMEOUT_MS,
-      'grpc.enable_http_proxy': 0,
-      'grpc.max_receive_message_length': 64 * 1_048_576,
-    });
+    this.#open = (options) =>
+      new BatonClient(address, credentialsFor(host, identity), {
+        // The library would send an address as the server's name, which Node warns of (DEP0123).
+        ...(identity && isIP(host) !== 0 && { 'grpc.ssl_target_name_override': 'baton' }),
+        // Reconnect soon after a replica is back.
+        'grpc.initial_reconnect_backoff_ms': 50,
+        'grpc.max_reconnect_backoff_ms': 500,
+        'grpc.keepalive_time_ms': PING_EVERY_MS,
+        'grpc.keepalive_timeout_ms': PING_TIMEOUT_MS,
+        'grpc.enable_http_proxy': 0,
+        'grpc.max_receive_message_length': 64 * 1_048_576,
+        ...options,
+      });
+    this.#client = this.#open();
     this.#metadata = new Metadata();
     if (token !== undefined) this.#metadata.set('authorization', `Bearer ${token}`);
     if (forwarded) this.#metadata.set(FORWARDED, '1');
@@ -169,7 +179,8 @@ export class GrpcChannel {
     await this.#connected(Number.POSITIVE_INFINITY);
     // The listener below is not called if the signal was aborted before.
     if (signal.aborted) return;
-    const stream = (this.#client[method] as unknown as Streaming).call(this.#client, request, this.#metadata);
+    const client = method === 'backup' ? this.#open(FOR_BACKUPS) : this.#client;
+    const stream = (client[method] as unknown as Streaming).call(client, request, this.#metadata);
     const stop = (): void => stream.cancel();
     signal.addEventListener('abort', stop, { once: true });
     try {
@@ -182,6 +193,7 @@ export class GrpcChannel {
     } finally {
       signal.removeEventListener('abort', stop);
       stream.cancel();
+      if (client !== this.#client) client.close();
     }
   }
 

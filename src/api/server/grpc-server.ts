@@ -30,6 +30,7 @@ import { toGrpc } from '../errors.ts';
 import { FORWARDED } from '../client/grpc-channel.ts';
 import { tlsInFrontOf } from '../grpc-tls.ts';
 import type { Method, StreamMethod, UnaryMethod, UploadMethod } from '../methods.ts';
+import { widenWindows } from './grpc-windows.ts';
 import { emptyRequest, protoFile, SERVICE } from './proto.ts';
 import type { ApiService } from './service.ts';
 
@@ -66,6 +67,7 @@ export class GrpcServer {
     this.#service = service;
     this.#backend = backend;
     this.#options = options;
+    widenWindows(this.#server);
   }
 
   /** Resolves with the port. @throws BatonError `io` when it is taken */

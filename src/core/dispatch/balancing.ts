@@ -51,6 +51,11 @@ export const BALANCING = {
     }
     return best;
   },
+
+  /** For a caller without a sandbox (DI6 of revision-dispatch.ts has the others). Sessions are often idle, so the present load says little. */
+  cookie({ free, random }: Candidates): EndpointState {
+    return at(free, random.below(free.length));
+  },
 } as const;
 
 function at(endpoints: readonly EndpointState[], index: number): EndpointState {

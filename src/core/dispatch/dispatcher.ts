@@ -109,7 +109,7 @@ export class Dispatcher<T> {
     }
     endpoint.phase = 'withdrawing';
     this.#ejected.forget(endpoint);
-    this.#stateOf(endpoint).refresh(endpoint);
+    this.#refresh(endpoint, nowMs);
     this.#withdrawn.add(endpoint, nowMs);
     if (endpoint.inFlight === 0) this.#drained(endpoint, nowMs);
   }
@@ -130,6 +130,7 @@ export class Dispatcher<T> {
 
   submit(revision: RevisionId, payload: T, options: SubmitOptions, nowMs: number): Ticket<T> {
     const ticket = new Ticket(payload, revision, options.viaPeer, this.#seq++, nowMs, options.deadlineMs);
+    ticket.affinity = options.affinity;
     const state = this.#revisions.obtainKnown(revision, nowMs);
     if (state?.routing === undefined) {
       this.#reject(ticket, 'rerouted', false);
@@ -185,9 +186,15 @@ export class Dispatcher<T> {
     this.#eject(endpoint, 'quarantined', nowMs);
   }
 
-  /** The endpoint let the request time out, and has answered none since this one was sent. It may hang: others are preferred. */
-  silent({ endpoint }: Ticket<T>, nowMs: number): void {
-    if (endpoint !== undefined) this.#eject(endpoint, 'silent', nowMs);
+  /** The endpoint let a request time out, and has answered none since that was sent. @returns true: check it, and call {@link checked} */
+  suspect(endpoint: EndpointState, nowMs: number): boolean {
+    const isDue = this.#ejected.beginCheck(endpoint);
+    if (isDue) this.#refresh(endpoint, nowMs);
+    return isDue;
+  }
+
+  checked(endpoint: EndpointState, isAlive: boolean, nowMs: number): void {
+    if (this.#ejected.endCheck(endpoint, isAlive, nowMs)) this.#refresh(endpoint, nowMs);
   }
 
   /** Only the function and its caller decide now how long the request takes. */
@@ -199,12 +206,13 @@ export class Dispatcher<T> {
     endpoint.graceFromMs = nowMs;
   }
 
-  /** The endpoint's answer to the request has begun: resets its backoff. */
-  answered(ticket: Ticket<T>, nowMs: number): void {
+  /** The endpoint's answer to the request has begun: resets its backoff. @returns true: it serves again, which may have effects */
+  answered(ticket: Ticket<T>, nowMs: number): boolean {
     const { endpoint } = ticket;
-    if (endpoint === undefined) return;
     this.streams(ticket, nowMs);
-    if (this.#ejected.answered(endpoint)) this.#stateOf(endpoint).refresh(endpoint);
+    const isBack = endpoint !== undefined && this.#ejected.answered(endpoint);
+    if (isBack) this.#refresh(endpoint, nowMs);
+    return isBack;
   }
 
   /** The owner refused the connection or answered that it is not the owner. The request is queued here for a while, or until another owner is named. */
@@ -249,11 +257,7 @@ export class Dispatcher<T> {
 
   sweep(nowMs: number): void {
     this.#rejectDue(nowMs, () => 'no-capacity', nowMs);
-    for (const endpoint of this.#ejected.takeDue(nowMs)) {
-      const state = this.#stateOf(endpoint);
-      state.refresh(endpoint);
-      this.#pump(state, nowMs);
-    }
+    for (const endpoint of this.#ejected.takeDue(nowMs)) this.#refresh(endpoint, nowMs);
     for (const state of this.#suspects.takeDue(nowMs)) this.#pump(state, nowMs);
   }
 
@@ -318,6 +322,13 @@ export class Dispatcher<T> {
 
   #stateOf({ endpoint }: EndpointState): RevisionDispatch<T> {
     return this.#revisions.kept(endpoint.revision);
+  }
+
+  /** After a change of phase. Queued requests may get the endpoint's slots, or stop waiting for it. */
+  #refresh(endpoint: EndpointState, nowMs: number): void {
+    const state = this.#stateOf(endpoint);
+    state.refresh(endpoint);
+    if (state.queue.length > 0) this.#pump(state, nowMs);
   }
 
   #pump(state: RevisionDispatch<T>, nowMs: number): void {
@@ -397,8 +408,8 @@ export class Dispatcher<T> {
     this.#tidy(state, nowMs);
   }
 
-  #eject(endpoint: EndpointState, phase: 'refused' | 'silent' | 'quarantined', nowMs: number): void {
-    if (this.#ejected.eject(endpoint, phase, nowMs)) this.#stateOf(endpoint).refresh(endpoint);
+  #eject(endpoint: EndpointState, phase: 'refused' | 'quarantined', nowMs: number): void {
+    if (this.#ejected.eject(endpoint, phase, nowMs)) this.#refresh(endpoint, nowMs);
   }
 
   #tidy(state: RevisionDispatch<T>, nowMs: number): void {

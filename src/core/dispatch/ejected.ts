@@ -1,6 +1,7 @@
 /**
  * Endpoints that this data plane does not use, without an instruction from the leader. `refused` ones are tried again with growing pauses,
- * `silent` ones after the longest pause or when they answer, `quarantined` ones never. All are reported to the leader.
+ * `silent` ones after the longest pause or when they answer, `quarantined` ones never. These are reported to the leader; one that
+ * is being checked is not.
  */
 import type { SandboxId } from '../../lib/ids.ts';
 import type { EndpointState } from './endpoint.ts';
@@ -20,7 +21,7 @@ export class EjectedEndpoints {
   /** @returns false if the endpoint is already withdrawn or quarantined */
   eject(state: EndpointState, phase: Phase, nowMs: number): boolean {
     if (state.phase === 'withdrawing' || state.phase === 'quarantined') return false;
-    if (phase === 'quarantined' || state.phase === 'serving') {
+    if (phase === 'quarantined' || state.phase === 'serving' || state.phase === 'checking') {
       const pauseMs = state.backoffMs === 0 ? this.#retryMs : state.backoffMs * 2;
       state.backoffMs = phase === 'silent' ? this.#retryMaxMs : Math.min(pauseMs, this.#retryMaxMs);
       state.retryAtMs = nowMs + state.backoffMs;
@@ -30,20 +31,39 @@ export class EjectedEndpoints {
     return true;
   }
 
-  /** The leader published the endpoint again: it serves, unless it is quarantined. That its worker has it says nothing about a silent one. */
+  /** The leader published the endpoint again: it serves, unless it is quarantined. That its worker has it says nothing about a hanging one. */
   putAgain(state: EndpointState): void {
-    if (state.phase === 'silent') return;
+    if (state.phase === 'silent' || state.phase === 'checking') return;
     state.phase = state.isQuarantined ? 'quarantined' : 'serving';
     if (state.isQuarantined) this.#states.add(state);
     else this.#states.delete(state);
   }
 
-  /** Resets its pause. @returns whether it was silent, and serves again */
+  /** Resets its pause. @returns whether it was silent or being checked, and serves again */
   answered(state: EndpointState): boolean {
     state.answers++;
     state.backoffMs = 0;
-    if (state.phase !== 'silent') return false;
+    state.checks = 0;
+    if (state.phase !== 'silent' && state.phase !== 'checking') return false;
     this.#states.delete(state);
+    state.phase = 'serving';
+    return true;
+  }
+
+  /** @returns false if the endpoint does not serve, and needs no check */
+  beginCheck(state: EndpointState): boolean {
+    if (state.phase !== 'serving') return false;
+    state.phase = 'checking';
+    state.checks++;
+    return true;
+  }
+
+  /** @returns false if the result is outdated */
+  endCheck(state: EndpointState, isAlive: boolean, nowMs: number): boolean {
+    if (state.phase !== 'checking') return false;
+    if (!isAlive) return this.eject(state, 'silent', nowMs);
+    // Other requests that were sent before the check cause no further one.
+    state.answers++;
     state.phase = 'serving';
     return true;
   }

@@ -1,14 +1,16 @@
 /** A data plane's state of one endpoint. Only the dispatcher changes it. */
 import { limits } from '../../lib/limits.ts';
+import { prng } from '../../lib/prng.ts';
 import type { Endpoint } from '../model/sandbox.ts';
 import type { StartTimes } from '../model/timing.ts';
 
 /**
  * `serving`: takes requests. `withdrawing`: takes no new requests; those in flight finish. `refused`: refused a connection and is tried again
- * later. `silent`: let a request time out and has answered none since that was sent; others are used while its replacement starts.
+ * later. `checking`: let a request time out and has answered none since that was sent; others are used until its check ends. `silent`: failed
+ * the check; others are used while its replacement starts.
  * `quarantined`: has a slot that can never be freed and is not used again, even if it is withdrawn and published once more.
  */
-export type EndpointPhase = 'serving' | 'withdrawing' | 'refused' | 'silent' | 'quarantined';
+export type EndpointPhase = 'serving' | 'withdrawing' | 'refused' | 'checking' | 'silent' | 'quarantined';
 
 export class EndpointState {
   endpoint: Endpoint;
@@ -26,8 +28,10 @@ export class EndpointState {
   readyIndex = -1;
   freeIndex = -1;
   isQuarantined = false;
-  /** How many requests it has answered. */
+  /** How many requests and checks it has answered. */
   answers = 0;
+  /** Checks since it last answered a request. */
+  checks = 0;
   retryAtMs = 0;
   backoffMs = 0;
 
@@ -35,10 +39,16 @@ export class EndpointState {
   readonly sinceMs: number;
   /** Of its start, until a request that waited for it is dispatched. Undefined: not known. */
   times: StartTimes | undefined;
+  #token: string | undefined = undefined;
 
   constructor(endpoint: Endpoint, sinceMs: number, times: StartTimes | undefined) {
     this.endpoint = endpoint;
     this.sinceMs = sinceMs;
     this.times = times;
+  }
+
+  /** Names the sandbox in an affinity cookie. A hash of its id, so it is the same in all data planes. */
+  get token(): string {
+    return (this.#token ??= prng(this.endpoint.sandbox).uint32().toString(36));
   }
 }

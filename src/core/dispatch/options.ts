@@ -32,4 +32,6 @@ export interface SubmitOptions {
   readonly viaPeer: boolean;
   /** The peer has applied later endpoint batches than this data plane: queue the request until they arrive instead of refusing it. */
   readonly peerIsAhead: boolean;
+  /** The token of the sandbox that served this caller before. */
+  readonly affinity?: string | undefined;
 }

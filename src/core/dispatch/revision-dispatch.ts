@@ -6,7 +6,8 @@
  *   DI3  tickets leave the queue in order of arrival; a ticket that returns goes ahead of all that arrived later;
  *   DI4  after every public call there is no dispatchable ticket while a slot is free (no lost wake-up: joining the queue and taking a slot
  *        are one step, and every step that frees a slot checks the queue);
- *   DI5  with a concurrency limit, only endpoints that this data plane owns are ready.
+ *   DI5  with a concurrency limit, only endpoints that this data plane owns are ready;
+ *   DI6  under the policy `cookie`, a ticket that names a serving endpoint waits for that one, and later tickets may pass it.
  */
 import { assert } from '../../lib/assert.ts';
 import type { RevisionId } from '../../lib/ids.ts';
@@ -41,6 +42,8 @@ export class RevisionDispatch<T> {
   readonly #ready: EndpointState[] = [];
   readonly #free: EndpointState[] = [];
   readonly #candidates: Candidates;
+  /** DI6: endpoints that are ready or being checked. Undefined under other policies. */
+  #byToken: Map<string, EndpointState> | undefined = undefined;
 
   constructor(id: RevisionId, routing: RoutingSpec | undefined, random: Prng, nowMs: number) {
     this.id = id;
@@ -92,6 +95,10 @@ export class RevisionDispatch<T> {
       state.readyIndex = -1;
     }
     this.#refreshFree(state);
+    if (routing?.loadBalancing !== 'cookie') return;
+    this.#byToken ??= new Map();
+    if (isReady || state.phase === 'checking') this.#byToken.set(state.token, state);
+    else this.#byToken.delete(state.token);
   }
 
   refreshAll(): void {
@@ -136,16 +143,32 @@ export class RevisionDispatch<T> {
         if (ownership.suspectUntilMs <= nowMs) this.#forwardAll(ownership.owner, deadlines, effects);
         return;
       case 'local':
-        while (this.queue.head !== undefined && this.#free.length > 0) {
-          const ticket = this.queue.head;
-          const endpoint = this.#pick(ticket);
-          this.leave(ticket, deadlines);
-          ticket.state = 'dispatched';
-          ticket.endpoint = endpoint;
-          this.take(endpoint);
-          effects.push({ kind: 'dispatch', ticket, endpoint });
-        }
+        return this.#dispatchAll(deadlines, effects);
     }
+  }
+
+  #dispatchAll(deadlines: Deadlines<T>, effects: DispatchEffect<T>[]): void {
+    let waiters = 0;
+    let next = this.queue.head;
+    while (next !== undefined && this.#free.length > 0) {
+      const ticket = next;
+      next = ticket.next;
+      const named = this.#namedBy(ticket);
+      const isFull = named?.freeIndex === -1;
+      if (isFull && ++waiters <= limits.affinityWaiters) continue;
+      const endpoint = named === undefined || isFull ? this.#pick(ticket) : named;
+      this.leave(ticket, deadlines);
+      ticket.state = 'dispatched';
+      ticket.endpoint = endpoint;
+      this.take(endpoint);
+      effects.push({ kind: 'dispatch', ticket, endpoint });
+    }
+  }
+
+  /** DI6. One lost connection does not end a session; two do. */
+  #namedBy({ affinity, failedAt }: Ticket<T>): EndpointState | undefined {
+    const named = affinity === undefined ? undefined : this.#byToken?.get(affinity);
+    return failedAt?.[1] === named ? undefined : named;
   }
 
   #forwardAll(owner: RevisionOwner, deadlines: Deadlines<T>, effects: DispatchEffect<T>[]): void {

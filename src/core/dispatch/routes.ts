@@ -6,7 +6,9 @@
  *        as long as one of their endpoints is known and none of their revisions is deleted;
  *   RT3  if routes change several times before they can be followed, only the last change counts;
  *   RT4  one endpoint is not enough for traffic that many served: a revision takes over when it has about as many as its share needs, judged
- *        by what served when the routes changed, or a while after its first.
+ *        by what served when the routes changed, or a while after its first;
+ *   RT5  if a revision with traffic has the policy `cookie`, each caller stays with its revision for as long as that has traffic. This includes
+ *        the other revisions, or all callers would drift to the one that keeps them.
  */
 import { assert } from '../../lib/assert.ts';
 import type { FunctionUid, RevisionId } from '../../lib/ids.ts';
@@ -48,10 +50,27 @@ export class Routes {
     this.#options = options;
   }
 
-  /** @param fn the function's present record in the table */
-  choose(fn: RoutedFunction): RoutedRevision {
+  /**
+   * @param fn the function's present record in the table
+   * @param kept the number of the revision that the caller's cookie names (RT5)
+   */
+  choose(fn: RoutedFunction, kept?: number): RoutedRevision {
+    const routes = this.#routesOf(fn);
+    const named = kept === undefined ? undefined : fn.revisions.find(({ number }) => number === kept);
+    if (named !== undefined && percentOf({ routes }, named.id) > 0) return named;
+    return revisionOf(fn, draw(routes, this.#options.random));
+  }
+
+  /** RT5 */
+  hasAffinity(fn: RoutedFunction): boolean {
+    for (const { revision } of this.#routesOf(fn))
+      if (revisionOf(fn, revision).routing.loadBalancing === 'cookie') return true;
+    return false;
+  }
+
+  #routesOf(fn: RoutedFunction): readonly Route[] {
     const followed = this.#unfollowed.size === 0 ? undefined : this.#unfollowed.get(fn.uid)?.followed;
-    return revisionOf(fn, draw((followed ?? fn).routes, this.#options.random));
+    return (followed ?? fn).routes;
   }
 
   /** Updates the dispatcher's revisions, and follows the changed routes now or later (RT2). */

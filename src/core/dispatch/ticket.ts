@@ -24,9 +24,11 @@ export class Ticket<T> {
   readonly deadlineMs: number;
   state: TicketState = 'queued';
   endpoint: EndpointState | undefined = undefined;
+  /** The {@link EndpointState.token} that its cookie names. */
+  affinity: string | undefined = undefined;
   /** Where its last two attempts failed. */
   failedAt: readonly EndpointState[] | undefined = undefined;
-  /** Its function's `timeoutMs` no longer limits it: its answer has begun, or it is a gRPC call. */
+  /** Its function's `timeoutMs` no longer limits it: its answer has begun, its upload has outlasted that time, or it is a gRPC call. */
   isStream = false;
   /** When a demand was first sent while it was at the head of its queue; undefined: none was. */
   demandedMs: number | undefined = undefined;

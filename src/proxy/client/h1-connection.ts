@@ -36,6 +36,10 @@ export interface ConnectionEvents {
   onClosed(connection: H1Connection): void;
 }
 
+const LEAST_EXTENSION_MS = 20;
+/** After a pause of this process, timers run before sockets are read. */
+const afterReading = (judge: () => void): void => void setImmediate(judge);
+
 type Phase = 'connecting' | 'idle' | 'head' | 'body' | 'lingering' | 'closed';
 
 export class H1Connection implements Exchange {
@@ -96,7 +100,7 @@ export class H1Connection implements Exchange {
     if (this.#phase !== 'connecting') return this.#send();
     const { connectTimeoutMs } = this.#options;
     this.#arm(Math.min(connectTimeoutMs, request.headTimeoutMs || connectTimeoutMs), () =>
-      this.#afterReading(() => {
+      afterReading(() => {
         if (this.#phase === 'connecting') this.#socket.destroy();
       }),
     );
@@ -121,12 +125,7 @@ export class H1Connection implements Exchange {
     this.#phase = 'head';
     this.#body = undefined;
     this.#disarm();
-    if (request.headTimeoutMs > 0)
-      this.#arm(request.headTimeoutMs, () =>
-        this.#afterReading(() => {
-          if (this.#phase === 'head' && this.#request === request) this.#onHeadTimeout();
-        }),
-      );
+    if (request.headTimeoutMs > 0) this.#awaitHead(request, request.headTimeoutMs);
     this.#writer = new RequestWriter(this.#socket, this.#outbox, request, () => {
       // The caller's body failed: the request can never be completed, and the sandbox must not see it as complete.
       const listening = this.#silence();
@@ -280,7 +279,20 @@ export class H1Connection implements Exchange {
 
   // --- ends ---------------------------------------------------------------------------------------------------------
 
-  #onHeadTimeout(): void {
+  #awaitHead(request: UpstreamRequest, ms: number): void {
+    const judge = (): void => {
+      if (this.#phase === 'head' && this.#request === request) this.#onHeadTimeout(request);
+    };
+    this.#arm(ms, () => afterReading(judge));
+  }
+
+  /** The time spent waiting for the caller's body is granted again. */
+  #onHeadTimeout(request: UpstreamRequest): void {
+    const waitedMs = this.#writer?.takeWaitedMs() ?? 0;
+    if (waitedMs > 0) {
+      this.#handlers?.onSlowBody?.();
+      return this.#awaitHead(request, Math.max(waitedMs, LEAST_EXTENSION_MS));
+    }
     const handlers = this.#silence();
     this.#giveUp();
     handlers?.onFailure('timeout', new Error('timed out waiting for response headers'));
@@ -379,11 +391,6 @@ export class H1Connection implements Exchange {
     this.#writer = undefined;
     this.#silenced = undefined;
     return handlers;
-  }
-
-  /** After a pause of this process, timers run before sockets are read: judges after reading. */
-  #afterReading(judge: () => void): void {
-    setImmediate(judge);
   }
 
   #arm(ms: number, run: () => void): void {

@@ -38,6 +38,9 @@ export class RequestWriter implements ByteSink {
   #finished = false;
   #blocked = false;
   #isBodyStarted = false;
+  #waitedMs = 0;
+  /** Since when the socket takes more, and the body has none to give. */
+  #waitingSinceMs: number | undefined = undefined;
 
   /** @param onBroken the body failed, or was not as long as declared */
   constructor(socket: Socket, outbox: Outbox, request: UpstreamRequest, onBroken: () => void) {
@@ -52,6 +55,21 @@ export class RequestWriter implements ByteSink {
   /** The whole request was passed to the socket. */
   get finished(): boolean {
     return this.#finished;
+  }
+
+  /** Returns the time spent waiting for the body since the last call. */
+  takeWaitedMs(): number {
+    this.#setWaiting(this.#waitingSinceMs !== undefined);
+    const waitedMs = this.#waitedMs;
+    this.#waitedMs = 0;
+    return waitedMs;
+  }
+
+  #setWaiting(isWaiting: boolean): void {
+    if (!isWaiting && this.#waitingSinceMs === undefined) return;
+    const nowMs = performance.now();
+    this.#waitedMs += nowMs - (this.#waitingSinceMs ?? nowMs);
+    this.#waitingSinceMs = isWaiting ? nowMs : undefined;
   }
 
   start(): void {
@@ -76,6 +94,7 @@ export class RequestWriter implements ByteSink {
   #startBody(body: ByteSource): void {
     this.#isBodyStarted = true;
     body.start(this);
+    this.#setWaiting(!this.#stopped && !this.#blocked);
   }
 
   write(chunk: Uint8Array): boolean {
@@ -90,6 +109,7 @@ export class RequestWriter implements ByteSink {
     this.#outbox.add(chunk);
     if (this.#isChunked) this.#outbox.add('\r\n');
     this.#blocked = !this.#outbox.send();
+    if (this.#blocked) this.#setWaiting(false);
     return !this.#blocked;
   }
 
@@ -104,6 +124,7 @@ export class RequestWriter implements ByteSink {
     if (this.#isTunnel) this.#socket.end();
     this.#stopped = true;
     this.#finished = true;
+    this.#setWaiting(false);
   }
 
   fail(): void {
@@ -115,6 +136,7 @@ export class RequestWriter implements ByteSink {
   onDrain(): void {
     if (this.#stopped || !this.#blocked) return;
     this.#blocked = false;
+    this.#setWaiting(true);
     this.#request.body?.resume();
   }
 

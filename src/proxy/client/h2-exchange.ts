@@ -13,10 +13,12 @@ import { statusOfReset, statusTrailers, UNAVAILABLE } from '../common/grpc-calls
 import { passableTrailers } from '../common/h1-fields.ts';
 import { CallBody } from './h2-call-body.ts';
 import { fieldsOf, listOf, statusOf } from '../common/h2-fields.ts';
+import type { H2Windows } from '../common/h2-windows.ts';
 
 /** The session, as its exchanges see it. */
 export interface Carrier {
   readonly client: ClientHttp2Session;
+  readonly windows: H2Windows;
   /** The last stream that the sandbox will process. */
   readonly lastStreamId: number;
   reset(stream: ClientHttp2Stream, code: number): void;
@@ -86,9 +88,11 @@ export class H2Exchange implements Exchange {
     stream.on('trailers', (_fields: object, _flags: number, raw: string[]) => {
       this.#trailers = passableTrailers(listOf(raw)) ?? [];
     });
-    stream.on('data', (chunk: Buffer) => {
-      if (!this.#answer.push(chunk)) stream.pause();
-    });
+    carrier.windows.read(
+      stream,
+      (chunk) => this.#answer.push(chunk),
+      () => carrier.breakOff(),
+    );
     stream.once('end', () => {
       const isWhole = this.#trailers !== undefined || (stream.rstCode === 0 && !carrier.client.destroyed);
       if (this.#phase === 'body' && isWhole) this.#complete(stream);

@@ -7,6 +7,7 @@ import { connect as connectSocket, type Socket } from 'node:net';
 import { assert } from '../../lib/assert.ts';
 import { limits } from '../../lib/limits.ts';
 import type { SandboxAddress } from '../../core/model/sandbox.ts';
+import type { H2Windows } from '../common/h2-windows.ts';
 import type { ConnectionOptions } from './h1-connection.ts';
 import type { Carrier, H2Exchange } from './h2-exchange.ts';
 import { connectFailure, socketAddress } from './sandbox-socket.ts';
@@ -26,7 +27,9 @@ export const MOST_RESETS = 900;
 const NO_HTTP2 =
   'the function does not support HTTP/2, which gRPC requires: deploy a program that is a gRPC server without TLS';
 
-export type SessionOptions = Pick<ConnectionOptions, 'names' | 'identity' | 'connectTimeoutMs' | 'idleMs'>;
+export type SessionOptions = Pick<ConnectionOptions, 'names' | 'identity' | 'connectTimeoutMs' | 'idleMs'> & {
+  readonly windows: H2Windows;
+};
 
 export interface SessionEvents {
   /** It takes no more calls. Those that run go on. */
@@ -100,6 +103,10 @@ export class H2Session implements Carrier {
   get client(): ClientHttp2Session {
     assert(this.#client !== undefined, 'calls begin after the connection');
     return this.#client;
+  }
+
+  get windows(): H2Windows {
+    return this.#options.windows;
   }
 
   get takesCalls(): boolean {

@@ -1,6 +1,7 @@
 /** The upstream client for gRPC: one HTTP/2 session for each address. */
 import type { SandboxAddress } from '../../core/model/sandbox.ts';
 import type { Exchange, Upstream, UpstreamHandlers, UpstreamRequest } from '../../ports/upstream.ts';
+import { H2Windows } from '../common/h2-windows.ts';
 import { H2Exchange } from './h2-exchange.ts';
 import { H2Session, type SessionOptions } from './h2-session.ts';
 
@@ -11,8 +12,8 @@ export class H2Upstream implements Upstream {
   readonly #all = new Set<H2Session>();
   #isClosed = false;
 
-  constructor(options: SessionOptions) {
-    this.#options = options;
+  constructor(options: Omit<SessionOptions, 'windows'>) {
+    this.#options = { ...options, windows: new H2Windows() };
   }
 
   get connections(): number {

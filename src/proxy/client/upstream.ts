@@ -149,6 +149,7 @@ export class SocketUpstream implements Upstream {
     const { handlers } = waiting;
     connection.begin(waiting.request, {
       onInterim: (status, headers) => handlers.onInterim?.(status, headers),
+      onSlowBody: () => handlers.onSlowBody?.(),
       onResponse: (status, headers, body) => handlers.onResponse(status, headers, body),
       onFailure: (failure, error) => {
         if (!waiting.canceled) handlers.onFailure(failure, error);

@@ -1,5 +1,5 @@
 /** Header lists as `node:http2` takes them. It throws on what HTTP/2 cannot say, and the headers are those of strangers. */
-import type { OutgoingHttpHeaders } from 'node:http2';
+import { constants, type OutgoingHttpHeaders } from 'node:http2';
 import type { HeaderList } from '../../ports/http-front.ts';
 
 /** They are about a connection of HTTP/1.1 (RFC 9113, section 8.2.2). */
@@ -13,18 +13,23 @@ const OF_CONNECTION: ReadonlySet<string> = new Set([
   'upgrade',
 ]);
 
-/** Repeated headers are joined (RFC 9110, section 5.3): `node:http2` refuses some that come twice. */
+/** The standard headers that `node:http2` knows. It throws if some of them are repeated, and which ones depends on its version. */
+const JOINED: ReadonlySet<unknown> = new Set(
+  Object.entries(constants)
+    .filter(([key, name]) => key.startsWith('HTTP2_HEADER_') && name !== 'set-cookie')
+    .map(([, name]) => name),
+);
+
+/** Repeated standard headers are joined (RFC 9110, section 5.3). Others stay apart: to gRPC servers each line is one value of the metadata. */
 export function fieldsOf(headers: HeaderList): OutgoingHttpHeaders {
   // Without a prototype, because a header may be called `constructor`.
   const fields = Object.create(null) as Record<string, string | string[]>;
-  const cookies: string[] = [];
   for (const [name, value] of headers) {
     if (OF_CONNECTION.has(name)) continue;
     const before = fields[name];
-    if (name === 'set-cookie') cookies.push(value);
-    else fields[name] = before === undefined ? value : `${String(before)}, ${value}`;
+    if (before === undefined) fields[name] = value;
+    else fields[name] = JOINED.has(name) ? `${String(before)}, ${value}` : [before, value].flat();
   }
-  if (cookies.length > 0) fields['set-cookie'] = cookies;
   return fields;
 }
 

@@ -16,6 +16,7 @@ import type { CoarseClock } from './coarse-clock.ts';
 import { inNextTurn } from '../common/fairness.ts';
 import { takesTrailers } from '../common/h1-fields.ts';
 import { HeadParser, ProtocolError, REFUSALS } from '../common/h1-head.ts';
+import type { H2Windows } from '../common/h2-windows.ts';
 import { parseRequestHead, UNREADABLE } from './h1-request-head.ts';
 import { Inbound, type Carrier } from './inbound.ts';
 import { Outbox } from '../common/outbox.ts';
@@ -39,6 +40,7 @@ export interface Callers {
   readonly options: CallerOptions;
   readonly clock: CoarseClock;
   readonly arrivals: Arrivals;
+  readonly windows: H2Windows;
   readonly handler: (request: InboundRequest) => void;
   /** The caller speaks HTTP/2, and its connection is to be served as such. */
   readonly onHttp2: (socket: Socket) => void;
@@ -148,7 +150,7 @@ export class CallerConnection implements Carrier {
     const message = this.#parser.take();
     if (message.startLine === HTTP2 && !this.#isUsed && !this.isEncrypted) return this.#handOver(bytes, at);
     this.#isUsed = true;
-    const head = parseRequestHead(message);
+    const head = parseRequestHead(message, this.isEncrypted);
     if (head.isChunked || (head.contentLength ?? 0) > 0) {
       const resume = (): void => {
         this.#resume();

@@ -20,6 +20,7 @@ import { Arrivals } from './arrivals.ts';
 import { CallerConnection, type CallerOptions, type Callers } from './caller-connection.ts';
 import { CoarseClock } from './coarse-clock.ts';
 import { H2Connection } from './h2-connection.ts';
+import { H2Windows } from '../common/h2-windows.ts';
 import { PROBE_MS } from '../client/tls-dial.ts';
 import type { Certificates } from './tls.ts';
 
@@ -95,6 +96,7 @@ export class SocketFront implements HttpFront {
       options: this.#options,
       clock: this.#clock,
       arrivals: new Arrivals(),
+      windows: new H2Windows(),
       handler,
       onHttp2: (socket) =>
         void this.#connections.set(socket, new H2Connection(callers, socket, streamsPerConnection)),

@@ -37,7 +37,7 @@ export const UNREADABLE: RequestHead = {
 const LINE = /^([!#$%&'*+\-.^_`|~0-9A-Za-z]+) ([\x21-\x7e]+) HTTP\/([0-9]\.[0-9])$/;
 const HOST = /^(?:[a-z0-9_.~-]+|\[[0-9a-f:.]+\])(?::[0-9]{1,5})?$/;
 const LENGTH = /^[0-9]{1,15}$/;
-const ABSOLUTE = /^http:\/\/([^/?#]+)([/?].*)?$/i;
+const ABSOLUTE = /^http(s?):\/\/([^/?#]+)([/?].*)?$/i;
 /** Those that sandboxes on Node can read. */
 const KNOWN: ReadonlySet<string> = new Set(METHODS);
 const PROTOCOL = /^[!#$%&'*+\-./^_`|~0-9A-Za-z]+$/;
@@ -55,12 +55,12 @@ interface Own {
 }
 
 /** @throws ProtocolError */
-export function parseRequestHead({ startLine, headers }: Head): RequestHead {
+export function parseRequestHead({ startLine, headers }: Head, isEncrypted = false): RequestHead {
   const [, method = '', target = '', version = ''] = LINE.exec(startLine) ?? [];
   if (version === '') throw new ProtocolError('malformed request line');
   if (version.startsWith('2')) throw new ProtocolError('HTTP/2 has no request line', REFUSALS.version);
   if (version !== '1.1' && version !== '1.0') throw new ProtocolError(`HTTP/${version} is not supported`);
-  if (!KNOWN.has(method)) throw new ProtocolError('unknown method');
+  if (!KNOWN.has(method)) throw new ProtocolError('unknown method', REFUSALS.method);
   if (method === 'CONNECT') throw new ProtocolError('CONNECT: not supported', REFUSALS.method);
   const isHttp10 = version === '1.0';
   const own = ownHeaders(headers);
@@ -68,7 +68,7 @@ export function parseRequestHead({ startLine, headers }: Head): RequestHead {
   if (own.host === undefined && !isHttp10) throw new ProtocolError('Host is missing');
   if (own.host !== undefined && own.host !== '' && !HOST.test(own.host))
     throw new ProtocolError('malformed Host');
-  const called = locate(method, target, own.host ?? '', headers);
+  const called = locate(method, target, own.host ?? '', headers, isEncrypted);
   return {
     method,
     target: called.target,
@@ -138,11 +138,14 @@ function locate(
   target: string,
   host: string,
   headers: [string, string][],
+  isEncrypted: boolean,
 ): { readonly target: string; readonly authority: string } {
   if (target.startsWith('/') || (target === '*' && method === 'OPTIONS')) return { target, authority: host };
-  const [, named = '', rest = '/'] = ABSOLUTE.exec(target) ?? [];
+  const [, secure = '', named = '', rest = '/'] = ABSOLUTE.exec(target) ?? [];
   const authority = named.toLowerCase();
   if (!HOST.test(authority)) throw new ProtocolError('malformed request target');
+  // RFC 9110, section 7.4.
+  if (secure !== '' && !isEncrypted) throw new ProtocolError('an https target requires TLS');
   const at = headers.findIndex(([name]) => name === 'host');
   headers.splice(Math.max(0, at), at === -1 ? 0 : 1, ['host', authority]);
   return { target: rest.startsWith('/') ? rest : `/${rest}`, authority };

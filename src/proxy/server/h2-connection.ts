@@ -17,7 +17,7 @@ import { H2Inbound } from './h2-inbound.ts';
 import { MOST_RESETS } from '../client/h2-session.ts';
 import { refusalOf } from './refusal.ts';
 
-/** What a stream may take: its window in both directions. */
+/** For headers and unsent data. Received data is passed to JavaScript at once and does not count. */
 const STREAMS_PER_MIB = 8;
 
 export class H2Connection {
@@ -26,6 +26,7 @@ export class H2Connection {
   readonly #open = new Set<H2Inbound>();
   readonly #socket: Socket;
   readonly #remoteAddress: string;
+  readonly #breakOff = (): void => this.breakOff();
   #isUsed = false;
   #resets = 0;
   #usedMs: number = performance.now();
@@ -50,7 +51,7 @@ export class H2Connection {
     stream.on('error', () => undefined);
     try {
       const head = parseRequestHead(headOf(raw));
-      const inbound = new H2Inbound(head, stream, this.#remoteAddress, this.#callers);
+      const inbound = new H2Inbound(head, stream, this.#remoteAddress, this.#callers, this.#breakOff);
       this.#open.add(inbound);
       this.#isUsed = true;
       stream.once('close', () => {

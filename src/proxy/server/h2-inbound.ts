@@ -41,10 +41,18 @@ export class H2Inbound implements InboundRequest, ByteSink {
   #onGone: ((how: 'left' | 'stalled') => void) | undefined;
   #gone: 'left' | 'stalled' | undefined;
   #isOver = false;
-  /** By the coarse clock: since when somebody waits for the caller to send, or to read. */
-  #waitingMs: number | undefined;
+  /** By the coarse clock: since when the caller is expected to send, and to read. */
+  #awaitedMs: number | undefined;
+  #blockedMs: number | undefined;
 
-  constructor(head: RequestHead, stream: ServerHttp2Stream, remoteAddress: string, callers: Callers) {
+  /** @param breakOff closes the connection */
+  constructor(
+    head: RequestHead,
+    stream: ServerHttp2Stream,
+    remoteAddress: string,
+    callers: Callers,
+    breakOff: () => void,
+  ) {
     this.method = head.method;
     this.target = head.target;
     this.host = head.host;
@@ -56,9 +64,9 @@ export class H2Inbound implements InboundRequest, ByteSink {
     this.#takesTrailers = this.isGrpc || takesTrailers(head.headers);
     this.#stream = stream;
     this.#callers = callers;
-    this.body = stream.endAfterHeaders ? undefined : this.#readBody(head.expectsContinue);
+    this.body = stream.endAfterHeaders ? undefined : this.#readBody(head.expectsContinue, breakOff);
     stream.on('drain', () => {
-      this.#waitingMs = undefined;
+      this.#blockedMs = undefined;
       inNextTurn(() => this.#source?.resume());
     });
     stream.once('finish', () => {
@@ -74,32 +82,33 @@ export class H2Inbound implements InboundRequest, ByteSink {
     stream.once('close', () => this.#leave('left'));
   }
 
-  #readBody(expectsContinue: boolean): BodyPipe {
+  #readBody(expectsContinue: boolean, breakOff: () => void): BodyPipe {
     const stream = this.#stream;
     let isHeldBack = expectsContinue;
     const pipe = new BodyPipe(
-      (flowing) => {
-        this.#waitingMs = flowing ? this.#callers.clock.nowMs : undefined;
-        if (!flowing) {
-          stream.pause();
-          return;
-        }
+      () => {
+        this.#awaitedMs = this.#callers.clock.nowMs;
         if (isHeldBack && !stream.headersSent) stream.additionalHeaders({ ':status': 100 });
         isHeldBack = false;
         stream.resume();
       },
-      () => void stream.resume(),
+      () => {
+        this.#awaitedMs = undefined;
+        stream.resume();
+      },
     );
-    stream.on('data', (chunk: Buffer) => {
-      if (this.#waitingMs !== undefined) this.#waitingMs = this.#callers.clock.nowMs;
-      if (!pipe.push(chunk)) stream.pause();
-    });
+    const push = (chunk: Uint8Array): boolean => {
+      const takesMore = pipe.push(chunk);
+      if (this.#awaitedMs !== undefined) this.#awaitedMs = takesMore ? this.#callers.clock.nowMs : undefined;
+      return takesMore;
+    };
+    this.#callers.windows.read(stream, push, breakOff);
     let trailers: Trailers | undefined;
     stream.once('trailers', (_fields: object, _flags: number, raw: string[]) => {
       trailers = passableTrailers(listOf(raw));
     });
     stream.once('end', () => {
-      this.#waitingMs = undefined;
+      this.#awaitedMs = undefined;
       if (stream.aborted) pipe.fail(CALLER_LEFT);
       else pipe.end(trailers);
     });
@@ -157,7 +166,7 @@ export class H2Inbound implements InboundRequest, ByteSink {
       return false;
     }
     const takesMore = this.#stream.write(chunk);
-    if (!takesMore) this.#waitingMs = this.#callers.clock.nowMs;
+    if (!takesMore) this.#blockedMs = this.#callers.clock.nowMs;
     return takesMore;
   }
 
@@ -171,7 +180,10 @@ export class H2Inbound implements InboundRequest, ByteSink {
 
   /** The rest of an upload that was answered early is not wanted (RFC 9113, section 8.1). */
   #dropRest(): void {
-    if (!this.#stream.readableEnded) this.#stream.close(constants.NGHTTP2_NO_ERROR);
+    if (this.#stream.readableEnded) return;
+    this.#stream.close(constants.NGHTTP2_NO_ERROR);
+    // Node keeps a stream until its buffer is read.
+    this.body?.cancel();
   }
 
   fail(): void {
@@ -186,9 +198,9 @@ export class H2Inbound implements InboundRequest, ByteSink {
   /** Ends what has taken too long. A gRPC stream may be silent, or wait for its reader, for as long as both sides want. */
   check(): void {
     const { clock, options } = this.#callers;
-    if (this.isGrpc || this.#waitingMs === undefined || !clock.isOver(this.#waitingMs, options.bodyIdleMs))
-      return;
-    this.#waitingMs = undefined;
+    const sinceMs = Math.min(this.#awaitedMs ?? clock.nowMs, this.#blockedMs ?? clock.nowMs);
+    if (this.isGrpc || !clock.isOver(sinceMs, options.bodyIdleMs)) return;
+    this.#awaitedMs = this.#blockedMs = undefined;
     if (this.#stream.headersSent) return this.abort();
     this.#leave('stalled');
   }

@@ -62,6 +62,7 @@ it.each([
   [5, { hostPorts: [5432] }],
   [5, { runtime: 'image', user: 'www-data' }],
   [5, { bufferBodyMiB: 1 }],
+  [5, { loadBalancing: 'cookie' }],
 ])('a command has version %i with %o', (version, more) => {
   const document = { name: 'a', artifact: 'a'.repeat(64), runtime: 'program', command: ['a'], ...more };
   const { name, spec } = parseFunctionDocument(document);

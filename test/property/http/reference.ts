@@ -107,8 +107,8 @@ function requestFacts(line: string, headers: [string, string][]): { facts: unkno
   refuseIf(more.length > 0 || !METHOD.test(method) || !/^[!-~]+$/.test(target));
   refuseIf(!/^HTTP\/\d\.\d$/.test(version));
   refuseIf(version.startsWith('HTTP/2'), 505);
-  refuseIf(!['HTTP/1.0', 'HTTP/1.1'].includes(version) || !METHODS.includes(method));
-  refuseIf(method === 'CONNECT', 501);
+  refuseIf(!['HTTP/1.0', 'HTTP/1.1'].includes(version));
+  refuseIf(method === 'CONNECT' || !METHODS.includes(method), 501);
   const isOld = version === 'HTTP/1.0';
   const [lengths, codings, hosts] = [all('content-length'), all('transfer-encoding'), all('host')];
   refuseIf(lengths.length + codings.length > 1 || hosts.length > 1);

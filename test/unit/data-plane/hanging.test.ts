@@ -1,19 +1,35 @@
-/** A sandbox whose handler hangs still accepts connections, so only its silence tells. */
+/** A sandbox whose handler hangs still accepts connections. A check distinguishes it from one with a slow request. */
 import { expect, it } from 'vitest';
+import type { UpstreamFailure } from '../../../src/ports/upstream.ts';
 import { Plane } from './plane-fixture.ts';
 
-it('a sandbox that let a request time out is reported, and gets no further one for now', async () => {
+/** @param check how the check ends; without it, the check is still running */
+async function afterTimeout(...check: UpstreamFailure[]): Promise<Plane> {
   const plane = await Plane.open();
   plane.start(7);
   await plane.quiet();
-  plane.sandboxes.failures = ['timeout'];
+  plane.sandboxes.failures = ['timeout', ...check];
   plane.call();
-  plane.call();
-  await plane.pass(1_000);
+  await plane.pass(300);
   expect(plane.answers.map(({ status, reason }) => [status, reason])).toEqual([[504, 'function-timeout']]);
-  expect(plane.reports.at(-1)?.refused.length).toBe(1);
-  const before = plane.sandboxes.sent.length;
   plane.call();
   await plane.quiet();
-  expect(plane.sandboxes.sent.length).toBe(before);
+  return plane;
+}
+
+it.each(['timeout', 'refused'] as const)(
+  'a sandbox whose check ends in %s is reported, and gets no further request for now',
+  async (failure) => {
+    const { reports, sandboxes } = await afterTimeout(failure);
+    expect([reports.at(-1)?.refused.length, sandboxes.sent.length]).toEqual([1, 2]);
+  },
+);
+
+it('during its check a sandbox is not reported, and requests wait for the result', async () => {
+  const plane = await afterTimeout();
+  expect([plane.reports.at(-1)?.refused, plane.sandboxes.sent.length]).toEqual([[], 2]);
+  // Closing the connection is a reaction too.
+  plane.sandboxes.crash();
+  await plane.pass(300);
+  expect([plane.reports.at(-1)?.refused, plane.sandboxes.sent.length]).toEqual([[], 3]);
 });

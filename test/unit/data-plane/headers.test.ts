@@ -1,6 +1,5 @@
-/** What a function is told of its caller's request, and what a caller asks for in vain. */
+/** What a function is told of its caller's request. */
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { unsupportedWish } from '../../../src/data-plane/headers.ts';
 import { Plane } from './plane-fixture.ts';
 
 let plane: Plane;
@@ -26,7 +25,8 @@ it('a function is told its own name by a caller that names no host', async () =>
   expect(told('host')).toBe('ant');
 });
 
-it('an asynchronous call is a wish that is not met', () => {
-  expect(unsupportedWish([['prefer', 'wait=1, respond-async']])).toBe('asynchronous invocation');
-  expect(unsupportedWish([['prefer', 'return=minimal']])).toBeUndefined();
+it('a preference for an asynchronous response is left to the function', async () => {
+  plane.call([['prefer', 'wait=1, respond-async']]);
+  await plane.quiet();
+  expect([told('prefer'), plane.answers]).toEqual(['wait=1, respond-async', []]);
 });

@@ -1,4 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
+import { assert } from '../../../src/lib/assert.ts';
 import { DISPATCHER_DEFAULTS } from '../../../src/core/dispatch/options.ts';
 import { revisionId, sandboxId } from '../../../src/lib/ids.ts';
 import { Bench, endpoint, owner } from './fixtures.ts';
@@ -197,7 +198,11 @@ describe('endpoints', () => {
     bench.dispatcher.putEndpoint(endpoint('s-1'), 0);
     const [a, b] = [bench.submit('a'), bench.submit('b')];
     bench.take();
-    bench.dispatcher.silent(a, 0);
+    const failCheck = (nowMs: number): void => {
+      assert(a.endpoint !== undefined && bench.dispatcher.suspect(a.endpoint, nowMs), 'it is checked');
+      bench.dispatcher.checked(a.endpoint, false, nowMs);
+    };
+    failCheck(0);
     // Its worker has confirmed it, which says nothing about its handler.
     bench.dispatcher.putEndpoint(endpoint('s-1'), 1);
     expect(bench.dispatcher.refusedEndpoints(), 'so that the leader replaces it').toEqual(['s-1']);
@@ -208,7 +213,7 @@ describe('endpoints', () => {
 
     bench.dispatcher.answered(b, 1);
     expect(bench.dispatcher.refusedEndpoints()).toEqual([]);
-    bench.dispatcher.silent(a, 10);
+    failCheck(10);
     expect(bench.dispatcher.nextWakeMs()).toBe(10 + DISPATCHER_DEFAULTS.refusedRetryMaxMs);
     bench.dispatcher.sweep(10 + DISPATCHER_DEFAULTS.refusedRetryMaxMs);
     expect(bench.dispatcher.refusedEndpoints()).toEqual([]);

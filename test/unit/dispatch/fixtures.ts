@@ -43,6 +43,7 @@ export interface RecordOptions {
   readonly balancing?: LoadBalancing;
   readonly queueTimeoutMs?: number;
   readonly timeoutMs?: number;
+  readonly bufferBodyMiB?: number;
 }
 
 /** With one revision, which has the function's uid as its id, unless something else is said. */
@@ -80,6 +81,7 @@ export function spec(options: RecordOptions = {}): FunctionSpec {
       queueTimeoutMs: options.queueTimeoutMs ?? 10_000,
       concurrency: options.concurrency ?? 0,
       loadBalancing: options.balancing ?? 'two-choices',
+      ...(options.bufferBodyMiB !== undefined && { bufferBodyMiB: options.bufferBodyMiB }),
     },
     sandbox: {
       runtime: 'javascript',
@@ -158,7 +160,13 @@ export class Bench {
 
   submit(
     payload: string,
-    options: { revision?: number; deadlineMs?: number; viaPeer?: boolean; ahead?: boolean } = {},
+    options: {
+      revision?: number;
+      deadlineMs?: number;
+      viaPeer?: boolean;
+      ahead?: boolean;
+      affinity?: string;
+    } = {},
   ): Ticket<string> {
     return this.dispatcher.submit(
       revisionId(options.revision ?? 7),
@@ -167,6 +175,7 @@ export class Bench {
         deadlineMs: options.deadlineMs ?? this.nowMs + 10_000,
         viaPeer: options.viaPeer ?? false,
         peerIsAhead: options.ahead ?? false,
+        affinity: options.affinity,
       },
       this.nowMs,
     );

@@ -190,7 +190,7 @@ export const INVOCATION_ERRORS: Readonly<Record<ErrorReason | ErrorAnswer['reaso
   },
   unsupported: {
     meaning:
-      'The request needs an unsupported feature: asynchronous invocation, `CONNECT`, gRPC to a function without HTTP/2, an `Expect` other than `100-continue` (417), or an HTTP/2 request line (505).',
+      'The request needs an unsupported feature: the path `/async-function`, `CONNECT` or an unknown method, gRPC to a function without HTTP/2, an `Expect` other than `100-continue` (417), or an HTTP/2 request line (505).',
     retry: NOT_AS_IS,
     remedy:
       'Remove the feature from the request. For gRPC, deploy a program that is a gRPC server without TLS.',
@@ -258,7 +258,7 @@ export const INVOCATION_ERRORS: Readonly<Record<ErrorReason | ErrorAnswer['reaso
   },
   'function-timeout': {
     meaning:
-      'The function did not send its response headers within its `timeoutMs`. For gRPC, the deadline of the call applies instead.',
+      'The function did not send its response headers within its `timeoutMs`, not counting the wait for the request body. For gRPC, the deadline of the call applies instead.',
     retry: MAY_HAVE_RUN,
     remedy: 'Check `baton logs NAME`. Raise `timeoutMs`, or send the headers early and stream the body.',
   },

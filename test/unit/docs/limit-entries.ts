@@ -81,6 +81,28 @@ export const LIMIT_ENTRIES: Readonly<Record<keyof typeof limits, LimitEntry>> = 
     'Concurrent streams per HTTP/2 connection',
     'The client must wait or open another connection.',
   ],
+  http2WindowBytes: [REQUESTS, 'HTTP/2 receive window of a stream or a connection', 'The sender waits.'],
+  http2BufferBytes: [
+    REQUESTS,
+    'Memory for HTTP/2 windows, per listener and for responses from sandboxes',
+    'Windows shrink, down to 64 KiB.',
+  ],
+  bufferedBodiesBytes: [
+    REQUESTS,
+    'Memory of a data plane for `bufferBodyMiB`',
+    'Bodies above 64 KiB are passed on without a length.',
+  ],
+  affinityWaiters: [
+    REQUESTS,
+    'Requests of a revision that wait for the sandbox of their cookie',
+    'Further requests move to a free sandbox.',
+  ],
+  sandboxCheckMs: [
+    SANDBOXES,
+    'Time to respond to the check after a `function-timeout`',
+    'The sandbox is replaced.',
+  ],
+  apiWindowBytes: [CLUSTER, 'HTTP/2 receive window of an upload or a backup over gRPC', 'The sender waits.'],
   webSocketMessageBytes: [
     REQUESTS,
     'Size of a WebSocket message to a JavaScript handler',

@@ -7,6 +7,7 @@ import type { Readable, Writable } from 'node:stream';
 import { Metadata, status } from '@grpc/grpc-js';
 import { afterEach, expect, it } from 'vitest';
 import type { DataPlane } from '../../../src/data-plane/data-plane.ts';
+import { limits } from '../../../src/lib/limits.ts';
 import { until } from '../../../chaos/until.ts';
 import { antClient, ask, closeAll, outcomeOf, serveAnt, type Handlers } from '../../fixtures/grpc-service.ts';
 import { livePlane } from './live-plane.ts';
@@ -115,8 +116,8 @@ it('metadata, statuses and large messages arrive as they were sent', async () =>
 });
 
 it('whoever sends waits for whoever reads, in both directions', async () => {
-  const messages = 400;
-  const text = 'x'.repeat(1 << 16);
+  const messages = 160;
+  const text = 'x'.repeat(1 << 18);
   let ahead = 0;
   let furthest = 0;
   const pour = async (sink: Writable): Promise<void> => {
@@ -141,7 +142,7 @@ it('whoever sends waits for whoever reads, in both directions', async () => {
   await pour(chat);
   await sip(chat);
   expect(ahead).toBe(0);
-  expect(furthest).toBeLessThan(messages / 4);
+  expect(furthest).toBeLessThan(limits.http2WindowBytes / text.length + 25);
 });
 
 it('an error without an answer arrives as a status', async () => {

@@ -5,6 +5,7 @@ import { copyFileSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { connect, constants, type ClientHttp2Session, type IncomingHttpHeaders } from 'node:http2';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
 import { connect as connectTls } from 'node:tls';
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
 import { SocketFront, type FrontOptions } from '../../../src/proxy/server/front.ts';
@@ -128,7 +129,7 @@ it.each(['http', 'https'] as const)('speaks HTTP/2 by %s', async (scheme) => {
 it('a request that HTTP/1.1 could not say is refused, and the connection goes on', async () => {
   const session = open(`http://127.0.0.1:${await listen(echo)}`);
   const refused = await ask(session, { ':authority': 'a', ':method': 'DIG' });
-  expect([refused.headers[':status'], refused.headers['x-baton-error']]).toEqual([400, 'bad-request']);
+  expect([refused.headers[':status'], refused.headers['x-baton-error']]).toEqual([501, 'unsupported']);
   expect((await ask(session, { ':authority': 'a' })).headers[':status']).toBe(200);
 });
 
@@ -330,6 +331,26 @@ it('closing answers what runs, and takes nothing more', async () => {
   requests[0]?.respond(200, [], Buffer.from('last'));
   expect((await answer).body.toString()).toBe('last');
   await closed;
+});
+
+it('repeated metadata stays apart, because a joined binary value cannot be decoded', async () => {
+  const port = await listen((request) =>
+    request.respond(
+      200,
+      ['AAE', 'AgM', 'BAU'].map((value) => ['trace-bin', value]),
+      undefined,
+    ),
+  );
+  const stream = open(`http://127.0.0.1:${port}`).request({ ':authority': 'a' });
+  const [, , raw] = (await once(stream, 'response')) as [object, number, string[]];
+  expect(raw.filter((_value, i) => raw[i - 1] === 'trace-bin')).toEqual(['AAE', 'AgM', 'BAU']);
+});
+
+it('the TLS listener accepts an absolute https target', async () => {
+  const port = await listen(echo, { certificates: new Certificates([files('a.example')], quiet) });
+  const socket = connectTls({ port, host: '127.0.0.1', rejectUnauthorized: false });
+  socket.write('GET https://ant.example/a?b HTTP/1.1\r\nhost: bee\r\nconnection: close\r\n\r\n');
+  expect(await text(socket)).toMatch(/^HTTP\/1.1 200 [^]*"target":"\/a\?b","host":"ant.example"/);
 });
 
 it('each name has its certificate, and new files are taken up', async () => {

@@ -18,7 +18,7 @@ import { decodePull, encodePullReply } from '../../../src/wire/data-plane-codec.
 import { kindOf, subjects } from '../../../src/wire/subjects.ts';
 import type { Identity } from '../../../src/tls/identity.ts';
 import { until } from '../../../chaos/until.ts';
-import { endpoint, owner, routed, SELF } from '../dispatch/fixtures.ts';
+import { endpoint, owner, routed, SELF, type RecordOptions } from '../dispatch/fixtures.ts';
 import { quiet } from '../system/quiet-logger.ts';
 
 const CLUSTER = clusterId('c');
@@ -29,9 +29,11 @@ const LONG_MS = 5_000;
 const FIRST = 7;
 const SPEC_INDEX = 100;
 
-interface LiveFunction {
+interface LiveFunction extends RecordOptions {
   readonly name: string;
   readonly sandbox: SandboxAddress;
+  /** Further sandboxes. */
+  readonly others?: readonly SandboxAddress[];
   /** How many requests its sandbox takes at a time; 0 is no limit. */
   readonly concurrency: number;
 }
@@ -72,15 +74,16 @@ export async function liveParts(
   leader.subscribe(names.leadInbox(FENCE.term), ({ subject, payload, reply }) => {
     if (kindOf(subject) !== 'pull') return;
     const { stream, chunk } = decodePull(payload);
-    const functions = known.map(({ name, concurrency }, i) => routed({ uid: FIRST + i, name, concurrency }));
+    const functions = known.map((options, i) => routed({ ...options, uid: FIRST + i }));
     const owners = known.flatMap(({ concurrency }, i) => {
       const other = peer === undefined ? SELF : { ...owner('dp-2'), peer };
       return concurrency === 0 ? [] : [{ revision: revisionId(FIRST + i), owner: { peer: '', ...other } }];
     });
-    const endpoints = known.map(({ sandbox }, i) => ({
-      ...endpoint(`s-${FIRST + i}`, { revision: FIRST + i }),
-      address: sandbox,
-    }));
+    const endpoints = known.flatMap(({ sandbox, others = [] }, i) =>
+      [sandbox, ...others].map((address, k) =>
+        endpoint(`s-${FIRST + i}${k === 0 ? '' : `-${k}`}`, { revision: FIRST + i, address }),
+      ),
+    );
     const bytes =
       stream === 'specs'
         ? encodeSpecSnapshot({ fence: FENCE, specIndex: SPEC_INDEX, functions })

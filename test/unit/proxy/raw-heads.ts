@@ -38,8 +38,8 @@ const REQUEST_LINES: readonly RawCase[] = [
   ],
   ['no target', head('GET HTTP/1.1'), '', '400 malformed request line'],
   ['no version', head('GET /'), '', '400 malformed request line'],
-  ['a method in lower case', head('get / HTTP/1.1'), '', '400 unknown method'],
-  ['a method that nobody knows', head('BREW / HTTP/1.1'), '', '400 unknown method'],
+  ['a method in lower case', head('get / HTTP/1.1'), '', '501 unknown method'],
+  ['a method that nobody knows', head('BREW / HTTP/1.1'), '', '501 unknown method'],
   ['a method with a colon', head('GE:T / HTTP/1.1'), '', '400 malformed request line'],
   ['CONNECT', head('CONNECT ant:80 HTTP/1.1'), '', '501 CONNECT: not supported'],
   ['OPTIONS of the whole server', head('OPTIONS * HTTP/1.1'), 'OPTIONS /, next', '200'],
@@ -97,10 +97,11 @@ const AUTHORITIES: readonly RawCase[] = [
   ['an absolute target with a user', head('GET http://me@ant/ HTTP/1.1'), '', '400 malformed request target'],
   [
     'an absolute target by another scheme',
-    head('GET https://ant/ HTTP/1.1'),
+    head('GET ftp://ant/ HTTP/1.1'),
     '',
     '400 malformed request target',
   ],
+  ['an https target without TLS', head('GET https://ant/ HTTP/1.1'), '', '400 an https target requires TLS'],
   [
     'an absolute target without an authority',
     head('GET http:///a HTTP/1.1'),

@@ -77,7 +77,7 @@ const specOfFormat1: Arbitrary<FunctionSpecOfFormat1> = fc
       scaling: fc.record(scaling),
       timeoutMs: uint32,
       queueTimeoutMs: uint32,
-      loadBalancing,
+      loadBalancing: loadBalancing.filter((name) => name !== 'cookie'),
       placement,
       selector: labels,
     }),

@@ -219,6 +219,8 @@ export interface RoutedRevision {
   readonly number: number;
   readonly routing: RoutingSpec | undefined;
   readonly isProgram: boolean;
+  /** The policy is "cookie", whatever `routing` says: earlier data planes reject a policy that they do not know. */
+  readonly hasAffinity?: boolean | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -1854,7 +1856,7 @@ export const RoutedFunction: MessageFns<RoutedFunction> = {
 };
 
 function createBaseRoutedRevision(): RoutedRevision {
-  return { id: 0, number: 0, routing: undefined, isProgram: false, _unknownFields: {} };
+  return { id: 0, number: 0, routing: undefined, isProgram: false, hasAffinity: undefined, _unknownFields: {} };
 }
 
 export const RoutedRevision: MessageFns<RoutedRevision> = {
@@ -1870,6 +1872,9 @@ export const RoutedRevision: MessageFns<RoutedRevision> = {
     }
     if (message.isProgram !== false) {
       writer.uint32(32).bool(message.isProgram);
+    }
+    if (message.hasAffinity !== undefined) {
+      writer.uint32(40).bool(message.hasAffinity);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -1925,6 +1930,14 @@ export const RoutedRevision: MessageFns<RoutedRevision> = {
             }
 
             message.isProgram = reader.bool();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.hasAffinity = reader.bool();
             continue;
           }
         }

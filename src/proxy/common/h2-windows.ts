@@ -1,0 +1,128 @@
+/**
+ * Receive windows of HTTP/2 (RFC 9113, section 6.9). A stream carries one window per round trip, and a stream whose reader has paused holds
+ * up to one window in memory. The connection's window does not bound that memory: `node:http2` replenishes it on receipt.
+ *
+ *   HW1  a session keeps the default window of 64 KiB until it receives a large body, so small requests cause no extra frame;
+ *   HW2  large bodies share what is free of one budget: their windows shrink when there are many, or when their readers are slow;
+ *   HW3  a peer that keeps sending instead of acknowledging a smaller window is disconnected.
+ */
+import type { Http2Session, Http2Stream } from 'node:http2';
+import { limits } from '../../lib/limits.ts';
+import type { BodyPipe } from './body-pipe.ts';
+
+const DEFAULT_WINDOW_BYTES = 65_535;
+const LARGE_BODY_BYTES = 32_768;
+const ADJUST_MS = 100;
+/** A session stays wide for this long after its last large body, which saves the next one a round trip. */
+const KEPT_MS = 5_000;
+
+interface WideSession {
+  readonly breakOff: () => void;
+  /** Streams with a large body that is not read to its end. */
+  readonly bodies: Set<Http2Stream>;
+  windowBytes: number;
+  usedMs: number;
+  /** Bytes held when the last SETTINGS frame was sent. Undefined: it is acknowledged. */
+  heldAtChange: number | undefined;
+}
+
+export class H2Windows {
+  readonly #budgetBytes: number;
+  readonly #sessions = new Map<Http2Session, WideSession>();
+  #bodies = 0;
+  #heldBytes = 0;
+  #timer: NodeJS.Timeout | undefined = undefined;
+
+  constructor(budgetBytes: number = limits.http2BufferBytes) {
+    this.#budgetBytes = budgetBytes;
+  }
+
+  /**
+   * Reads the stream's data, and pauses it when `push` returns false.
+   * @param breakOff closes the stream's connection
+   */
+  read(stream: Http2Stream, push: BodyPipe['push'], breakOff: () => void): void {
+    let bytes = 0;
+    let isLarge = false;
+    stream.on('data', (chunk: Buffer) => {
+      const takesMore = push(chunk);
+      if (!takesMore) stream.pause();
+      bytes += chunk.length;
+      // A paused stream fills its window without further events.
+      if (isLarge || (takesMore && bytes < LARGE_BODY_BYTES)) return;
+      isLarge = true;
+      this.#add(stream, breakOff);
+    });
+  }
+
+  #add(stream: Http2Stream, breakOff: () => void): void {
+    const { session } = stream;
+    if (session === undefined || session.destroyed || stream.destroyed) return;
+    const wide = this.#sessions.get(session) ?? this.#widen(session, breakOff);
+    wide.bodies.add(stream);
+    this.#bodies++;
+    const remove = (): void => {
+      if (wide.bodies.delete(stream)) this.#bodies--;
+      wide.usedMs = performance.now();
+    };
+    stream.once('end', remove).once('close', remove);
+    this.#resize(session, wide, this.#share());
+  }
+
+  #widen(session: Http2Session, breakOff: () => void): WideSession {
+    const wide: WideSession = {
+      breakOff,
+      bodies: new Set(),
+      windowBytes: DEFAULT_WINDOW_BYTES,
+      usedMs: performance.now(),
+      heldAtChange: undefined,
+    };
+    this.#sessions.set(session, wide);
+    session.setLocalWindowSize(limits.http2WindowBytes);
+    this.#timer ??= setInterval(() => this.#adjust(), ADJUST_MS).unref();
+    return wide;
+  }
+
+  /** HW2. A power of two, so that it seldom changes. */
+  #share(): number {
+    const freeBytes = Math.max(1, this.#budgetBytes - this.#heldBytes);
+    const share = 2 ** Math.floor(Math.log2(freeBytes / Math.max(this.#bodies, this.#sessions.size)));
+    return Math.max(DEFAULT_WINDOW_BYTES, Math.min(share, limits.http2WindowBytes));
+  }
+
+  /** One change at a time: Node destroys a session with more than ten unacknowledged ones. */
+  #resize(session: Http2Session, wide: WideSession, windowBytes: number): void {
+    if (wide.windowBytes === windowBytes || wide.heldAtChange !== undefined || session.destroyed) return;
+    wide.windowBytes = windowBytes;
+    wide.heldAtChange = heldBy(wide);
+    session.settings({ initialWindowSize: windowBytes }, () => {
+      wide.heldAtChange = undefined;
+    });
+  }
+
+  #adjust(): void {
+    this.#heldBytes = 0;
+    for (const wide of this.#sessions.values()) this.#heldBytes += heldBy(wide);
+    const share = this.#share();
+    const nowMs = performance.now();
+    for (const [session, wide] of this.#sessions) {
+      const isIdle = wide.bodies.size === 0 && nowMs - wide.usedMs >= KEPT_MS;
+      this.#resize(session, wide, isIdle ? DEFAULT_WINDOW_BYTES : share);
+      // HW3: the acknowledgement follows at most one connection window of data.
+      if (wide.heldAtChange === undefined) {
+        if (isIdle) this.#sessions.delete(session);
+      } else if (heldBy(wide) - wide.heldAtChange > 2 * limits.http2WindowBytes) wide.breakOff();
+      if (session.destroyed) this.#sessions.delete(session);
+    }
+    if (this.#sessions.size > 0) return;
+    clearInterval(this.#timer);
+    this.#timer = undefined;
+    this.#heldBytes = 0;
+  }
+}
+
+function heldBy({ bodies }: WideSession): number {
+  let bytes = 0;
+  for (const stream of bodies) bytes += stream.readableLength;
+  return bytes;
+}

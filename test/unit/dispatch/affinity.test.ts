@@ -1,0 +1,71 @@
+/** The policy `cookie` in the dispatcher and in the choice of a revision. */
+import { beforeEach, expect, it } from 'vitest';
+import { EndpointState } from '../../../src/core/dispatch/endpoint.ts';
+import { Routes } from '../../../src/core/dispatch/routes.ts';
+import { revisionId, sandboxId } from '../../../src/lib/ids.ts';
+import { prng } from '../../../src/lib/prng.ts';
+import * as wire from '../../../src/wire/gen/baton/v1/common.ts';
+import { routedFrom, routedTo } from '../../../src/wire/spec-codec.ts';
+import { Bench, endpoint, owner, routed } from './fixtures.ts';
+
+const at = (sandbox: string): { affinity: string } => ({
+  affinity: new EndpointState(endpoint(sandbox), 0, undefined).token,
+});
+
+let bench: Bench;
+beforeEach(() => {
+  bench = new Bench();
+  bench.put({ concurrency: 1, balancing: 'cookie' });
+  bench.dispatcher.setOwner(revisionId(7), owner('dp-1'), 0);
+  for (const name of ['s-1', 's-2']) bench.dispatcher.putEndpoint(endpoint(name), 0);
+});
+
+it('a request waits for its own sandbox, and later ones pass it', () => {
+  const a = bench.submit('a', at('s-1'));
+  bench.submit('b', at('s-1'));
+  bench.submit('c');
+  expect(bench.said()).toEqual(['a→s-1', 'demand 7', 'c→s-2']);
+  bench.dispatcher.putEndpoint(endpoint('s-3'), 0);
+  bench.dispatcher.done(a, 0);
+  expect(bench.said()).toEqual(['b→s-1']);
+});
+
+it('a request moves on when its sandbox is withdrawn or unknown', () => {
+  bench.submit('a', at('s-1'));
+  const b = bench.submit('b', at('s-1'));
+  bench.take();
+  bench.dispatcher.withdrawEndpoint(sandboxId('s-1'), 0);
+  bench.dispatcher.done(b, 0);
+  bench.submit('c', at('s-9'));
+  expect(bench.said()).toEqual(['b→s-2', 'c→s-2']);
+});
+
+it('a request moves on after two lost connections, or one refusal', () => {
+  const a = bench.submit('a', at('s-1'));
+  bench.dispatcher.requeue(a, 0);
+  bench.dispatcher.requeue(a, 0);
+  bench.dispatcher.done(a, 0);
+  bench.dispatcher.refused(bench.submit('b', at('s-1')), 0);
+  expect(bench.said()).toEqual(['a→s-1', 'a→s-1', 'a→s-2', 'b→s-1', 'b→s-2']);
+});
+
+it('a caller stays with its revision for as long as that has traffic', () => {
+  const routes = new Routes({ random: prng(1), endpointsOf: () => 1, dispatcher: bench.dispatcher });
+  const fn = routed({
+    revisions: [7, 8, 9],
+    routes: [
+      [9, 99],
+      [8, 1],
+    ],
+    balancing: 'cookie',
+  });
+  expect([routes.hasAffinity(fn), routes.hasAffinity(routed())]).toEqual([true, false]);
+  expect([2, 2, 1, 5].map((kept) => routes.choose(fn, kept).number)).toEqual([2, 2, 3, 3]);
+});
+
+it('data planes get the policy under a name that earlier releases know', () => {
+  const fn = routed({ balancing: 'cookie' });
+  const message = wire.RoutedFunction.decode(wire.RoutedFunction.encode(routedTo(fn)).finish());
+  expect(message.revisions[0]?.routing?.loadBalancing).toBe('two-choices');
+  expect(routedFrom(message)).toEqual(fn);
+});

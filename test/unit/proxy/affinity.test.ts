@@ -1,0 +1,68 @@
+/** The affinity cookie, through data planes over real sockets. */
+import { once } from 'node:events';
+import { createServer, get, type IncomingMessage } from 'node:http';
+import type { AddressInfo, Socket } from 'node:net';
+import { expect, it, onTestFinished } from 'vitest';
+import { liveParts } from './live-plane.ts';
+
+async function sandboxOf(name: string): Promise<string> {
+  const server = createServer(({ headers }, response) =>
+    response.writeHead(200, { sandbox: name, 'set-cookie': 'own=1', got: headers.cookie ?? '' }).end(),
+  );
+  server.on('upgrade', (_request, socket) =>
+    socket.end(`HTTP/1.1 101 OK\r\nupgrade: websocket\r\nconnection: upgrade\r\nsandbox: ${name}\r\n\r\n`),
+  );
+  onTestFinished(() => void server.close());
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  return `tcp:127.0.0.1:${(server.address() as AddressInfo).port}`;
+}
+
+/** Ports of two data planes. With a concurrency limit, the second forwards to the first. */
+async function planes(concurrency: number): Promise<number[]> {
+  const [sandbox = '', ...others] = await Promise.all(['a', 'b', 'c', 'd'].map(sandboxOf));
+  const known = [{ name: 'ant', sandbox, others, concurrency, balancing: 'cookie' as const }];
+  const { plane: first } = await liveParts(known);
+  const { plane: second } = await liveParts(known, { peer: `127.0.0.1:${first.peerPort}` });
+  onTestFinished(async () => void (await Promise.all([second.stop(), first.stop()])));
+  return [first.callerPort, second.callerPort];
+}
+
+function call(
+  port: number | undefined,
+  headers: Record<string, string>,
+): Promise<IncomingMessage['headers']> {
+  return new Promise((resolve, reject) => {
+    get({ port, host: '127.0.0.1', path: '/function/ant', headers, agent: false })
+      .on('response', (response: IncomingMessage) => resolve(response.resume().headers))
+      .on('upgrade', (response: IncomingMessage, socket: Socket) => {
+        socket.destroy();
+        resolve(response.headers);
+      })
+      .on('error', reject);
+  });
+}
+
+it.each([0, 2])(
+  'a caller stays with its sandbox through any data plane (concurrency %i)',
+  async (concurrency) => {
+    const ports = await planes(concurrency);
+    const first = await call(ports[1], { cookie: 'baton-affinity-ant=1.gone' });
+    const [own, affinity = ''] = first['set-cookie'] ?? [];
+    expect([own, first['x-baton-affinity']]).toEqual(['own=1', undefined]);
+    expect(affinity).toMatch(/^baton-affinity-ant=1\.[0-9a-z]+; Path=\/; HttpOnly; SameSite=Lax$/);
+
+    const cookie = `own=1; ${affinity.split(';')[0]}`;
+    const upgrade = { connection: 'upgrade', upgrade: 'websocket' };
+    for (const port of [...ports, ...ports, ...ports]) {
+      expect(await call(port, { cookie })).toMatchObject({
+        sandbox: first['sandbox'],
+        'set-cookie': ['own=1'],
+        got: cookie,
+      });
+      expect((await call(port, { cookie, ...upgrade }))['sandbox']).toBe(first['sandbox']);
+    }
+    expect((await call(ports[1], upgrade))['set-cookie']).toEqual([
+      expect.stringMatching(/^baton-affinity-ant=/),
+    ]);
+  },
+);

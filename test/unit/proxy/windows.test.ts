@@ -1,0 +1,79 @@
+/** HTTP/2 receive windows: wide for large bodies, within a budget. */
+import { once } from 'node:events';
+import { connect, createServer, type ClientHttp2Session, type ServerHttp2Stream } from 'node:http2';
+import type { AddressInfo } from 'node:net';
+import { text } from 'node:stream/consumers';
+import { expect, it, onTestFinished } from 'vitest';
+import { limits } from '../../../src/lib/limits.ts';
+import { H2Windows } from '../../../src/proxy/common/h2-windows.ts';
+import { until } from '../../../chaos/until.ts';
+import { livePlane } from './live-plane.ts';
+
+const MIB = 1 << 20;
+const LONG_MS = 10_000;
+const never = new AbortController().signal;
+const POST = { ':method': 'POST', ':path': '/function/ant' };
+
+async function serve(onStream: (stream: ServerHttp2Stream) => void): Promise<number> {
+  const server = createServer().on('stream', onStream).listen(0, '127.0.0.1');
+  onTestFinished(() => void server.close());
+  await once(server, 'listening');
+  return (server.address() as AddressInfo).port;
+}
+
+function open(port: number): ClientHttp2Session {
+  const session = connect(`http://127.0.0.1:${port}`, { maxSessionMemory: 100 });
+  onTestFinished(() => session.destroy());
+  return session;
+}
+
+it('a large body widens the windows towards its caller and its sandbox, and a small one does not', async () => {
+  let sandboxWindow: number | undefined;
+  const sandbox = await serve((stream) => {
+    stream.respond({ 'content-type': 'application/grpc' });
+    stream.on('end', () => (sandboxWindow = stream.session?.remoteSettings?.initialWindowSize));
+    stream.pipe(stream);
+  });
+  const plane = await livePlane(`tcp:127.0.0.1:${sandbox}`);
+  const session = open(plane.callerPort);
+  const windowsAfter = async (bytes: number): Promise<unknown[]> => {
+    const call = session.request({ ...POST, 'content-type': 'application/grpc' });
+    expect((await text(call.end(Buffer.alloc(bytes)))).length).toBe(bytes);
+    return [session.remoteSettings?.initialWindowSize, sandboxWindow];
+  };
+  expect(await windowsAfter(100)).toEqual([65_535, 65_535]);
+  expect(await windowsAfter(MIB)).toEqual([limits.http2WindowBytes, limits.http2WindowBytes]);
+  expect(session.state.remoteWindowSize).toBeGreaterThan(limits.http2WindowBytes / 2);
+  session.close();
+  await plane.stop();
+});
+
+it('unread bodies use up the budget, later ones get the default window, and all arrive whole', async () => {
+  const windows = new H2Windows(MIB);
+  const streams: ServerHttp2Stream[] = [];
+  let isRead = false;
+  const port = await serve((stream) => {
+    let bytes = 0;
+    streams.push(stream);
+    const push = ({ length }: Uint8Array): boolean => (bytes += length) > 0 && isRead;
+    windows.read(stream, push, () => stream.session?.destroy());
+    stream.on('end', () => stream.end(String(bytes))).respond();
+  });
+  const session = open(port);
+  const upload = (): Promise<string> => text(session.request(POST).end(Buffer.alloc(2 * MIB)));
+  const held = (): number => streams.reduce((sum, { readableLength }) => sum + readableLength, 0);
+  const answers = [upload()];
+  const isNarrow = (): boolean => held() > MIB / 2 && session.remoteSettings?.initialWindowSize === 65_535;
+  await until('the window shrinks', LONG_MS, never, isNarrow);
+  answers.push(upload(), upload(), upload());
+  await until(
+    'all wait',
+    LONG_MS,
+    never,
+    () => streams.filter((stream) => stream.readableLength > 0).length === 4,
+  );
+  expect(held()).toBeLessThanOrEqual(MIB + 3 * 65_535);
+  isRead = true;
+  for (const stream of streams) stream.resume();
+  expect(await Promise.all(answers)).toEqual(answers.map(() => String(2 * MIB)));
+});
