@@ -5,10 +5,13 @@ import { platformOf, type Platform } from '../packaging/images/platform.ts';
 import { originOf } from './origin.ts';
 import { packagedCode, type Packaged } from '../packaging/packaged.ts';
 import { variableFiles } from '../packaging/variable-files.ts';
+import { wsgiDefaults, type WsgiDefaults } from '../packaging/wsgi.ts';
 
 export interface Prepared extends Described {
   /** Undefined: the document names an artifact that is already uploaded. */
   readonly packaged: Packaged | undefined;
+  /** The keys of the document that the user did not write. */
+  readonly defaults: WsgiDefaults;
 }
 
 /** @throws BatonError `invalid-argument` that names the key, or what does not compile */
@@ -18,7 +21,13 @@ export async function prepare(
 ): Promise<Prepared> {
   const { document } = described;
   const packaged = await packagedOf(described, platform);
-  const prepared = { ...described, document: { ...document, ...packaged?.keys }, packaged };
+  const defaults = packaged === undefined ? {} : wsgiDefaults(document, packaged, described.path);
+  const prepared = {
+    ...described,
+    document: { ...document, ...defaults, ...packaged?.keys },
+    packaged,
+    defaults,
+  };
   parseFunctionDocument(prepared.document, prepared.where);
   return prepared;
 }

@@ -18,6 +18,7 @@ import type { StoreIdentity } from '../ports/log-store.ts';
 import type { Timer } from '../ports/system.ts';
 import {
   commandVersionOf,
+  versionOfKeys,
   decodeMetadataCommand,
   decodeMetadataSnapshot,
   encodeMetadataCommand,
@@ -311,9 +312,7 @@ export class RaftDriver {
     return new Promise((resolve, reject) => {
       // Outside the loop: a command that cannot be encoded fails this caller, not the replica.
       const data = encodeMetadataCommand(command);
-      // All members knew tokens when one was created: a member that is down must not hold up a revocation.
-      const isKnown = command.kind === 'revoke-token' && this.#state.tokens.size > 0;
-      const version = isKnown ? 1 : commandVersionOf(command);
+      const version = this.#isKnownToAll(command) ? 1 : commandVersionOf(command);
       this.#loop.raft(() => {
         const result = this.#raft.propose(data, version);
         if (result.ok) {
@@ -323,6 +322,14 @@ export class RaftDriver {
         reject(refusal(result.reason));
       });
     });
+  }
+
+  /** All members knew the version of what is stored, so a member that is down need not hold up a revocation or the next deployment. */
+  #isKnownToAll(command: ProposedCommand): boolean {
+    if (command.kind === 'revoke-token') return this.#state.tokens.size > 0;
+    if (command.kind !== 'put-function') return false;
+    const revisions = this.#state.get(command.name)?.revisions ?? [];
+    return revisions.some(({ spec }) => versionOfKeys(spec) >= commandVersionOf(command));
   }
 
   /** Resolves when the state here is at least as new as everything acknowledged before the call. Leader only. */

@@ -19,6 +19,8 @@ export interface Packaged {
   readonly sources?: Sources;
   /** Undefined: it is not an image. */
   readonly imagePorts?: ImagePorts;
+  /** An image's Entrypoint and Cmd. */
+  readonly imageCommand?: readonly string[];
   /** Where it comes from, for people. */
   readonly origin: string;
   /** What the user should know about it, one line each. */

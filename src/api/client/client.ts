@@ -18,6 +18,7 @@ import { allPages } from '../resources/pages.ts';
 
 export type { Uploaded };
 export { documentFromWire } from '../resources/document.ts';
+export { obstacleToNewerKeys } from './newer-keys.ts';
 export { withoutUnknown } from '../resources/plain.ts';
 export { changedKeys } from '../resources/spec-changes.ts';
 export { SHORT_KEYS } from '../resources/keys.ts';

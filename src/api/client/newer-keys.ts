@@ -28,3 +28,12 @@ export async function demandKnownKeys(
     { hint: 'upgrade all replicas first, or omit these keys' },
   );
 }
+
+/** Explains why a function cannot get one of these keys at the moment. Undefined: it can. */
+export function obstacleToNewerKeys({ replicas }: api.ClusterStatus): string | undefined {
+  for (const { id, role, version } of replicas) {
+    if (role === 'unreachable') return `replica ${id} is unreachable`;
+    if (version === OLD_VERSION) return `replica ${id} runs baton ${OLD_VERSION}`;
+  }
+  return undefined;
+}

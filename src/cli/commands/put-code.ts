@@ -13,9 +13,11 @@ import { noticesOf } from '../notices.ts';
 import { confirmReplacement } from '../origin.ts';
 import { packagedCode, type Packaged } from '../../packaging/packaged.ts';
 import { variableFiles } from '../../packaging/variable-files.ts';
+import { wsgiDefaults } from '../../packaging/wsgi.ts';
 import { changedSettings, type Change } from '../settings.ts';
 import { tellNotices } from './answers.ts';
 import { currentFunction, demandRevisions } from './current.ts';
+import { withUsableDefaults } from './default-keys.ts';
 import { withPulls } from './pulls.ts';
 import { isRouted, type PutFlags } from './put-functions.ts';
 
@@ -46,7 +48,13 @@ export async function putCode(context: Context, client: ApiClient, wanted: Wante
     const { ifGeneration = generation } = flags;
     const packaged = await withVariableFiles(wanted, documentOf(wanted, current)['env']);
     const { content, keys, origin } = packaged;
-    const document = documentOf({ ...wanted, packaged }, current);
+    const written = documentOf({ ...wanted, packaged }, current);
+    const document = await withUsableDefaults(
+      context,
+      client,
+      written,
+      wsgiDefaults(written, packaged, wanted.path),
+    );
     if (attempt === 1) tellNotices(context, name, noticesOf(document, packaged));
     // With another --if-generation the cluster refuses the request, so there is no need to ask.
     if (flags.yes !== true && current !== undefined && ifGeneration === generation)

@@ -12,6 +12,7 @@ import { confirmRemovals } from '../removed-variables.ts';
 import type { Change } from '../settings.ts';
 import { oneByOne, tellNotices } from './answers.ts';
 import { currentFunction, demandRevisions } from './current.ts';
+import { withUsableDefaults } from './default-keys.ts';
 import { withPulls } from './pulls.ts';
 
 export interface PutFlags {
@@ -93,10 +94,11 @@ async function demandReplaceable(
 async function put(
   context: Context,
   client: ApiClient,
-  { document, packaged }: Prepared,
+  { document, packaged, defaults }: Prepared,
   { trial, ifGeneration }: PutFlags,
 ): Promise<PutFunctionReply> {
   if (packaged?.content !== undefined) await client.upload(packaged.content, packaged.keys.artifact);
   const options = { ifGeneration, trial, ...(packaged && { origin: packaged.origin }) };
-  return withPulls(context, client, document, () => client.putFunction(document, options));
+  const sent = await withUsableDefaults(context, client, document, defaults);
+  return withPulls(context, client, sent, () => client.putFunction(sent, options));
 }

@@ -23,7 +23,7 @@ import { BatonError } from '../../lib/errors.ts';
 import { limits } from '../../lib/limits.ts';
 import { COPY_AS_GZIP, skopeoError } from '../../sandbox/images/skopeo.ts';
 import type { Packaged } from '../packaged.ts';
-import { imagePortsOf } from './image-ports.ts';
+import { imageCommandOf, imagePortsOf } from './image-ports.ts';
 import type { BuiltFor, Platform } from './platform.ts';
 import { runSkopeo } from './run-skopeo.ts';
 
@@ -79,6 +79,7 @@ export async function localImage(
     },
     content,
     imagePorts: imagePortsOf(configuration),
+    imageCommand: imageCommandOf(configuration),
     origin: `${hostname()}:${kind}${path}`,
     notices: [],
   };

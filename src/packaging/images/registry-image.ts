@@ -4,7 +4,7 @@ import { digest } from '../../lib/ids.ts';
 import { isLoopbackRegistry, parseImageName, pinnedImage } from '../../sandbox/images/image-name.ts';
 import { skopeoError } from '../../sandbox/images/skopeo.ts';
 import type { Packaged } from '../packaged.ts';
-import { imagePortsOf } from './image-ports.ts';
+import { imageCommandOf, imagePortsOf } from './image-ports.ts';
 import type { BuiltFor, Platform } from './platform.ts';
 import { runSkopeo } from './run-skopeo.ts';
 
@@ -42,10 +42,13 @@ export async function registryImage(
   platform.demand(written, inspected);
   const artifact = digest(inspected.Digest.replace('sha256:', ''));
   const pinned = `docker://${pinnedImage(repository, artifact)}`;
-  // Only for warnings, so a failure does not stop the deployment.
+  // Only for warnings and defaults, so a failure does not stop the deployment.
   const configuration = await runSkopeo([...platform.flags, 'inspect', '--config', ...plain, pinned]);
   return {
-    ...(configuration.ok && { imagePorts: imagePortsOf(configuration.stdout) }),
+    ...(configuration.ok && {
+      imagePorts: imagePortsOf(configuration.stdout),
+      imageCommand: imageCommandOf(configuration.stdout),
+    }),
     keys: {
       ...{ runtime: 'image', entry: '', command, artifact, artifactBytes: 0 },
       image: pinnedImage(repository, artifact),

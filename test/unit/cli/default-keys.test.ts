@@ -1,0 +1,32 @@
+/** The default for WSGI applications never makes a deployment fail. */
+import { expect, it, onTestFinished } from 'vitest';
+import { ApiClient } from '../../../src/api/client/client.ts';
+import { withUsableDefaults } from '../../../src/cli/commands/default-keys.ts';
+import type { Context } from '../../../src/cli/context.ts';
+import { startReplica } from '../api/replica.ts';
+
+const DOCUMENT = { name: 'shop', runtime: 'program', command: ['gunicorn'], artifact: 'a'.repeat(64) };
+const DEFAULTS = { bufferBodyMiB: 16 };
+
+it.each([
+  [{ role: 'follower', version: '0.2.0' }, undefined],
+  [{ role: 'follower', version: '0.1.0' }, 'replica r2 runs baton 0.1.0'],
+  [{ role: 'unreachable', version: '' }, 'replica r2 is unreachable'],
+])('with a replica %o', async (other, obstacle) => {
+  const replica = await startReplica();
+  const client = new ApiClient({ servers: [replica.grpc], token: undefined, timeoutMs: 5_000 });
+  onTestFinished(() => {
+    client.close();
+    return replica.close();
+  });
+  // The test replica has no peers to ask for the status.
+  const call = client.call.bind(client);
+  const status = { replicas: [{ id: 'r2', ...other }] };
+  client.call = (method, request) =>
+    method === 'getStatus' ? Promise.resolve(status as never) : call(method, request);
+  const lines: string[] = [];
+  const context = { progress: (line: string) => lines.push(line) } as unknown as Context;
+  const sent = await withUsableDefaults(context, client, { ...DOCUMENT, ...DEFAULTS }, DEFAULTS);
+  expect(sent).toEqual(obstacle === undefined ? { ...DOCUMENT, ...DEFAULTS } : DOCUMENT);
+  expect(/^shop: warning: .* because (.*), so/.exec(lines.join())?.[1]).toBe(obstacle);
+});

@@ -1,0 +1,43 @@
+/** WSGI applications get `bufferBodyMiB` by default. */
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { expect, it, onTestFinished } from 'vitest';
+import { wsgiDefaults } from '../../../src/packaging/wsgi.ts';
+
+const KEYS = { runtime: 'program', entry: '', artifact: '', artifactBytes: 0, image: undefined };
+
+it.each<[string, boolean, Record<string, string>]>([
+  ['gunicorn app:app', true, {}],
+  ['.venv/bin/waitress-serve app:app', true, {}],
+  ['python3 manage.py runserver', true, {}],
+  ['python3 -m flask run', true, {}],
+  ['python3 main.py', true, { 'main.py': 'import os\nfrom wsgiref.simple_server import make_server' }],
+  ['python3 main.py', true, { 'main.py': 'import os, http.server as web' }],
+  [
+    'python3 run.py',
+    true,
+    { 'run.py': 'from shop import app', 'shop/__init__.py': 'from flask import Flask' },
+  ],
+  ['python3 -m shop', true, { 'shop/__main__.py': 'from . import web', 'shop/web.py': 'import bottle' }],
+  ['./start', true, { start: '#!/bin/sh\nexec gunicorn app:app' }],
+  ['gunicorn -k uvicorn.workers.UvicornWorker app:app', false, {}],
+  ['python3 main.py', false, { 'main.py': 'import uvicorn\nimport django' }],
+  ['python3 main.py', false, { 'main.py': 'import main, socket' }],
+  ['./start.sh', false, { 'start.sh': '# like gunicorn\nexec node server.js' }],
+])('%s is WSGI: %s', (command, isWsgi, files) => {
+  const directory = mkdtempSync(join(tmpdir(), 'baton-wsgi-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  for (const [name, text] of Object.entries(files)) {
+    mkdirSync(dirname(join(directory, name)), { recursive: true });
+    writeFileSync(join(directory, name), text);
+  }
+  const packaged = { keys: { ...KEYS, command: command.split(' ') } };
+  expect(wsgiDefaults({}, packaged, directory)).toEqual(isWsgi ? { bufferBodyMiB: 16 } : {});
+  expect(wsgiDefaults({ bufferBodyMiB: 0 }, packaged, directory)).toEqual({});
+});
+
+it('an image is judged by its own command', () => {
+  const image = { keys: { ...KEYS, runtime: 'image', command: [] }, imageCommand: ['/entry.sh', 'gunicorn'] };
+  expect(wsgiDefaults({}, image, undefined)).toEqual({ bufferBodyMiB: 16 });
+});
