@@ -26,7 +26,7 @@ export interface Surroundings {
   readonly sys?: string;
   readonly network: string;
   readonly cgroup: string;
-  /** Debian's runsc cannot join a network from a user namespace. Its own kernel keeps the users, under the numbers that the host has. */
+  /** Debian's runsc does not start in a user namespace. Its own kernel keeps the users, under the numbers that the host has. */
   readonly isGvisor: boolean;
 }
 
