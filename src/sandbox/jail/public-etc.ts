@@ -41,7 +41,7 @@ const KNOWN = new RegExp(`^(?:${KNOWN_NAMES.trim().split(/\s+/).join('|')})$`);
 const OF_SERVERS = /^php\/[^/]+\/(?!(?:cli|mods-available)(?:\/|$))/;
 
 const PACKAGES = 'var/lib/dpkg/status';
-/** A line of the field Conffiles there: the file, and the MD5 of the package's version. */
+/** A line of the field Conffiles there: the file, and the checksum of the package's version. */
 const CONFFILE = /^ \/etc\/(\S+) ([\da-f]{32})$/gm;
 /** Bits of a file's mode. */
 const OTHERS_READ = 0o004;
@@ -160,7 +160,7 @@ function namesIn(directory: string): readonly string[] {
   }
 }
 
-/** Undefined: OpenSSL is in FIPS mode, which has no MD5. */
+/** Undefined: OpenSSL is in FIPS mode, which lacks this hash. */
 function md5Of(content: Buffer): string | undefined {
   try {
     return createHash('md5').update(content).digest('hex');
