@@ -85,3 +85,16 @@ it('Node finds a file of the function that NODE_OPTIONS names', async () => {
   await cluster.json('deploy', file, '--env', 'NODE_OPTIONS=--require ./first.cjs');
   expect((await cluster.baton('invoke', 'second')).stdout).toBe('preloaded');
 });
+
+it.skipIf(!hasPython())('a WSGI application reads a chunked request body', async () => {
+  const source = `import os
+from wsgiref.simple_server import make_server
+def app(environ, start):
+    start('200 OK', [])
+    return [environ['wsgi.input'].read(int(environ.get('CONTENT_LENGTH') or 0))]
+make_server(os.environ['HOST'], int(os.environ['PORT']), app).serve_forever()`;
+  const { urls } = await cluster.json<{ urls: string[] }>('deploy', write('lengths.py', source));
+  const body = new Blob(['hello']).stream();
+  const response = await fetch(urls[0] ?? '', { method: 'POST', body, duplex: 'half' });
+  expect(await response.text()).toBe('hello');
+});

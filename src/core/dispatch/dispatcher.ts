@@ -48,10 +48,9 @@ export class Dispatcher<T> {
 
   // --- updates from the leader ----------------------------------------------------------------------------------
 
-  /** Revisions are immutable, so a repeated call does nothing. */
+  /** Revisions are immutable, but a table file of an earlier release lacks newer keys. Otherwise a repeated call does nothing. */
   putRevision(id: RevisionId, routing: RoutingSpec, nowMs: number): void {
-    if (this.#revisions.isKnown(id)) return;
-    this.#revisions.know(id, routing);
+    if (!this.#revisions.know(id, routing)) return;
     const state = this.#revisions.get(id);
     if (state === undefined) return;
     state.routing = routing;

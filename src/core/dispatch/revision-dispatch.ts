@@ -102,6 +102,7 @@ export class RevisionDispatch<T> {
   }
 
   refreshAll(): void {
+    this.#byToken = undefined;
     for (const state of this.endpoints) this.refresh(state);
   }
 

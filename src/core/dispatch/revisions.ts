@@ -24,8 +24,13 @@ export class Revisions<T> {
     return this.#routings.has(id);
   }
 
-  know(id: RevisionId, routing: RoutingSpec): void {
+  /** @returns false if the revision is known with these settings */
+  know(id: RevisionId, routing: RoutingSpec): boolean {
+    const known = this.#routings.get(id);
+    const keys = Object.keys(routing) as (keyof RoutingSpec)[];
+    if (known !== undefined && keys.every((key) => known[key] === routing[key])) return false;
     this.#routings.set(id, routing);
+    return true;
   }
 
   forget(id: RevisionId): void {

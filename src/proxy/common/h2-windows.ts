@@ -2,7 +2,8 @@
  * Receive windows of HTTP/2 (RFC 9113, section 6.9). A stream carries one window per round trip, and a stream whose reader has paused holds
  * up to one window in memory. The connection's window does not bound that memory: `node:http2` replenishes it on receipt.
  *
- *   HW1  a session keeps the default window of 64 KiB until it receives a large body, so small requests cause no extra frame;
+ *   HW1  a few sessions are wide from their start. Others keep the default window of 64 KiB until they receive a large body, which costs
+ *        that body one round trip;
  *   HW2  large bodies share what is free of one budget: their windows shrink when there are many, or when their readers are slow;
  *   HW3  a peer that keeps sending instead of acknowledging a smaller window is disconnected.
  */
@@ -13,11 +14,12 @@ import type { BodyPipe } from './body-pipe.ts';
 const DEFAULT_WINDOW_BYTES = 65_535;
 const LARGE_BODY_BYTES = 32_768;
 const ADJUST_MS = 100;
-/** A session stays wide for this long after its last large body, which saves the next one a round trip. */
+/** If there are many wide sessions, one stays so for this long after its last large body. */
 const KEPT_MS = 5_000;
 
 interface WideSession {
   readonly breakOff: () => void;
+  readonly onClose: () => void;
   /** Streams with a large body that is not read to its end. */
   readonly bodies: Set<Http2Stream>;
   windowBytes: number;
@@ -28,6 +30,8 @@ interface WideSession {
 
 export class H2Windows {
   readonly #budgetBytes: number;
+  /** HW1. They leave half of the budget to others. */
+  readonly #fewSessions: number;
   readonly #sessions = new Map<Http2Session, WideSession>();
   #bodies = 0;
   #heldBytes = 0;
@@ -35,6 +39,22 @@ export class H2Windows {
 
   constructor(budgetBytes: number = limits.http2BufferBytes) {
     this.#budgetBytes = budgetBytes;
+    this.#fewSessions = Math.floor(budgetBytes / limits.http2WindowBytes / 2);
+  }
+
+  /**
+   * Creates a session, which is wide if there are few.
+   * @param breakOff closes its connection
+   */
+  open<Session extends Http2Session>(
+    create: (initialWindowSize: number) => Session,
+    breakOff: () => void,
+  ): Session {
+    if (this.#sessions.size >= this.#fewSessions) return create(DEFAULT_WINDOW_BYTES);
+    const windowBytes = this.#share();
+    const session = create(windowBytes);
+    this.#widen(session, breakOff).windowBytes = windowBytes;
+    return session;
   }
 
   /**
@@ -67,26 +87,28 @@ export class H2Windows {
     };
     stream.once('end', remove).once('close', remove);
     this.#resize(session, wide, this.#share());
+    this.#timer ??= setInterval(() => this.#adjust(), ADJUST_MS).unref();
   }
 
   #widen(session: Http2Session, breakOff: () => void): WideSession {
     const wide: WideSession = {
       breakOff,
+      onClose: () => void this.#sessions.delete(session),
       bodies: new Set(),
       windowBytes: DEFAULT_WINDOW_BYTES,
       usedMs: performance.now(),
       heldAtChange: undefined,
     };
     this.#sessions.set(session, wide);
-    session.setLocalWindowSize(limits.http2WindowBytes);
-    this.#timer ??= setInterval(() => this.#adjust(), ADJUST_MS).unref();
+    session.once('close', wide.onClose);
+    if (!session.destroyed) session.setLocalWindowSize(limits.http2WindowBytes);
     return wide;
   }
 
   /** HW2. A power of two, so that it seldom changes. */
   #share(): number {
     const freeBytes = Math.max(1, this.#budgetBytes - this.#heldBytes);
-    const share = 2 ** Math.floor(Math.log2(freeBytes / Math.max(this.#bodies, this.#sessions.size)));
+    const share = 2 ** Math.floor(Math.log2(freeBytes / Math.max(1, this.#bodies, this.#sessions.size)));
     return Math.max(DEFAULT_WINDOW_BYTES, Math.min(share, limits.http2WindowBytes));
   }
 
@@ -105,19 +127,22 @@ export class H2Windows {
     for (const wide of this.#sessions.values()) this.#heldBytes += heldBy(wide);
     const share = this.#share();
     const nowMs = performance.now();
+    let surplus = this.#sessions.size - this.#fewSessions;
+    let isSettled = this.#bodies === 0 && surplus <= 0;
     for (const [session, wide] of this.#sessions) {
-      const isIdle = wide.bodies.size === 0 && nowMs - wide.usedMs >= KEPT_MS;
-      this.#resize(session, wide, isIdle ? DEFAULT_WINDOW_BYTES : share);
-      // HW3: the acknowledgement follows at most one connection window of data.
+      const isNarrowed = wide.bodies.size === 0 && nowMs - wide.usedMs >= KEPT_MS && surplus-- > 0;
+      this.#resize(session, wide, isNarrowed ? DEFAULT_WINDOW_BYTES : share);
       if (wide.heldAtChange === undefined) {
-        if (isIdle) this.#sessions.delete(session);
-      } else if (heldBy(wide) - wide.heldAtChange > 2 * limits.http2WindowBytes) wide.breakOff();
-      if (session.destroyed) this.#sessions.delete(session);
+        if (isNarrowed) this.#sessions.delete(session.off('close', wide.onClose));
+        continue;
+      }
+      isSettled = false;
+      // HW3: the acknowledgement follows at most one connection window of data.
+      if (heldBy(wide) - wide.heldAtChange > 2 * limits.http2WindowBytes) wide.breakOff();
     }
-    if (this.#sessions.size > 0) return;
+    if (!isSettled) return;
     clearInterval(this.#timer);
     this.#timer = undefined;
-    this.#heldBytes = 0;
   }
 }
 

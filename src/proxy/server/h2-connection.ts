@@ -35,12 +35,14 @@ export class H2Connection {
     this.#callers = callers;
     this.#socket = socket;
     this.#remoteAddress = socket.remoteAddress ?? '';
-    this.#session = performServerHandshake(socket, {
-      // In MiB: all streams may be half read.
-      maxSessionMemory: Math.ceil(maxConcurrentStreams / STREAMS_PER_MIB),
-      maxHeaderListPairs: limits.requestHeaderCount,
-      settings: { maxConcurrentStreams, maxHeaderListSize: limits.requestHeaderBytes },
-    });
+    const create = (initialWindowSize: number): ServerHttp2Session =>
+      performServerHandshake(socket, {
+        // In MiB: all streams may be half read.
+        maxSessionMemory: Math.ceil(maxConcurrentStreams / STREAMS_PER_MIB),
+        maxHeaderListPairs: limits.requestHeaderCount,
+        settings: { maxConcurrentStreams, maxHeaderListSize: limits.requestHeaderBytes, initialWindowSize },
+      });
+    this.#session = callers.windows.open(create, this.#breakOff);
     this.#session.on('stream', (stream: ServerHttp2Stream, _headers: object, _flags: number, raw: string[]) =>
       this.#onStream(stream, raw),
     );

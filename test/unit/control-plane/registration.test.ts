@@ -102,6 +102,23 @@ describe('an acknowledged registration', () => {
   });
 });
 
+it('while a replica is down since the election, a function keeps a new key but cannot gain one', async () => {
+  await start({ startMs: 5 });
+  store(world.replicas);
+  const buffering = (version: string, name: string): PutRequest => {
+    const asked = request(version, `${name}${version}`, { name: functionName(name) });
+    return { ...asked, spec: { ...asked.spec, routing: { ...asked.spec.routing, bufferBodyMiB: 16 } } };
+  };
+  await ended(leader().put(buffering('1', 'fn')));
+  // A restarted replica has forgotten the versions of the others.
+  for (const replica of world.replicas) replica.process?.kill();
+  for (const replica of world.replicas.slice(1)) world.startReplica(replica);
+  await world.scheduler.runUntil(world.nowMs + 10_000, () => false);
+  await ended(leader().put(buffering('2', 'fn')));
+  expect(await registered()).toEqual({ version: '2', generation: 2 });
+  expect((await refusal(leader().put(buffering('1', 'other')))).code).toBe('unavailable');
+});
+
 describe('a request that was refused before its proposal', () => {
   beforeEach(async () => {
     await start({ startMs: 5 });

@@ -49,6 +49,15 @@ it('a request moves on after two lost connections, or one refusal', () => {
   expect(bench.said()).toEqual(['a→s-1', 'a→s-1', 'a→s-2', 'b→s-1', 'b→s-2']);
 });
 
+it('a revision from the table file of an earlier release gets its policy later', () => {
+  bench = new Bench();
+  bench.put();
+  for (const name of ['s-1', 's-2']) bench.dispatcher.putEndpoint(endpoint(name), 0);
+  bench.put({ balancing: 'cookie' });
+  for (const name of 'abcdef') bench.submit(name, at('s-2'));
+  expect(bench.said().filter((effect) => effect.endsWith('s-2'))).toHaveLength(6);
+});
+
 it('a caller stays with its revision for as long as that has traffic', () => {
   const routes = new Routes({ random: prng(1), endpointsOf: () => 1, dispatcher: bench.dispatcher });
   const fn = routed({

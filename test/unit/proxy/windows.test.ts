@@ -1,6 +1,12 @@
 /** HTTP/2 receive windows: wide for large bodies, within a budget. */
 import { once } from 'node:events';
-import { connect, createServer, type ClientHttp2Session, type ServerHttp2Stream } from 'node:http2';
+import {
+  connect,
+  createServer,
+  type ClientHttp2Session,
+  type ServerHttp2Stream,
+  type Settings,
+} from 'node:http2';
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { expect, it, onTestFinished } from 'vitest';
@@ -27,7 +33,7 @@ function open(port: number): ClientHttp2Session {
   return session;
 }
 
-it('a large body widens the windows towards its caller and its sandbox, and a small one does not', async () => {
+it('the first callers get a wide window at once; others and sandboxes get it with a large body', async () => {
   let sandboxWindow: number | undefined;
   const sandbox = await serve((stream) => {
     stream.respond({ 'content-type': 'application/grpc' });
@@ -35,7 +41,14 @@ it('a large body widens the windows towards its caller and its sandbox, and a sm
     stream.pipe(stream);
   });
   const plane = await livePlane(`tcp:127.0.0.1:${sandbox}`);
-  const session = open(plane.callerPort);
+  const sessions: ClientHttp2Session[] = [];
+  const firstWindows: unknown[] = [];
+  for (let i = 0; i < 9; i++) {
+    const [settings] = (await once((sessions[i] = open(plane.callerPort)), 'remoteSettings')) as [Settings];
+    firstWindows.push(settings.initialWindowSize);
+  }
+  expect(firstWindows).toEqual([...Array<number>(8).fill(limits.http2WindowBytes), 65_535]);
+  const session = sessions[8] as ClientHttp2Session;
   const windowsAfter = async (bytes: number): Promise<unknown[]> => {
     const call = session.request({ ...POST, 'content-type': 'application/grpc' });
     expect((await text(call.end(Buffer.alloc(bytes)))).length).toBe(bytes);
@@ -44,7 +57,7 @@ it('a large body widens the windows towards its caller and its sandbox, and a sm
   expect(await windowsAfter(100)).toEqual([65_535, 65_535]);
   expect(await windowsAfter(MIB)).toEqual([limits.http2WindowBytes, limits.http2WindowBytes]);
   expect(session.state.remoteWindowSize).toBeGreaterThan(limits.http2WindowBytes / 2);
-  session.close();
+  for (const one of sessions) one.close();
   await plane.stop();
 });
 
