@@ -76,7 +76,7 @@ export class Backups implements BackupBackend {
     if (this.#isThere(entry)) return;
     const artifact = keptArtifact(entry.revision.spec.sandbox);
     if (artifact !== undefined) await this.#artifacts.secure(artifact);
-    const outcome = await this.#replica.commit({ ...entry, epoch }, by);
+    const outcome = await this.#replica.commit({ ...entry, epoch, id: undefined }, by);
     if (outcome.kind !== 'done' && outcome.kind !== 'put' && !this.#isThere(entry))
       throw refusal(outcome, name);
   }

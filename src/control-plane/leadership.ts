@@ -275,6 +275,8 @@ export class Leadership {
         return this.#noteServed(effect.batch);
       case 'probe-worker':
         return this.#probeWorker(effect.worker);
+      case 'term-used':
+        return this.#raft.skipTerm(effect.term, effect.by);
       case 'trial':
         return this.#trials.settle(effect.trial, effect.result);
       case 'routes-followed':
@@ -330,6 +332,7 @@ export class Leadership {
       endpointSeq: this.leader.endpointSeq,
       digest: this.leader.digest(),
       specIndex: this.#functions.specIndex,
+      specDigest: this.#raft.state.tables.functions.digest,
       complete: this.leader.isReconciled,
       http: self.http,
       grpc: self.grpc,

@@ -76,6 +76,8 @@ export class RaftDriver {
   readonly #reads = new Map<number, Read>();
   #nextRead = 0;
   #warnedOfEpoch = 0;
+  /** Workers and data planes that have made this replica skip a term. */
+  readonly #skippedFor = new Set<string>();
   /** The NATS server that each member was last heard through. */
   readonly #servers = new Map<ReplicaId, string>();
   /** Subjects of the members, built once and not for each message. */
@@ -357,6 +359,17 @@ export class RaftDriver {
     const begun = this.#raft.transferLeadership(to);
     this.#loop.raft(() => undefined);
     return begun;
+  }
+
+  /** Once per sender and process: a log is only replaced between two processes, and a faulty sender must not keep deposing leaders. */
+  skipTerm(term: number, by: string): void {
+    if (this.#skippedFor.has(by)) return;
+    this.#skippedFor.add(by);
+    this.#ports.logger.warn(
+      { by, term },
+      'a worker or data plane has followed another leader in this term or a later one, as after a restore or a recovery; electing a leader in a higher term',
+    );
+    this.#loop.raft(() => this.#raft.skipTerm(term, this.#ports.clock.now()));
   }
 
   /** Every artifact that the state as of `appliedIndex` names is here. */

@@ -12,6 +12,7 @@ import { EventLog } from './event-log.ts';
 import { FailoverTimeline } from './failover-timeline.ts';
 import { Leadership } from './leadership.ts';
 import { RaftDriver } from './raft-driver.ts';
+import { withRevisionId } from './revision-ids.ts';
 import { TurnLoop } from './turn-loop.ts';
 
 const SLICE_MS = 2.5;
@@ -113,7 +114,7 @@ export class Replica {
         );
       });
       this.driver()
-        .propose(command, by.name)
+        .propose(withRevisionId(command, this.driver(), this.#ports), by.name)
         .then(resolve, reject)
         .finally(() => timer.cancel());
     });

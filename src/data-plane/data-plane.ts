@@ -92,6 +92,7 @@ export class DataPlane {
     this.#tables = new Tables({
       clock,
       bus,
+      cluster: config.cluster,
       subjects: names,
       link: this.#link,
       dispatcher: this.#dispatcher,
@@ -102,6 +103,7 @@ export class DataPlane {
       malformed,
       logger,
       onLeader: () => this.#onLeader(),
+      onLowerFence: (fence) => this.#reporter?.reportFence(fence),
       onSpecs: () => this.#lookups.onSpecs(),
       onHeard: (heard) => this.#onHeard(heard),
       onAllSpecs: () => this.#onAllSpecs(),
@@ -221,7 +223,7 @@ export class DataPlane {
   }
 
   get isReady(): boolean {
-    return !this.#stopping && this.#tables.synced;
+    return !this.#stopping && this.#tables.synced && !this.#link.rejectsLeader;
   }
 
   /** This data plane's endpoint table. */

@@ -2,6 +2,7 @@
 import { BatonError } from '../lib/errors.ts';
 import type { DataPlaneId } from '../lib/ids.ts';
 import { compareFence, type Fence, NO_FENCE } from '../core/model/fence.ts';
+import { LowerBeacons, type LowerBeacon } from '../core/model/lower-beacons.ts';
 import type { Bus } from '../ports/bus.ts';
 import type { Clock } from '../ports/system.ts';
 import type { LeadKind, Subjects } from '../wire/subjects.ts';
@@ -19,6 +20,8 @@ export class LeaderLink {
   /** A leader of this term was heard since this process started. */
   #announced = false;
   #heardMs = Number.NEGATIVE_INFINITY;
+  readonly #lowerBeacons = new LowerBeacons();
+  #lowerBeaconMs = Number.NEGATIVE_INFINITY;
 
   constructor(bus: Bus, clock: Clock, subjects: Subjects, self: DataPlaneId, timeoutMs: number) {
     this.#bus = bus;
@@ -40,9 +43,20 @@ export class LeaderLink {
     return this.#clock.now() - this.#heardMs < SILENCE_MS;
   }
 
-  /** Sets the fence from the table file. Messages with a lower one are refused. */
+  /** A leader is running, but only one with a lower fence. */
+  get rejectsLeader(): boolean {
+    return this.#lowerBeacons.isLasting && this.#clock.now() - this.#lowerBeaconMs < SILENCE_MS;
+  }
+
+  /** Call this for each beacon that {@link see} refused. */
+  onLowerBeacon(fence: Fence): LowerBeacon {
+    this.#lowerBeaconMs = this.#clock.now();
+    return this.#lowerBeacons.add(fence, this.#fence);
+  }
+
+  /** Raises the fence to one from the table file. Messages with a lower one are refused. */
   restore(fence: Fence): void {
-    this.#fence = fence;
+    if (compareFence(fence, this.#fence) > 0) this.#fence = fence;
   }
 
   /** Checks a message's fence. `refused`: a higher one was seen. `new`: the first message of a new leader. */
@@ -52,6 +66,7 @@ export class LeaderLink {
     const isNew = order > 0 || !this.#announced;
     this.#fence = fence;
     this.#announced = true;
+    this.#lowerBeacons.reset();
     this.#heardMs = this.#clock.now();
     return isNew ? 'new' : 'known';
   }
@@ -59,6 +74,11 @@ export class LeaderLink {
   /** Sends a message to the current leader, with at-most-once delivery. */
   tell(kind: LeadKind, payload: Uint8Array): void {
     if (this.hasLeader) this.#bus.publish(this.#subjects.lead(this.#fence.term, kind, this.#self), payload);
+  }
+
+  /** Sends a report to a leader with a lower fence. */
+  reportTo({ term }: Fence, payload: Uint8Array): void {
+    this.#bus.publish(this.#subjects.lead(term, 'report', this.#self), payload);
   }
 
   /** Rejects with BatonError `no-leader`, `no-responders`, `timeout` or `disconnected`, or what `decode` throws. */

@@ -3,10 +3,11 @@
  */
 import { unreachable } from '../lib/assert.ts';
 import { toHex } from '../lib/hex.ts';
-import { revisionId, type FunctionName } from '../lib/ids.ts';
+import type { FunctionName } from '../lib/ids.ts';
 import { splitAddress } from '../core/model/address.ts';
 import type { RoutedRevision } from '../core/model/function.ts';
 import type { ByteSource } from '../ports/byte-stream.ts';
+import { LOWER_FENCE_MESSAGE } from '../core/model/lower-beacons.ts';
 import type { InboundRequest } from '../ports/http-front.ts';
 import type { Clock, Random } from '../ports/system.ts';
 import { affinityOf, affinityOfHop, type Affinity } from './affinity.ts';
@@ -226,7 +227,7 @@ export class Reception {
     const { specs } = this.#options.tables;
     const called = specs.revision(hop.revision);
     if (called === undefined) {
-      const isToCome = hop.revision > revisionId(specs.specIndex, specs.fence.epoch);
+      const isToCome = hop.revision > specs.lastRevision;
       if (!isToCome || hop.queueMs <= 0 || !this.#options.isReady())
         return this.#refuse(request, callId, 'not-owner');
       // The sender heard of it first. It cannot send a request with a body again.
@@ -260,7 +261,9 @@ export class Reception {
       case '/healthz':
         return respondText(request, callId, 200, 'text/plain', 'ok\n');
       case '/readyz': {
-        const state = { ready: this.#options.isReady(), leader: this.#options.link.heardLately };
+        const { link, isReady } = this.#options;
+        const reason = link.rejectsLeader ? LOWER_FENCE_MESSAGE : undefined;
+        const state = { ready: isReady(), leader: link.heardLately, reason };
         const status = state.ready ? 200 : 503;
         return respondText(request, callId, status, 'application/json', `${JSON.stringify(state)}\n`);
       }

@@ -5,6 +5,7 @@ import type { EndpointReplica } from '../core/endpoints/endpoint-replica.ts';
 import { indexBefore, type Routes } from '../core/dispatch/routes.ts';
 import type { SpecReplica } from '../core/dispatch/spec-replica.ts';
 import type { DataPlaneReport, RevisionLoad } from '../core/model/data-plane-report.ts';
+import type { Fence } from '../core/model/fence.ts';
 import type { RequestTimes } from '../core/timing/request-times.ts';
 import type { RevisionId } from '../lib/ids.ts';
 import type { Bus } from '../ports/bus.ts';
@@ -124,29 +125,36 @@ export class Reporter {
   }
 
   #report(loads: readonly RevisionLoad[]): void {
-    const { clock, bus, link, dispatcher, endpoints, self, caller, peer } = this.#options;
+    this.#options.link.tell('report', encodeDataPlaneMessage(this.#nextReport(loads)));
+  }
+
+  /** Reports this data plane's fence to a leader with a lower one. */
+  reportFence(lower: Fence): void {
+    const { link } = this.#options;
+    link.reportTo(lower, encodeDataPlaneMessage({ ...this.#nextReport([]), fence: link.fence }));
+  }
+
+  #nextReport(loads: readonly RevisionLoad[]): DataPlaneReport {
+    const { clock, bus, dispatcher, endpoints, self, caller, peer } = this.#options;
     const table = endpoints();
     const withdrawing = dispatcher.withdrawing(clock.now()).sort((a, b) => b.inFlight - a.inFlight);
-    link.tell(
-      'report',
-      encodeDataPlaneMessage({
-        kind: 'report',
-        incarnation: self.incarnation,
-        seq: ++this.#seq,
-        natsServer: bus.status().server,
-        caller,
-        peer,
-        fence: table.fence,
-        endpointSeq: table.seq,
-        ...this.#followed(),
-        loads: loads.slice(0, reportBounds.loads),
-        withdrawing: withdrawing.slice(0, reportBounds.withdrawing),
-        refused: dispatcher.refusedEndpoints().slice(0, reportBounds.refused),
-        quarantined: dispatcher.quarantinedEndpoints().slice(0, reportBounds.quarantined),
-        owned: this.#owned(),
-        times: this.#options.times.take(reportBounds.times),
-      }),
-    );
+    return {
+      kind: 'report',
+      incarnation: self.incarnation,
+      seq: ++this.#seq,
+      natsServer: bus.status().server,
+      caller,
+      peer,
+      fence: table.fence,
+      endpointSeq: table.seq,
+      ...this.#followed(),
+      loads: loads.slice(0, reportBounds.loads),
+      withdrawing: withdrawing.slice(0, reportBounds.withdrawing),
+      refused: dispatcher.refusedEndpoints().slice(0, reportBounds.refused),
+      quarantined: dispatcher.quarantinedEndpoints().slice(0, reportBounds.quarantined),
+      owned: this.#owned(),
+      times: this.#options.times.take(reportBounds.times),
+    };
   }
 
   /** The leader takes a function that is missing in the list as followed. So if the list is too long, the report has an index before its changes. */

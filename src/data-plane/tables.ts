@@ -3,13 +3,14 @@
  * without a leader.
  */
 import { explain } from '../lib/errors.ts';
-import type { RevisionId, SandboxId } from '../lib/ids.ts';
+import type { ClusterId, RevisionId, SandboxId } from '../lib/ids.ts';
 import { EndpointReplica, type TableUpdate } from '../core/endpoints/endpoint-replica.ts';
 import type { Dispatcher } from '../core/dispatch/dispatcher.ts';
 import { Routes } from '../core/dispatch/routes.ts';
 import { SpecReplica, type SpecUpdate } from '../core/dispatch/spec-replica.ts';
 import { compareFence, NO_FENCE, type Fence, type Incarnation } from '../core/model/fence.ts';
 import type { EndpointChange } from '../core/model/broadcast.ts';
+import { LOWER_FENCE_MESSAGE } from '../core/model/lower-beacons.ts';
 import type { Bus, BusMessage, BusSubscription } from '../ports/bus.ts';
 import type { Clock, Logger, Random, Timer } from '../ports/system.ts';
 import type { TableFile } from '../ports/table-file.ts';
@@ -37,6 +38,7 @@ const SAVE_REST_MOST_MS = 10_000;
 export interface TablesOptions {
   readonly clock: Clock;
   readonly bus: Bus;
+  readonly cluster: ClusterId;
   readonly subjects: Subjects;
   readonly link: LeaderLink;
   readonly dispatcher: Pick<
@@ -51,6 +53,8 @@ export interface TablesOptions {
   readonly logger: Logger;
   /** Called on the first message of a new leader, and on the first message since this process started. */
   readonly onLeader: () => void;
+  /** Called when a leader with this lower fence needs a report. */
+  readonly onLowerFence: (fence: Fence) => void;
   /** Called with the latest incarnation of this data plane that the leader knows. */
   readonly onHeard: (heard: Incarnation | undefined) => void;
   /** Called after functions have changed. */
@@ -115,11 +119,16 @@ export class Tables {
 
   /** Loads the table file. A damaged file is ignored. */
   async load(): Promise<void> {
-    const { file, logger, clock, link, dispatcher } = this.#options;
+    const { file, logger, clock, link, dispatcher, cluster } = this.#options;
     const stored = await file.load();
     if (stored === undefined) return;
     try {
       const saved = decodeTables(stored.bytes);
+      if ((saved.specs.cluster ?? cluster) !== cluster)
+        return logger.warn(
+          { cluster: saved.specs.cluster },
+          'the table file is from another cluster; ignoring it',
+        );
       const now = clock.now();
       this.endpoints = EndpointReplica.restore(
         saved.endpoints,
@@ -129,6 +138,7 @@ export class Tables {
       const expired = this.endpoints.expire(now).changes.length;
       const { changes } = this.specs.onSnapshot(saved.specs);
       link.restore(saved.endpoints.fence);
+      link.restore(saved.specs.fence);
       this.routes.onFunctions(changes, now);
       for (const { revision, owner } of saved.endpoints.owners) dispatcher.setOwner(revision, owner, now);
       for (const endpoint of this.endpoints.endpoints()) dispatcher.putEndpoint(endpoint, now);
@@ -155,12 +165,12 @@ export class Tables {
       this.#subscriptions.push(bus.subscribe(subject, receive));
     };
     on(subjects.beacons, 'beacon', decodeBeacon, (beacon) => {
-      if (!this.#see(beacon.fence)) return;
+      if (!this.#see(beacon.fence)) return this.#onLowerBeacon(beacon.fence);
       const update = this.endpoints.onBeacon(beacon, this.#options.clock.now());
       // No pull is needed, so the table is complete, even if it is empty.
       if (!update.pull && !update.fenced) this.#endpointsSynced = true;
       this.#applyEndpoints(update);
-      this.#applySpecs(this.specs.onBeacon(beacon.fence, beacon.specIndex));
+      this.#applySpecs(this.specs.onBeacon(beacon.fence, beacon.specIndex, beacon.specDigest));
     });
     on(subjects.allEndpoints, 'endpoints', decodeEndpointBatch, (batch) => {
       if (this.#see(batch.fence))
@@ -210,6 +220,13 @@ export class Tables {
     return seen !== 'refused';
   }
 
+  #onLowerBeacon(fence: Fence): void {
+    const { link, logger, onLowerFence } = this.#options;
+    const { report, log } = link.onLowerBeacon(fence);
+    if (log) logger.error({ leader: fence, own: link.fence }, LOWER_FENCE_MESSAGE);
+    if (report) onLowerFence(fence);
+  }
+
   /** Logs each new fence. Chaos runs and the failover benchmark read this. */
   #believe(fence: Fence): void {
     if (compareFence(fence, this.#believed) === 0) return;
@@ -240,8 +257,13 @@ export class Tables {
   }
 
   #applySpecs(update: SpecUpdate): void {
-    const { clock, metrics, onSpecs, onApplied, onEffects } = this.#options;
+    const { clock, metrics, logger, onSpecs, onApplied, onEffects } = this.#options;
     if (update.fenced) return metrics.fenced.inc();
+    if (update.isOutdated)
+      logger.warn(
+        {},
+        'the functions differ from the leader’s, as after a restore or a recovery; replacing them',
+      );
     if (update.pull) {
       metrics.pulls.inc({ stream: 'specs' });
       this.#pullSpecs.pull();
@@ -315,11 +337,11 @@ export class Tables {
   /** Never rejects: the file is only needed for a restart without a leader. */
   async #save(): Promise<void> {
     if (!this.synced) return;
-    const { clock, file, logger } = this.#options;
+    const { clock, file, logger, cluster } = this.#options;
     const beganMs = clock.now();
     try {
       const confirmedMs = this.endpoints.confirmedMs(beganMs);
-      const specs = this.routes.saved(this.specs.save());
+      const specs = { ...this.routes.saved(this.specs.save()), cluster };
       const pieces = encodeTables({ specs, endpoints: this.endpoints.save() }, this.#specEncoder);
       await file.save(pieces, beganMs - confirmedMs);
       this.#savedConfirmedMs = confirmedMs;

@@ -66,8 +66,8 @@ export const functionUid = (id: number): FunctionUid => id as FunctionUid;
 const INDEXES_PER_EPOCH = 2 ** 36;
 
 /**
- * The Raft index of the command that made the revision, and the epoch: `recover --force` may go back in the log and give an index away
- * again. What format 1 wrote counts as epoch 0.
+ * The id of a revision whose command proposes none (control-plane/revision-ids.ts): the command's Raft index, and the epoch. Format 1 counts
+ * as epoch 0.
  */
 export function revisionId(index: number, epoch = 0): RevisionId {
   return (epoch * INDEXES_PER_EPOCH + index) as RevisionId;

@@ -2,6 +2,8 @@
 import type { Fence } from '../core/model/fence.ts';
 
 export interface WorkerState {
+  /** The cluster that the fence is from. Undefined: written by a release that did not store it. */
+  readonly cluster?: string | undefined;
   readonly fence: Fence;
   readonly incarnationMs: number;
   readonly cordoned: boolean;

@@ -29,6 +29,7 @@ export function decodeBeacon(bytes: Uint8Array): Beacon {
       endpointSeq: beacon.endpointSeq,
       digest: { high, low },
       specIndex: beacon.specIndex,
+      ...(beacon.specDigest === undefined ? {} : { specDigest: beacon.specDigest }),
       complete: beacon.complete,
       http: beacon.http,
       grpc: beacon.grpc,
@@ -149,8 +150,8 @@ function encodeAlone(record: RoutedFunction): Uint8Array {
 }
 
 /** Concatenates encodings: protobuf decodes them as one merged message. */
-export function encodeSpecSnapshot({ fence, specIndex, functions }: SpecSnapshot): Uint8Array {
-  const head = encode(wire.SpecSnapshot, { fence, specIndex, functions: [], routed: [] });
+export function encodeSpecSnapshot({ fence, specIndex, functions, cluster }: SpecSnapshot): Uint8Array {
+  const head = encode(wire.SpecSnapshot, { fence, specIndex, cluster, functions: [], routed: [] });
   const parts = [head, ...functions.map(encodeAlone)];
   const whole = new Uint8Array(parts.reduce((length, part) => length + part.length, 0));
   let at = 0;
@@ -169,6 +170,7 @@ export function decodeSpecSnapshot(bytes: Uint8Array): SpecSnapshot {
       ...message.functions.map((record) => routedFunction(recordFromFormat1(recordOfFormat1(record)))),
       ...message.routed.map(routedFrom),
     ],
+    ...(message.cluster === undefined ? {} : { cluster: message.cluster }),
   }));
 }
 

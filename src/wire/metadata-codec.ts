@@ -1,5 +1,5 @@
 /** Codecs for the replicated state: commands in the log, and the state in snapshots. */
-import { functionName, functionUid, revisionId } from '../lib/ids.ts';
+import { functionName, functionUid, revisionId, type RevisionId } from '../lib/ids.ts';
 import { assert, unreachable } from '../lib/assert.ts';
 import { limits } from '../lib/limits.ts';
 import { recordFromFormat1 } from '../core/model/format-1.ts';
@@ -39,7 +39,8 @@ export const COMMAND_VERSION = 5;
 
 /**
  * The lowest version that can apply the command. A command with a new kind or a new field needs the next version, and is only proposed once
- * every member has announced that version (docs/internals/adr/0015-two-versions-side-by-side.md).
+ * every member has announced that version (docs/internals/adr/0015-two-versions-side-by-side.md). A proposed revision id does not count:
+ * control-plane/revision-ids.ts adds it only when all members can apply it.
  */
 export function commandVersionOf(command: ProposedCommand): number {
   switch (command.kind) {
@@ -126,7 +127,7 @@ export function decodeMetadataCommand(bytes: Uint8Array): MetadataCommand {
     switch (command.$case) {
       case 'deployFunction': {
         const { name, spec, origin, percent, tag, deployment } = command.value;
-        const { epoch, createdMs, keep } = required(deployment, 'deployment');
+        const { epoch, createdMs, keep, id } = required(deployment, 'deployment');
         return {
           kind: 'put-function',
           requestId,
@@ -136,7 +137,7 @@ export function decodeMetadataCommand(bytes: Uint8Array): MetadataCommand {
           origin,
           percent,
           tag,
-          deployment: { epoch, createdMs, keep },
+          deployment: { epoch, createdMs, keep, ...idFrom(id) },
           ...reversible,
         };
       }
@@ -166,6 +167,9 @@ export function decodeMetadataCommand(bytes: Uint8Array): MetadataCommand {
   });
 }
 
+const idFrom = (id: number | undefined): { id?: RevisionId } =>
+  id === undefined ? {} : { id: revisionId(id) };
+
 function restoreFrom(message: wire.RestoreRevision, requestId: RequestId): RestoreRevision {
   const { epoch, position, completes } = message;
   const { id: _id, ...revision } = revisionFrom(required(message.revision, 'revision'));
@@ -174,6 +178,7 @@ function restoreFrom(message: wire.RestoreRevision, requestId: RequestId): Resto
     requestId,
     name: functionName(message.name),
     epoch,
+    ...idFrom(message.id),
     position,
     revision,
     completes: completes && {
@@ -324,7 +329,7 @@ export function* encodeMetadataSnapshotInParts(snapshot: MetadataSnapshot): Gene
   const none = { index: 0, specIndex: 0, functions: [], requests: [], evictedIndex: 0, revised: [] };
   const encodePart = (part: Partial<wire.MetadataSnapshot>): Uint8Array =>
     encode(wire.MetadataSnapshot, { ...none, tokens: [], restoring: [], ...part });
-  yield encodePart({ index, specIndex });
+  yield encodePart({ index, specIndex, lastId: snapshot.lastId });
   let some: FunctionRecord[] = [];
   let revisions = 0;
   for (const record of functions) {
@@ -370,5 +375,6 @@ export function decodeMetadataSnapshot(bytes: Uint8Array): MetadataSnapshot {
     evictedIndex: message.evictedIndex,
     tokens: message.tokens.map(tokenFrom),
     restoring: message.restoring.map(recordFrom),
+    ...(message.lastId === undefined ? {} : { lastId: message.lastId }),
   }));
 }

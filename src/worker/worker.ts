@@ -9,9 +9,10 @@ import { LogBuffer } from '../core/worker/log-buffer.ts';
 import type { Refusal, WorkerEffect } from '../core/worker/types.ts';
 import { WorkerCore } from '../core/worker/worker-core.ts';
 import type { CommandEnvelope, CreateSandbox } from '../core/model/command.ts';
-import { NO_FENCE } from '../core/model/fence.ts';
+import { compareFence, NO_FENCE } from '../core/model/fence.ts';
 import { needsIsolation } from '../core/model/function.ts';
 import type { SandboxStatus, StartStage } from '../core/model/sandbox.ts';
+import { LOWER_FENCE_MESSAGE } from '../core/model/lower-beacons.ts';
 import type { BusMessage, BusSubscription } from '../ports/bus.ts';
 import type { Timer } from '../ports/system.ts';
 import { decodeBeacon } from '../wire/broadcast-codec.ts';
@@ -73,13 +74,20 @@ export class Worker {
 
   /** @throws BatonError when its file cannot be read or written */
   async start(): Promise<void> {
-    const { clock, bus, driver, state, nonce } = this.#ports;
+    const { clock, bus, driver, state, nonce, logger } = this.#ports;
     const remembered = await state.load();
     this.#incarnationMs = Math.max((remembered?.incarnationMs ?? 0) + 1, clock.wall());
-    const fence = remembered?.fence ?? NO_FENCE;
+    const { cluster } = this.#config;
+    const isForeign = (remembered?.cluster ?? cluster) !== cluster;
+    if (isForeign)
+      logger.warn(
+        { cluster: remembered?.cluster },
+        'the state directory is from another cluster; ignoring its fence',
+      );
+    const fence = remembered === undefined || isForeign ? NO_FENCE : remembered.fence;
     const cordoned = remembered?.cordoned ?? false;
     const draining = remembered?.draining ?? false;
-    await state.save({ fence, cordoned, draining, incarnationMs: this.#incarnationMs });
+    await state.save({ cluster, fence, cordoned, draining, incarnationMs: this.#incarnationMs });
     this.#logs = new LogBuffer(this.#incarnationMs * 1_000);
     const { output } = this.#ports;
     if (output !== undefined) {
@@ -158,8 +166,11 @@ export class Worker {
   }
 
   #hear({ payload }: BusMessage): void {
-    this.#running().onBeacon(decodeBeacon(payload).fence, this.#ports.clock.now());
-    this.#beacon = payload.slice();
+    const { fence } = decodeBeacon(payload);
+    const core = this.#running();
+    core.onBeacon(fence, this.#ports.clock.now());
+    // The core counts beacons with a lower fence, so each must reach it.
+    this.#beacon = compareFence(fence, core.fence) < 0 ? NO_PAYLOAD : payload.slice();
   }
 
   #running(): WorkerCore {
@@ -242,7 +253,8 @@ export class Worker {
       }
       this.#carrying = true;
       const { fence, cordoned, draining } = effect;
-      this.#ports.state.save({ fence, cordoned, draining, incarnationMs: this.#incarnationMs }).then(
+      const { cluster } = this.#config;
+      this.#ports.state.save({ cluster, fence, cordoned, draining, incarnationMs: this.#incarnationMs }).then(
         () => {
           this.#carrying = false;
           if (!this.#stopped) this.#carryOut();
@@ -283,6 +295,8 @@ export class Worker {
             logger.warn({ digest, error: explain(error) }, 'cannot remove artifact');
           });
         return;
+      case 'lower-fence':
+        return logger.error({ leader: effect.fence, own: this.#running().fence }, LOWER_FENCE_MESSAGE);
       case 'duplicate-id':
         logger.error({ other: effect.other }, 'another process is running with this worker id');
         return onFatal(

@@ -164,7 +164,7 @@ describe('a backup of a cluster that is gone', () => {
     }
   });
 
-  it('gives out no id again under a higher epoch, so workers and data planes can outlive all replicas', async () => {
+  it('gives out no id again, so workers and data planes can outlive all replicas', async () => {
     await restoreFile();
     await to.rollbackFunction('shop', { ifGeneration: undefined, to: 1 });
     expect(await versionAt('shop')).toBe('one');
@@ -175,7 +175,6 @@ describe('a backup of a cluster that is gone', () => {
     await fresh.json('stop', 'r1');
     rmSync(join(fresh.dir, 'r1', 'data'), { recursive: true });
     await baton('bootstrap', '--replica', 'r1', ...config);
-    expect((await baton('recover', '--force', ...config)).stdout).toContain('epoch 2');
     await fresh.start('r1');
     await fresh.json('restore', file);
     expect(Math.min(...(await uids()))).toBeGreaterThan(Math.max(...before));

@@ -18,6 +18,7 @@ import { draining } from './recovery/draining.ts';
 import { followers } from './recovery/followers.ts';
 import { greatFleet } from './recovery/great-fleet.ts';
 import { leader } from './recovery/leader.ts';
+import { replacedHistory } from './recovery/replaced-history.ts';
 import { rollouts } from './recovery/rollouts.ts';
 import { elections } from './raft/elections.ts';
 import { metadata } from './raft/metadata.ts';
@@ -40,6 +41,7 @@ export const mutants: readonly Mutant[] = [
   ...greatFleet,
   ...draining,
   ...rollouts,
+  ...replacedHistory,
   ...placement,
   ...autoscaler,
 ];

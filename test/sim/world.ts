@@ -32,7 +32,6 @@ import { SimSandboxes } from './sim-sandboxes.ts';
 import { Trace } from './trace.ts';
 
 export const PEER_TOKEN = 'peer-token-of-the-simulator';
-const CLUSTER: ClusterId = clusterId('sim');
 const ids = (prefix: string, count: number): string[] =>
   Array.from({ length: count }, (_, i) => `${prefix}${i + 1}`);
 const http = (id: string): string => `http://${id}`;
@@ -41,6 +40,8 @@ const isOfDisk = (error: unknown): boolean =>
 
 export class World {
   readonly options: SimOptions;
+  /** In the configuration of the processes that start from now on. */
+  cluster: ClusterId = clusterId('sim');
   readonly scheduler: Scheduler = new Scheduler();
   readonly trace: Trace = new Trace();
   readonly random: Prng;
@@ -170,15 +171,15 @@ export class World {
   }
 
   /** As `baton bootstrap` does it; `history` is what each disk holds from the beginning. */
-  async bootstrap(history?: SaveBatch): Promise<void> {
+  async bootstrap(history?: SaveBatch, epoch = 1): Promise<void> {
     let created = 0;
     for (const replica of this.replicas) {
       const { process, random } = this.#begin(replica.id);
       const store = this.#store(replica, process, random.fork('disk'));
       const identity = {
-        cluster: CLUSTER,
+        cluster: this.cluster,
         replica: replicaId(replica.id),
-        epoch: 1,
+        epoch,
         incarnationMs: 0,
         voter: true,
         votesAboveTerm: 0,
@@ -209,7 +210,7 @@ export class World {
     const controlPlane = new ControlPlane(
       {
         ...controlPlaneDefaults,
-        cluster: CLUSTER,
+        cluster: this.cluster,
         replica: replicaId(replica.id),
         members,
         ...timing,
@@ -308,7 +309,7 @@ export class World {
     const worker = new Worker(
       {
         ...workerDefaults,
-        cluster: CLUSTER,
+        cluster: this.cluster,
         id: workerId(entry.id),
         capacity: { cpuMillis: 64_000, memoryMiB: 65_536, sandboxes: 256 },
       },
@@ -328,7 +329,7 @@ export class World {
           save: (state) =>
             new Promise((resolve) => {
               process.clock.after(0.5 + random.float(), () => {
-                this.#fences.see(entry.id, state.fence);
+                this.#fences.see(`${entry.id} of ${state.cluster}`, state.fence);
                 entry.state = state;
                 resolve();
               });
@@ -364,7 +365,7 @@ export class World {
     const plane = new DataPlane(
       {
         ...DATA_PLANE_DEFAULTS,
-        cluster: CLUSTER,
+        cluster: this.cluster,
         id: dataPlaneId(entry.id),
         caller: { host: entry.id, port: 80 },
         peer: { host: entry.id, port: 81 },

@@ -16,6 +16,7 @@ import { nodeFiles } from '../system/node-files.ts';
 
 const whole = z.int().min(0);
 export const workerStateSchema: z.ZodType<WorkerState> = z.object({
+  cluster: z.string().optional(),
   fence: z.object({ epoch: whole, term: whole }),
   incarnationMs: whole,
   cordoned: z.boolean(),

@@ -7,14 +7,15 @@
  *        restore a deleted function;
  *   SR3  a lookup deletes nothing; only a batch or a snapshot does;
  *   SR4  a new epoch may start from an earlier point of the log, so indexes of two epochs cannot be compared. Records of the earlier epoch
- *        stay in use until the first snapshot replaces them all, or until a lookup returns a later function of the same name.
+ *        stay in use until the first snapshot replaces them all, or until a lookup returns a later function of the same name;
+ *   SR5  the same holds if several beacons in a row contradict the table: the replicas' log was replaced within an epoch.
  */
 import type { FunctionName, FunctionUid, RevisionId } from '../../lib/ids.ts';
 import { revisionAt, revisionOf, splitAddress } from '../model/address.ts';
 import type { SpecBatch, SpecSnapshot } from '../model/broadcast.ts';
 import type { LookupReply } from '../model/data-plane-report.ts';
 import { compareFence, type Fence, NO_FENCE } from '../model/fence.ts';
-import type { RoutedFunction, RoutedRevision } from '../model/function.ts';
+import { routingDigest, type RoutedFunction, type RoutedRevision } from '../model/function.ts';
 
 /** `before` undefined: the function is new. `after` undefined: it was deleted. */
 export type FunctionChange =
@@ -27,6 +28,8 @@ export interface SpecUpdate {
   readonly pull: boolean;
   /** The message had a lower fence and was refused. */
   readonly fenced: boolean;
+  /** The table is not from the leader's log, and the next snapshot replaces it (SR5). */
+  readonly isOutdated?: true;
 }
 
 /** A revision, and the name of its function. */
@@ -37,17 +40,28 @@ export interface NamedRevision {
 
 const NOTHING: SpecUpdate = { changes: [], pull: false, fenced: false };
 
+/** SR5. Fewer may be late, or overtaken by a lookup. */
+const CONTRADICTIONS = 3;
+
 export class SpecReplica {
   readonly #byUid = new Map<FunctionUid, RoutedFunction>();
   readonly #byName = new Map<FunctionName, RoutedFunction>();
   readonly #byRevision = new Map<RevisionId, FunctionUid>();
-  /** Records from an earlier epoch (SR4). */
+  /** Records from an earlier epoch or another log (SR4, SR5). */
   #outdated = new Set<FunctionUid>();
   #fence: Fence = NO_FENCE;
   /** The fence under which the table was last complete. */
   #syncedFence: Fence = NO_FENCE;
   #specIndex = 0;
   #synced = false;
+  #digest = 0;
+  #contradictions = 0;
+  #lastRevision = 0;
+
+  /** The highest revision id in a batch or snapshot. Ids rise, so a missing revision up to here was deleted. */
+  get lastRevision(): number {
+    return this.#lastRevision;
+  }
 
   /** The table contains all changes up to this index. */
   get specIndex(): number {
@@ -101,9 +115,15 @@ export class SpecReplica {
     return { fence, specIndex: this.#specIndex, functions: [...this.#byUid.values()] };
   }
 
-  /** A beacon has only the index. If the table is behind or from another epoch, a snapshot must be pulled. */
-  onBeacon(fence: Fence, specIndex: number): SpecUpdate {
+  /** If the table is behind or from another log, a snapshot must be pulled. */
+  onBeacon(fence: Fence, specIndex: number, digest: number = this.#digest): SpecUpdate {
     if (!this.#accepts(fence)) return { ...NOTHING, fenced: true };
+    const differs = specIndex < this.#specIndex || (specIndex === this.#specIndex && digest !== this.#digest);
+    this.#contradictions = this.#synced && differs ? this.#contradictions + 1 : 0;
+    if (this.#contradictions === CONTRADICTIONS) {
+      this.#outdate();
+      return { ...NOTHING, pull: true, isOutdated: true };
+    }
     return { ...NOTHING, pull: !this.#synced || specIndex > this.#specIndex };
   }
 
@@ -113,6 +133,7 @@ export class SpecReplica {
     if (batch.specIndex <= this.#specIndex) return NOTHING;
     if (batch.prevSpecIndex !== this.#specIndex) return { ...NOTHING, pull: true };
     this.#specIndex = batch.specIndex;
+    this.#noteRevisions(batch.put);
     return { ...NOTHING, changes: this.#apply(batch.deleted, batch.put) };
   }
 
@@ -121,6 +142,7 @@ export class SpecReplica {
     if (this.#synced && snapshot.specIndex < this.#specIndex) return NOTHING;
     this.#synced = true;
     this.#specIndex = snapshot.specIndex;
+    this.#noteRevisions(snapshot.functions);
     const uids = new Set(snapshot.functions.map(({ uid }) => uid));
     const deleted: FunctionUid[] = [];
     for (const { uid, specIndex } of this.#byUid.values()) {
@@ -146,14 +168,22 @@ export class SpecReplica {
   #accepts(fence: Fence): boolean {
     const order = compareFence(fence, this.#fence);
     if (order <= 0) return order === 0;
-    if (fence.epoch > this.#fence.epoch && this.#fence.epoch > 0) {
-      if (this.#synced) this.#syncedFence = this.#fence;
-      this.#synced = false;
-      this.#specIndex = 0;
-      this.#outdated = new Set(this.#byUid.keys());
-    }
+    if (fence.epoch > this.#fence.epoch && this.#fence.epoch > 0) this.#outdate();
     this.#fence = fence;
     return true;
+  }
+
+  #outdate(): void {
+    if (this.#synced) this.#syncedFence = this.#fence;
+    this.#synced = false;
+    this.#specIndex = 0;
+    this.#lastRevision = 0;
+    this.#outdated = new Set(this.#byUid.keys());
+  }
+
+  #noteRevisions(functions: readonly RoutedFunction[]): void {
+    for (const { revisions } of functions)
+      this.#lastRevision = Math.max(this.#lastRevision, revisions.at(-1)?.id ?? 0);
   }
 
   #apply(deleted: readonly FunctionUid[], put: readonly RoutedFunction[]): FunctionChange[] {
@@ -170,6 +200,8 @@ export class SpecReplica {
     for (const { id } of before?.revisions ?? []) this.#byRevision.delete(id);
     for (const { id } of fn.revisions) this.#byRevision.set(id, fn.uid);
     this.#byUid.set(fn.uid, fn);
+    this.#digest =
+      (this.#digest + routingDigest(fn) - (before === undefined ? 0 : routingDigest(before))) >>> 0;
     // If two functions have had the same name, it belongs to the later one.
     if ((this.#byName.get(fn.name)?.uid ?? 0) <= fn.uid) this.#byName.set(fn.name, fn);
     changes.push({ before, after: fn });
@@ -180,6 +212,7 @@ export class SpecReplica {
     if (before === undefined) return;
     for (const { id } of before.revisions) this.#byRevision.delete(id);
     this.#byUid.delete(uid);
+    this.#digest = (this.#digest - routingDigest(before)) >>> 0;
     if (this.#byName.get(before.name) === before) this.#byName.delete(before.name);
     changes.push({ before, after: undefined });
   }

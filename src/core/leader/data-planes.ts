@@ -10,6 +10,7 @@ import { TimesOfRevision } from './revision-times.ts';
 import { evaluate } from './scaling.ts';
 import { DataPlaneNode, newPlaced, type RevisionNode } from './nodes.ts';
 import { NO_RESOURCES, type LeaderState } from './state.ts';
+import { checkTerm } from './used-terms.ts';
 import { advanceWithdrawals, withdraw } from './withdrawal.ts';
 import { recheck, workerNode } from './workers.ts';
 
@@ -132,6 +133,7 @@ export function onReport(s: LeaderState, id: DataPlaneId, report: DataPlaneRepor
   if (node === undefined || report.seq <= node.seq) return;
   s.heardThrough.set(report.natsServer, s.nowMs);
   node.seq = report.seq;
+  checkTerm(s, id, report.fence, report.endpointSeq > s.writer.seq);
   node.caller = report.caller;
   node.peer = report.peer;
   node.fence = report.fence;

@@ -165,10 +165,10 @@ export class LeaderState {
     this.#effects.push({ kind: 'event', event, subject: id, function: name, message });
   }
 
-  /** Unique: the epoch and term are this leader's alone. */
+  /** The fence makes it unique within one log; the offset, if a replaced log repeats the fence. */
   nextSandboxId(name: string): SandboxId {
-    const { epoch, term } = this.options.fence;
-    const suffix = `-${epoch}-${term}-${++this.#created}`;
+    const { fence, sandboxOffset = 0 } = this.options;
+    const suffix = `-${fence.epoch}-${fence.term}-${sandboxOffset + ++this.#created}`;
     return (name.slice(0, 63 - suffix.length).replace(/-+$/, '') + suffix) as SandboxId;
   }
 

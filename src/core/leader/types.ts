@@ -14,6 +14,8 @@ import type { WorkerCapacity } from '../model/worker-report.ts';
 
 export interface LeaderOptions {
   readonly fence: Fence;
+  /** Sandbox ids count up from here. Undefined: 0. */
+  readonly sandboxOffset?: number;
   /** Silence after which a worker is suspected, by timer. */
   readonly suspicionMs: number;
   /** A data plane is live until this long after its last report. */
@@ -48,6 +50,8 @@ export type LeaderEffect =
   | { readonly kind: 'notice'; readonly worker: WorkerId; readonly notice: WorkerNotice }
   /** Ask whether anyone subscribes to the worker's subject; answer with workerProbed. */
   | { readonly kind: 'probe-worker'; readonly worker: WorkerId }
+  /** A worker or data plane has followed another leader in `term`, which is not below this leader's. */
+  | { readonly kind: 'term-used'; readonly by: WorkerId | DataPlaneId; readonly term: number }
   | { readonly kind: 'endpoints'; readonly batch: EndpointBatch }
   | { readonly kind: 'trial'; readonly trial: number; readonly result: TrialResult }
   /** Every live data plane follows the function's routes; `laggards` did not within the wait. */

@@ -26,6 +26,7 @@ import { endedByItself, startFailed, withNextTry } from './failures.ts';
 import { newPlaced, type Placed, type WorkerNode } from './nodes.ts';
 import { NO_RESOURCES, type LeaderState } from './state.ts';
 import { proceed, settleTrial } from './trials.ts';
+import { checkTerm } from './used-terms.ts';
 import { sweepOrphan } from './withdrawal.ts';
 
 const INVENTORY_ASK_MS = 500;
@@ -104,6 +105,7 @@ function openSession(s: LeaderState, node: WorkerNode): void {
 function acknowledge(s: LeaderState, node: WorkerNode, heartbeat: WorkerHeartbeat): void {
   const { session } = node;
   const { fence, lastCommand: seq, version } = heartbeat;
+  checkTerm(s, node.id, fence, session?.hasSent(seq) === false);
   if (session === undefined || compareFence(fence, s.options.fence) !== 0 || !session.hasSent(seq)) return;
   session.acknowledge(seq);
   for (const created of node.unseen.values()) {

@@ -52,9 +52,9 @@ function newRevision(
   index: number,
   generation: number,
 ): Revision {
-  const { epoch, createdMs } = deployment;
+  const { epoch, createdMs, id = revisionId(index, epoch) } = deployment;
   const number = nextNumber(current);
-  return { id: revisionId(index, epoch), number, generation, createdMs, origin, spec };
+  return { id, number, generation, createdMs, origin, spec };
 }
 
 /** The number that the next new revision gets. */

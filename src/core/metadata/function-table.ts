@@ -1,9 +1,16 @@
 /** The functions of the replicated state, with their revisions, routes and tags. */
 import { assert } from '../../lib/assert.ts';
-import { functionUid, type Digest, type FunctionName, type FunctionUid } from '../../lib/ids.ts';
+import {
+  functionUid,
+  revisionId,
+  type Digest,
+  type FunctionName,
+  type FunctionUid,
+  type RevisionId,
+} from '../../lib/ids.ts';
 import { addLanes, hashLane, hashText, subtractLanes, type Lanes } from '../../lib/lanes.ts';
 import { limits } from '../../lib/limits.ts';
-import { keptArtifact, type FunctionRecord, type Revision } from '../model/function.ts';
+import { keptArtifact, routingDigest, type FunctionRecord, type Revision } from '../model/function.ts';
 import { recordFromFormat1 } from '../model/format-1.ts';
 import type {
   BackupEntry,
@@ -23,7 +30,11 @@ interface Snapshot {
   readonly functions: readonly FunctionRecord[];
   /** Functions of which a restore has brought only some revisions. */
   readonly restoring: readonly FunctionRecord[];
+  /** Undefined: no command has proposed a revision id yet. */
+  readonly lastId?: number;
 }
+
+const MAX_ID_STEP = 1_000_000;
 
 export class FunctionTable implements ReplicatedTable<Command, Snapshot> {
   readonly kinds = [
@@ -40,6 +51,18 @@ export class FunctionTable implements ReplicatedTable<Command, Snapshot> {
   readonly #restoring = new Map<FunctionName, FunctionRecord>();
   #specIndex = 0;
   #lanes: Lanes = [0, 0, 0, 0];
+  #digest = 0;
+  #lastId = 0;
+
+  /** The sum of {@link routingDigest} over all functions. Data planes compare theirs with it. */
+  get digest(): number {
+    return this.#digest;
+  }
+
+  /** A command has proposed a revision id, so every replica can apply such commands. */
+  get hasProposedIds(): boolean {
+    return this.#lastId > 0;
+  }
 
   /** Index of the last command that changed a function. */
   get specIndex(): number {
@@ -79,8 +102,15 @@ export class FunctionTable implements ReplicatedTable<Command, Snapshot> {
 
   apply(command: Command, index: number, bounds: MetadataLimits): Executed {
     return command.kind === 'restore-revision'
-      ? this.#restoreRevision(command, index, bounds)
+      ? this.#restoreRevision({ ...command, id: this.#assignId(command.id) }, index, bounds)
       : this.#change(command, index, bounds);
+  }
+
+  /** Ids rise even if the leader's clock is behind. The step then comes from the proposal, so that two copies of this state choose different ids. */
+  #assignId(proposed: RevisionId | undefined): RevisionId | undefined {
+    if (proposed === undefined) return undefined;
+    this.#lastId = proposed > this.#lastId ? proposed : this.#lastId + 1 + (proposed % MAX_ID_STEP);
+    return revisionId(this.#lastId);
   }
 
   fingerprint(command: Command): number {
@@ -91,7 +121,8 @@ export class FunctionTable implements ReplicatedTable<Command, Snapshot> {
     }
     if (content.kind === 'route-function')
       return hashLane(canonical({ ...content, isReversible: undefined }));
-    if (content.kind === 'restore-revision') return hashLane(canonical({ ...content, epoch: 0 }));
+    if (content.kind === 'restore-revision')
+      return hashLane(canonical({ ...content, epoch: 0, id: undefined }));
     // Computed as in format 1: some replicas have it from an old snapshot, others compute it from the log.
     return hashLane(
       canonical(content.kind === 'put-function-1' ? { ...content, kind: 'put-function' } : content),
@@ -103,17 +134,20 @@ export class FunctionTable implements ReplicatedTable<Command, Snapshot> {
       specIndex: this.#specIndex,
       functions: this.records(),
       restoring: [...this.#restoring.values()],
+      ...(this.hasProposedIds && { lastId: this.#lastId }),
     };
   }
 
-  restore({ specIndex, functions, restoring }: Snapshot): void {
+  restore({ specIndex, functions, restoring, lastId = 0 }: Snapshot): void {
+    this.#lastId = lastId;
     for (const record of functions) this.#put(record);
     for (const record of restoring) this.#setRestoring(record.name, record);
     this.#specIndex = specIndex;
   }
 
   hash(): Lanes {
-    return addLanes(this.#lanes, hashText(`specIndex ${this.#specIndex}`));
+    const lanes = addLanes(this.#lanes, hashText(`specIndex ${this.#specIndex}`));
+    return this.hasProposedIds ? addLanes(lanes, hashText(`lastId ${this.#lastId}`)) : lanes;
   }
 
   backup(): Iterable<BackupEntry> {
@@ -174,7 +208,8 @@ export class FunctionTable implements ReplicatedTable<Command, Snapshot> {
       const record = recordFromFormat1({ uid, generation: generation + 1, specIndex: index, spec });
       return this.#replace(current, record, {});
     }
-    const { record, revision } = deploy(current, command, index);
+    const deployment = { ...command.deployment, id: this.#assignId(command.deployment.id) };
+    const { record, revision } = deploy(current, { ...command, deployment }, index);
     return this.#replace(current, record, { revision });
   }
 
@@ -203,6 +238,7 @@ export class FunctionTable implements ReplicatedTable<Command, Snapshot> {
     }
     const hash = hashOf(record);
     this.#hashes.set(record.uid, hash);
+    this.#digest = (this.#digest + routingDigest(record)) >>> 0;
     this.#lanes = addLanes(this.#lanes, hash);
   }
 
@@ -219,6 +255,7 @@ export class FunctionTable implements ReplicatedTable<Command, Snapshot> {
     const hash = this.#hashes.get(record.uid);
     assert(hash !== undefined, 'a removed function has a hash');
     this.#hashes.delete(record.uid);
+    this.#digest = (this.#digest - routingDigest(record)) >>> 0;
     this.#lanes = subtractLanes(this.#lanes, hash);
   }
 }

@@ -1,6 +1,6 @@
 /**
  * Turns functions into the entries of a backup, and those into functions again. Each revision is a command of its own: a whole function may
- * not fit one, and a revision's id is the index of its command. The function exists only once its last revision has come.
+ * not fit one, and each command assigns one id. The function exists only once its last revision has come.
  */
 import { functionUid, revisionId, type RevisionId } from '../../lib/ids.ts';
 import type { FunctionRecord } from '../model/function.ts';
@@ -38,7 +38,8 @@ function numbered({ generation, routes, tags, previous, revisions }: FunctionRec
 /** Whether a backup of this function would have the same entry. */
 export function hasEntry(record: FunctionRecord, entry: RestoreRevision): boolean {
   return (
-    canonical(entriesOf(record)[entry.position]) === canonical({ ...entry, requestId: NO_REQUEST, epoch: 0 })
+    canonical(entriesOf(record)[entry.position]) ===
+    canonical({ ...entry, requestId: NO_REQUEST, epoch: 0, id: undefined })
   );
 }
 
@@ -54,7 +55,7 @@ export function withRestored(
   const { name, position, revision, completes } = command;
   const before = position === 0 ? [] : (partial?.revisions ?? []);
   if (before.length !== position || revision.number <= (before.at(-1)?.number ?? 0)) return undefined;
-  const id = revisionId(index, command.epoch);
+  const id = command.id ?? revisionId(index, command.epoch);
   const record: FunctionRecord = {
     uid: functionUid(before[0]?.id ?? id),
     name,

@@ -18,6 +18,8 @@ export interface Beacon {
   /** Covers the confirmed entries as of endpointSeq. */
   readonly digest: TableDigest;
   readonly specIndex: number;
+  /** The sum of `routingDigest` over the functions as of specIndex. Undefined: the leader's release computes none. */
+  readonly specDigest?: number | undefined;
   /** Reconciliation has closed: snapshots are complete. */
   readonly complete: boolean;
   /** The leader's base URLs. */
@@ -71,4 +73,6 @@ export interface SpecSnapshot {
   readonly fence: Fence;
   readonly specIndex: number;
   readonly functions: readonly RoutedFunction[];
+  /** Only in table files, and not in those of earlier releases. */
+  readonly cluster?: string | undefined;
 }

@@ -4,6 +4,7 @@
  */
 import { assert } from '../../lib/assert.ts';
 import type { Digest, FunctionName, FunctionUid, RevisionId } from '../../lib/ids.ts';
+import { hashLane } from '../../lib/lanes.ts';
 import { BALANCING } from '../dispatch/balancing.ts';
 import { PLACEMENT } from '../placement/placement.ts';
 import type { Label, ResourceSpec } from './resources.ts';
@@ -243,6 +244,13 @@ export function routedFunction({
       isProgram: spec.sandbox.runtime !== 'javascript',
     })),
   };
+}
+
+/** A hash that is the same for a function's record and for the part that data planes receive. It covers no secret. */
+export function routingDigest(fn: FunctionRecord | RoutedFunction): number {
+  const routes = fn.routes.map(({ revision, percent }) => `${revision}:${percent}`);
+  const tags = fn.tags.map(({ name, revision }) => `${name}:${revision}`);
+  return hashLane([fn.uid, fn.name, fn.specIndex, fn.revisions.at(-1)?.id, ...routes, ...tags].join());
 }
 
 /** The revision with the most traffic. `get` shows it, and a deployment starts from its specification. */

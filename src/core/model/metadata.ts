@@ -1,5 +1,5 @@
 /** The closed union of replicated commands, and their outcomes. */
-import type { FunctionName, FunctionUid } from '../../lib/ids.ts';
+import type { FunctionName, FunctionUid, RevisionId } from '../../lib/ids.ts';
 import type { FunctionSpec, Revision } from './function.ts';
 import type { ApiToken } from './token.ts';
 import type { FunctionSpecOfFormat1 } from './format-1.ts';
@@ -21,6 +21,8 @@ interface Mutation {
 /** Values that the leader adds to a deployment. They are not part of the request's fingerprint: after a retry another leader adds other values. */
 export interface Deployment {
   readonly epoch: number;
+  /** Proposed id of the revision, from the leader's clock. Undefined: the id follows from the epoch and the command's index. */
+  readonly id?: RevisionId | undefined;
   readonly createdMs: number;
   /** How many of the latest revisions to keep. Revisions with traffic or a tag are always kept. */
   readonly keep: number;
@@ -92,8 +94,9 @@ export interface RestoreRevision {
   readonly kind: 'restore-revision';
   readonly requestId: RequestId;
   readonly name: FunctionName;
-  /** Added by the leader, as in {@link Deployment}. */
+  /** The leader adds `epoch` and `id`, as in {@link Deployment}. */
   readonly epoch: number;
+  readonly id?: RevisionId | undefined;
   /** Among the function's revisions, from 0. */
   readonly position: number;
   readonly revision: Omit<Revision, 'id'>;

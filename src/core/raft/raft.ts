@@ -43,6 +43,9 @@ import type {
   Snapshot,
 } from './types.ts';
 
+/** Keeps a wrong report from using up the range of terms. */
+const MAX_SKIPPED_TERMS = 1_000_000;
+
 export class Raft {
   readonly #s: RaftState;
 
@@ -168,6 +171,14 @@ export class Raft {
     s.wantAppend = true;
     continueTransfer(s);
     return true;
+  }
+
+  /** Another leader has used `term`, which the log does not show. A leader steps down, so that the next one has a higher term. */
+  skipTerm(term: number, nowMs: number): void {
+    const s = this.#s;
+    if (s.role !== 'leader' || s.failed || term < s.term) return;
+    s.nowMs = nowMs;
+    becomeFollower(s, Math.min(term, s.term + MAX_SKIPPED_TERMS), '');
   }
 
   /** The shell learned that nobody subscribes to this leader's subject, on a connection that it trusts. */

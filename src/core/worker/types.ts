@@ -43,6 +43,8 @@ export type WorkerEffect =
   | { readonly kind: 'drain'; readonly sandbox: SandboxId; readonly graceMs: number }
   | { readonly kind: 'kill'; readonly sandbox: SandboxId }
   | { readonly kind: 'forget-artifacts'; readonly digests: readonly Digest[] }
+  /** For seconds, all beacons have had this fence, which is below the worker's. */
+  | { readonly kind: 'lower-fence'; readonly fence: Fence }
   /** Another process runs under this id. */
   | { readonly kind: 'duplicate-id'; readonly other: Incarnation };
 

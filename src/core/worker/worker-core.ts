@@ -6,13 +6,15 @@
  *   WC3  every change of a sandbox has a version of its own, so that reports merge in any order (model/worker-report.ts);
  *   WC4  a sandbox ends only by a command, by itself, or when a trial's lifetime is over, never because there is no leader (R2).
  */
-import type { Digest, RevisionId, SandboxId } from '../../lib/ids.ts';
+import type { Digest, SandboxId } from '../../lib/ids.ts';
 import { unreachable } from '../../lib/assert.ts';
 import type { CommandEnvelope, CreateSandbox, WorkerCommand, WorkerNotice } from '../model/command.ts';
 import { compareFence, orderIncarnation, type Fence } from '../model/fence.ts';
 import { SPEC_VERSION } from '../model/function.ts';
-import type { SandboxState, SandboxStatus } from '../model/sandbox.ts';
-import type { RevisionCounts, WorkerHeartbeat } from '../model/worker-report.ts';
+import { LowerBeacons } from '../model/lower-beacons.ts';
+import type { SandboxStatus } from '../model/sandbox.ts';
+import type { WorkerHeartbeat } from '../model/worker-report.ts';
+import { countByRevision } from './counts.ts';
 import { HeldArtifacts, NO_ARTIFACT_CHANGES, type ArtifactChanges } from './held-artifacts.ts';
 import type { Refusal, SandboxStarted, WorkerCoreOptions, WorkerEffect } from './types.ts';
 
@@ -29,6 +31,7 @@ export class WorkerCore {
   readonly #trialDeadlines = new Map<SandboxId, number>();
   readonly #trialLifetimes = new Map<SandboxId, number>();
   readonly #artifacts: HeldArtifacts;
+  readonly #lowerBeacons = new LowerBeacons();
   /** The artifact of each sandbox. */
   readonly #sources = new Map<SandboxId, Digest>();
   /** Changed since the last heartbeat was built. */
@@ -109,10 +112,19 @@ export class WorkerCore {
 
   onBeacon(fence: Fence, nowMs: number): void {
     const order = compareFence(fence, this.#fence);
-    if (order < 0) return;
+    if (order < 0) return this.#onLowerBeacon(fence);
+    this.#lowerBeacons.reset();
     if (order > 0) this.#raise(fence);
     if (order > 0 || !this.#announced) this.#hello(nowMs);
     this.#announced = true;
+  }
+
+  #onLowerBeacon(fence: Fence): void {
+    const { report, log } = this.#lowerBeacons.add(fence, this.#fence);
+    if (log) this.#effects.push({ kind: 'lower-fence', fence });
+    if (!report) return;
+    const heartbeat = this.#heartbeat(this.#sentVersion, this.#sentVersion, [], NO_ARTIFACT_CHANGES);
+    this.#effects.push({ kind: 'report', term: fence.term, report: heartbeat, afterMs: 0 });
   }
 
   /** The connection is back. Reports that were sent meanwhile are lost; the leader sees the gap in the versions. */
@@ -347,7 +359,7 @@ export class WorkerCore {
     this.#sentCommand = this.#lastCommand;
     const heartbeat = this.#heartbeat(this.#version, this.#version, [], NO_ARTIFACT_CHANGES);
     const { list: artifacts } = this.#artifacts;
-    this.#send({ kind: 'hello', heartbeat, counts: this.#counts(), artifacts });
+    this.#send({ kind: 'hello', heartbeat, counts: countByRevision(this.#sandboxes.values()), artifacts });
     this.#artifacts.takeChanges();
     this.#sentVersion = this.#version;
     this.#unsent = new Map();
@@ -386,17 +398,6 @@ export class WorkerCore {
     };
   }
 
-  #counts(): RevisionCounts[] {
-    const counts = new Map<RevisionId, { revision: RevisionId; starting: number; ready: number }>();
-    for (const { revision, state, trial } of this.#sandboxes.values()) {
-      if (trial || !isCounted(state)) continue;
-      const count = counts.get(revision) ?? { revision, starting: 0, ready: 0 };
-      count[state]++;
-      counts.set(revision, count);
-    }
-    return [...counts.values()];
-  }
-
   #inventory(spreadMs: number, random: number): void {
     // Start times were reported when each sandbox had started.
     const statuses = Array.from(this.#sandboxes.values(), (status) => ({ ...status, startStages: [] }));
@@ -422,8 +423,4 @@ export class WorkerCore {
   #send(report: Extract<WorkerEffect, { kind: 'report' }>['report']): void {
     this.#effects.push({ kind: 'report', term: this.#fence.term, report, afterMs: 0 });
   }
-}
-
-function isCounted(state: SandboxState): state is 'starting' | 'ready' {
-  return state === 'starting' || state === 'ready';
 }

@@ -141,7 +141,7 @@ export const metadata: readonly Mutant[] = [
     title: 'a revision made after a recovery by force has the id of one that was lost by it',
     source: 'own',
     edits: [
-      { file: CHANGES, find: 'id: revisionId(index, epoch)', replace: 'id: revisionId(index + 0 * epoch)' },
+      { file: CHANGES, find: 'id = revisionId(index, epoch)', replace: 'id = revisionId(index + 0 * epoch)' },
     ],
     checks: ['tests'],
   },

@@ -291,6 +291,10 @@ export class LeaderProcess implements LeaderMember {
       }
       case 'event':
         return;
+      case 'term-used':
+        // Only a deposed leader may find this: the log is never replaced here.
+        if (effect.term === this.fence.term) throw new Error(`${effect.by} is ahead of its own leader`);
+        return;
       default:
         return unreachable(effect, 'effect');
     }

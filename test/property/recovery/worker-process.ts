@@ -151,6 +151,7 @@ export class WorkerProcess implements WorkerMember {
       case 'kill':
         return this.#later(1, () => this.#gone(effect.sandbox, 'killed'));
       case 'forget-artifacts':
+      case 'lower-fence':
         return;
       case 'duplicate-id':
         throw new Error(`${this.id} hears of a twin that does not exist`);

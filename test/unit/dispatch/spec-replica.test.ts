@@ -1,7 +1,7 @@
 /** What a data plane knows of functions: by name, by address, and after `recover --force`, which may have made the log shorter. */
 import { beforeEach, describe, expect, it } from 'vitest';
 import { SpecReplica, type SpecUpdate } from '../../../src/core/dispatch/spec-replica.ts';
-import type { RoutedFunction } from '../../../src/core/model/function.ts';
+import { routingDigest, type RoutedFunction } from '../../../src/core/model/function.ts';
 import { functionName, functionUid, revisionId } from '../../../src/lib/ids.ts';
 import { routed } from './fixtures.ts';
 
@@ -131,5 +131,33 @@ describe('functions of an earlier epoch', () => {
     replica.onBeacon(AFTER, 800);
     replica.onSnapshot({ fence: AFTER, specIndex: 800, functions: [kept] });
     expect([find('kept'), find('lost')]).toEqual([kept, undefined]);
+  });
+});
+
+describe('a table from a log that was replaced within an epoch', () => {
+  const [lost, kept] = [routed({ uid: 9, name: 'lost' }), routed({ uid: 8, name: 'kept' })];
+  const beacons = (count: number, specIndex: number, digest: number): boolean[] =>
+    Array.from({ length: count }, () => replica.onBeacon(BEFORE, specIndex, digest).pull);
+
+  beforeEach(() => {
+    replica = new SpecReplica();
+    replica.onSnapshot({ fence: BEFORE, specIndex: 20, functions: [lost] });
+  });
+
+  it.each([
+    ['a lower index', 8],
+    ['the same index and another digest', 20],
+  ])('is replaced after three beacons with %s', (_, specIndex) => {
+    expect(beacons(3, specIndex, routingDigest(kept))).toEqual([false, false, true]);
+    expect(told(replica.onSnapshot({ fence: BEFORE, specIndex, functions: [kept] }))).toEqual([
+      '-lost',
+      '+kept',
+    ]);
+    expect(beacons(5, specIndex, routingDigest(kept))).not.toContain(true);
+  });
+
+  it('is not assumed because of late beacons', () => {
+    const pulls = [1, 2].flatMap(() => [...beacons(2, 8, 0), ...beacons(1, 20, routingDigest(lost))]);
+    expect(pulls).not.toContain(true);
   });
 });

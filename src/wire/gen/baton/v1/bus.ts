@@ -326,6 +326,8 @@ export interface Beacon {
   readonly complete: boolean;
   readonly http: string;
   readonly grpc: string;
+  /** A digest of the functions as of spec_index. Absent: the leader's release computes none. */
+  readonly specDigest?: number | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -398,6 +400,8 @@ export interface SpecSnapshot {
   /** Only in table files of format 1. */
   readonly functions: readonly FunctionRecord[];
   readonly routed: readonly RoutedFunction[];
+  /** Only in table files: the cluster that the tables are from. */
+  readonly cluster?: string | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -3519,6 +3523,7 @@ function createBaseBeacon(): Beacon {
     complete: false,
     http: "",
     grpc: "",
+    specDigest: undefined,
     _unknownFields: {},
   };
 }
@@ -3545,6 +3550,9 @@ export const Beacon: MessageFns<Beacon> = {
     }
     if (message.grpc !== "") {
       writer.uint32(58).string(message.grpc);
+    }
+    if (message.specDigest !== undefined) {
+      writer.uint32(69).fixed32(message.specDigest);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -3624,6 +3632,14 @@ export const Beacon: MessageFns<Beacon> = {
             }
 
             message.grpc = reader.string();
+            continue;
+          }
+          case 8: {
+            if (tag !== 69) {
+              break;
+            }
+
+            message.specDigest = reader.fixed32();
             continue;
           }
         }
@@ -4307,7 +4323,7 @@ export const SpecBatch: MessageFns<SpecBatch> = {
 };
 
 function createBaseSpecSnapshot(): SpecSnapshot {
-  return { fence: undefined, specIndex: 0, functions: [], routed: [], _unknownFields: {} };
+  return { fence: undefined, specIndex: 0, functions: [], routed: [], cluster: undefined, _unknownFields: {} };
 }
 
 export const SpecSnapshot: MessageFns<SpecSnapshot> = {
@@ -4323,6 +4339,9 @@ export const SpecSnapshot: MessageFns<SpecSnapshot> = {
     }
     for (const v of message.routed) {
       RoutedFunction.encode(v!, writer.uint32(34).fork()).join();
+    }
+    if (message.cluster !== undefined) {
+      writer.uint32(42).string(message.cluster);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -4378,6 +4397,14 @@ export const SpecSnapshot: MessageFns<SpecSnapshot> = {
             }
 
             message.routed.push(RoutedFunction.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.cluster = reader.string();
             continue;
           }
         }

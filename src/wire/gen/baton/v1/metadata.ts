@@ -72,6 +72,8 @@ export interface Deployment {
   readonly epoch: number;
   readonly createdMs: number;
   readonly keep: number;
+  /** Proposed id of the revision, from the leader's clock. Absent: the id follows from the epoch and the index. */
+  readonly id?: number | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -156,7 +158,11 @@ export interface RestoreRevision {
   readonly position: number;
   /** Without an id. */
   readonly revision: Revision | undefined;
-  readonly completes: RestoredFunction | undefined;
+  readonly completes:
+    | RestoredFunction
+    | undefined;
+  /** As in Deployment. */
+  readonly id?: number | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -245,6 +251,8 @@ export interface MetadataSnapshot {
   readonly tokens: readonly ApiToken[];
   /** Functions of which a restore has brought only some revisions. */
   readonly restoring: readonly FunctionMessage[];
+  /** The last revision id that came from a leader's clock. */
+  readonly lastId?: number | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -770,7 +778,7 @@ export const PutFunction: MessageFns<PutFunction> = {
 };
 
 function createBaseDeployment(): Deployment {
-  return { epoch: 0, createdMs: 0, keep: 0, _unknownFields: {} };
+  return { epoch: 0, createdMs: 0, keep: 0, id: undefined, _unknownFields: {} };
 }
 
 export const Deployment: MessageFns<Deployment> = {
@@ -783,6 +791,9 @@ export const Deployment: MessageFns<Deployment> = {
     }
     if (message.keep !== 0) {
       writer.uint32(24).uint32(message.keep);
+    }
+    if (message.id !== undefined) {
+      writer.uint32(32).uint64(message.id);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -830,6 +841,14 @@ export const Deployment: MessageFns<Deployment> = {
             }
 
             message.keep = reader.uint32();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.id = longToNumber(reader.uint64());
             continue;
           }
         }
@@ -1750,6 +1769,7 @@ function createBaseRestoreRevision(): RestoreRevision {
     position: 0,
     revision: undefined,
     completes: undefined,
+    id: undefined,
     _unknownFields: {},
   };
 }
@@ -1773,6 +1793,9 @@ export const RestoreRevision: MessageFns<RestoreRevision> = {
     }
     if (message.completes !== undefined) {
       RestoredFunction.encode(message.completes, writer.uint32(50).fork()).join();
+    }
+    if (message.id !== undefined) {
+      writer.uint32(56).uint64(message.id);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -1844,6 +1867,14 @@ export const RestoreRevision: MessageFns<RestoreRevision> = {
             }
 
             message.completes = RestoredFunction.decode(reader, reader.uint32());
+            continue;
+          }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.id = longToNumber(reader.uint64());
             continue;
           }
         }
@@ -2652,6 +2683,7 @@ function createBaseMetadataSnapshot(): MetadataSnapshot {
     revised: [],
     tokens: [],
     restoring: [],
+    lastId: undefined,
     _unknownFields: {},
   };
 }
@@ -2681,6 +2713,9 @@ export const MetadataSnapshot: MessageFns<MetadataSnapshot> = {
     }
     for (const v of message.restoring) {
       FunctionMessage.encode(v!, writer.uint32(66).fork()).join();
+    }
+    if (message.lastId !== undefined) {
+      writer.uint32(72).uint64(message.lastId);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -2768,6 +2803,14 @@ export const MetadataSnapshot: MessageFns<MetadataSnapshot> = {
             }
 
             message.restoring.push(FunctionMessage.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 9: {
+            if (tag !== 72) {
+              break;
+            }
+
+            message.lastId = longToNumber(reader.uint64());
             continue;
           }
         }

@@ -1,0 +1,27 @@
+/**
+ * Proposes revision ids from the leader's clock. A log index would be assigned twice after a restore, a recovery or a directory that was put
+ * back, while workers and data planes still hold the earlier revision under it (docs/internals/adr/0030-replaced-history.md).
+ */
+import type { ProposedCommand } from '../core/model/metadata.ts';
+import { revisionId } from '../lib/ids.ts';
+import type { ControlPlanePorts } from './config.ts';
+import type { RaftDriver } from './raft-driver.ts';
+
+/** The first command version with proposed ids. */
+const VERSION = 5;
+
+/** Leaves the command unchanged until every replica has announced that it can apply the id, so an id never delays a command. */
+export function withRevisionId(
+  command: ProposedCommand,
+  raft: Pick<RaftDriver, 'state' | 'status'>,
+  { clock, nonce }: Pick<ControlPlanePorts, 'clock' | 'nonce'>,
+): ProposedCommand {
+  if (command.kind !== 'put-function' && command.kind !== 'restore-revision') return command;
+  if (!raft.state.tables.functions.hasProposedIds && raft.status().minCommandVersion < VERSION)
+    return command;
+  // Microseconds stay below 2^53 until the year 2255. The nonce separates two processes whose clocks show the same time.
+  const id = revisionId(Math.floor(clock.wall()) * 1_000 + (nonce % 1_000));
+  return command.kind === 'put-function'
+    ? { ...command, deployment: { ...command.deployment, id } }
+    : { ...command, id };
+}

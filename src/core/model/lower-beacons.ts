@@ -1,0 +1,37 @@
+/**
+ * Counts consecutive beacons with a fence below a process's own. A deposed leader sends a few, between those of its successor. If no others
+ * arrive, the replicas' log was replaced (docs/internals/adr/0030-replaced-history.md).
+ */
+import type { Fence } from './fence.ts';
+
+const REPORT_EVERY = 5;
+/** Three seconds of beacons: long enough for the replicas to elect a leader in a higher term. */
+const LASTING = 30;
+
+export interface LowerBeacon {
+  /** Report the own fence to this leader, which can then skip that term. It cannot raise its epoch. */
+  readonly report: boolean;
+  /** Log {@link LOWER_FENCE_MESSAGE}. */
+  readonly log: boolean;
+}
+
+export const LOWER_FENCE_MESSAGE =
+  'ignoring the leader: its epoch or term is below one that this process has seen; if the replicas were replaced on purpose, see docs/operate/backup.md';
+
+export class LowerBeacons {
+  #count = 0;
+
+  /** The process rejects the only leader that it receives beacons from. */
+  get isLasting(): boolean {
+    return this.#count >= LASTING;
+  }
+
+  add(lower: Fence, own: Fence): LowerBeacon {
+    const count = ++this.#count;
+    return { report: lower.epoch === own.epoch && count % REPORT_EVERY === 0, log: count === LASTING };
+  }
+
+  reset(): void {
+    this.#count = 0;
+  }
+}

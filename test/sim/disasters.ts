@@ -1,0 +1,275 @@
+/**
+ * Faults that replace the replicas' log while workers and data planes keep their state. They break Raft's own guarantees, so they run apart
+ * from the nemesis and its oracles. Throughout, a request must get its own function's answer or an error; afterwards, the cluster must serve.
+ */
+import { divergence } from '../../chaos/verifiers/convergence.ts';
+import { writtenToWire } from '../../src/api/resources/document.ts';
+import type { ControlPlane } from '../../src/control-plane/control-plane.ts';
+import type { BackupEntry } from '../../src/core/model/metadata.ts';
+import { ROOT } from '../../src/core/model/token.ts';
+import { explain } from '../../src/lib/errors.ts';
+import { clusterId } from '../../src/lib/ids.ts';
+import type { Prng } from '../../src/lib/prng.ts';
+import type { SaveBatch } from '../../src/ports/log-store.ts';
+import { ARTIFACT } from './clients.ts';
+import type { SimDataPlane, SimReplica } from './members.ts';
+import { drawOptions } from './options.ts';
+import { shuffled } from './shuffled.ts';
+import type { SimAnswer } from './sim-http.ts';
+import type { SimReply } from './sim-sandboxes.ts';
+import { World } from './world.ts';
+
+export type Disaster =
+  | 'restore-in-a-higher-term'
+  | 'restore-in-the-same-term'
+  | 'recover-twice'
+  | 'directory-put-back'
+  | 'another-cluster-name';
+
+export const DISASTERS: Readonly<Record<Disaster, (run: Run) => Promise<void>>> = {
+  /** The new cluster is in a higher term when the others first receive its beacons. */
+  'restore-in-a-higher-term': (run) => run.restore(2),
+  'restore-in-the-same-term': (run) => run.restore(0),
+  'recover-twice': async (run) => {
+    await run.putBack(2);
+    await run.deploy('delta');
+    await run.deploy('beta');
+    await run.putBack(2);
+  },
+  'directory-put-back': (run) => run.putBack(1),
+  'another-cluster-name': (run) => run.rename(),
+};
+
+const NAMES = ['alpha', 'beta', 'gamma', 'delta', 'epsilon'];
+const PATIENCE_MS = 20_000;
+
+export class Run {
+  readonly world: World;
+  readonly #random: Prng;
+  /** The version that serves each function, according to the log in force. */
+  #versions = new Map<string, string>();
+  #copy: { readonly log: SaveBatch; readonly versions: ReadonlyMap<string, string> } | undefined;
+  #requests = 0;
+
+  constructor(seed: number) {
+    this.world = new World(drawOptions(seed));
+    this.#random = this.world.random.fork('disaster');
+  }
+
+  /** A cluster under load, whose log has changed since a copy of it was taken. */
+  async prepare(): Promise<void> {
+    const { world } = this;
+    await this.#startReplicas(undefined, 1);
+    this.#startOthers();
+    this.#keepCalling();
+    for (const name of ['alpha', 'beta', 'gamma']) await this.deploy(name);
+    const { term, commit, snapshot, entries } = (await this.#leader()).disk.log;
+    this.#copy = {
+      log: { hardState: { term, vote: '', commit }, snapshot, entries },
+      versions: new Map(this.#versions),
+    };
+    for (let kills = this.#random.below(3); kills > 0; kills--) await this.#killLeader();
+    await this.deploy('delta');
+    await this.deploy('beta');
+    await this.#retry(({ service }, requestId) =>
+      service?.call('deleteFunction', { name: 'alpha', requestId, ifGeneration: undefined }, false),
+    );
+    this.#versions.delete('alpha');
+    await this.#within('the cluster to serve', () => this.#unserved());
+    // These miss the disaster, and return with all their state.
+    for (const [member] of [world.workers, world.planes].map((all) => all.slice(1)))
+      if (member !== undefined && this.#random.below(2) === 0) this.#cut(member.id);
+  }
+
+  /** Assigns the log indexes again that lost revisions had, and demands right answers from every data plane. */
+  async check(): Promise<void> {
+    await this.deploy('epsilon');
+    await this.deploy('beta');
+    this.world.network.heal();
+    await this.#within('the cluster to serve', () => this.#unserved());
+    await this.#within('old sandboxes to stop', () => Promise.resolve(this.#divergence()));
+  }
+
+  /** Every replica gets the copy. With a higher epoch, that is `baton recover --force`. */
+  async putBack(epoch: number): Promise<void> {
+    this.#versions = new Map(this.#copy?.versions);
+    await this.#startReplicas(this.#copy?.log, epoch);
+    if (this.#random.below(3) === 0) this.#restartOthers();
+  }
+
+  /** A backup, a new bootstrap that has been through `moreTerms` more terms than the old cluster, and a restore. */
+  async restore(moreTerms: number): Promise<void> {
+    const { controlPlane, disk } = await this.#leader();
+    const entries = await this.#done(backupOf(controlPlane));
+    const hardState = { term: disk.log.term - 1 + moreTerms, vote: '', commit: 0 };
+    await this.#startReplicas({ hardState, entries: [], snapshot: undefined }, 1);
+    for (const entry of entries)
+      await this.#retry((leader, nonce) =>
+        leader.controlPlane?.backups.restore({ ...entry, requestId: { base: 0, nonce } }, ROOT),
+      );
+  }
+
+  async rename(): Promise<void> {
+    this.world.cluster = clusterId('renamed');
+    this.#versions.clear();
+    this.#restartOthers();
+    await this.#startReplicas(undefined, 1);
+  }
+
+  /** Each deployment has a version of its own. Functions with a concurrency limit make data planes forward requests. */
+  async deploy(name: string): Promise<void> {
+    const version = `${name} ${++this.#requests}`;
+    const keys = { env: { VERSION: version }, min: 1, concurrency: name.length % 2, queueTimeoutMs: 3_000 };
+    const document = writtenToWire({ name, artifact: ARTIFACT, entry: 'index.mjs', ...keys });
+    await this.#retry(({ service }, requestId) =>
+      service?.call(
+        'putFunction',
+        { function: document, requestId, ifGeneration: undefined, trial: false },
+        false,
+      ),
+    );
+    this.#versions.set(name, version);
+  }
+
+  async #startReplicas(log: SaveBatch | undefined, epoch: number): Promise<void> {
+    const { world } = this;
+    for (const { process, disk } of world.replicas) {
+      process?.kill();
+      disk.wipe();
+      disk.drive.held = false;
+    }
+    await world.bootstrap(log, epoch);
+    for (const replica of world.replicas) {
+      replica.disk.artifacts.set(ARTIFACT, { digest: ARTIFACT, bytes: 1 });
+      world.startReplica(replica);
+    }
+    await this.#leader();
+    // Until the leader has received every replica's version, its ids follow from the log index.
+    await world.scheduler.runUntil(world.nowMs + 100);
+  }
+
+  #startOthers(): void {
+    for (const worker of this.world.workers) this.world.startWorker(worker);
+    for (const plane of this.world.planes) this.world.startPlane(plane);
+  }
+
+  #restartOthers(): void {
+    for (const { process } of [...this.world.workers, ...this.world.planes]) process?.kill();
+    this.#startOthers();
+  }
+
+  #cut(id: string): void {
+    for (const replica of this.world.replicas) {
+      this.world.network.cut(id, replica.id);
+      this.world.network.cut(replica.id, id);
+    }
+  }
+
+  async #killLeader(): Promise<void> {
+    const leader = await this.#leader();
+    leader.process?.kill();
+    this.world.startReplica(leader);
+  }
+
+  async #leader(): Promise<SimReplica> {
+    const { world } = this;
+    await world.scheduler.runUntil(world.nowMs + PATIENCE_MS, () => world.leader() !== undefined);
+    const leader = world.leader();
+    if (leader === undefined) throw new Error('no leader');
+    return leader;
+  }
+
+  async #done<T>(promise: Promise<T>): Promise<T> {
+    let isDone = false;
+    void Promise.allSettled([promise]).then(() => (isDone = true));
+    if (await this.world.scheduler.runUntil(this.world.nowMs + PATIENCE_MS, () => isDone)) return promise;
+    throw new Error('a call hangs');
+  }
+
+  /** Retries as a client does: the leader may step down to skip a term. */
+  async #retry(call: (leader: SimReplica, requestId: string) => Promise<unknown> | undefined): Promise<void> {
+    const requestId = `0-request${++this.#requests}`;
+    await this.#within('a change', async () => {
+      const sent = call(await this.#leader(), requestId) ?? Promise.reject(new Error('not started'));
+      return this.#done(sent).then(() => undefined, explain);
+    });
+  }
+
+  /** @param problem resolves with undefined once there is none */
+  async #within(what: string, problem: () => Promise<string | undefined>): Promise<void> {
+    const { world } = this;
+    const deadlineMs = world.nowMs + PATIENCE_MS;
+    for (let found = await problem(); found !== undefined; found = await problem()) {
+      if (world.nowMs > deadlineMs) throw new Error(`waited in vain for ${what}: ${found}`);
+      await world.scheduler.runUntil(world.nowMs + 200);
+    }
+  }
+
+  #keepCalling(): void {
+    const [name = ''] = shuffled(NAMES, this.#random);
+    const [plane] = shuffled(this.world.planes, this.#random);
+    if (plane !== undefined) void this.call(name, plane);
+    this.world.scheduler.after(25, () => this.#keepCalling());
+  }
+
+  /** Resolves with the version that answered, or with the status of an error. */
+  async call(name: string, { front }: SimDataPlane): Promise<string> {
+    const { status, body } = await new Promise<Pick<SimAnswer, 'status' | 'body'>>((resolve) => {
+      if (!front.send(`/function/${name}`, [], resolve)) resolve({ status: 0, body: '' });
+    });
+    if (status !== 200) return String(status);
+    const reply = JSON.parse(body) as SimReply;
+    if (reply.name !== name) this.world.violation(`R7: ${name} was answered by ${reply.sandbox}`);
+    return reply.version;
+  }
+
+  async #unserved(): Promise<string | undefined> {
+    for (const plane of this.world.planes)
+      for (const name of NAMES) {
+        const [answer, expected] = [
+          await this.#done(this.call(name, plane)),
+          this.#versions.get(name) ?? '404',
+        ];
+        if (answer !== expected) return `${name} answers ${answer} through ${plane.id}, not ${expected}`;
+      }
+    return undefined;
+  }
+
+  #divergence(): string | undefined {
+    const { world } = this;
+    const leader = world.leader()?.controlPlane?.leading();
+    if (leader === undefined) return 'no leader';
+    const orphan = leader.sandboxes().find((sandbox) => sandbox.function === '');
+    if (orphan !== undefined) return `${orphan.id} still runs`;
+    return divergence({
+      leader: leader.sandboxes(),
+      workers: world.workers
+        .flatMap(({ worker }) => worker?.sandboxes ?? [])
+        .flatMap(({ id, state }) => (state === 'ready' ? [id] : [])),
+      dataPlanes: new Map(
+        world.planes.map(({ id, plane }) => [id, (plane?.endpoints ?? []).map(({ sandbox }) => sandbox)]),
+      ),
+      scales: [],
+    });
+  }
+}
+
+async function backupOf(leader: ControlPlane | undefined): Promise<BackupEntry[]> {
+  const entries: BackupEntry[] = [];
+  for await (const part of leader?.backups.read(0) ?? []) if (part.kind !== 'artifact') entries.push(part);
+  return entries;
+}
+
+/** @returns the world after the run, with its violations and the warnings that its processes logged */
+export async function simulateDisaster(disaster: Disaster, seed: number): Promise<World> {
+  const run = new Run(seed);
+  try {
+    await run.prepare();
+    run.world.tell(disaster);
+    await DISASTERS[disaster](run);
+    await run.check();
+  } catch (error) {
+    run.world.violation(explain(error));
+  }
+  return run.world;
+}

@@ -1,0 +1,44 @@
+/** Revision ids come from the leader's clock, so that a replaced log does not assign one again. */
+import { expect, it } from 'vitest';
+import { withRevisionId } from '../../../src/control-plane/revision-ids.ts';
+import { MetadataState } from '../../../src/core/metadata/metadata-state.ts';
+import type { RaftStatus } from '../../../src/core/raft/types.ts';
+import { functionName } from '../../../src/lib/ids.ts';
+import type { Clock } from '../../../src/ports/system.ts';
+import {
+  decodeMetadataCommand,
+  decodeMetadataSnapshot,
+  encodeMetadataCommand,
+  encodeMetadataSnapshot,
+} from '../../../src/wire/metadata-codec.ts';
+import { put, remove } from './commands.ts';
+
+const NOW_MS = 1_800_000_000_000;
+
+/** @returns the id of the new function */
+function deploy(state: MetadataState, name: string, wallMs: number, minCommandVersion = 5): number {
+  const raft = { state, status: () => ({ minCommandVersion }) as RaftStatus };
+  const command = withRevisionId(put(name), raft, { clock: { wall: () => wallMs } as Clock, nonce: 7 });
+  state.apply(state.appliedIndex + 1, decodeMetadataCommand(encodeMetadataCommand(command)));
+  return state.get(functionName(name))?.uid ?? 0;
+}
+
+const copyOf = (state: MetadataState): MetadataState =>
+  MetadataState.restore(decodeMetadataSnapshot(encodeMetadataSnapshot(state.snapshot())));
+
+it('follow from the log index until every replica can apply them, and from the clock ever after', () => {
+  const state = new MetadataState();
+  expect(deploy(state, 'a', NOW_MS, 3)).toBe(1);
+  expect(deploy(state, 'b', NOW_MS)).toBe(NOW_MS * 1_000 + 7);
+  expect(deploy(copyOf(state), 'c', NOW_MS + 1, 0)).toBe(NOW_MS * 1_000 + 1_007);
+});
+
+it('rise and differ between two copies of a state, even if the clock was set back', () => {
+  const state = new MetadataState();
+  const last = deploy(state, 'a', NOW_MS);
+  state.apply(2, remove('a'));
+  expect(copyOf(state).hash()).toBe(state.hash());
+  const ids = [NOW_MS - 5_001, NOW_MS - 5_002].map((wallMs) => deploy(copyOf(state), 'b', wallMs));
+  expect(Math.min(...ids)).toBeGreaterThan(last);
+  expect(ids[0]).not.toBe(ids[1]);
+});
