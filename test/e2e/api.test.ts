@@ -4,6 +4,7 @@ import { credentials, loadPackageDefinition, Metadata, type ServiceError } from 
 import { loadSync } from '@grpc/proto-loader';
 import { protoPath as healthProto } from 'grpc-health-check';
 import { connect } from 'nats';
+import { once } from 'node:events';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -89,12 +90,22 @@ describe('the API', () => {
     const stream = (Reflection['serverReflectionInfo'] as unknown as () => NodeJS.ReadWriteStream).call(
       Reflection,
     );
-    const listed = await new Promise<string>((resolve, reject) => {
-      stream.on('data', (answer: unknown) => resolve(JSON.stringify(answer)));
-      stream.on('error', reject);
-      (stream as unknown as { write(message: object): void }).write({ listServices: '*' });
-    });
+    const ask = async (request: object): Promise<unknown> => {
+      (stream as unknown as { write(message: object): void }).write(request);
+      return (await once(stream, 'data'))[0];
+    };
+    const listed = JSON.stringify(await ask({ listServices: '*' }));
+    const described = (await ask({ fileContainingSymbol: 'baton.api.v1.Baton' })) as {
+      fileDescriptorResponse: { fileDescriptorProto: Buffer[] };
+    };
     stream.end();
+    // The protobuf language requires this name for the entries of the map `env`.
+    expect(
+      Buffer.concat(described.fileDescriptorResponse.fileDescriptorProto).includes(
+        'FunctionDocument.EnvEntry',
+      ),
+    ).toBe(true);
+    expect(listed).toContain('grpc.health.v1.Health');
     expect(listed).toContain('baton.api.v1.Baton');
   });
 

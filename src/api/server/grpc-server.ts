@@ -11,7 +11,7 @@ import {
   type ServerWritableStream,
   type UntypedHandleCall,
 } from '@grpc/grpc-js';
-import { loadSync } from '@grpc/proto-loader';
+import type { MessageTypeDefinition } from '@grpc/proto-loader';
 import { ReflectionService } from '@grpc/reflection';
 import { HealthImplementation } from 'grpc-health-check';
 import { once } from 'node:events';
@@ -31,7 +31,7 @@ import { FORWARDED } from '../client/grpc-channel.ts';
 import { tlsInFrontOf } from '../grpc-tls.ts';
 import type { Method, StreamMethod, UnaryMethod, UploadMethod } from '../methods.ts';
 import { widenWindows } from './grpc-windows.ts';
-import { emptyRequest, protoFile, SERVICE } from './proto.ts';
+import { emptyRequest, fileDescriptors, SERVICE } from './proto.ts';
 import type { ApiService } from './service.ts';
 
 const CLOSE_GRACE_MS = 2_000;
@@ -75,7 +75,9 @@ export class GrpcServer {
     const handlers = Object.fromEntries(METHODS.map((method) => [method, this.#handlerOf(method)]));
     this.#server.addService(BatonService, handlers);
     this.#health.addToServer(this.#server);
-    new ReflectionService(loadSync(protoFile())).addToServer(this.#server);
+    // The service reads only this property of each definition.
+    const all = { fileDescriptorProtos: fileDescriptors() } as MessageTypeDefinition<object, object>;
+    new ReflectionService({ all }).addToServer(this.#server);
     const address = joinHostPort(this.#options.host, this.#options.port);
     return this.#bind(address).catch((cause: unknown) => {
       throw new BatonError('io', `cannot listen on ${address} for gRPC`, {

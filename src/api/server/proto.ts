@@ -1,7 +1,8 @@
 /** The API's protobuf definition at run time. */
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { BinaryReader } from '@bufbuild/protobuf/wire';
 import { BatonError } from '../../lib/errors.ts';
 import { BatonService } from '../../wire/gen/baton/api/v1/api.ts';
 import type { Method } from '../methods.ts';
@@ -18,6 +19,21 @@ export function protoFile(): string {
     directory = parent;
   }
   return join(directory, FILE);
+}
+
+/**
+ * The compiler's descriptors of the API and the health service, for reflection; `npm run proto` writes them. Those that protobufjs derives from the source misname the entries
+ * of maps, which strict clients such as grpcurl reject.
+ */
+export function fileDescriptors(): Buffer[] {
+  // A FileDescriptorSet has one repeated field.
+  const reader = new BinaryReader(readFileSync(join(dirname(protoFile()), 'reflection.binpb')));
+  const files: Buffer[] = [];
+  while (reader.pos < reader.len) {
+    reader.tag();
+    files.push(Buffer.from(reader.bytes()));
+  }
+  return files;
 }
 
 /** A request whose fields all have their defaults. */

@@ -15,7 +15,8 @@ export const replacedHistory: readonly Mutant[] = [
   mutant('ids-from-the-log', 'a revision gets the id of one that a replaced log had', {
     file: 'src/control-plane/revision-ids.ts',
     find: "if (command.kind !== 'put-function' && command.kind !== 'restore-revision') return command;",
-    replace: "if (nonce >= 0 || (command.kind !== 'put-function' && command.kind !== 'restore-revision')) return command;",
+    replace:
+      "if (nonce >= 0 || (command.kind !== 'put-function' && command.kind !== 'restore-revision')) return command;",
   }),
   mutant('used-term-kept', 'a leader stays in a term that another has used', {
     file: 'src/core/leader/used-terms.ts',
