@@ -6,6 +6,8 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { hashOfSecret, newSecret } from '../../src/api/resources/token-secret.ts';
 import { ApiClient } from '../../src/api/client/client.ts';
+import { GrpcChannel } from '../../src/api/client/grpc-channel.ts';
+import { loadLocalCluster } from '../../src/config/cluster.ts';
 import { renderError } from '../../src/cli/terminal.ts';
 import { http, TestCluster, until, type Answer } from './harness.ts';
 
@@ -74,6 +76,19 @@ beforeAll(async () => {
 afterAll(async () => {
   for (const client of clients) client.close();
   await cluster.close();
+});
+
+describe('tokens.replica', () => {
+  it('reads a replica’s status over gRPC, and may do nothing else, even if it claims to forward', async () => {
+    const { replica: token } = loadLocalCluster(cluster.dir).tokens;
+    expect((await overHttp(token, 'GET /v1/functions')).status).toBe(403);
+    for (const { id, grpc } of cluster.view.replicas) {
+      const channel = new GrpcChannel(grpc, { token, identity: undefined, forwarded: true });
+      onTestFinished(() => channel.close());
+      expect(await channel.call('getReplica', {}, 5_000)).toMatchObject({ id });
+      await expect(channel.call('getFunction', { name: 'bank' }, 5_000)).rejects.toMatchObject(FORBIDDEN);
+    }
+  });
 });
 
 describe('each role, trying what another may do', () => {

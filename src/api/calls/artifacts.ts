@@ -31,6 +31,7 @@ export const uploadArtifact: Call<'uploadArtifact'> = {
 export const noteUpload: Call<'noteUpload'> = {
   role: 'operate',
   action: 'confirm uploads',
+  isBetweenReplicas: true,
   needsAllNames: true,
   http: [],
   handle(request, { backend }) {

@@ -101,6 +101,8 @@ interface Upload<Request, Reply> {
 /** The request's fields decide whether `mutates` and `paged` are required or forbidden, so neither can be forgotten. */
 export type Call<M extends Method> = ({ readonly role: 'view' } | Required<Pick<Right, 'role' | 'action'>>) &
   Pick<Right, 'needsAllNames'> & {
+    /** Replicas make this call to each other, with `tokens.replica`. That token may make no other call. */
+    readonly isBetweenReplicas?: true;
     /** Empty: gRPC only. */
     readonly http: readonly HttpRoute<RequestOf<M>, ReplyOf<M>>[];
   } & (M extends MutationMethod ? { readonly mutates: true } : { readonly mutates?: never }) &
@@ -122,6 +124,7 @@ export type AnyRoute = Omit<HttpRoute<Fields, Fields>, 'rows'> & { readonly rows
 /** A record without its message types, for the code that serves every call. */
 export type AnyCall<M extends Method = Method> = Right & {
   readonly http: readonly AnyRoute[];
+  readonly isBetweenReplicas?: true;
   readonly mutates?: true;
   readonly paged?: readonly string[];
 } & (M extends StreamMethod

@@ -52,6 +52,7 @@ export const getStatus: Call<'getStatus'> = {
 
 export const getReplica: Call<'getReplica'> = {
   role: 'view',
+  isBetweenReplicas: true,
   http: [{ route: 'GET /v1/replica', summary: 'Returns the state of this replica, also without a leader' }],
   isLocal: () => true,
   handle: (_request, context) => thisReplica(context),

@@ -28,16 +28,24 @@ function bearer(authorization: string | undefined): string {
 
 /**
  * For the API. Where no token is configured, a caller needs none; one that sends a token is held to it.
+ * @param admitsReplica whether `tokens.replica` may make this call
  * @returns the secret of a named token, which the service looks up; undefined: the caller has all rights
- * @throws BatonError `unauthorized`
+ * @throws BatonError `unauthorized`; `forbidden` for `tokens.replica`
  */
 export function demandApi(
   authorization: string | undefined,
   tokens: AccessTokens,
   named: Pick<TokenBackend, 'hasAny'>,
+  admitsReplica: () => boolean = () => false,
 ): string | undefined {
   const given = bearer(authorization);
-  if (sameSecret(given, tokens.api ?? '') || sameSecret(given, tokens.replica)) return undefined;
+  if (sameSecret(given, tokens.api ?? '')) return undefined;
+  if (sameSecret(given, tokens.replica)) {
+    if (admitsReplica()) return undefined;
+    throw new BatonError('forbidden', 'tokens.replica is only for calls between replicas', {
+      hint: 'use tokens.api, or a token from baton token create',
+    });
+  }
   if (isSecret(given)) return given;
   // BATON_TOKEN may be set for another cluster. That does no harm to one that has no tokens at all.
   if (tokens.api === undefined && !named.hasAny()) return undefined;

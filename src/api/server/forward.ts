@@ -2,14 +2,16 @@
 import type { SecureContext } from 'node:tls';
 import { isBatonError } from '../../lib/errors.ts';
 import type { Identity } from '../../tls/identity.ts';
+import { callOf } from '../calls/index.ts';
 import { GrpcChannel } from '../client/grpc-channel.ts';
 import { tlsProblemAt } from '../grpc-tls.ts';
+import type { AccessTokens } from './access.ts';
 import type { Forward } from './service.ts';
 
 const EXAMINE_EVERY_MS = 10_000;
 
 export class Forwarder {
-  readonly #token: string;
+  readonly #tokens: Pick<AccessTokens, 'api' | 'replica'>;
   readonly #identity: Identity | undefined;
   /** Channels by address; at most one per member. */
   readonly #channels = new Map<string, GrpcChannel>();
@@ -18,8 +20,8 @@ export class Forwarder {
   /** The certificates that the channels have. */
   #context: SecureContext | undefined;
 
-  constructor(replicaToken: string, identity?: Identity) {
-    this.#token = replicaToken;
+  constructor(tokens: Pick<AccessTokens, 'api' | 'replica'>, identity?: Identity) {
+    this.#tokens = tokens;
     this.#identity = identity;
   }
 
@@ -29,10 +31,12 @@ export class Forwarder {
     this.#context = identity?.context;
     let channel = this.#channels.get(member.grpc);
     if (channel === undefined) {
-      channel = new GrpcChannel(member.grpc, { token: this.#token, identity, forwarded: true });
+      channel = new GrpcChannel(member.grpc, { token: this.#tokens.api, identity, forwarded: true });
       this.#channels.set(member.grpc, channel);
     }
-    return channel.call(method, request as never, timeoutMs, secret).catch((error: unknown) => {
+    // A forwarded call keeps its caller's token: a named one, or else the channel's.
+    const token = secret ?? (callOf(method).isBetweenReplicas ? this.#tokens.replica : undefined);
+    return channel.call(method, request as never, timeoutMs, token).catch((error: unknown) => {
       if (isBatonError(error, 'disconnected')) this.#examine(member.grpc);
       throw error;
     });

@@ -23,7 +23,7 @@ import { joinHostPort } from '../../lib/host-port.ts';
 import { limits } from '../../lib/limits.ts';
 import type { Identity } from '../../tls/identity.ts';
 import { BatonService } from '../../wire/gen/baton/api/v1/api.ts';
-import { METHODS } from '../calls/index.ts';
+import { callOf, METHODS } from '../calls/index.ts';
 import { demandApi, type AccessTokens } from './access.ts';
 import type { ControlPlaneBackend } from './backend.ts';
 import { toGrpc } from '../errors.ts';
@@ -35,6 +35,8 @@ import { emptyRequest, fileDescriptors, SERVICE } from './proto.ts';
 import type { ApiService } from './service.ts';
 
 const CLOSE_GRACE_MS = 2_000;
+/** Replicas below this command version forward calls with `tokens.replica`, so it keeps all rights while one of them is a member. */
+const FORWARDS_API_TOKEN = 5;
 
 // Errors are thrown and logged once here, so the library need not print them.
 setLogVerbosity(logVerbosity.NONE);
@@ -114,10 +116,13 @@ export class GrpcServer {
   }
 
   /** As {@link demandApi}. */
-  #secretOf(metadata: Metadata): string | undefined {
+  #secretOf(method: Method, metadata: Metadata): string | undefined {
     const authorization = metadata.get('authorization')[0];
     const text = typeof authorization === 'string' ? authorization : undefined;
-    return demandApi(text, this.#options.tokens, this.#backend.tokens);
+    const admitsReplica = (): boolean =>
+      callOf(method).isBetweenReplicas === true ||
+      (metadata.get(FORWARDED).length > 0 && this.#backend.raft().oldestHeardVersion < FORWARDS_API_TOKEN);
+    return demandApi(text, this.#options.tokens, this.#backend.tokens, admitsReplica);
   }
 
   async #respond(
@@ -134,9 +139,9 @@ export class GrpcServer {
   }
 
   #unary(method: UnaryMethod, { request, metadata }: ServerUnaryCall<unknown, unknown>): Promise<unknown> {
-    // Anybody may claim this: it only keeps the call from being forwarded.
+    // Anybody may claim this: here it only keeps the call from being forwarded.
     const forwarded = metadata.get(FORWARDED).length > 0;
-    return this.#service.call(method, request as never, forwarded, this.#secretOf(metadata));
+    return this.#service.call(method, request as never, forwarded, this.#secretOf(method, metadata));
   }
 
   async #stream(method: StreamMethod, call: ServerWritableStream<unknown, unknown>): Promise<void> {
@@ -146,7 +151,7 @@ export class GrpcServer {
         method,
         call.request,
         signal,
-        this.#secretOf(call.metadata),
+        this.#secretOf(method, call.metadata),
       )) {
         if (signal.aborted) break;
         if (!call.write(reply)) await once(call, 'drain', { signal }).catch(() => undefined);
@@ -161,7 +166,7 @@ export class GrpcServer {
   }
 
   async #upload(method: UploadMethod, call: ServerReadableStream<Chunk, unknown>): Promise<unknown> {
-    const secret = this.#secretOf(call.metadata);
+    const secret = this.#secretOf(method, call.metadata);
     const chunks = (call as AsyncIterable<Chunk>)[Symbol.asyncIterator]();
     const first = await chunks.next();
     async function* content(): AsyncGenerator<Uint8Array> {

@@ -16,7 +16,7 @@ import { demandRight, type Caller } from '../resources/rights.ts';
 import { hashOfSecret } from '../resources/token-secret.ts';
 import type { ControlPlaneBackend, MemberView } from './backend.ts';
 
-/** Calls another replica, with the caller's secret or else as a replica. */
+/** Calls another replica, with the secret of a named token, or else with a configured token. */
 export type Forward = (
   member: MemberView,
   method: UnaryMethod,

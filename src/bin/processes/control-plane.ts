@@ -101,7 +101,7 @@ export async function serveReplica(
 ): Promise<ServedReplica> {
   const { file, identity, logger, ports } = parts;
   const controlPlane = new ControlPlane(config, ports);
-  const forwarder = new Forwarder(file.tokens.replica, identity);
+  const forwarder = new Forwarder(file.tokens, identity);
   const version = batonVersion();
   const service = new ApiService(controlPlane, forwarder.forward, systemClock, {
     pid: process.pid,

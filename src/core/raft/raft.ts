@@ -293,6 +293,10 @@ export class Raft {
         ...peers.filter((peer) => !peer.voter).map((peer) => peer.id),
       ].sort(),
       minCommandVersion: this.#minCommandVersion(),
+      oldestHeardVersion: Math.min(
+        s.config.commandVersion,
+        ...peers.map((peer) => peer.commandVersion || Infinity),
+      ),
       refusedMessages: s.refused,
       epoch: s.epoch,
     };

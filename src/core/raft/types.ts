@@ -199,6 +199,8 @@ export interface RaftStatus {
   readonly nonVoters: readonly ReplicaId[];
   /** The lowest command version that every member announced; 0 while one is unknown. */
   readonly minCommandVersion: number;
+  /** The lowest command version that a member has announced; those that were never heard do not count. */
+  readonly oldestHeardVersion: number;
   readonly refusedMessages: number;
   readonly epoch: number;
 }

@@ -6,7 +6,8 @@ const SECRET = newSecret();
 
 it.each([
   ['configured', true, 'configured', 'has all rights'],
-  ['configured', true, 'replica', 'has all rights'],
+  ['configured', true, 'replica', 'is refused'],
+  [undefined, false, 'replica', 'is refused'],
   ['configured', false, 'named', 'is looked up'],
   ['configured', false, 'worker', 'is refused'],
   ['configured', false, undefined, 'is refused'],

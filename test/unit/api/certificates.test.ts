@@ -61,7 +61,7 @@ it('a replica that forwards logs the date, and looks again only after 10 s', asy
   const lines: string[] = [];
   const identity = await authority.identity(R1, { ...quiet, warn: (_fields, line) => void lines.push(line) });
   const handshakes = vi.spyOn(identity, 'secure');
-  const forwarder = new Forwarder('replica', identity);
+  const forwarder = new Forwarder({ api: undefined, replica: 'replica' }, identity);
   onTestFinished(() => forwarder.close());
   const member = { id: replicaId('r2'), grpc: await expired(), http: '' };
   const fails = (): Promise<void> =>
