@@ -85,7 +85,7 @@ describe('the roles', () => {
     const restart: Step = { do: 'restart worker', who: 0 };
     const long = history(deploy, wait(500), failOver, wait(800), restart, wait(700));
     const why = await brokenBy(long, forgetfulDisks);
-    expect(why).toMatch(/^at [\d.]+ s: FENCE: w1 goes from term \d+ back to term \d+$/);
+    expect(why).toMatch(/^at [\d.]+ s: FENCE: w1 of sim goes from term \d+ back to term \d+$/);
     const { text } = await roleCounterexample(long, why, forgetfulDisks);
     expect(text).toMatch(/\nplayed by the roles, in a cluster of 3 replicas, 2 workers/);
     expect(text).toContain('restart worker w1');

@@ -66,6 +66,8 @@ describe('a command line', () => {
 
 it('a cluster that cannot be made says why, and not that there is none to stop', async () => {
   mkdirSync(join(folder, 'r1', 'data'), { recursive: true });
+  // It is asked for its version, and never started.
+  vi.stubEnv('BATON_NATS_SERVER', process.execPath);
   const before = ['SIGINT', 'SIGTERM'].map((name) => [name, process.listeners(name as 'SIGINT')] as const);
   const { err } = await baton('up', '--dir', folder);
   for (const [name, kept] of before)

@@ -1,5 +1,4 @@
 /** Callers that speak HTTP/2, over TLS and without it; and the certificates of a listener. */
-import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import { copyFileSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { connect, constants, type ClientHttp2Session, type IncomingHttpHeaders } from 'node:http2';
@@ -12,6 +11,7 @@ import { SocketFront, type FrontOptions } from '../../../src/proxy/server/front.
 import { Certificates } from '../../../src/proxy/server/tls.ts';
 import type { ByteSink } from '../../../src/ports/byte-stream.ts';
 import type { InboundRequest } from '../../../src/ports/http-front.ts';
+import { issue, newAuthority } from '../../../cluster/tls/authority.ts';
 import { until } from '../../../chaos/until.ts';
 import { quiet } from '../system/quiet-logger.ts';
 
@@ -24,9 +24,9 @@ let directory: string;
 const fronts: SocketFront[] = [];
 const sessions: ClientHttp2Session[] = [];
 
-beforeAll(() => {
+beforeAll(async () => {
   directory = mkdtempSync(join(tmpdir(), 'baton-tls-'));
-  for (const name of ['a.example', 'b.example']) certify(name);
+  for (const name of ['a.example', 'b.example']) await certify(name);
 });
 afterAll(() => rmSync(directory, { recursive: true, force: true }));
 afterEach(async () => {
@@ -39,11 +39,14 @@ const files = (name: string): { cert: string; key: string } => ({
   key: join(directory, `${name}.key`),
 });
 
-function certify(name: string, as = name): void {
-  const { cert, key } = files(as);
-  const self = ['-x509', '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:prime256v1', '-nodes', '-days', '2'];
-  const subject = ['-subj', `/CN=${name}`, '-addext', `subjectAltName=DNS:${name}`];
-  execFileSync('openssl', ['req', ...self, ...subject, '-keyout', key, '-out', cert], { stdio: 'ignore' });
+async function certify(name: string, as = name): Promise<void> {
+  const { cert, key } = await issue(await newAuthority(name), {
+    id: name,
+    role: 'data-plane',
+    hosts: [name],
+  });
+  writeFileSync(files(as).cert, cert);
+  writeFileSync(files(as).key, key);
 }
 
 async function listen(
@@ -373,7 +376,7 @@ it('each name has its certificate, and new files are taken up', async () => {
   expect(await shownFor('other.example')).toBe('a.example');
   expect(await shownFor()).toBe('a.example');
   writeFileSync(files('a.example').cert, 'half written');
-  certify('c.example', 'new');
+  await certify('c.example', 'new');
   copyFileSync(files('new').key, files('a.example').key);
   copyFileSync(files('new').cert, files('a.example').cert);
   const isNew = async (): Promise<boolean> => (await shownFor('c.example')) === 'c.example';

@@ -4,12 +4,7 @@ import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import {
-  hideFromGit,
-  makeTopology,
-  topologyDefaults,
-  writeTopology,
-} from '../../../cluster/local/topology.ts';
+import { hideFromGit, makeTopology, topologyDefaults, writeTopology } from '../../cluster/local/topology.ts';
 
 let folder: string;
 beforeEach(() => {

@@ -12,9 +12,9 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { packageRoot } from '../../../cluster/package-root.ts';
-import { recordCommit } from '../../../src/bin/record-commit.ts';
-import { batonVersion } from '../../../src/bin/version.ts';
+import { packageRoot } from '../../cluster/package-root.ts';
+import { recordCommit } from '../../src/bin/record-commit.ts';
+import { batonVersion } from '../../src/bin/version.ts';
 
 let outer: string;
 let root: string;
