@@ -10,18 +10,26 @@ import type { RaftDriver } from './raft-driver.ts';
 /** The first command version with proposed ids. */
 const VERSION = 5;
 
-/** Leaves the command unchanged until every replica has announced that it can apply the id, so an id never delays a command. */
+/** Leaves the command unchanged while some replica may be unable to apply the id, so an id never delays a command. */
 export function withRevisionId(
   command: ProposedCommand,
   raft: Pick<RaftDriver, 'state' | 'status'>,
   { clock, nonce }: Pick<ControlPlanePorts, 'clock' | 'nonce'>,
 ): ProposedCommand {
   if (command.kind !== 'put-function' && command.kind !== 'restore-revision') return command;
-  if (!raft.state.tables.functions.hasProposedIds && raft.status().minCommandVersion < VERSION)
-    return command;
+  if (!isSupported(raft)) return command;
   // Microseconds stay below 2^53 until the year 2255. The nonce separates two processes whose clocks show the same time.
   const id = revisionId(Math.floor(clock.wall()) * 1_000 + (nonce % 1_000));
   return command.kind === 'put-function'
     ? { ...command, deployment: { ...command.deployment, id } }
     : { ...command, id };
+}
+
+function isSupported(raft: Pick<RaftDriver, 'state' | 'status'>): boolean {
+  const { hasProposedIds, specIndex } = raft.state.tables.functions;
+  if (hasProposedIds) return true;
+  const { minCommandVersion, oldestHeardVersion, epoch } = raft.status();
+  // After a bootstrap or a recovery, indexes may repeat. That outweighs a missing replica, which must then return with this release.
+  const mayRepeat = specIndex === 0 || epoch > 1;
+  return (mayRepeat ? oldestHeardVersion : minCommandVersion) >= VERSION;
 }

@@ -144,8 +144,6 @@ export class Run {
       world.startReplica(replica);
     }
     await this.#leader();
-    // Until the leader has received every replica's version, its ids follow from the log index.
-    await world.scheduler.runUntil(world.nowMs + 100);
   }
 
   #startOthers(): void {

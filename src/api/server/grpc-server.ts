@@ -116,12 +116,12 @@ export class GrpcServer {
   }
 
   /** As {@link demandApi}. */
-  #secretOf(method: Method, metadata: Metadata): string | undefined {
+  #secretOf(method: Method, metadata: Metadata, forwarded = false): string | undefined {
     const authorization = metadata.get('authorization')[0];
     const text = typeof authorization === 'string' ? authorization : undefined;
     const admitsReplica = (): boolean =>
       callOf(method).isBetweenReplicas === true ||
-      (metadata.get(FORWARDED).length > 0 && this.#backend.raft().oldestHeardVersion < FORWARDS_API_TOKEN);
+      (forwarded && this.#backend.raft().oldestHeardVersion < FORWARDS_API_TOKEN);
     return demandApi(text, this.#options.tokens, this.#backend.tokens, admitsReplica);
   }
 
@@ -139,9 +139,14 @@ export class GrpcServer {
   }
 
   #unary(method: UnaryMethod, { request, metadata }: ServerUnaryCall<unknown, unknown>): Promise<unknown> {
-    // Anybody may claim this: here it only keeps the call from being forwarded.
+    // Anybody may claim this. The call is then not forwarded again, so only the leader, which receives every member's version, runs it.
     const forwarded = metadata.get(FORWARDED).length > 0;
-    return this.#service.call(method, request as never, forwarded, this.#secretOf(method, metadata));
+    return this.#service.call(
+      method,
+      request as never,
+      forwarded,
+      this.#secretOf(method, metadata, forwarded),
+    );
   }
 
   async #stream(method: StreamMethod, call: ServerWritableStream<unknown, unknown>): Promise<void> {

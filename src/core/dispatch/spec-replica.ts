@@ -196,7 +196,11 @@ export class SpecReplica {
   #put(fn: RoutedFunction, changes: FunctionChange[]): void {
     const before = this.#byUid.get(fn.uid);
     const isOutdated = this.#outdated.delete(fn.uid);
-    if (before !== undefined && before.specIndex >= fn.specIndex && !isOutdated) return;
+    if (before !== undefined && before.specIndex >= fn.specIndex && !isOutdated) {
+      // A lookup brought it while an outdated function, now deleted, had its name.
+      if (!this.#byName.has(before.name)) this.#byName.set(before.name, before);
+      return;
+    }
     for (const { id } of before?.revisions ?? []) this.#byRevision.delete(id);
     for (const { id } of fn.revisions) this.#byRevision.set(id, fn.uid);
     this.#byUid.set(fn.uid, fn);

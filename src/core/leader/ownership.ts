@@ -59,7 +59,8 @@ function chooseOwner(s: LeaderState, node: RevisionNode): DataPlaneNode | undefi
     .filter(({ peer }) => peer !== '')
     .sort((a, b) => (a.id < b.id ? -1 : 1));
   const { id } = node;
-  let best = live[id % Math.max(1, live.length)];
+  // The last three digits of an id from the clock are the same for all that one leader assigns.
+  let best = live[(id + Math.floor(id / 1_000)) % Math.max(1, live.length)];
   let most = 0;
   for (const dataPlane of live) {
     const load = dataPlane.loads.get(id);

@@ -176,7 +176,8 @@ export class Raft {
   /** Another leader has used `term`, which the log does not show. A leader steps down, so that the next one has a higher term. */
   skipTerm(term: number, nowMs: number): void {
     const s = this.#s;
-    if (s.role !== 'leader' || s.failed || term < s.term) return;
+    // Several reports may share a turn: the first one has ended the leadership already.
+    if (s.failed || term < s.term || (term === s.term && s.role !== 'leader')) return;
     s.nowMs = nowMs;
     becomeFollower(s, Math.min(term, s.term + MAX_SKIPPED_TERMS), '');
   }

@@ -156,6 +156,14 @@ describe('a table from a log that was replaced within an epoch', () => {
     expect(beacons(5, specIndex, routingDigest(kept))).not.toContain(true);
   });
 
+  it('gives a name back to an earlier function that a lookup brought meanwhile', () => {
+    const earlier = routed({ uid: 8, name: 'lost' });
+    beacons(3, 8, routingDigest(earlier));
+    replica.onLookup({ fence: BEFORE, specIndex: 8, record: earlier });
+    replica.onSnapshot({ fence: BEFORE, specIndex: 8, functions: [earlier] });
+    expect(find('lost')).toBe(earlier);
+  });
+
   it('is not assumed because of late beacons', () => {
     const pulls = [1, 2].flatMap(() => [...beacons(2, 8, 0), ...beacons(1, 20, routingDigest(lost))]);
     expect(pulls).not.toContain(true);
