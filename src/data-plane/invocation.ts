@@ -183,7 +183,7 @@ export class Invocation {
         upgrade: request.upgrade,
         isGrpc: request.isGrpc,
         headTimeoutMs: timeoutMs,
-        lingerMs: isLimited ? timeoutMs : 0,
+        lingerMs: isLimited ? Math.max(timeoutMs, limits.sandboxCheckMs) : 0,
         hidesLeaving: isLimited && revision.isProgram,
       },
       {

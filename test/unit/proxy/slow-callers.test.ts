@@ -26,8 +26,9 @@ async function planeOf(
   handler: RequestListener,
   options: RecordOptions,
   front: Partial<FrontOptions> = {},
+  serverFields: object = {},
 ): Promise<DataPlane> {
-  const server = createServer(handler).listen(0, '127.0.0.1');
+  const server = Object.assign(createServer(handler), serverFields).listen(0, '127.0.0.1');
   await once(server, 'listening');
   const sandbox = `tcp:127.0.0.1:${(server.address() as AddressInfo).port}`;
   const { plane } = await liveParts([{ name: 'ant', sandbox, concurrency: 0, ...options }], { front });
@@ -104,6 +105,19 @@ describe.each([
       ...[MIB + 1, 3 * MIB].map((bytes) => `200 undefined ${bytes}`),
     ]);
   });
+});
+
+it('under a concurrency limit, a request that ends long after its timeout does not cost the sandbox', async () => {
+  const handler: RequestListener = ({ url }, response) =>
+    void setTimeout(() => response.end(), url === '/slow' ? 2.5 * TIMEOUT_MS : 0);
+  const plane = await planeOf(
+    handler,
+    { timeoutMs: TIMEOUT_MS, concurrency: 1 },
+    {},
+    { httpAllowHalfOpen: true },
+  );
+  const url = `http://127.0.0.1:${plane.callerPort}/function/ant`;
+  expect([(await fetch(`${url}/slow`)).status, (await fetch(url)).status]).toEqual([504, 200]);
 });
 
 it('the first check after a timeout stays in the HTTP server, and the second reaches the application', async () => {
