@@ -196,7 +196,7 @@ export class SpecReplica {
   #put(fn: RoutedFunction, changes: FunctionChange[]): void {
     const before = this.#byUid.get(fn.uid);
     const isOutdated = this.#outdated.delete(fn.uid);
-    if (before !== undefined && before.specIndex >= fn.specIndex && !isOutdated) {
+    if (before !== undefined && !isOutdated && !isNewer(fn, before)) {
       // A lookup brought it while an outdated function, now deleted, had its name.
       if (!this.#byName.has(before.name)) this.#byName.set(before.name, before);
       return;
@@ -220,4 +220,13 @@ export class SpecReplica {
     if (this.#byName.get(before.name) === before) this.#byName.delete(before.name);
     changes.push({ before, after: undefined });
   }
+}
+
+/** At the same index, a record from the table file or the leader of an earlier release lacks the routing keys that it did not know. */
+function isNewer(fn: RoutedFunction, before: RoutedFunction): boolean {
+  if (fn.specIndex !== before.specIndex) return fn.specIndex > before.specIndex;
+  return fn.revisions.some(({ routing }, i) => {
+    const known = before.revisions[i]?.routing;
+    return routing.loadBalancing !== known?.loadBalancing || routing.bufferBodyMiB !== known.bufferBodyMiB;
+  });
 }

@@ -169,3 +169,12 @@ describe('a table from a log that was replaced within an epoch', () => {
     expect(pulls).not.toContain(true);
   });
 });
+
+it('a snapshot adds the routing keys that the table file of an earlier release lacks', () => {
+  const saved = routed({ name: 'shop' });
+  const revisions = saved.revisions.map((one) => ({ ...one, routing: { ...one.routing, bufferBodyMiB: 8 } }));
+  replica = new SpecReplica();
+  const snapshot = (fn: RoutedFunction): string[] =>
+    told(replica.onSnapshot({ fence: BEFORE, specIndex: 20, functions: [fn] }));
+  expect([saved, saved, { ...saved, revisions }].map(snapshot)).toEqual([['+shop'], [], ['+shop']]);
+});
