@@ -1,4 +1,5 @@
 /** Where the processes of a deployment run and how they reach each other, as in deploy/compose.yaml and deploy/kubernetes. */
+import { DEFAULT_PORTS } from '../../src/config/jail-network.ts';
 import { DEFAULT_DOMAIN } from '../../src/config/data-plane.ts';
 import type { Isolation, WorkerFile } from '../../src/config/worker.ts';
 import type { Holder } from '../tls/authority.ts';
@@ -42,15 +43,7 @@ export interface Site {
 }
 
 /** Each process has an address of its own, so all of a kind listen on the same port. */
-export const PORTS = {
-  nats: 4222,
-  route: 6222,
-  grpc: 7100,
-  http: 7200,
-  caller: 8080,
-  peer: 8081,
-  entry: 7300,
-} as const;
+export const PORTS: typeof DEFAULT_PORTS = DEFAULT_PORTS;
 export const SANDBOX_PORTS = { from: 20_000, to: 29_999 } as const;
 export const STATE_DIR = '/var/lib/baton';
 export const TLS_DIR = '/etc/baton/tls';

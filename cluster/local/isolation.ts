@@ -1,8 +1,11 @@
-/** Tells people that nothing keeps their functions apart. */
+/** The lines of `baton up` about the isolation of functions. */
+import { hostPortsFrom, opensAnyPort } from '../../src/lib/host-ports.ts';
+
 interface Reported {
   readonly id: string;
   /** Begins with `none` where nothing does. */
   readonly isolation: string;
+  readonly hostPorts?: string;
 }
 
 const NAMED = 5;
@@ -10,8 +13,21 @@ const CHOSEN = 'none, as configured';
 /** What follows is the reason, and what to do. */
 const REASON = /^none: (?<reason>.*)$/;
 
-/** One line; undefined: all workers isolate functions, or are not to. */
-export function isolationNote(workers: readonly Reported[]): string | undefined {
+export function isolationNotes(workers: readonly Reported[]): readonly string[] {
+  const faults = workers.map(({ isolation }) => /^jail \(.*?\): (.*)$/.exec(isolation)?.[1]);
+  return [isolationNote(workers), hostPortsNote(workers), faults.find(Boolean)].flatMap((note) => note ?? []);
+}
+
+/** Undefined: jails reach no port of this host. */
+function hostPortsNote(workers: readonly Reported[]): string | undefined {
+  const open = workers.map(({ hostPorts = '' }) => hostPortsFrom(hostPorts)).find(opensAnyPort);
+  if (open === undefined) return undefined;
+  const which = 'only' in open ? `at port ${open.only.join(', ')}` : 'at all ports except baton’s own';
+  return `functions can reach this host’s localhost ${which}; baton up --host-ports none closes it`;
+}
+
+/** Undefined: all workers isolate functions, or are not to. */
+function isolationNote(workers: readonly Reported[]): string | undefined {
   const plain = workers.filter(({ isolation }) => isolation.startsWith('none') && isolation !== CHOSEN);
   if (plain.length === 0) return undefined;
   const names = plain

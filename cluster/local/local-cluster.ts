@@ -9,18 +9,22 @@ import { BatonError, explain } from '../../src/lib/errors.ts';
 import { thisMachine } from '../provision/host.ts';
 import { provision, type Progress } from '../provision/provision.ts';
 import { certificatesOf, clientIdentity, renewCertificates } from './certificates.ts';
-import { isolationNote } from './isolation.ts';
+import { changedHostAccess, writeHostAccess } from './host-access.ts';
+import { isolationNotes } from './isolation.ts';
 import { whileLocked } from './lock.ts';
 import { bootstrapCommand, memberOf, membersOf, prepareMember, type Member } from './members.ts';
 import { isPortFree } from './ports.ts';
 import { logTail, processOf, startDetached, stopProcess, wasStarted } from './processes.ts';
 import { acceptsConnections, missingToServe, reportedWorkers } from './readiness.ts';
+import { reconfigure } from './reconfigure.ts';
 import { hasCluster, hideFromGit, makeTopology, writeTopology, type TopologyOptions } from './topology.ts';
 
 const SERVE_TIMEOUT_MS = 30_000;
 const POLL_MS = 50;
 const STOPPED_POLL_MS = 250;
 const GRACE_MS = 12_000;
+/** The leader's clock advances in ticks, so it may understate the age of a report by this much. */
+const REPORT_SLACK_MS = 250;
 const LOG_LINES = 5;
 const NEVER = new AbortController().signal;
 
@@ -30,6 +34,8 @@ interface Launch {
   readonly signal: AbortSignal;
   /** Processes that this command has started so far. */
   readonly started: Member[];
+  /** When it stopped the workers to restart them. Earlier reports describe their previous settings. */
+  restartedMs?: number;
 }
 
 export interface ClusterView {
@@ -85,7 +91,7 @@ export function isRunning(directory: string): boolean {
 /**
  * Creates the cluster if there is none, starts processes that do not run, and resolves once requests can be served. If it is interrupted or
  * a process does not start, it stops the processes that it started, and no others.
- * @param options undefined: those of the existing cluster, or the defaults
+ * @param options of a new cluster. An existing one takes `isolation`, `hostPorts` and `hostNetworks`, if they are set
  * @param keep processes stay running even if the cluster does not become ready
  * @throws BatonError `canceled` with the signal
  */
@@ -102,6 +108,8 @@ export async function up(
     const { path: natsServer } = await provision('nats-server', progress, thisMachine(signal));
     const cluster = await whileLocked(directory, async () => {
       signal.throwIfAborted();
+      if (hasCluster(directory) && (await reconfigure(directory, options, progress)))
+        await stopWorkers(directory, launch);
       const cluster = hasCluster(directory)
         ? loadLocalCluster(directory)
         : await createCluster(directory, options, natsServer, progress);
@@ -111,8 +119,8 @@ export async function up(
     });
     isStarted = true;
     await untilServing(directory, cluster, launch);
-    const note = isolationNote(await reportedWorkers(cluster, clientIdentity(directory, cluster)));
-    if (note !== undefined) progress(note);
+    const workers = await reportedWorkers(cluster, clientIdentity(directory, cluster));
+    for (const note of isolationNotes(workers)) progress(note);
     return viewOf(directory, cluster);
   } catch (error) {
     if (signal.aborted || !isStarted || !keep) await takeBack(launch);
@@ -120,6 +128,16 @@ export async function up(
     if (signal.aborted) throw new BatonError('canceled', 'interrupted before the cluster was ready');
     throw error;
   }
+}
+
+async function stopWorkers(directory: string, launch: Launch): Promise<void> {
+  const running = membersOf(directory, loadLocalCluster(directory)).filter(
+    (member) => member.kind === 'worker' && processOf(member.directory) !== undefined,
+  );
+  if (running.length === 0) return;
+  launch.progress(`restarting ${running.map(({ id }) => id).join(', ')} with the new settings …`);
+  await stopMembers(running);
+  launch.restartedMs = performance.now();
 }
 
 /** Our processes notice new certificates by themselves; a NATS server needs a signal. */
@@ -147,6 +165,8 @@ export async function createCluster(
   progress: Progress,
 ): Promise<LocalCluster> {
   const cluster = await makeTopology(options);
+  const closed = { hostPorts: [], hostNetworks: [], entryPorts: {} };
+  const access = await changedHostAccess(closed, cluster, options);
   progress(`creating cluster ${cluster.cluster} in ${directory} …`);
   const replicas = membersOf(directory, cluster).filter(({ kind }) => kind === 'replica');
   const left = replicas.find((member) => existsSync(join(member.directory, 'data')));
@@ -175,6 +195,7 @@ export async function createCluster(
     for (const { directory } of replicas) rmSync(join(directory, 'data'), { recursive: true, force: true });
     throw error;
   }
+  writeHostAccess(directory, access);
   writeTopology(directory, cluster);
   return cluster;
 }
@@ -237,13 +258,16 @@ function demandAlive(member: Member): void {
 async function untilServing(
   directory: string,
   cluster: LocalCluster,
-  { progress, signal }: Launch,
+  { progress, signal, restartedMs }: Launch,
 ): Promise<void> {
   const deadline = performance.now() + SERVE_TIMEOUT_MS;
   const identity = clientIdentity(directory, cluster);
   let told = 0;
   for (;;) {
-    const missing = await missingToServe(cluster, identity);
+    const sinceMs = performance.now() - (restartedMs ?? 0) - REPORT_SLACK_MS;
+    const reported = restartedMs === undefined ? [] : await reportedWorkers(cluster, identity);
+    const stale = reported.filter(({ heardMsAgo = 0 }) => heardMsAgo >= sinceMs).map(({ id }) => id);
+    const missing = [...new Set([...(await missingToServe(cluster, identity)), ...stale])];
     signal.throwIfAborted();
     if (missing.length === 0) return;
     for (const member of membersOf(directory, cluster)) demandAlive(member);
@@ -339,7 +363,8 @@ export async function supervise(directory: string, signal: AbortSignal, progress
       const pauseMs = isCalm ? 250 : Math.min(10_000, last.pauseMs * 2);
       pauses.set(member.id, { untilMs: now + pauseMs, pauseMs });
       progress(`${member.id} is down; restarting it`);
-      startDetached(member.directory, prepareMember(member, cluster, path));
+      // `baton up` may have changed the settings since.
+      startDetached(member.directory, prepareMember(member, openCluster(directory), path));
     }
     await delay(100, undefined, { signal }).catch(() => undefined);
   }

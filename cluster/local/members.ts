@@ -8,6 +8,7 @@ import { renderNatsConf } from '../nats/render.ts';
 import { batonProgram } from '../package-root.ts';
 import { filesIn, type TlsFiles } from '../../src/tls/files.ts';
 import { certificatesOf } from './certificates.ts';
+import { loadHostAccess, workerKeysOf } from './host-access.ts';
 import type { Command } from './processes.ts';
 
 export type MemberKind = 'nats' | 'replica' | 'data-plane' | 'worker';
@@ -168,6 +169,7 @@ function configOf(member: Member, cluster: LocalCluster, tls: TlsFiles | undefin
     case 'worker': {
       const index = cluster.workers.findIndex(({ id }) => id === member.id);
       const self = cluster.workers[index];
+      const access = loadHostAccess(dirname(member.directory), cluster);
       return {
         cluster: cluster.cluster,
         worker: member.id,
@@ -175,9 +177,15 @@ function configOf(member: Member, cluster: LocalCluster, tls: TlsFiles | undefin
         nats: natsClient(cluster, `worker-${member.id}`, index),
         runtime: cluster.runtime,
         isolation: cluster.isolation,
+        ...workerKeysOf(cluster, access),
         startMs: cluster.startMs,
         ports: self?.ports,
-        ...(tls && cluster.runtime === 'process' && { host, listenHost: host, entryPort: 0 }),
+        ...(tls &&
+          cluster.runtime === 'process' && {
+            host,
+            listenHost: host,
+            entryPort: access.entryPorts[member.id] ?? 0,
+          }),
         callerUrl: `${tls ? 'tls' : 'http'}://${host}:${cluster.dataPlanes[index % cluster.dataPlanes.length]?.caller}`,
         fleet: self?.fleet,
         tokens: { worker: tokens.worker },

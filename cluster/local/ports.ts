@@ -4,6 +4,8 @@ import { createServer } from 'node:net';
 import { BatonError } from '../../src/lib/errors.ts';
 
 const DEFAULT_RANGE = '10000-19999';
+/** For the first data plane of a new cluster. */
+export const USUAL_PORT = 8_080;
 const MAX_TRIES = 2_000;
 
 /** The ports that local clusters use. @throws BatonError `invalid-argument` for a wrong `BATON_PORT_RANGE` */
@@ -20,12 +22,28 @@ export function portRange(): { readonly from: number; readonly to: number } {
   );
 }
 
-export function isPortFree(host: string, port: number): Promise<boolean> {
+export async function isPortFree(host: string, port: number): Promise<boolean> {
+  return (await listenFailure(host, port)) === undefined;
+}
+
+function listenFailure(host: string, port: number): Promise<string | undefined> {
   return new Promise((resolve) => {
     const probe = createServer();
-    probe.once('error', () => resolve(false));
-    probe.listen({ host, port, exclusive: true }, () => probe.close(() => resolve(true)));
+    probe.once('error', (error: NodeJS.ErrnoException) => resolve(error.code ?? 'unknown'));
+    probe.listen({ host, port, exclusive: true }, () => probe.close(() => resolve(undefined)));
   });
+}
+
+/** Not if `BATON_PORT_RANGE` confines the cluster, nor if another program would get the requests for localhost:8080. */
+export async function canTakeUsualPort(host: string): Promise<boolean> {
+  if (process.env['BATON_PORT_RANGE'] || !(await isPortFree(host, USUAL_PORT))) return false;
+  // Any other failure means that this host has no IPv6. macOS lets a listener on one address hide one on all addresses.
+  const failures = [
+    await listenFailure('::1', USUAL_PORT),
+    await listenFailure('::', USUAL_PORT),
+    await listenFailure('0.0.0.0', USUAL_PORT),
+  ];
+  return !failures.includes('EADDRINUSE');
 }
 
 /** @param taken ports that are reserved, also before a process listens */

@@ -22,6 +22,8 @@ export async function reportedWorkers(
 interface Worker {
   readonly id: string;
   readonly isolation: string;
+  readonly hostPorts?: string;
+  readonly heardMsAgo?: number;
 }
 
 interface Status {

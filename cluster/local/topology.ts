@@ -6,10 +6,11 @@ import { CLUSTER_FILE, type LocalCluster } from '../../src/config/cluster.ts';
 import type { Isolation } from '../../src/config/worker.ts';
 import { BatonError } from '../../src/lib/errors.ts';
 import { clusterId, dataPlaneId, replicaId, workerId } from '../../src/lib/ids.ts';
+import type { HostAccessChange } from './host-access.ts';
 import { LOCK_FILE } from './lock.ts';
-import { freePorts } from './ports.ts';
+import { canTakeUsualPort, freePorts, USUAL_PORT } from './ports.ts';
 
-export interface TopologyOptions {
+export interface TopologyOptions extends HostAccessChange {
   readonly replicas: number;
   readonly dataPlanes: number;
   readonly workers: number;
@@ -23,6 +24,8 @@ export interface TopologyOptions {
   readonly startMs: number;
   /** Ports from here on, one after the other; undefined: any free ones. */
   readonly basePort: number | undefined;
+  /** Without `basePort`, the first data plane gets port 8080 if it is free. */
+  readonly prefersUsualPort?: boolean;
 }
 
 export const topologyDefaults: TopologyOptions = {
@@ -74,6 +77,8 @@ export async function makeTopology(options: TopologyOptions): Promise<LocalClust
   const count = 2 * (nats + replicas + dataPlanes);
   const ports =
     options.basePort === undefined ? await freePorts(HOST, count) : consecutive(options.basePort, count);
+  const isWanted = options.prefersUsualPort === true && options.basePort === undefined;
+  if (isWanted && (await canTakeUsualPort(HOST))) ports[2 * (nats + replicas)] = USUAL_PORT;
   const port = (): number => ports.shift() ?? 0;
   const share = Math.floor((PROGRAM_PORTS.to - PROGRAM_PORTS.from + 1) / Math.max(1, workers));
   const users = [

@@ -53,9 +53,14 @@ Examples:
     .command('doctor')
     .description('check whether this host can isolate functions, and list missing packages')
     .option('--oci-runtime <program>', 'OCI runtime for jails: crun, runc, runsc or a path (default: crun)')
-    .action(async (flags: { ociRuntime?: string }, command: Command) => {
+    .option('--sandbox-network <range>', 'the worker’s sandboxNetwork, if it has one (default: a free range)')
+    .action(async (flags: { ociRuntime?: string; sandboxNetwork?: string }, command: Command) => {
       const { runDoctor } = await import('./processes/doctor.ts');
-      await runDoctor(command, flags.ociRuntime ?? 'crun', terminal);
+      await runDoctor(
+        command,
+        { runtime: flags.ociRuntime ?? 'crun', sandboxNetwork: flags.sandboxNetwork },
+        terminal,
+      );
     });
   program
     .command('control-plane')

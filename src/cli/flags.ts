@@ -1,5 +1,6 @@
 /** Parsers for the values of flags. */
 import { isAddressRange } from '../config/address-range.ts';
+import { hostNetworksField, portListField } from '../config/jail-network.ts';
 import { BatonError } from '../lib/errors.ts';
 import { millisecondsOf } from '../lib/quantities.ts';
 
@@ -50,6 +51,34 @@ export function addressRanges(
       'write 127.0.0.1 or 10.0.0.0/8',
     );
   };
+}
+
+/** Parses `all`, `none` or `5432,6379`. Lists add up if the flag is repeated. */
+export function hostPorts(
+  flag: string,
+): (text: string, before: 'all' | readonly number[] | undefined) => 'all' | readonly number[] {
+  return (text, before) => {
+    if (text === 'all') return text;
+    const ports = listOf(text).map((word) => (/^\d+$/.test(word) ? Number(word) : Number.NaN));
+    const all = [...new Set([...(before === 'all' || text === 'none' ? [] : (before ?? [])), ...ports])];
+    if (portListField.safeParse(all).success) return all;
+    throw usage(flag, `${JSON.stringify(text)} is not a list of ports`, 'write all, none or 5432,6379');
+  };
+}
+
+/** Parses `none` or `172.17.0.0/16,10.88.0.2`. Lists add up if the flag is repeated. */
+export function hostNetworks(
+  flag: string,
+): (text: string, before: readonly string[] | undefined) => readonly string[] {
+  return (text, before) => {
+    const all = text === 'none' ? [] : [...(before ?? []), ...listOf(text)];
+    if (hostNetworksField.safeParse(all).success) return all;
+    throw usage(flag, `${JSON.stringify(text)} is not a list of IPv4 ranges`, 'write none or 172.17.0.0/16');
+  };
+}
+
+function listOf(text: string): readonly string[] {
+  return text === 'none' ? [] : text.split(',').map((word) => word.trim());
 }
 
 export function collect(text: string, before: readonly string[] | undefined): readonly string[] {

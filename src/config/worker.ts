@@ -8,6 +8,7 @@ import { availableParallelism, totalmem } from 'node:os';
 import * as z from 'zod';
 import { workerId, type ClusterId, type WorkerId } from '../lib/ids.ts';
 import { BatonError } from '../lib/errors.ts';
+import type { HostPorts } from '../lib/host-ports.ts';
 import { limits } from '../lib/limits.ts';
 import type { TlsFiles } from '../tls/files.ts';
 import {
@@ -27,6 +28,7 @@ import {
   type LogSettings,
   type NatsClient,
 } from './common.ts';
+import { hostNetworksField, hostPortsField, sandboxNetworkField, withoutOwnPorts } from './jail-network.ts';
 import { check, load, type ParseContext } from './parse.ts';
 
 export interface WorkerFile {
@@ -41,6 +43,12 @@ export interface WorkerFile {
   readonly isolation: Isolation;
   /** `process`: what starts jails: a program on the PATH, or an absolute path. */
   readonly ociRuntime: string;
+  /** Jails: the ports of this host that they may reach as localhost:PORT. */
+  readonly hostPorts: HostPorts;
+  /** Jails: the ranges of this host's containers and virtual machines that they may reach. */
+  readonly hostNetworks: readonly string[] | undefined;
+  /** Jails: the range of their addresses; left out: one that this host does not route. */
+  readonly sandboxNetwork: string | undefined;
   /** `simulated`: mean start latency. */
   readonly startMs: number;
   /** `simulated`: how many workers run in this process, over one connection, named `<worker>-1` and so on; left out: one worker, named `<worker>`. */
@@ -115,6 +123,9 @@ export function workerSchema(context: ParseContext): z.ZodType<WorkerFile> {
       runtime: z.enum(['process', 'simulated']).default('process'),
       isolation: z.enum(ISOLATIONS).default('auto'),
       ociRuntime: ociRuntimeField.default('crun'),
+      hostPorts: hostPortsField,
+      hostNetworks: orUndefined(hostNetworksField),
+      sandboxNetwork: orUndefined(sandboxNetworkField),
       startMs: milliseconds(10, 0, 600_000),
       fleet: orUndefined(fleetField),
       capacity: z
@@ -167,7 +178,10 @@ export function workerSchema(context: ParseContext): z.ZodType<WorkerFile> {
  * @throws BatonError `invalid-argument` with the path of the key, or `--label`
  */
 export function loadWorkerFile(file: string, labels: readonly string[] = []): WorkerFile {
-  const settings = load(workerSchema, file);
+  const written = load(workerSchema, file);
+  const urls = [...written.nats.servers, written.callerUrl ?? ''];
+  const own = urls.map((url) => Number(/:(\d+)(?:\/|$)/.exec(url)?.[1] ?? 0));
+  const settings = { ...written, hostPorts: withoutOwnPorts(written.hostPorts, own) };
   if (labels.length === 0) return settings;
   const given = Object.fromEntries([
     ...settings.labels.map(({ name, value }) => [name, value] as const),

@@ -74,8 +74,18 @@ export const limits = {
   /** Longest pause after failed starts. */
   startBackoffMs: 30_000,
   workerTlsConnections: 30_000,
-  /** Calls between functions that a worker relays over TLS. Functions must not use up its file descriptors. */
+  /** Calls between functions that a worker relays over TLS; also its relayed DNS queries and connections to ::1. Functions must not use up its file descriptors. */
   relayConnections: 8_192,
+  /** DNS queries and connections to ::1 that a worker relays for one sandbox at a time. */
+  relayedPerSandbox: 512,
+  /** Ports in a worker's `hostPorts`, and open ports with a listener on IPv6 only. */
+  hostPorts: 256,
+  /** Ranges in a worker's `hostNetworks`. */
+  hostNetworks: 64,
+  /** Hints about refused connections in the log of one sandbox. */
+  refusalHints: 16,
+  /** Refused connections of the last minute that a worker keeps for these hints. */
+  recordedRefusals: 4_096,
   /** Replacements for sandboxes on drained workers that one leader starts at the same time. */
   drainMoves: 32,
   /** Reasons that are named for a drain that waits. */

@@ -42,6 +42,8 @@ export interface SandboxDriver {
   readonly isolation: string;
   /** Whether it can run images, and functions without egress. */
   readonly isolates: boolean;
+  /** The host ports that its jails may reach, as `hostPortsText` writes them; known after `prepare`. Undefined: it has no jails. */
+  readonly hostPorts?: string | undefined;
   /** Whether `artifactDir` must be unpacked before a start. */
   readonly needsArtifacts: boolean;
   /** Makes ready what any start will need (a pool of generic processes, a base image); idempotent. */

@@ -150,6 +150,7 @@ function heartbeatFrom(message: wire.WorkerHeartbeat): WorkerHeartbeat {
     driver: message.driver,
     isolation: message.isolation,
     isolates: message.isolates,
+    ...(message.hostPorts === undefined ? {} : { hostPorts: message.hostPorts }),
     ...(message.specVersion === undefined ? {} : { specVersion: message.specVersion }),
     fence: fenceFrom(message.fence),
     lastCommand: message.lastCommand,

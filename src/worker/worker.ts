@@ -102,6 +102,7 @@ export class Worker {
         driver: driver.name,
         isolation: driver.isolation,
         isolates: driver.isolates,
+        hostPorts: driver.hostPorts,
         labels: this.#config.labels,
         heartbeatMs: this.#config.heartbeatMs,
         trialLifetimeMs: this.#config.trialLifetimeMs,

@@ -34,7 +34,7 @@ export class Scene {
   async open(): Promise<void> {
     const { cluster } = this;
     const { nats, replicas, workers } = await cluster.up(
-      ...'--replicas 1 --workers 1 --data-planes 1 --isolation jail'.split(' '),
+      ...'--replicas 1 --workers 1 --data-planes 1 --isolation jail --host-ports none'.split(' '),
     );
     const [sandbox] = await Promise.all([
       this.#deployProgram('neighbour', NEIGHBOUR),

@@ -11,6 +11,7 @@ export function workerView(row: WorkerRow): api.Worker {
     draining: row.draining,
     driver: row.driver,
     isolation: row.isolation,
+    hostPorts: row.hostPorts,
     labels: Object.fromEntries(row.labels.map(({ name, value }) => [name, value])),
     artifacts: row.artifacts,
     sandboxes: row.sandboxes,

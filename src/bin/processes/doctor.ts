@@ -1,7 +1,17 @@
 /** `baton doctor` shows what this host can do to isolate functions, and what installs the rest. */
 import type { Command } from 'commander';
-import { examineHost, notIsolated, type Finding, type HostReport } from '../../sandbox/jail/host.ts';
+import {
+  examineHost,
+  examineNetwork,
+  networkFault,
+  notIsolated,
+  type Finding,
+  type HostOptions,
+  type HostReport,
+} from '../../sandbox/jail/host.ts';
 import { Context } from '../../cli/context.ts';
+import { usage } from '../../cli/flags.ts';
+import { isSandboxNetwork, SANDBOX_NETWORK_HINT } from '../../config/jail-network.ts';
 import { renderTable, type Column } from '../../cli/output.ts';
 import type { Terminal } from '../../cli/terminal.ts';
 
@@ -12,12 +22,18 @@ const COLUMNS: readonly Column<Finding>[] = [
   { title: 'DETAIL', value: ({ detail }) => detail },
 ];
 
-/** @throws BatonError if functions cannot be isolated */
-export async function runDoctor(command: Command, runtime: string, terminal: Terminal): Promise<void> {
+/** @throws BatonError if functions cannot be isolated, or if the network of jails does not work */
+export async function runDoctor(command: Command, options: HostOptions, terminal: Terminal): Promise<void> {
   const context = new Context(terminal, command);
-  const report = await examineHost({ runtime });
+  if (options.sandboxNetwork !== undefined && !isSandboxNetwork(options.sandboxNetwork))
+    throw usage('--sandbox-network', 'not a /16 of IPv4 unicast addresses', SANDBOX_NETWORK_HINT);
+  const host = await examineHost(options);
+  const network = host.canIsolate ? await examineNetwork(options, true) : [];
+  const report = { ...host, findings: [...host.findings, ...network] };
   context.value(report, () => textOf(report));
   if (!report.canIsolate) throw notIsolated(report);
+  const fault = networkFault(network);
+  if (fault !== undefined) throw fault;
 }
 
 function textOf({ canIsolate, findings, remedy }: HostReport): string {

@@ -20,6 +20,7 @@ import { systemClock } from '../../adapters/system/clock.ts';
 import { systemNonce, systemRandom } from '../../adapters/system/random.ts';
 import { FleetStateFile } from '../../adapters/worker-state/fleet-state.ts';
 import { workerStateFile } from '../../adapters/worker-state/worker-state.ts';
+import { withoutOwnPorts } from '../../config/jail-network.ts';
 import { fleetIds, loadWorkerFile, type WorkerFile } from '../../config/worker.ts';
 import type { WorkerId } from '../../lib/ids.ts';
 import { kindOf } from '../../wire/subjects.ts';
@@ -149,7 +150,8 @@ async function driverWithTls(file: WorkerFile, identity: Identity, logger: Logge
   if (host === undefined) return driverOf(local, logger);
   const entry = new Entry({ identity, host, listenHost, port });
   await entry.listen();
-  return behindEntry(await driverOf(local, logger), entry);
+  const hostPorts = withoutOwnPorts(file.hostPorts, [entry.port]);
+  return behindEntry(await driverOf({ ...local, hostPorts }, logger), entry);
 }
 
 async function driverOf(file: WorkerFile, logger: Logger): Promise<SandboxDriver> {
@@ -167,10 +169,11 @@ async function driverOf(file: WorkerFile, logger: Logger): Promise<SandboxDriver
         random: systemRandom(),
         logger,
       };
+      const { hostPorts, hostNetworks, sandboxNetwork } = file;
       const { runtime, isolation } = await jailsFor(file, logger);
       return runtime === undefined
         ? processDriver({ ...options, isolation })
-        : jailDriver({ ...options, runtime });
+        : jailDriver({ ...options, runtime, isolation, hostPorts, hostNetworks, sandboxNetwork });
     }
     case 'simulated':
       return simulated(file, simulatedHttpServer());

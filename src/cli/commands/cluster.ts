@@ -22,7 +22,7 @@ import { loadLocalCluster, type LocalCluster } from '../../config/cluster.ts';
 import { ISOLATIONS } from '../../config/worker.ts';
 import { explain } from '../../lib/errors.ts';
 import { Context } from '../context.ts';
-import { usage, wholeNumber } from '../flags.ts';
+import { hostNetworks, hostPorts, usage, wholeNumber } from '../flags.ts';
 import { renderTable } from '../output.ts';
 import type { Terminal } from '../terminal.ts';
 import { addStatusCommand } from './status.ts';
@@ -37,6 +37,8 @@ interface UpFlags {
   readonly nats?: number;
   readonly runtime?: string;
   readonly isolation?: string;
+  readonly hostPorts?: 'all' | readonly number[];
+  readonly hostNetworks?: readonly string[];
   readonly startMs?: number;
   readonly basePort?: number;
 }
@@ -55,14 +57,28 @@ export function addClusterCommands(program: Command, terminal: Terminal, self: r
     .option('--runtime <name>', 'sandbox runtime: process or simulated (default: process)')
     .option('--isolation <mode>', 'whether functions run in jails: auto, jail or none (default: auto)')
     .option(
+      '--host-ports <ports>',
+      'ports of this host that jails reach as localhost: all (except baton’s own), none, or a list such as 5432,6379 (default: all)',
+      hostPorts('--host-ports'),
+    )
+    .option(
+      '--host-networks <ranges>',
+      'networks of this host’s containers that jails may reach: none, or a list such as 172.17.0.0/16 (default: none)',
+      hostNetworks('--host-networks'),
+    )
+    .option(
       '--start-ms <n>',
       'mean start latency of simulated sandboxes, in milliseconds (default: 10)',
       wholeNumber('--start-ms'),
     )
-    .option('--base-port <n>', 'first port to use (default: any free ports)', wholeNumber('--base-port'))
+    .option(
+      '--base-port <n>',
+      'first port to use (default: 8080 for the first data plane, and any free ports)',
+      wholeNumber('--base-port'),
+    )
     .addHelpText(
       'after',
-      '\nExamples:\n  baton up --detach\n  baton up --dir /tmp/c --workers 4 --runtime simulated --start-ms 50\n',
+      '\nOn an existing cluster, --isolation, --host-ports and --host-networks restart the workers with the new setting.\n\nExamples:\n  baton up --detach\n  baton up --detach --host-ports 5432,6379\n  baton up --dir /tmp/c --workers 4 --runtime simulated --start-ms 50\n',
     )
     .action(async (flags: UpFlags, command: Command) => runUp(new Context(terminal, command), flags, self));
 
@@ -117,7 +133,7 @@ export function addClusterCommands(program: Command, terminal: Terminal, self: r
   addStatusCommand(program, terminal);
 }
 
-function topologyOf(flags: UpFlags): TopologyOptions {
+function topologyOf(flags: UpFlags, isNew: boolean): TopologyOptions {
   const { runtime = topologyDefaults.driver } = flags;
   if (runtime !== 'process' && runtime !== 'simulated')
     throw usage(
@@ -140,6 +156,9 @@ function topologyOf(flags: UpFlags): TopologyOptions {
     nats: flags.nats ?? topologyDefaults.nats,
     startMs: flags.startMs ?? topologyDefaults.startMs,
     basePort: flags.basePort,
+    prefersUsualPort: true,
+    hostPorts: flags.hostPorts ?? (isNew ? 'all' : undefined),
+    hostNetworks: flags.hostNetworks,
     driver: runtime,
     isolation,
     tls: flags.tls === true,
@@ -148,9 +167,9 @@ function topologyOf(flags: UpFlags): TopologyOptions {
 
 async function runUp(context: Context, flags: UpFlags, self: readonly string[]): Promise<void> {
   context.demandLocal();
-  const options = topologyOf(flags);
-  checkTopology(options);
   const directory = resolve(context.directory);
+  const options = topologyOf(flags, !hasCluster(directory));
+  checkTopology(options);
   if (context.isAbove)
     context.progress(`using the cluster in ${context.directory}; use --dir .baton to create one here`);
   if (hasCluster(directory)) demandSameTopology(flags, loadLocalCluster(directory));
@@ -207,7 +226,6 @@ function demandSameTopology(flags: UpFlags, cluster: LocalCluster): void {
     ['--workers', flags.workers, cluster.workers.length],
     ['--nats', flags.nats, cluster.nats.length],
     ['--runtime', flags.runtime, cluster.runtime],
-    ['--isolation', flags.isolation, cluster.isolation ?? 'auto'],
     ['--tls', flags.tls && 'TLS', cluster.tls ? 'TLS' : 'no TLS'],
     ['--start-ms', flags.startMs, cluster.startMs],
     ['--base-port', flags.basePort, cluster.nats[0]?.port],

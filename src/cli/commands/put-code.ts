@@ -9,6 +9,7 @@ import { parseFunctionDocument } from '../../api/resources/spec.ts';
 import { isBatonError } from '../../lib/errors.ts';
 import type { FunctionName } from '../../lib/ids.ts';
 import type { Context } from '../context.ts';
+import { localPortWarnings } from '../local-ports.ts';
 import { noticesOf } from '../notices.ts';
 import { confirmReplacement } from '../origin.ts';
 import { packagedCode, type Packaged } from '../../packaging/packaged.ts';
@@ -55,7 +56,11 @@ export async function putCode(context: Context, client: ApiClient, wanted: Wante
       written,
       wsgiDefaults(written, packaged, wanted.path),
     );
-    if (attempt === 1) tellNotices(context, name, noticesOf(document, packaged));
+    if (attempt === 1)
+      tellNotices(context, name, [
+        ...noticesOf(document, packaged),
+        ...(await localPortWarnings(client, document)),
+      ]);
     // With another --if-generation the cluster refuses the request, so there is no need to ask.
     if (flags.yes !== true && current !== undefined && ifGeneration === generation)
       await confirmReplacement(context, current, { document, origin });

@@ -4,6 +4,7 @@ import type { Context } from '../context.ts';
 import { usage } from '../flags.ts';
 import type { Described } from '../functions-file.ts';
 import type { Platform } from '../../packaging/images/platform.ts';
+import { localPortWarnings } from '../local-ports.ts';
 import { noticesOf } from '../notices.ts';
 import { confirmReplacement } from '../origin.ts';
 import { placeholderWarnings } from '../placeholders.ts';
@@ -63,6 +64,8 @@ export async function putFunctions(
   flags: PutFlags,
   changes: readonly Change[] = [],
 ): Promise<readonly Deployed[]> {
+  for (const { document } of prepared)
+    tellNotices(context, String(document.name), await localPortWarnings(client, document));
   for (const item of prepared) await demandReplaceable(context, client, item, flags, changes);
   const replies = await oneByOne(prepared, 'applied', (item) => put(context, client, item, flags));
   return replies.map((reply, i) => ({ reply, described: prepared[i] as Prepared }));

@@ -50,6 +50,7 @@ export class WorkerView {
   driver = '';
   isolation = '';
   isolates = false;
+  hostPorts: string | undefined;
   specVersion = 0;
   labels: readonly Label[] = [];
   natsServer = '';
@@ -134,6 +135,7 @@ export class WorkerView {
       this.driver = heartbeat.driver;
       this.isolation = heartbeat.isolation;
       this.isolates = heartbeat.isolates;
+      this.hostPorts = heartbeat.hostPorts;
       this.specVersion = heartbeat.specVersion ?? 0;
       this.labels = heartbeat.labels;
       this.natsServer = heartbeat.natsServer;

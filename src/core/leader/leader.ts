@@ -225,6 +225,7 @@ export class Leader {
       draining: node.view.draining,
       driver: node.view.driver,
       isolation: node.view.isolation,
+      hostPorts: node.view.hostPorts,
       labels: node.view.labels,
       artifacts: node.view.artifacts.size,
       capacity: node.view.capacity,

@@ -84,6 +84,7 @@ export interface WorkerRow {
   readonly draining: boolean;
   readonly driver: string;
   readonly isolation: string;
+  readonly hostPorts?: string | undefined;
   readonly labels: readonly Label[];
   /** How many artifacts it reports as unpacked. */
   readonly artifacts: number;

@@ -31,6 +31,8 @@ export interface WorkerHeartbeat {
   readonly isolation: string;
   /** It can run images, and functions without egress. Workers of earlier versions cannot, and do not say it. */
   readonly isolates: boolean;
+  /** The host ports that its jails may reach, as `hostPortsText` writes them. Undefined: it has no jails, or is older. */
+  readonly hostPorts?: string;
   /** Its `SPEC_VERSION`. Undefined: 0. */
   readonly specVersion?: number;
   /** Functions select workers by these. Sorted by name. */

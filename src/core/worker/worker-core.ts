@@ -374,7 +374,7 @@ export class WorkerCore {
     changes: readonly SandboxStatus[],
     { added: artifactsAdded, removed: artifactsRemoved }: ArtifactChanges,
   ): WorkerHeartbeat {
-    const { incarnation, capacity, driver, isolation, isolates, labels } = this.#options;
+    const { incarnation, capacity, driver, isolation, isolates, hostPorts, labels } = this.#options;
     return {
       kind: 'heartbeat',
       incarnation,
@@ -386,6 +386,7 @@ export class WorkerCore {
       driver,
       isolation,
       isolates,
+      ...(hostPorts === undefined ? {} : { hostPorts }),
       specVersion: SPEC_VERSION,
       labels,
       fence: this.#fence,

@@ -1,12 +1,17 @@
 /** What this host can do to isolate functions. Each thing is tried, up to a whole jail, and nothing of it is left. */
-import { BatonError } from '../../lib/errors.ts';
-import { installing, versionOf } from './programs.ts';
-import { tryJails } from './trial.ts';
+import { BatonError, explain } from '../../lib/errors.ts';
+import { firewallCommands } from './host-firewalls.ts';
+import { chooseAddresses } from './network-addresses.ts';
+import { ROUTES } from './network-scripts.ts';
+import { NO_MODULES, tryNetwork } from './network-trial.ts';
+import { installing, isInconclusive, run, versionOf } from './programs.ts';
+import { remedyFor } from './remedies.ts';
+import { tryJails, type Tried } from './trial.ts';
 
 export interface Finding {
   readonly name: string;
   readonly isOk: boolean;
-  readonly neededFor: 'isolation' | 'images';
+  readonly neededFor: 'isolation' | 'network' | 'images';
   /** A version, or what is wrong. */
   readonly detail: string;
   readonly remedy?: string;
@@ -14,6 +19,8 @@ export interface Finding {
 
 export interface HostReport {
   readonly canIsolate: boolean;
+  /** Its only faults are timeouts or a lack of resources, so jails may work after all. */
+  readonly isUndecided: boolean;
   readonly findings: readonly Finding[];
   /** Why functions cannot be isolated here; undefined: they can. */
   readonly obstacle?: string;
@@ -24,10 +31,15 @@ export interface HostReport {
 const DETAIL_CHARACTERS = 200;
 const FOR_JAILS = ['unshare', 'nsenter', 'ip', 'nft'];
 const FOR_IMAGES = ['skopeo', 'umoci', 'setpriv'];
-const PRIVILEGES = 'if this is a container, start it with --privileged';
 
-/** @param options.runtime the OCI runtime: a program on the PATH, or a path */
-export async function examineHost({ runtime }: { readonly runtime: string }): Promise<HostReport> {
+export interface HostOptions {
+  /** The OCI runtime: a program on the PATH, or a path. */
+  readonly runtime: string;
+  /** The worker's key. */
+  readonly sandboxNetwork?: string | undefined;
+}
+
+export async function examineHost({ runtime, sandboxNetwork }: HostOptions): Promise<HostReport> {
   if (process.platform !== 'linux')
     return impossible('system', `this is ${process.platform}, and jails need Linux`, 'run workers on Linux');
   if (process.getuid?.() !== 0) return impossible('user', 'only root can start jails', 'run it as root');
@@ -36,25 +48,89 @@ export async function examineHost({ runtime }: { readonly runtime: string }): Pr
     ...FOR_IMAGES.map((name) => examineProgram(name, 'images')),
   ]);
   const canTry = programs.every(({ isOk, neededFor }) => isOk || neededFor === 'images');
-  const trials = (canTry ? await tryJails(runtime) : []).map(({ name, error }): Finding => {
-    const detail = error?.trim().split('\n').pop()?.slice(0, DETAIL_CHARACTERS) ?? 'works';
-    const isOk = error === undefined;
-    return { name, isOk, neededFor: 'isolation', detail, ...(!isOk && { remedy: PRIVILEGES }) };
-  });
-  const missing = programs.filter(({ isOk }) => !isOk).map(({ name }) => name);
-  const remedy =
-    trials.find(({ isOk }) => !isOk)?.remedy ?? (missing.length > 0 ? installing(missing) : undefined);
+  const trials = canTry
+    ? [
+        await examineAddresses(sandboxNetwork),
+        ...(await tryJails(runtime)).map((tried) => findingOf(tried, 'isolation', remedyFor)),
+      ]
+    : [];
   const findings = [...programs, ...trials];
   const faults = findings.filter(({ isOk, neededFor }) => !isOk && neededFor === 'isolation');
+  const certain = faults.filter(({ detail }) => !isInconclusive(detail));
+  // A trial that fails takes later ones along.
+  const causes = canTry ? faults.slice(0, 1) : certain.length > 0 ? certain : faults;
+  const missing = programs
+    .filter(({ isOk, detail }) => !isOk && !isInconclusive(detail))
+    .map(({ name }) => name);
+  const isUndecided = causes.length > 0 && causes.every(({ detail }) => isInconclusive(detail));
+  const install = missing.length > 0 ? installing(missing) : undefined;
+  const remedy = canTry || isUndecided ? (causes[0]?.remedy ?? install) : install;
   return {
     canIsolate: faults.length === 0,
+    isUndecided,
     findings,
-    // A trial that fails takes later ones along.
-    ...(faults.length > 0 && {
-      obstacle: (canTry ? faults.slice(0, 1) : faults).map(({ detail }) => detail).join(', '),
-    }),
+    ...(causes.length > 0 && { obstacle: causes.map(({ detail }) => detail).join(', ') }),
     ...(remedy !== undefined && { remedy }),
   };
+}
+
+/**
+ * Tries name resolution, forwarding and host ports, on a host that can isolate functions.
+ * @param isThorough false: only if another firewall drops packets by default
+ */
+export async function examineNetwork(
+  { sandboxNetwork }: HostOptions,
+  isThorough: boolean,
+): Promise<readonly Finding[]> {
+  const addresses = await examineAddresses(sandboxNetwork);
+  if (!addresses.isOk) return [];
+  const commands = await firewallCommands(addresses.detail);
+  if (!isThorough && commands.length === 0) return [];
+  const remedyOf = (_name: string, error: string): string => {
+    if (error === NO_MODULES) return 'install the kernel’s extra modules';
+    if (commands.length > 0)
+      return `a firewall of this host drops their packets; run: ${commands.join('; ')}`;
+    return 'allow the interfaces baton-* in this host’s firewall (docs/operate/jail-network.md)';
+  };
+  return (await tryNetwork(sandboxNetwork)).map((tried) => findingOf(tried, 'network', remedyOf));
+}
+
+/** Undefined: the network of jails works. */
+export function networkFault(findings: readonly Finding[]): BatonError | undefined {
+  const faults = findings.filter(({ isOk, neededFor }) => !isOk && neededFor === 'network');
+  if (faults.length === 0) return undefined;
+  const names = faults.map(({ name }) => name).join(', ');
+  return new BatonError('unavailable', `jails have no ${names}: ${faults[0]?.detail}`, {
+    hint: faults[0]?.remedy ?? '',
+  });
+}
+
+function findingOf(
+  { name, error }: Tried,
+  neededFor: Finding['neededFor'],
+  remedyOf: (name: string, error: string) => string,
+): Finding {
+  if (error === undefined) return { name, isOk: true, neededFor, detail: 'works' };
+  // nft follows an error with the rule and a line of markers.
+  const lines = error.trim().split('\n');
+  const detail = (lines.find((line) => line.includes('Error: ')) ?? lines.at(-1) ?? '').slice(
+    0,
+    DETAIL_CHARACTERS,
+  );
+  return { name, isOk: false, neededFor, detail, remedy: remedyOf(name, detail) };
+}
+
+/** If it is OK, its detail is the range. */
+async function examineAddresses(wanted: string | undefined): Promise<Finding> {
+  const finding = { name: 'addresses', neededFor: 'isolation' } as const;
+  const { isOk, output } = await run('sh', '-c', ROUTES);
+  if (!isOk) return findingOf({ name: finding.name, error: output }, 'isolation', remedyFor);
+  try {
+    return { ...finding, isOk, detail: chooseAddresses(output, wanted).range };
+  } catch (error) {
+    const remedy = error instanceof BatonError ? error.hint : undefined;
+    return { ...finding, isOk: false, detail: explain(error), ...(remedy !== undefined && { remedy }) };
+  }
 }
 
 /** For a host that cannot isolate functions. */
@@ -66,11 +142,12 @@ export function notIsolated({ obstacle, remedy }: HostReport): BatonError {
 
 function impossible(name: string, detail: string, remedy: string): HostReport {
   const finding: Finding = { name, isOk: false, neededFor: 'isolation', detail, remedy };
-  return { canIsolate: false, findings: [finding], obstacle: detail, remedy };
+  return { canIsolate: false, isUndecided: false, findings: [finding], obstacle: detail, remedy };
 }
 
 async function examineProgram(name: string, neededFor: Finding['neededFor']): Promise<Finding> {
   const { isOk, output } = await versionOf(name);
   const [detail = ''] = output.split('\n', 1);
-  return { name, isOk, neededFor, detail, ...(!isOk && { remedy: installing([name]) }) };
+  const remedy = isInconclusive(detail) ? remedyFor(name, detail) : installing([name]);
+  return { name, isOk, neededFor, detail, ...(!isOk && { remedy }) };
 }

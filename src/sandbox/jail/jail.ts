@@ -13,7 +13,7 @@ import type { StartRequest } from '../../ports/sandbox-driver.ts';
 import { ROOTFS, type ImageProgram } from '../images/image-program.ts';
 import { connectedPorts } from '../process/connected-ports.ts';
 import { accepts } from '../process/connecting.ts';
-import type { Command, Place } from '../process/place.ts';
+import type { Command, Hints, Place } from '../process/place.ts';
 import type { PortChoice } from '../process/port-choice.ts';
 import { textOf } from '../process/proc.ts';
 import { bundleOf, type Surroundings } from './bundle.ts';
@@ -147,7 +147,7 @@ export class Jail implements Place {
       ),
       this.#limit(spec),
       this.#resize(spec),
-      spec.egress === 'none' ? networks.shut(this.#network) : undefined,
+      networks.confine(this.#network, spec),
     ]);
   }
 
@@ -241,6 +241,11 @@ export class Jail implements Place {
   /** The jail's first process, or gVisor's kernel, as the host sees it; the others end with it. */
   get #first(): number | undefined {
     return Number(textOf(this.#own('pid'))) || undefined;
+  }
+
+  watch(onHint: (text: string) => void): Hints {
+    const { address } = this.#network;
+    return this.#site.networks.refusals.subscribe({ address, pid: () => this.#first, onHint });
   }
 
   socket(): { readonly inside: string; readonly outside: string } {

@@ -7,6 +7,7 @@
  */
 import { chmodSync, mkdirSync, statSync } from 'node:fs';
 import { basename, delimiter, dirname, join } from 'node:path';
+import { hostPortsText } from '../../lib/host-ports.ts';
 import { Guardian, MARK } from '../process/guardian.ts';
 import type { Place, PlaceOptions, Places } from '../process/place.ts';
 import { PortCursor } from '../process/ports.ts';
@@ -15,7 +16,7 @@ import { findHome } from './cgroup-home.ts';
 import { JailCgroups } from './cgroups.ts';
 import { directoryInside, Jail, type JailSite } from './jail.ts';
 import { Keeper, quoted } from './keeper.ts';
-import { REST_MS, SandboxNetworks } from './network.ts';
+import { REST_MS, SandboxNetworks, type NetworkSettings } from './network.ts';
 import { OciRuntime } from './oci-runtime.ts';
 import { PublicEtc } from './public-etc.ts';
 import { makeRoot } from './root.ts';
@@ -28,7 +29,7 @@ const PROGRAMS = '/baton';
 /** Bits of a file's mode. */
 const OTHER_USERS = 0o007;
 
-export interface JailOptions extends PlaceOptions {
+export interface JailOptions extends PlaceOptions, NetworkSettings {
   /** The OCI runtime: a name on the PATH, or a file. */
   readonly runtime: string;
   readonly stemCells: number;
@@ -58,7 +59,7 @@ export class JailedPlaces implements Places, JailSite {
   constructor(options: JailOptions) {
     const home = findHome();
     this.keeper = new Keeper();
-    this.isolation = `jail (${options.runtime})`;
+    this.isolation = options.isolation ?? `jail (${options.runtime})`;
     mkdirSync(options.directory, { recursive: true });
     // It has the code of all functions, and may lie in a directory that jails share, such as /usr/src/app.
     chmodSync(options.directory, statSync(options.directory).mode & ~OTHER_USERS);
@@ -80,6 +81,10 @@ export class JailedPlaces implements Places, JailSite {
 
   get callerUrl(): string | undefined {
     return this.networks.callerUrl;
+  }
+
+  get hostPorts(): string {
+    return hostPortsText(this.networks.hostPorts);
   }
 
   get root(): string {

@@ -4,6 +4,7 @@
  */
 import { execFile, spawn, type ChildProcess } from 'node:child_process';
 import type { Socket } from 'node:net';
+import { text } from 'node:stream/consumers';
 import { BatonError } from '../../lib/errors.ts';
 
 /** Precedes the status of a command in the shell's output. */
@@ -12,12 +13,14 @@ const HAS_ENDED = 'the shell that manages sandbox mounts has exited';
 const OUTPUT_CHARACTERS = 2_000;
 
 /**
- * New mounts of the host are seen here, and none of ours there. It ignores signals that a terminal sends to the whole group.
+ * New mounts of the host are seen here, and none of ours there. It ignores signals that a terminal sends to the whole group. Its
+ * stderr is read only while it starts.
  */
 const BEGIN = `trap '' INT TERM HUP QUIT PIPE
 at_end=:
 trap 'eval "$at_end" </dev/null >/dev/null 2>&1' EXIT
 mount --make-rslave / || exit 1
+exec 2>/dev/null
 `;
 
 interface Pending {
@@ -38,15 +41,19 @@ export class Keeper {
   constructor(network: string = '/proc/self/ns/net') {
     const shell = ['unshare', '--mount', '--propagation', 'unchanged', '/bin/sh'];
     this.#shell = spawn('nsenter', [`--net=${network}`, '--', ...shell], {
-      stdio: ['pipe', 'pipe', 'ignore'],
+      stdio: ['pipe', 'pipe', 'pipe'],
       detached: true,
       cwd: '/',
       env: { PATH: this.path },
     });
     this.#shell.once('error', (error) => this.#end(error.message));
-    this.#shell.once('exit', (code, signal) => this.#end(signal ?? `exit ${code ?? '?'}`));
+    const complaint = this.#shell.stderr ? text(this.#shell.stderr).catch(() => '') : Promise.resolve('');
+    this.#shell.once('exit', (code, signal) => {
+      this.#isOver = true;
+      void complaint.then((reason) => this.#end(reason.trim() || (signal ?? `exit ${code ?? '?'}`)));
+    });
     this.#shell.stdin?.on('error', () => undefined);
-    this.#shell.stdout?.setEncoding('utf8').on('data', (text: string) => this.#read(text));
+    this.#shell.stdout?.setEncoding('utf8').on('data', (chunk: string) => this.#read(chunk));
     this.#shell.stdin?.write(BEGIN);
     this.#shell.unref();
     (this.#shell.stdin as Socket | null)?.unref();
@@ -69,14 +76,14 @@ export class Keeper {
     });
   }
 
-  /** As {@link run}, in a shell of their own: for slow commands, which a start should not wait behind. */
-  runBeside(commands: string): Promise<void> {
+  /** As {@link run}, in a shell of their own: for slow commands, which a start should not wait behind. @returns their stdout */
+  runBeside(commands: string): Promise<string> {
     const [file = '', ...args] = this.enter(['/bin/sh', '-c', commands]);
     return new Promise((resolve, reject) => {
       // Another process may have its id by now.
       if (this.#isOver) throw new BatonError('io', HAS_ENDED);
-      execFile(file, args, { cwd: '/', env: { PATH: this.path } }, (error, _stdout, stderr) => {
-        if (error === null) resolve();
+      execFile(file, args, { cwd: '/', env: { PATH: this.path } }, (error, stdout, stderr) => {
+        if (error === null) resolve(stdout);
         else
           reject(
             new BatonError('io', stderr.split('\n', 1)[0] || `exit ${error.code ?? error.signal ?? '?'}`),
@@ -88,6 +95,11 @@ export class Keeper {
   /** The path by which processes of the host reach a file inside (proc_pid_root(5)). */
   fromOutside(path: string): string {
     return `/proc/${this.#shell.pid ?? 0}/root${path}`;
+  }
+
+  /** The path of a file of /proc/net, for its network namespace. */
+  networkFile(name: string): string {
+    return `/proc/${this.#shell.pid ?? 0}/net/${name}`;
   }
 
   /** For an end that {@link close} did not ask for. */
@@ -116,8 +128,8 @@ export class Keeper {
     });
   }
 
-  #read(text: string): void {
-    this.#output += text;
+  #read(chunk: string): void {
+    this.#output += chunk;
     for (;;) {
       const at = this.#output.indexOf(ENDED);
       const end = this.#output.indexOf('\n', at);

@@ -10,12 +10,14 @@ import { INTERFACE } from './network-addresses.ts';
 const SHARED = `${INTERFACE}forwarding`;
 const SETTINGS = '/proc/sys/net/ipv4';
 
-/** What is not for a sandbox is refused, but not what another program has translated or begun since. */
+/** Refuses IPv4 packets that are not for a sandbox, unless another program has translated them or accepted their connection. */
 export function routerRules(uplinks: readonly string[]): string {
-  if (uplinks.length === 0) return '';
-  return `set uplinks { type ifname; elements = { ${uplinks.map((name) => `"${name}"`).join(', ')} }; }
+  const elements =
+    uplinks.length === 0 ? '' : `elements = { ${uplinks.map((name) => `"${name}"`).join(', ')} };`;
+  return `set uplinks { type ifname; ${elements} }
   chain refuse_others {
     type filter hook forward priority filter
+    meta nfproto != ipv4 accept
     iifname != @uplinks accept
     oifname "${INTERFACE}*" accept
     ct state established,related accept
@@ -35,6 +37,9 @@ ${commands}
 }; } 9</proc/self/ns/net`;
 }
 
+/** Writes 1 if the host is a router. It starts no process. */
+export const HOST_FORWARDS: string = `read -r forwards <${SETTINGS}/ip_forward; echo $forwards`;
+
 /** Writes the names of the interfaces that forward for sandboxes only. */
 export const FIND_UPLINKS: string = underLock(`if [ "$(cat ${SETTINGS}/ip_forward)" = 0 ]; then
   { uplinks
@@ -43,9 +48,8 @@ export const FIND_UPLINKS: string = underLock(`if [ "$(cat ${SETTINGS}/ip_forwar
     done; } | grep -vx -e all -e default -e lo -e '${INTERFACE}.*' | sort -u || true
 fi`);
 
-/** @param uplinks as found */
+/** @param uplinks as found; none: the host is a router, or has no other interface */
 export function startForwarding(uplinks: readonly string[]): string {
-  if (uplinks.length === 0) return 'true';
   return underLock(`nft -f - <<'END' &&
 table inet ${SHARED} { }
 delete table inet ${SHARED}
@@ -53,7 +57,7 @@ table inet ${SHARED} {
   ${routerRules(uplinks)}
 }
 END
-for name in ${uplinks.join(' ')}; do [ ! -d ${SETTINGS}/conf/$name ] || echo 1 >${SETTINGS}/conf/$name/forwarding; done`);
+(cd ${SETTINGS}/conf && for name in ${uplinks.join(' ')} ${INTERFACE}*; do { echo 1 >$name/forwarding; } 2>/dev/null || [ ! -d $name ]; done)`);
 }
 
 /** For the end of the worker with this table: the last of the host switches forwarding off, unless the host forwards by now. */

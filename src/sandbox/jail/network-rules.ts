@@ -1,15 +1,20 @@
 /**
  * The rules of the host's packet filter for sandboxes (nft(8)).
  *
- *   NR1  what a sandbox sends is judged before any other program's rules can translate its destination: it reaches the open services and, if
- *        it has egress, the outside; no address of the host, no metadata service of a cloud, no other sandbox;
+ *   NR1  a sandbox's packets are judged before any other program's rules can translate their destination. They reach the open services, the
+ *        open host ports and, with egress, the outside; no address of the host, no metadata service of a cloud, no other sandbox, and no
+ *        container or virtual machine of the host outside `hostNetworks`;
  *   NR2  only this host, and under `host` other hosts at the sandbox's port, can open a connection to a sandbox;
- *   NR3  a connection to a sandbox that has ended is refused at once.
+ *   NR3  a connection to a sandbox that has ended is refused at once. Other addresses of the range may belong to another program.
  */
 import { isIPv4 } from 'node:net';
+import { opensAnyPort, type HostPorts } from '../../lib/host-ports.ts';
+import { limits } from '../../lib/limits.ts';
 import type { PortRange } from '../process/ports.ts';
-import { addressOf, GATEWAY, INTERFACE, SANDBOXES } from './network-addresses.ts';
+import { INTERFACE, type Addresses } from './network-addresses.ts';
 import { routerRules } from './network-forwarding.ts';
+import { portSet } from './network-localhost.ts';
+import { RELAY_HOST } from './network-relay.ts';
 
 /** Link-local addresses, and those that Azure and Alibaba Cloud have instead. */
 const METADATA = ['169.254.0.0/16', '168.63.129.16', '100.100.100.200'];
@@ -18,6 +23,10 @@ const METADATA = ['169.254.0.0/16', '168.63.129.16', '100.100.100.200'];
  * local use.
  */
 const MARK = '0x03';
+/** For the hint in the function's log. It is a rule of its own, because it fails when the set is full. */
+const RECORD = 'tcp flags syn update @refused { ip saddr . ip daddr . tcp dport }';
+/** A local network of containers or virtual machines. A bridge or veth with a default route leads to other hosts. */
+const TO_GUESTS = 'meta oifkind { "bridge", "veth" } oifname != @exits ip daddr != @host_networks';
 
 /** A service that sandboxes reach although it may be on the host. */
 export interface OpenService {
@@ -25,7 +34,7 @@ export interface OpenService {
   /** Where sandboxes see it. */
   readonly address: string;
   readonly port: number;
-  /** Where it is, if sandboxes see it at {@link GATEWAY}: an address of the host's loopback. */
+  /** Where it is, if sandboxes see it at the gateway: ADDRESS or ADDRESS:PORT on the host's loopback. */
   readonly on?: string | undefined;
   /** Also sandboxes without egress reach it. */
   readonly isForAll: boolean;
@@ -33,11 +42,17 @@ export interface OpenService {
 
 export interface RulesOptions {
   readonly table: string;
+  readonly addresses: Addresses;
   /** Groups of interfaces: sandboxes with egress, and those without. */
   readonly open: number;
   readonly shut: number;
   readonly services: readonly OpenService[];
+  readonly hostPorts: HostPorts;
+  /** IPv4 ranges of the host's containers and virtual machines that sandboxes may reach. */
+  readonly hostNetworks: readonly string[];
   readonly ports: PortRange;
+  /** Interfaces with a default route. */
+  readonly exits: readonly string[];
   /** Interfaces of the host that forward for sandboxes only. */
   readonly uplinks: readonly string[];
   /** Data planes of other hosts connect to the sandboxes' ports at this host: at this address, or at any for 0.0.0.0. */
@@ -50,24 +65,48 @@ export interface RulesOptions {
  * Connection tracking sees neither. Interfaces of other programs are usually in group 0, and the first rule of a chain lets their packets pass.
  */
 export function rulesOf(options: RulesOptions): string {
-  const { table, open, shut, services, ports, uplinks } = options;
-  const mine = `{ ${open}, ${shut} }`;
-  const all = Array.from({ length: ports.to - ports.from + 1 }, (_, i) => ports.from + i);
-  const arrivals = arrivalsOf(options);
-  return `table inet ${table} {
+  return `table inet ${options.table} {
   flags owner
-  map address_by_interface {
+  ${setsOf(options)}
+  ${fromSandboxes(options)}
+  ${toLocalhost(options)}
+  ${toSandboxes(options)}
+  ${routerRules(options.uplinks)}
+}
+`;
+}
+
+/** Names of interfaces as elements of a set. */
+export function names(interfaces: readonly string[]): readonly string[] {
+  return interfaces.map((name) => `"${name}"`);
+}
+
+function setsOf(options: RulesOptions): string {
+  const { addresses, services, ports, hostPorts, hostNetworks, exits, listenHost } = options;
+  const all = Array.from({ length: ports.to - ports.from + 1 }, (_, i) => ports.from + i);
+  const keyOf = ({ address, protocol, port }: OpenService): string => `${address} . ${protocol} . ${port}`;
+  return `map address_by_interface {
     type ifname : ipv4_addr
-    elements = { ${all.map((port) => `"${INTERFACE}${port}" : ${addressOf(port)}`).join(', ')} }
+    ${elements(all.map((port) => `"${INTERFACE}${port}" : ${addresses.of(port)}`))}
   }
   map address_by_port {
     type inet_service : ipv4_addr
-    ${arrivals === '' ? '' : `elements = { ${all.map((port) => `${port} : ${addressOf(port)}`).join(', ')} }`}
+    ${listenHost === undefined ? '' : elements(all.map((port) => `${port} : ${addresses.of(port)}`))}
   }
-  set for_all { type ipv4_addr . inet_proto . inet_service; ${elementsOf(services.filter(({ isForAll }) => isForAll))} }
-  set for_open { type ipv4_addr . inet_proto . inet_service; ${elementsOf(services)} }
+  map ipv6_relays { type inet_service : inet_service; }
+  set for_all { type ipv4_addr . inet_proto . inet_service; ${elements(services.filter(({ isForAll }) => isForAll).map(keyOf))} }
+  set for_open { type ipv4_addr . inet_proto . inet_service; ${elements(services.map(keyOf))} }
+  set exits { type ifname; ${elements(names(exits))} }
+  set host_networks { type ipv4_addr; flags interval; auto-merge; ${elements(hostNetworks)} }
+  set refused { type ipv4_addr . ipv4_addr . inet_service; flags dynamic, timeout; timeout 1m; size ${limits.recordedRefusals}; }
+  ${portSet('host_ports', hostPorts)}`;
+}
 
-  chain leave_loopback {
+function fromSandboxes(options: RulesOptions): string {
+  const { open, shut, services, addresses } = options;
+  const mine = `{ ${open}, ${shut} }`;
+  const admissions = services.map(admissionOf).join('\n    ');
+  return `chain leave_loopback {
     type filter hook prerouting priority raw
     iifgroup 0 accept
     iifgroup ${mine} ip saddr 127.0.0.0/8 ip saddr set iifname map @address_by_interface
@@ -80,35 +119,80 @@ export function rulesOf(options: RulesOptions): string {
     fib saddr . iif oif missing drop
     ct state established,related accept
     ip daddr . meta l4proto . th dport @for_all accept
+    ip daddr ${addresses.localhost} meta l4proto { tcp, udp } th dport @host_ports accept
+    ip daddr ${addresses.closed} ${RECORD}
+    ip daddr { ${addresses.localhost}, ${addresses.closed} } drop
     iifgroup ${shut} reject
     ip daddr . meta l4proto . th dport @for_open accept
+    fib daddr type local ${RECORD}
     fib daddr type != unicast reject
-    ip daddr { 0.0.0.0/8, 127.0.0.0/8, ${SANDBOXES}, ${METADATA.join(', ')} } reject
-  }
-  chain translate {
-    type nat hook prerouting priority dstnat
-    iifgroup ${mine} jump to_loopback
-    ${arrivals === '' ? '' : `iifname != "${INTERFACE}*" ip dscp != ${MARK} ${arrivals}`}
+    ip daddr { 0.0.0.0/8, 127.0.0.0/8, ${METADATA.join(', ')} } reject
   }
   chain to_loopback {
+    type nat hook prerouting priority dstnat - 1
+    iifgroup != ${mine} accept
     ${services.map(translationOf).join('\n    ')}
-  }
-  chain translate_own {
-    type nat hook output priority -100
-    ${arrivals}
+    ip daddr ${addresses.localhost} goto to_localhost
   }
   chain to_host {
     type filter hook input priority filter
     iifgroup 0 accept
     iifgroup != ${mine} accept
     ct state established,related accept
-    ${services.map(admissionOf).join('\n    ')}
+    ct original ip daddr ${addresses.localhost} accept
+    ${admissions}
     reject
+  }
+  chain to_outside {
+    type filter hook forward priority filter
+    iifgroup != ${mine} accept
+    tcp flags syn tcp option maxseg size set rt mtu ip dscp set ${MARK}
+    ip daddr ${addresses.localhost} goto refuse
+    ct state established,related accept
+    oifname "${INTERFACE}*" reject
+    ${admissions}
+    ${TO_GUESTS} ${RECORD}
+    ${TO_GUESTS} goto refuse
+  }
+  chain refuse {
+    meta l4proto tcp reject with tcp reset
+    reject
+  }`;
+}
+
+/**
+ * An open port leads to its IPv4 socket, or else to the relay for its IPv6 listener. The service sees 127.0.0.1 as the sender, which the
+ * default pg_hba.conf and the protected mode of Redis require. Without open ports, the kernel needs no `socket` expression.
+ */
+function toLocalhost({ open, shut, addresses, hostPorts }: RulesOptions): string {
+  if (!opensAnyPort(hostPorts)) return 'chain to_localhost { }';
+  return `chain to_localhost {
+    ip daddr set 127.0.0.1 socket transparent 0 dnat ip to 127.0.0.1
+    meta l4proto tcp dnat ip to ${RELAY_HOST} : tcp dport map @ipv6_relays
+    dnat ip to 127.0.0.1
+  }
+  chain from_localhost {
+    type nat hook input priority 100
+    iifgroup { ${open}, ${shut} } ct original ip daddr ${addresses.localhost} ip daddr 127.0.0.1 snat ip to 127.0.0.1
+  }`;
+}
+
+function toSandboxes(options: RulesOptions): string {
+  const { open, shut, addresses, ports } = options;
+  const mine = `{ ${open}, ${shut} }`;
+  const own = `${addresses.of(ports.from)}-${addresses.of(ports.to)}`;
+  const arrivals = arrivalsOf(options);
+  return `chain translate {
+    type nat hook prerouting priority dstnat
+    ${arrivals === '' ? '' : `iifname != "${INTERFACE}*" ip dscp != ${MARK} ${arrivals}`}
+  }
+  chain translate_own {
+    type nat hook output priority -100
+    ${arrivals}
   }
   chain to_sandbox {
     type filter hook forward priority filter
-    iifgroup ${mine} tcp flags syn tcp option maxseg size set rt mtu ip dscp set ${MARK}
-    oifname != "${INTERFACE}*" ip daddr ${SANDBOXES} reject with tcp reset
+    oifname != "${INTERFACE}*" ip daddr ${own} reject with tcp reset
     oifgroup != ${mine} accept
     ct state established,related accept
     ct status dnat accept
@@ -117,7 +201,7 @@ export function rulesOf(options: RulesOptions): string {
   chain to_ended {
     type filter hook output priority filter
     oif lo accept
-    ip daddr ${SANDBOXES} oifname != "${INTERFACE}*" reject with tcp reset
+    ip daddr ${own} oifname != "${INTERFACE}*" reject with tcp reset
   }
   chain enter_loopback {
     type filter hook postrouting priority mangle
@@ -126,12 +210,9 @@ export function rulesOf(options: RulesOptions): string {
   }
   chain hide {
     type nat hook postrouting priority srcnat
-    oifname != "${INTERFACE}*" ip saddr ${SANDBOXES} ip saddr != ${GATEWAY} masquerade
-    oifgroup ${mine} ip saddr 127.0.0.0/8 snat ip to ${GATEWAY}
-  }
-  ${routerRules(uplinks)}
-}
-`;
+    oifname != "${INTERFACE}*" ip saddr ${own} masquerade
+    oifgroup ${mine} ip saddr 127.0.0.0/8 snat ip to ${addresses.gateway}
+  }`;
 }
 
 /** Where a data plane's connection comes in, and to which sandbox it goes. */
@@ -141,9 +222,8 @@ function arrivalsOf({ listenHost }: RulesOptions): string {
   return `${isOne ? `ip daddr ${listenHost}` : 'fib daddr type local'} dnat ip to tcp dport map @address_by_port`;
 }
 
-function elementsOf(services: readonly OpenService[]): string {
-  if (services.length === 0) return '';
-  return `elements = { ${services.map(({ address, protocol, port }) => `${address} . ${protocol} . ${port}`).join(', ')} }`;
+function elements(list: readonly string[]): string {
+  return list.length === 0 ? '' : `elements = { ${list.join(', ')} }`;
 }
 
 function translationOf({ address, protocol, port, on }: OpenService): string {

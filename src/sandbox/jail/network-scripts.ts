@@ -1,6 +1,8 @@
 /** Shell scripts for the sandboxes' networks. They run among the keeper's mounts. */
+import type { HostPorts } from '../../lib/host-ports.ts';
 import { stopForwarding } from './network-forwarding.ts';
-import { GATEWAY, GATEWAY_MAC, INTERFACE, SANDBOXES, addressOf, macOf } from './network-addresses.ts';
+import { GATEWAY_MAC, INTERFACE, macOf, type Addresses } from './network-addresses.ts';
+import { localhostRules } from './network-localhost.ts';
 
 /** Where `ip netns` has the namespaces (ip-netns(8)); the keeper mounts a folder of its own there. */
 export const NAMESPACES = '/run/netns';
@@ -9,12 +11,22 @@ const SETTINGS = '/proc/sys/net';
 /** Writes the programs that are missing. */
 export const MISSING_PROGRAMS: string = `for program in ip nft flock; do command -v $program >/dev/null || echo $program; done`;
 
-/** Writes the routes of other programs into the sandboxes' range. */
-export const FOREIGN_ROUTES: string = `ip route show root ${SANDBOXES} | grep -v ' dev ${INTERFACE}' || true`;
+export const ROUTES = 'ip -4 route show table all';
+
+/** Writes the interfaces that have a default route, in any table. */
+export const DEFAULT_ROUTES: string = `ip -4 route show table all exact 0/0 | grep -o ' dev [^ ]*' | cut -c6- | sort -u`;
+
+/** Fails if the kernel lacks a part of the rules for localhost. */
+export function tryLocalhost(addresses: Addresses, ports: HostPorts): string {
+  return `unshare --net sh -c 'ip link add eth0 type veth peer name eth1 && nft -f -' <<'END'
+${localhostRules(addresses, addresses.gateway, ports)}
+END`;
+}
 
 /**
  * Loads the worker's table. Its owner reads from a pipe that the keeper holds open. When the keeper has ended, in whatever way, the
  * interfaces of its sandboxes are deleted, and their forwarding is taken back; only then do the rules end with their owner.
+ * `nft -i` writes a history file to $HOME.
  */
 export function loadRules(table: string, groups: readonly number[], rules: string): string {
   const folder = NAMESPACES;
@@ -25,7 +37,7 @@ ${rules}END
     echo 'include "${folder}/.rules"'
     cat ${folder}/.held
     { ${groups.map((group) => `ip link delete group ${group}`).join('; ')}; ${stopForwarding(table)}; } >/dev/null 2>&1
-  } | nft -i >${folder}/.said 2>&1 &
+  } | HOME=${folder} nft -i >${folder}/.said 2>&1 &
   exec 8>${folder}/.held
   tries=0
   until nft list tables | grep -qx 'table inet ${table}'; do
@@ -37,6 +49,18 @@ ${rules}END
 }`;
 }
 
+/** Only the table's owner can change it. The change takes effect a moment later. @param commands one line for nft, quoted for the shell */
+export function changeRules(commands: string): string {
+  return `printf '%s\\n' ${commands} >&8`;
+}
+
+export interface NetworkPlan {
+  readonly addresses: Addresses;
+  readonly group: number;
+  /** Undefined: the kernel lacks a part of the rules for localhost. */
+  readonly hostPorts: HostPorts | undefined;
+}
+
 /** For the keeper's end: it waits for all that, because a service manager kills what is left after the worker. */
 export const UNLOAD_RULES = 'exec 8>&-; wait';
 
@@ -44,25 +68,30 @@ export const UNLOAD_RULES = 'exec 8>&-; wait';
  * Makes a namespace for each port, connected to the host by a pair of interfaces. Neither side has to ask for the other's address. If one
  * fails, because another program has an interface of that name, none is left.
  */
-export function makeNetworks(ports: readonly number[], group: number): string {
+export function makeNetworks(ports: readonly number[], plan: NetworkPlan): string {
+  const { addresses, group } = plan;
   const outside = ports.flatMap((port) => [
     `netns add ${port}`,
     `link add ${INTERFACE}${port} address ${GATEWAY_MAC} group ${group} type veth peer name eth0 address ${macOf(port)} netns ${port}`,
     `link set ${INTERFACE}${port} up`,
-    `addr add ${GATEWAY} peer ${addressOf(port)} scope link dev ${INTERFACE}${port}`,
-    `neigh add ${addressOf(port)} lladdr ${macOf(port)} dev ${INTERFACE}${port} nud permanent`,
+    `addr add ${addresses.gateway} peer ${addresses.of(port)} scope link dev ${INTERFACE}${port}`,
+    `neigh add ${addresses.of(port)} lladdr ${macOf(port)} dev ${INTERFACE}${port} nud permanent`,
   ]);
   return `set -e
 trap '${unmount(ports)}' EXIT
 ip -batch - <<'END'
 ${outside.join('\n')}
 END
-${ports.map(furnish).join('\n')}
+${ports.map((port) => furnish(port, plan)).join('\n')}
 trap - EXIT`;
 }
 
 /** `route_localnet` lets packets from and to 127.0.0.1 pass, which the rules translate. Code in a sandbox is never privileged, but has all ports. */
-function furnish(port: number): string {
+function furnish(port: number, { addresses, hostPorts }: NetworkPlan): string {
+  const [own, { gateway }] = [addresses.of(port), addresses];
+  const rules =
+    hostPorts &&
+    `nsenter --net=${NAMESPACES}/${port} nft -f - <<'END'\n${localhostRules(addresses, own, hostPorts)}\nEND`;
   return `cd ${SETTINGS}/ipv4/conf/${INTERFACE}${port}
 echo 1 >forwarding
 echo 1 >route_localnet
@@ -76,10 +105,11 @@ echo 0 2147483647 >ipv4/ping_group_range
 exec ip -batch -' <<'END'
 link set lo up
 link set eth0 up
-addr add ${addressOf(port)} peer ${GATEWAY} dev eth0
-neigh add ${GATEWAY} lladdr ${GATEWAY_MAC} dev eth0 nud permanent
-route add default via ${GATEWAY}
-END`;
+addr add ${own} peer ${gateway} dev eth0
+neigh add ${gateway} lladdr ${GATEWAY_MAC} dev eth0 nud permanent
+route add default via ${gateway}
+END
+${rules ?? ''}`;
 }
 
 /** @param group of no other interfaces: deleted as one, they cost the kernel as much as a single one */

@@ -1,38 +1,56 @@
 /** The services that sandboxes reach wherever they are: the data planes' caller address, and the host's name servers. */
 import { lookup } from 'node:dns/promises';
-import { isIPv4 } from 'node:net';
-import { GATEWAY } from './network-addresses.ts';
+import { isIP, isIPv4 } from 'node:net';
+import { relayTcp, relayUdp, type Relay, type RelayQuota, RELAY_HOST } from './network-relay.ts';
 import type { OpenService } from './network-rules.ts';
 
+export const DNS_PORT = 53;
+
 export interface NameServers {
-  readonly services: readonly OpenService[];
+  /** Sandboxes send their queries to these addresses themselves. */
+  readonly direct: readonly string[];
+  /** The worker relays queries from the gateway to these. */
+  readonly relayed: readonly string[];
   /** For /etc/resolv.conf in a sandbox. */
   readonly resolvConf: string;
 }
 
 /**
- * @param resolvConf the host's, resolv.conf(5). Without a name server in it, one on the host itself is meant. Sandboxes have no IPv6. They
- *   see a name server on the host's loopback at the gateway, where there is room for one.
+ * Servers on the host's loopback are relayed. Sandboxes have no IPv6, so other IPv6 servers are relayed too if there is no IPv4 one.
+ * @param resolvConf the host's. Without a name server in it, one on the host itself is meant (resolv.conf(5))
  */
-export function nameServersOf(resolvConf: string): NameServers {
+export function nameServersOf(resolvConf: string, gateway: string): NameServers {
   const lines = resolvConf.split('\n').map((line) => line.trim());
-  const named = lines.flatMap((line) => /^nameserver\s+(\S+)/.exec(line)?.[1] ?? []).filter(isIPv4);
-  const servers = named.length === 0 ? ['127.0.0.1'] : named;
-  const onLoopback = servers.find(isLoopback);
-  const seen = [...new Set(servers.map((server) => (isLoopback(server) ? GATEWAY : server)))];
+  const named = lines.flatMap((line) => /^nameserver\s+([^\s#;]+)/.exec(line)?.[1] ?? []).filter(isIP);
+  const isLocal = (server: string): boolean => isLoopback(server) || ['::1', '0.0.0.0'].includes(server);
+  const direct = [...new Set(named.filter((server) => isIPv4(server) && !isLocal(server)))];
+  const relayed =
+    named.length === 0 ? ['127.0.0.1'] : named.filter((server) => direct.length === 0 || isLocal(server));
+  const seen = [...named, ...relayed].flatMap((server) =>
+    relayed.includes(server) ? [gateway] : direct.includes(server) ? [server] : [],
+  );
   const others = lines.filter((line) => /^(search|domain|options)\s/.test(line));
-  return {
-    resolvConf: [...seen.map((server) => `nameserver ${server}`), ...others, ''].join('\n'),
-    services: seen.flatMap((address) =>
-      (['udp', 'tcp'] as const).map((protocol) => ({
-        protocol,
-        address,
-        port: 53,
-        on: address === GATEWAY ? onLoopback : undefined,
-        isForAll: false,
-      })),
-    ),
-  };
+  const servers = [...new Set(seen)].map((server) => `nameserver ${server}`);
+  return { direct, relayed, resolvConf: [...servers, ...others, ''].join('\n') };
+}
+
+/** Starts the relays. @param port of the relayed servers */
+export async function openNameServers(
+  { direct, relayed }: NameServers,
+  { gateway, quota, port }: { readonly gateway: string; readonly quota: RelayQuota; readonly port: number },
+): Promise<{ readonly services: readonly OpenService[]; readonly relays: readonly Relay[] }> {
+  const dns = { port: DNS_PORT, isForAll: false };
+  const targets = relayed.map((host) => ({ host, port }));
+  const services: OpenService[] = [];
+  const relays: Relay[] = [];
+  for (const protocol of ['udp', 'tcp'] as const) {
+    services.push(...direct.map((address) => ({ ...dns, protocol, address })));
+    if (targets.length === 0) continue;
+    const relay = await (protocol === 'udp' ? relayUdp : relayTcp)(targets, quota);
+    relays.push(relay);
+    services.push({ ...dns, protocol, address: gateway, on: `${RELAY_HOST}:${relay.port}` });
+  }
+  return { services, relays };
 }
 
 export interface Caller {
@@ -44,7 +62,7 @@ export interface Caller {
 }
 
 /** A name is looked up once. @throws if it has no IPv4 address now */
-export async function callerOf(callerUrl: string): Promise<Caller> {
+export async function callerOf(callerUrl: string, gateway: string): Promise<Caller> {
   const url = new URL(callerUrl);
   const port = Number(url.port || (url.protocol === 'https:' ? 443 : 80));
   const addresses =
@@ -59,11 +77,11 @@ export async function callerOf(callerUrl: string): Promise<Caller> {
       hosts: isIPv4(url.hostname) ? '' : `${addresses[0]} ${url.hostname}\n`,
       services: addresses.map((address) => ({ ...service, address })),
     };
-  url.hostname = GATEWAY;
+  url.hostname = gateway;
   return {
     url: callerUrl.endsWith('/') ? url.href : url.href.replace(/\/$/, ''),
     hosts: '',
-    services: [{ ...service, address: GATEWAY, on: onLoopback }],
+    services: [{ ...service, address: gateway, on: onLoopback }],
   };
 }
 

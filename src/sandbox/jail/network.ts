@@ -3,25 +3,29 @@
  *
  *   SN1  a sandbox's address follows from its port, so that both belong to it alone, and stay unused as long after it (PO1).
  */
-import { randomInt } from 'node:crypto';
+import type { SandboxSpec } from '../../core/model/function.ts';
+import { assert } from '../../lib/assert.ts';
 import { BatonError, explain } from '../../lib/errors.ts';
+import { howToOpen, NO_HOST_PORTS, opensAnyPort, opensPort, type HostPorts } from '../../lib/host-ports.ts';
 import type { Logger } from '../../ports/system.ts';
 import type { PortCursor } from '../process/ports.ts';
 import type { Keeper } from './keeper.ts';
-import { addressOf } from './network-addresses.ts';
-import { FIND_UPLINKS, startForwarding } from './network-forwarding.ts';
-import { rulesOf, type OpenService } from './network-rules.ts';
+import { chooseAddresses, type Addresses } from './network-addresses.ts';
+import { Firewall } from './network-firewall.ts';
+import { restrictTo } from './network-localhost.ts';
+import { Refusals } from './network-refusals.ts';
+import { RelayQuota, type Relay } from './network-relay.ts';
 import {
-  FOREIGN_ROUTES,
-  loadRules,
   makeNetworks,
   MISSING_PROGRAMS,
   moveToGroup,
   NAMESPACES,
   removeNetworks,
-  UNLOAD_RULES,
+  ROUTES,
+  tryLocalhost,
+  type NetworkPlan,
 } from './network-scripts.ts';
-import { callerOf, nameServersOf, type Caller } from './network-services.ts';
+import { callerOf, DNS_PORT, nameServersOf, openNameServers, type Caller } from './network-services.ts';
 
 /** A start is over by then; its sandbox needs the processor for its first requests. */
 export const REST_MS = 100;
@@ -39,7 +43,16 @@ export interface SandboxNetwork {
   readonly address: string;
 }
 
-export interface SandboxNetworksOptions {
+/** The worker's keys of the same names. */
+export interface NetworkSettings {
+  /** Undefined: none. */
+  readonly hostPorts?: HostPorts | undefined;
+  readonly hostNetworks?: readonly string[] | undefined;
+  /** Undefined: a range that the host does not route. */
+  readonly sandboxNetwork?: string | undefined;
+}
+
+export interface SandboxNetworksOptions extends NetworkSettings {
   readonly keeper: Keeper;
   /** How many are made in advance. */
   readonly keep: number;
@@ -50,6 +63,8 @@ export interface SandboxNetworksOptions {
   readonly host: string | undefined;
   /** The one address of this host for that; undefined: all. */
   readonly listenHost: string | undefined;
+  /** For a trial: a name server on this port of 127.0.0.1 replaces the host's. */
+  readonly nameServerPort?: number;
   readonly logger?: Logger | undefined;
 }
 
@@ -59,14 +74,19 @@ interface Waiting {
 }
 
 export class SandboxNetworks {
+  readonly refusals: Refusals = new Refusals(
+    async () => (await this.#firewall?.refusals()) ?? [],
+    () => this.hostPorts,
+  );
   readonly #options: SandboxNetworksOptions;
   readonly #listenHost: string | undefined;
-  /** Interfaces of this worker's sandboxes are in this group, without egress in the next, and at their end in the one after. */
-  readonly #group: number = randomInt(1 << 20, 1 << 28) * 4;
   readonly #waiting: Waiting[] = [];
   #ready: SandboxNetwork[] = [];
   /** By port: whether data planes may know it. */
   readonly #ended = new Map<number, boolean>();
+  #plan: NetworkPlan | undefined;
+  #firewall: Firewall | undefined;
+  #relays: readonly Relay[] = [];
   #caller: Caller | undefined;
   #resolvConf = '';
   #rest: NodeJS.Timeout | undefined;
@@ -93,6 +113,20 @@ export class SandboxNetworks {
     return this.#caller?.hosts ?? '';
   }
 
+  /** The ports that are really open, once it is prepared. */
+  get hostPorts(): HostPorts {
+    return this.#plan?.hostPorts ?? NO_HOST_PORTS;
+  }
+
+  get addresses(): Addresses {
+    return this.#prepared.addresses;
+  }
+
+  get #prepared(): NetworkPlan {
+    assert(this.#plan !== undefined, 'the networks are prepared');
+    return this.#plan;
+  }
+
   /** @throws BatonError `unsupported` that says what the host lacks */
   async prepare(): Promise<void> {
     const { keeper } = this.#options;
@@ -101,21 +135,7 @@ export class SandboxNetworks {
       const hint = 'install iproute2, nftables and util-linux';
       throw new BatonError('unsupported', `sandbox networks need ${missing.join(', ')}`, { hint });
     }
-    const [foreign = ''] = (await keeper.run(FOREIGN_ROUTES)).split('\n');
-    if (foreign !== '') {
-      const hint = 'move the other network to a different address range';
-      throw new BatonError(
-        'unsupported',
-        `a route on this host overlaps the sandbox address range: ${foreign}`,
-        {
-          hint,
-        },
-      );
-    }
-    const names = nameServersOf(await keeper.run('cat /etc/resolv.conf || true'));
-    this.#resolvConf = names.resolvConf;
-    this.#caller = await this.#findCaller();
-    await this.#loadRules([...names.services, ...(this.#caller?.services ?? [])]);
+    await this.#loadRules(chooseAddresses(await keeper.run(ROUTES), this.#options.sandboxNetwork));
     while (this.#ready.length < this.#options.keep) this.#ready.push(...(await this.#make(this.#lacking)));
   }
 
@@ -140,9 +160,28 @@ export class SandboxNetworks {
     this.#beginLater();
   }
 
-  /** Takes its egress away, before its sandbox starts. Functions can still be called from there. */
-  async shut({ port }: SandboxNetwork): Promise<void> {
-    await this.#options.keeper.run(moveToGroup(port, this.#group + 1));
+  /**
+   * Narrows it to a function's `egress` and `hostPorts`, before the function's code runs. Functions can still be called from there.
+   * @throws BatonError `trial-failed` if the worker does not open one of the ports
+   */
+  async confine(
+    { path, port }: SandboxNetwork,
+    spec: Pick<SandboxSpec, 'egress' | 'hostPorts'>,
+  ): Promise<void> {
+    const { keeper } = this.#options;
+    const isShut = spec.egress === 'none';
+    const wanted = spec.hostPorts ?? (isShut ? [] : undefined);
+    const closed = wanted?.find((one) => !opensPort(this.hostPorts, one));
+    if (closed !== undefined) {
+      const fix =
+        'only' in this.hostPorts
+          ? howToOpen(closed, this.hostPorts.only)
+          : 'the worker’s hostPorts excludes it, as it does baton’s own ports';
+      throw new BatonError('trial-failed', `hostPorts: the worker does not open port ${closed}; ${fix}`);
+    }
+    if (isShut) await keeper.run(moveToGroup(port, this.#prepared.group + 1));
+    if (wanted !== undefined && opensAnyPort(this.hostPorts))
+      await keeper.runBeside(`nsenter --net=${path} nft '${restrictTo(wanted)}'`);
   }
 
   /** Its $PORT leads to another port, on which an image listens. */
@@ -158,15 +197,18 @@ export class SandboxNetworks {
     this.#isClosed = true;
     clearTimeout(this.#rest);
     await this.#work;
+    await this.#firewall?.close();
+    for (const relay of this.#relays) relay.close();
+    this.#relays = [];
     for (const { reject } of this.#waiting.splice(0))
       reject(new BatonError('canceled', 'the worker stopped'));
   }
 
-  async #findCaller(): Promise<Caller | undefined> {
+  async #findCaller(gateway: string): Promise<Caller | undefined> {
     const { callerUrl, logger } = this.#options;
     if (callerUrl === undefined) return undefined;
     try {
-      return await callerOf(callerUrl);
+      return await callerOf(callerUrl, gateway);
     } catch (error) {
       logger?.warn(
         { callerUrl, error: explain(error) },
@@ -176,31 +218,43 @@ export class SandboxNetworks {
     }
   }
 
-  async #loadRules(services: readonly OpenService[]): Promise<void> {
-    const { keeper, ports } = this.#options;
-    const [open, shut] = [this.#group, this.#group + 1];
-    const table = `baton-${open}`;
+  async #loadRules(addresses: Addresses): Promise<void> {
+    const { keeper, ports, hostNetworks = [], nameServerPort, logger } = this.#options;
+    const { gateway } = addresses;
+    const quota = new RelayQuota();
+    const resolvConf = nameServerPort === undefined ? await keeper.run('cat /etc/resolv.conf || true') : '';
+    const servers = nameServersOf(resolvConf, gateway);
+    const dns = await openNameServers(servers, { gateway, quota, port: nameServerPort ?? DNS_PORT });
+    this.#resolvConf = servers.resolvConf;
+    this.#relays = dns.relays;
+    this.#caller = await this.#findCaller(gateway);
+    const hostPorts = await this.#supportedHostPorts(addresses);
+    const rules = {
+      addresses,
+      services: [...dns.services, ...(this.#caller?.services ?? [])],
+      hostPorts: hostPorts ?? NO_HOST_PORTS,
+      hostNetworks,
+      ports: ports.range,
+      listenHost: this.#listenHost,
+    };
+    this.#firewall = new Firewall(keeper, rules, quota, logger);
+    await this.#firewall.load();
+    this.#plan = { addresses, group: this.#firewall.group, hostPorts };
+  }
+
+  /** Jails work without host ports on a kernel that lacks their modules. */
+  async #supportedHostPorts(addresses: Addresses): Promise<HostPorts | undefined> {
+    const { keeper, hostPorts = NO_HOST_PORTS, logger } = this.#options;
     try {
-      const uplinks = (await keeper.run(FIND_UPLINKS)).split('\n').filter(Boolean);
-      await keeper.run(startForwarding(uplinks));
-      const rules = rulesOf({
-        table,
-        open,
-        shut,
-        services,
-        ports: ports.range,
-        uplinks,
-        listenHost: this.#listenHost,
-      });
-      await keeper.run(loadRules(table, [open, shut], rules));
-      await keeper.atEnd(UNLOAD_RULES);
-      // Another worker of this host may have ended as the last one before these rules were there.
-      await keeper.run(startForwarding(uplinks));
+      await keeper.run(tryLocalhost(addresses, hostPorts));
+      return hostPorts;
     } catch (error) {
-      throw new BatonError('unsupported', 'cannot install the sandbox firewall rules on this host', {
-        cause: error,
-        hint: 'it needs Linux 5.12, nftables 1.0 and the CAP_NET_ADMIN capability',
-      });
+      if (opensAnyPort(hostPorts))
+        logger?.warn(
+          { error: explain(error) },
+          'hostPorts has no effect: it needs the kernel modules nft_socket and nft_dup_ipv4',
+        );
+      return undefined;
     }
   }
 
@@ -242,8 +296,12 @@ export class SandboxNetworks {
     for (let attempt = 1; ; attempt++) {
       const ports = await this.#takePorts(count);
       try {
-        await this.#run(makeNetworks(ports, this.#group));
-        return ports.map((port) => ({ path: `${NAMESPACES}/${port}`, port, address: addressOf(port) }));
+        await this.#run(makeNetworks(ports, this.#prepared));
+        return ports.map((port) => ({
+          path: `${NAMESPACES}/${port}`,
+          port,
+          address: this.addresses.of(port),
+        }));
       } catch (error) {
         for (const port of ports) this.#options.ports.release(port);
         if (attempt === ATTEMPTS) throw error;
@@ -267,7 +325,7 @@ export class SandboxNetworks {
     if (ended.length === 0) return;
     this.#ended.clear();
     const ports = ended.map(([port]) => port);
-    await this.#run(removeNetworks(ports, this.#group + 2));
+    await this.#run(removeNetworks(ports, this.#prepared.group + 2));
     for (const [port, wasTold] of ended) this.#options.ports.release(port, wasTold);
   }
 

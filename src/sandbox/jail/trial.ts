@@ -3,16 +3,18 @@ import { chmodSync, mkdirSync, mkdtempSync, rmdirSync, rmSync, writeFileSync } f
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { explain } from '../../lib/errors.ts';
+import { NO_HOST_PORTS } from '../../lib/host-ports.ts';
 import { bundleOf } from './bundle.ts';
 import { findHome } from './cgroup-home.ts';
 import { JailCgroups } from './cgroups.ts';
 import { Keeper, quoted } from './keeper.ts';
+import { Addresses } from './network-addresses.ts';
 import { rulesOf } from './network-rules.ts';
 import { OciRuntime } from './oci-runtime.ts';
-import { run } from './programs.ts';
+import { run, TIMED_OUT, TIMEOUT_S } from './programs.ts';
 import { makeRoot } from './root.ts';
 
-interface Tried {
+export interface Tried {
   readonly name: string;
   /** Undefined: it works. */
   readonly error: string | undefined;
@@ -20,7 +22,8 @@ interface Tried {
 
 const RULES = rulesOf({
   ...{ table: 'baton', open: 1, shut: 2, listenHost: undefined },
-  ...{ services: [], ports: { from: 20_000, to: 20_000 }, uplinks: [] },
+  ...{ services: [], ports: { from: 20_000, to: 20_000 }, uplinks: [], exits: [] },
+  ...{ addresses: new Addresses('198.18.0.0/16'), hostPorts: NO_HOST_PORTS, hostNetworks: [] },
 });
 const NETWORK = `ip link add one type veth peer name two && nft -f - <<'END'
 ${RULES}END`;
@@ -61,9 +64,11 @@ export async function tryJails(runtime: string): Promise<readonly Tried[]> {
       ),
     ]);
     const start = oci.command('run', '--bundle', folder, id);
-    const alone = `timeout -s KILL 30 unshare --net ${start}`;
+    const alone = `timeout -s KILL ${TIMEOUT_S} unshare --net ${start}`;
+    // 137 is the status after SIGKILL.
+    const report = `{ status=$?; [ $status != 137 ] || said='the jail ${TIMED_OUT}, or was killed'; ! echo "\${said:-the jail exited with status $status}"; }`;
     // Pipes of its own: crun gives stdin to the user inside, and runsc shuts down a socket that is its stdout.
-    const jail = `mkdir root && (${make}) && { said=$(true | ${alone} 2>&1) || ! echo "$said"; }`;
+    const jail = `mkdir root && (${make}) && { said=$(true | ${alone} 2>&1) || ${report}; }`;
     return [...parts, await tried('a jail', inside(jail))];
   } finally {
     await keeper.close();

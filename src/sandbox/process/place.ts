@@ -18,7 +18,7 @@ export interface PlaceOptions {
   readonly listenHost?: string | undefined;
   /** Where functions call each other; they have it as `BATON_URL`. */
   readonly callerUrl?: string | undefined;
-  /** For people: why functions are not isolated. */
+  /** For people: why functions are not isolated, or a fault of the jails. */
   readonly isolation?: string | undefined;
   readonly clock: Clock;
   readonly random: Random;
@@ -29,6 +29,8 @@ export interface Places {
   /** For people: what keeps a sandbox from its host and its neighbours. */
   readonly isolation: string;
   readonly isolates: boolean;
+  /** As in the driver. */
+  readonly hostPorts?: string;
   /** By this variable and its value the worker knows its processes. */
   readonly mark: Readonly<Record<string, string>>;
   /** Where functions call each other, as their processes reach it. */
@@ -60,6 +62,12 @@ export interface Command {
   readonly ports?: PortChoice;
 }
 
+export interface Hints {
+  /** Reports the pending ones now. */
+  flush(): Promise<void>;
+  stop(): void;
+}
+
 export interface Place {
   /** Brings the files of a function, and limits what it uses. A process that waits for its function runs already. */
   bring(request: StartRequest): Promise<void>;
@@ -77,6 +85,8 @@ export interface Place {
   isConnected(port: number): Promise<boolean>;
   /** Signals the process and its children. */
   signal(signal: NodeJS.Signals): void;
+  /** Reports connections that the place has refused, for the function's log. */
+  watch?(onHint: (text: string) => void): Hints;
   /** Its memory, if the kernel counts it. Infinite once the kernel has killed a process in it for want of memory. */
   usedMiB?(): number;
   /** Why the process ended. */

@@ -98,6 +98,10 @@ export class ProcessDriver implements SandboxDriver {
     });
   }
 
+  get hostPorts(): string | undefined {
+    return this.#places.hostPorts;
+  }
+
   async prepare(): Promise<void> {
     await this.#places.prepare();
     await this.#cells.fill();
@@ -130,7 +134,7 @@ export class ProcessDriver implements SandboxDriver {
       const work = isModule ? this.#startModule(request, running) : this.#startProgram(request, running);
       return await Promise.race([work, ended, late]);
     } catch (error) {
-      lifecycle.end(explain(error));
+      lifecycle.fail(explain(error));
       const { log } = await lifecycle.over;
       const code = error instanceof BatonError ? error.code : 'trial-failed';
       const message = error instanceof Error ? error.message : String(error);

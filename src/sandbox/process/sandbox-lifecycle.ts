@@ -6,7 +6,7 @@ import type { SandboxId } from '../../lib/ids.ts';
 import type { LogLine, SandboxExit } from '../../ports/sandbox-driver.ts';
 import type { Clock } from '../../ports/system.ts';
 import { eachLine, eachLineOfShim, Tail } from '../../runtime/lines.ts';
-import type { Place } from './place.ts';
+import type { Hints, Place } from './place.ts';
 
 /** How long to wait for output that a process outside the sandbox still holds open. */
 const LAST_WORDS_MS = 500;
@@ -25,10 +25,12 @@ export class SandboxLifecycle {
   #report: (exit: SandboxExit) => void = () => undefined;
   #child: ChildProcess | undefined;
   #place: Place | undefined;
+  #hints: Hints | undefined;
   #killTimer: NodeJS.Timeout | undefined;
   /** Why it was ended, if this driver did that. */
   #why = '';
   #isItsFault = false;
+  #hasFailed = false;
   #isEnding = false;
 
   constructor(id: SandboxId, options: LifecycleOptions) {
@@ -50,6 +52,13 @@ export class SandboxLifecycle {
   /** From now on the place ends with the sandbox. It has no process yet. */
   settle(place: Place): void {
     this.#place = place;
+    this.#hints = place.watch?.((text) => this.#log('stderr', text));
+  }
+
+  /** Kills it after a failed start. */
+  fail(why: string): void {
+    this.#hasFailed = true;
+    this.end(why);
   }
 
   /**
@@ -95,11 +104,13 @@ export class SandboxLifecycle {
     this.#killTimer.unref();
   }
 
+  #log(stream: LogLine['stream'], text: string): void {
+    this.#tail.add(text);
+    this.#options.onLog({ sandbox: this.id, wallMs: this.#options.clock.wall(), stream, text });
+  }
+
   #collect(child: ChildProcess, isShim: boolean): Promise<void> {
-    const add = (stream: LogLine['stream'], text: string): void => {
-      this.#tail.add(text);
-      this.#options.onLog({ sandbox: this.id, wallMs: this.#options.clock.wall(), stream, text });
-    };
+    const add = this.#log.bind(this);
     // Undefined if the process ran out of descriptors.
     const { stdout, stderr } = child as Partial<ChildProcess>;
     if (stdout && isShim) eachLineOfShim(stdout, add);
@@ -114,6 +125,7 @@ export class SandboxLifecycle {
     this.#isEnding = true;
     clearTimeout(this.#killTimer);
     const child = this.#child;
+    this.#hints?.stop();
     await this.#place?.close(this.id);
     if (child !== undefined) {
       let timer: NodeJS.Timeout | undefined;
@@ -122,6 +134,8 @@ export class SandboxLifecycle {
       clearTimeout(timer);
       child.stdout?.destroy();
       child.stderr?.destroy();
+      // A refused connection may be the cause.
+      if (this.#why === '' || this.#hasFailed) await this.#hints?.flush();
     }
     const reason = this.#why === '' ? how : this.#why;
     this.#report({ sandbox: this.id, reason, log: this.#tail.toString() });

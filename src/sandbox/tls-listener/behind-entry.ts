@@ -9,6 +9,9 @@ export function behindEntry(driver: SandboxDriver, entry: Entry): SandboxDriver 
     name: driver.name,
     isolation: driver.isolation,
     isolates: driver.isolates,
+    get hostPorts() {
+      return driver.hostPorts;
+    },
     needsArtifacts: driver.needsArtifacts,
     prepare: () => driver.prepare(),
     async start(request) {

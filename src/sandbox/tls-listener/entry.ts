@@ -54,6 +54,11 @@ export class Entry {
     this.#server.maxConnections = limits.workerTlsConnections;
   }
 
+  /** Known once it listens. */
+  get port(): number {
+    return this.#port;
+  }
+
   /** @throws BatonError `io` */
   async listen(): Promise<void> {
     const { listenHost: host, port } = this.#options;

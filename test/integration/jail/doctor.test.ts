@@ -1,10 +1,15 @@
 /** What `baton doctor` and workers find out about this host. */
 import { spawnSync } from 'node:child_process';
-import { readdirSync } from 'node:fs';
+import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { expect, it, vi } from 'vitest';
+import { join } from 'node:path';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { batonProgram } from '../../../cluster/package-root.ts';
 import { examineHost, notIsolated } from '../../../src/sandbox/jail/host.ts';
+import { jailsFor } from '../../../src/bin/processes/jails.ts';
+import type { WorkerFile } from '../../../src/config/worker.ts';
+import type { Logger } from '../../../src/ports/system.ts';
+import { Machine, shell } from './machine.ts';
 
 const isLinux = process.platform === 'linux';
 const isRoot = isLinux && process.getuid?.() === 0;
@@ -22,6 +27,44 @@ it.runIf(canMount).each(runtimes)('a jail is started with %s, and nothing of it 
   expect(findings.at(-1)).toMatchObject({ name: 'a jail', detail: 'works' });
   expect([canIsolate, leftBehind()]).toEqual([true, []]);
 });
+
+it.runIf(canMount && runtimes.includes('crun'))(
+  'baton doctor finds a firewall that drops the packets of jails, and its commands let them pass',
+  async () => {
+    const machine = new Machine();
+    onTestFinished(() => machine.close());
+    await machine.start();
+    await shell(
+      machine.host,
+      `nft 'add table inet own; add chain inet own in { type filter hook input priority 0; policy drop; };
+        add rule inet own in iif lo accept; add chain inet own through { type filter hook forward priority 0; policy drop; }'`,
+    );
+    const doctor = (): Promise<string> =>
+      shell(machine.host, `'${process.execPath}' '${batonProgram()}' doctor 2>&1; echo "exit $?"`);
+    const [, commands = ''] =
+      /jails have no name resolution, forwarding, host ports: .* run: (.*)\nexit 1\n$/.exec(await doctor()) ??
+      [];
+    await shell(machine.host, commands);
+    expect(await doctor()).toMatch(/name resolution +yes.*\nforwarding +yes.*\nhost ports +yes[^]*exit 0\n$/);
+    expect(await shell(machine.host, 'ip -o link; nft list tables')).not.toContain('baton');
+  },
+);
+
+it.runIf(canMount)(
+  'isolation: auto keeps its jails if their trial is killed, as after a timeout',
+  async () => {
+    const folder = mkdtempSync(join(tmpdir(), 'baton-slow-'));
+    onTestFinished(() => rmSync(folder, { recursive: true }));
+    const ociRuntime = join(folder, 'runtime');
+    writeFileSync(ociRuntime, '#!/bin/sh\n[ "$1" = --version ] || kill -KILL $$\n', { mode: 0o755 });
+    const warn = vi.fn<Logger['warn']>();
+    const file = { runtime: 'process', isolation: 'auto', ociRuntime } as WorkerFile;
+    expect(await jailsFor(file, { warn } as unknown as Logger)).toEqual({ runtime: ociRuntime });
+    expect(warn.mock.calls).toEqual([
+      [{ cause: 'the jail did not finish in 30 s, or was killed' }, expect.any(String)],
+    ]);
+  },
+);
 
 it.runIf(isLinux)('without root it takes one line to say so', async () => {
   vi.spyOn(process, 'getuid').mockReturnValueOnce(1_000);

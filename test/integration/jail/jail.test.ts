@@ -104,6 +104,15 @@ describe.runIf(canIsolate).each(runtimes)('code in a jail of %s', (runtime) => {
     expect(await attempt(await bench.start(MODULE), code)).toBe('connected');
   });
 
+  test('finds a hint in its log after a refused connection to localhost, also if it exits at once', async () => {
+    const hint = /^baton: the connection to localhost:5432 was refused: .*hostPorts/m;
+    const own = await bench.start(MODULE);
+    expect(await attempt(own, `return connect(5432, 'localhost')`)).toBe('ECONNREFUSED');
+    await vi.waitFor(() => expect(bench.textOf(own.id).join('\n')).toMatch(hint), WAIT);
+    const crashing = bench.start({ 'main.mjs': `await fetch('http://localhost:5432');` });
+    await expect(crashing).rejects.toMatchObject({ fields: { log: expect.stringMatching(hint) as string } });
+  });
+
   test('may finish its work at SIGTERM', async () => {
     const finish = `process.on('SIGTERM', () => setTimeout(() => process.exit(console.error('finished')), 100));`;
     const orderly = await bench.start(nodeProgram(finish), RUN_NODE_PROGRAM);

@@ -4,10 +4,15 @@
  */
 import { execFile, spawn, spawnSync, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
+import type { NetworkSettings } from '../../../src/sandbox/jail/network.ts';
 
 const PEER = fileURLToPath(new URL('./peer.mjs', import.meta.url));
+const NETWORKS = fileURLToPath(new URL('./networks.mjs', import.meta.url));
 const run = promisify(execFile);
 
 export const HOST = '203.0.113.10';
@@ -31,6 +36,7 @@ const enter = (at: Place): readonly string[] => (typeof at === 'string' ? ['nsen
 
 export class Machine {
   readonly #processes: ChildProcess[] = [];
+  readonly #folders: string[] = [];
   /** Paths of their namespaces. */
   host = '';
   outside = '';
@@ -69,8 +75,21 @@ export class Machine {
 
   /** Starts servers; places as in peer.mjs. */
   async serve(at: Place, ...places: readonly string[]): Promise<void> {
-    const server = this.#spawn(at, [process.execPath, PEER, 'serve', ...places]);
-    await once(server.stdout as NodeJS.ReadableStream, 'data');
+    await this.launch(at, [process.execPath, PEER, 'serve', ...places]);
+  }
+
+  /** Starts a program that ends with its stdin. @returns its first output */
+  async launch(at: Place, command: readonly string[]): Promise<string> {
+    return String(await once(this.#spawn(at, command).stdout as NodeJS.ReadableStream, 'data'));
+  }
+
+  /** Starts a worker's networks on the host. @returns a sandbox's place, with its own resolv.conf */
+  async sandbox(resolvConf: string, settings: NetworkSettings = {}): Promise<Place> {
+    const folder = mkdtempSync(join(tmpdir(), 'baton-machine-'));
+    this.#folders.push(folder);
+    writeFileSync(join(folder, 'resolv.conf'), resolvConf);
+    const command = [process.execPath, NETWORKS, folder, JSON.stringify(settings)];
+    return JSON.parse(await this.launch(this.host, command)) as Place;
   }
 
   #spawn(at: Place, command: readonly string[]): ChildProcess {
@@ -88,6 +107,7 @@ export class Machine {
         await ended;
       }),
     );
+    for (const folder of this.#folders) rmSync(folder, { recursive: true });
   }
 }
 

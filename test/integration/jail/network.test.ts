@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
@@ -16,6 +16,8 @@ import { ask, HOST, INTERNET, isAllowed, LINK_LOCAL, Machine, NEIGHBOUR, PRIVATE
 const GATEWAY = '198.18.0.1';
 const REFUSED = 'ECONNREFUSED';
 const WAIT_MS = 20_000;
+const POLL = { timeout: WAIT_MS };
+const NOTHING = { callerUrl: undefined, host: undefined, listenHost: undefined };
 
 /** A worker's part of it. */
 interface Worker {
@@ -57,6 +59,18 @@ async function stop({ keeper, networks }: Worker): Promise<void> {
   await keeper.close();
 }
 
+async function hintsOf({ networks }: Worker, { address }: SandboxNetwork): Promise<string[]> {
+  const lines: string[] = [];
+  const hints = networks.refusals.subscribe({
+    address,
+    pid: () => undefined,
+    onHint: (line) => lines.push(line),
+  });
+  hints.stop();
+  await hints.flush();
+  return lines;
+}
+
 /** What workers have changed of the host's network. */
 const traces = (): Promise<string> =>
   shell(
@@ -67,7 +81,7 @@ const traces = (): Promise<string> =>
 describe.runIf(isAllowed)('the network of a sandbox', () => {
   beforeEach(async () => {
     folder = mkdtempSync(join(tmpdir(), 'baton-network-'));
-    writeFileSync(join(folder, 'resolv.conf'), 'nameserver 127.0.0.53\nsearch example\n');
+    writeFileSync(join(folder, 'resolv.conf'), `nameserver ${HOST}\nsearch example\n`);
     workers = [];
     machine = new Machine();
     await machine.start();
@@ -86,7 +100,7 @@ describe.runIf(isAllowed)('the network of a sandbox', () => {
       'callers=tcp:127.0.0.1:8080',
       'bus=tcp:127.0.0.1:4222',
       'api=tcp:0.0.0.0:7000',
-      'names=udp:127.0.0.53:53',
+      `names=udp:${HOST}:53`,
     );
     const { networks, inside } = await startWorker(20_000);
     const [one, other] = [await networks.take(), await networks.take()];
@@ -109,7 +123,7 @@ describe.runIf(isAllowed)('the network of a sandbox', () => {
         `bus=tcp:${GATEWAY}:4222`,
         `internet=tcp:${INTERNET}:80`,
         `callers=tcp:${GATEWAY}:8080`,
-        `names=udp:${GATEWAY}:53`,
+        `names=udp:${HOST}:53`,
       ),
     ).toEqual({
       'link-local': REFUSED,
@@ -122,17 +136,17 @@ describe.runIf(isAllowed)('the network of a sandbox', () => {
       names: `names ${one.address}`,
     });
     expect(networks.callerUrl).toBe(`http://${GATEWAY}:8080`);
-    expect(networks.resolvConf).toBe(`nameserver ${GATEWAY}\nsearch example\n`);
+    expect(networks.resolvConf).toBe(`nameserver ${HOST}\nsearch example\n`);
   });
 
   test('reaches only the callers’ address without egress', async () => {
     await machine.serve(machine.outside, 'outside=tcp:0.0.0.0:80');
-    await machine.serve(machine.host, 'callers=tcp:127.0.0.1:8080', 'names=udp:127.0.0.53:53');
+    await machine.serve(machine.host, 'callers=tcp:127.0.0.1:8080', `names=udp:${HOST}:53`);
     const { networks, inside } = await startWorker(20_000);
     const one = await networks.take();
-    const places = [`internet=tcp:${INTERNET}:80`, `callers=tcp:${GATEWAY}:8080`, `names=udp:${GATEWAY}:53`];
+    const places = [`internet=tcp:${INTERNET}:80`, `callers=tcp:${GATEWAY}:8080`, `names=udp:${HOST}:53`];
     expect(Object.values(await ask(inside(one), ...places))).not.toContain(REFUSED);
-    await networks.shut(one);
+    await networks.confine(one, { egress: 'none' });
     expect(await ask(inside(one), ...places)).toEqual({
       internet: REFUSED,
       callers: `callers ${one.address}`,
@@ -170,7 +184,7 @@ describe.runIf(isAllowed)('the network of a sandbox', () => {
       one: REFUSED,
       callers: `callers ${other.address}`,
     });
-    const far = await startWorker(20_000, {}, 32, machine.outside);
+    const far = await startWorker(20_000, { hostNetworks: [HOST] }, 32, machine.outside);
     expect(await ask(far.inside(await far.networks.take()), place, callers)).toEqual({
       one: REFUSED,
       callers: `callers ${NEIGHBOUR}`,
@@ -185,6 +199,136 @@ describe.runIf(isAllowed)('the network of a sandbox', () => {
     await machine.serve(machine.private, 'private=tcp:0.0.0.0:80');
     await startWorker(20_000);
     expect(await ask(machine.outside, `private=tcp:${PRIVATE}:80`)).toEqual({ private: answer });
+  });
+
+  test('follows the host when it starts and stops routing', async () => {
+    await machine.serve(machine.private, 'private=tcp:0.0.0.0:80');
+    await machine.serve(machine.outside, 'outside=tcp:0.0.0.0:80');
+    const { networks, inside } = await startWorker(20_000);
+    const one = await networks.take();
+    const routed = () => ask(machine.outside, `private=tcp:${PRIVATE}:80`);
+    await shell(machine.host, 'echo 1 >/proc/sys/net/ipv4/ip_forward');
+    await expect.poll(routed, POLL).toEqual({ private: `private ${NEIGHBOUR}` });
+    await shell(machine.host, 'echo 0 >/proc/sys/net/ipv4/ip_forward');
+    await vi.waitUntil(async () => (await traces()).endsWith('1\n'), WAIT_MS);
+    expect(await routed()).toEqual({ private: REFUSED });
+    expect(await ask(inside(one), `internet=tcp:${INTERNET}:80`)).toEqual({ internet: `outside ${HOST}` });
+  });
+
+  test('leaves the host’s IPv6 routing alone', async () => {
+    await shell(
+      machine.host,
+      `ip addr add 2001:db8:1::1/64 dev eth0 nodad && ip addr add 2001:db8:2::1/64 dev eth1 nodad &&
+       echo 1 >/proc/sys/net/ipv6/conf/all/forwarding`,
+    );
+    for (const [at, network] of [
+      [machine.outside, '2001:db8:1'],
+      [machine.private, '2001:db8:2'],
+    ] as const)
+      await shell(
+        at,
+        `ip addr add ${network}::2/64 dev eth0 nodad && ip route add default via ${network}::1`,
+      );
+    await machine.serve(machine.private, 'private=tcp::::80');
+    await startWorker(20_000);
+    await expect
+      .poll(() => ask(machine.outside, 'private=tcp:2001:db8:2::2:80'), POLL)
+      .toEqual({ private: 'private 2001:db8:1::2' });
+  });
+
+  test('shares its range with a proxy’s fake addresses, and avoids a range that the host routes', async () => {
+    await shell(machine.outside, 'ip addr add 198.18.0.9/32 dev lo');
+    await machine.serve(machine.outside, 'proxy=tcp:0.0.0.0:80');
+    const first = await startWorker(20_000);
+    await shell(machine.host, `ip route add 198.18.0.0/15 via ${NEIGHBOUR} table 2022`);
+    const second = await startWorker(21_000);
+    const [one, other] = [await first.networks.take(), await second.networks.take()];
+    expect([one.address, other.address]).toEqual([
+      expect.stringMatching(/^198\.18\./),
+      expect.stringMatching(/^10\.198\./),
+    ]);
+    for (const at of [machine.host, first.inside(one), second.inside(other)])
+      expect(await ask(at, 'proxy=tcp:198.18.0.9:80')).toEqual({ proxy: `proxy ${HOST}` });
+  });
+
+  test('reaches containers of the host only in hostNetworks, or behind a default route', async () => {
+    await shell(
+      machine.host,
+      `ip link add docker0 type bridge && ip addr flush dev eth1 && ip link set eth1 master docker0 &&
+       ip addr add 10.77.0.1/24 dev docker0 && ip link set docker0 up`,
+    );
+    await machine.serve(machine.private, 'container=tcp:0.0.0.0:80');
+    const [closed, open] = [
+      await startWorker(20_000),
+      await startWorker(21_000, { hostNetworks: ['10.77.0.0/24'] }),
+    ];
+    const [one, other] = [await closed.networks.take(), await open.networks.take()];
+    const place = `container=tcp:${PRIVATE}:80`;
+    expect(await ask(open.inside(other), place)).toEqual({ container: 'container 10.77.0.1' });
+    expect(await ask(closed.inside(one), place)).toEqual({ container: REFUSED });
+    expect(await hintsOf(closed, one)).toEqual([
+      expect.stringMatching(/10\.77\.0\.2:80 was refused.*hostNetworks/),
+    ]);
+    await shell(machine.host, `ip route add default via ${PRIVATE} metric 200`);
+    await expect
+      .poll(() => ask(closed.inside(one), place), POLL)
+      .toEqual({ container: 'container 10.77.0.1' });
+  });
+
+  test('reaches the open ports of the host as localhost, after its own listeners', async () => {
+    await machine.serve(
+      machine.host,
+      ...['database=tcp:127.0.0.1:5432', 'cache=tcp:0.0.0.0:6379', 'bus=tcp:127.0.0.1:4222'],
+      ...['host=tcp:127.0.0.1:3000', 'statsd=udp:127.0.0.1:8125', 'bulk=echo:127.0.0.1:7'],
+    );
+    const { networks, inside } = await startWorker(20_000, { hostPorts: { except: [4222] } });
+    const one = await networks.take();
+    await machine.serve(inside(one), 'own=tcp:127.0.0.1:3000', 'own=echo::::8');
+    expect(
+      await ask(
+        inside(one),
+        ...['database=tcp:localhost:5432', 'cache=tcp:127.0.0.1:6379', 'statsd=udp:127.0.0.1:8125'],
+        ...['own=tcp:127.0.0.1:3000', 'bulk=echo:127.0.0.1:7', 'own bulk=echo:127.0.0.1:8'],
+        ...['bus=tcp:127.0.0.1:4222', 'unused=tcp:127.0.0.1:3001', `by address=tcp:${HOST}:6379`],
+      ),
+    ).toEqual({
+      ...{ database: 'database 127.0.0.1', cache: 'cache 127.0.0.1', statsd: 'statsd 127.0.0.1' },
+      ...{ own: 'own 127.0.0.1', bulk: 'same', 'own bulk': 'same' },
+      ...{ bus: REFUSED, unused: REFUSED, 'by address': REFUSED },
+    });
+  });
+
+  test('reaches only the host ports that its function names, and none by default without egress', async () => {
+    await machine.serve(machine.host, ...[5432, 6379, 9000].map((port) => `${port}=tcp:127.0.0.1:${port}`));
+    const worker = await startWorker(20_000, { hostPorts: { only: [5432, 6379] } });
+    const { networks, inside } = worker;
+    const places = [5432, 6379, 9000].map((port) => `${port}=tcp:127.0.0.1:${port}`);
+    const reached = async (spec: Parameters<SandboxNetworks['confine']>[1]): Promise<readonly string[]> => {
+      const network = await networks.take();
+      await networks.confine(network, spec);
+      const answers = Object.values(await ask(inside(network), ...places));
+      return [...answers.filter((answer) => answer !== REFUSED), ...(await hintsOf(worker, network)).sort()];
+    };
+    const [named, closed] = [
+      /6379 to the function’s hostPorts$/,
+      /9000 was refused.*--host-ports 5432,6379,9000/,
+    ].map((pattern) => expect.stringMatching(pattern) as string);
+    expect(await reached({})).toEqual(['5432 127.0.0.1', '6379 127.0.0.1', closed]);
+    expect(await reached({ hostPorts: [5432], egress: 'none' })).toEqual(['5432 127.0.0.1', named, closed]);
+    expect(await reached({ egress: 'none' })).toEqual([expect.stringContaining('add 5432'), named, closed]);
+    await expect(reached({ hostPorts: [9000] })).rejects.toThrow(
+      'hostPorts: the worker does not open port 9000',
+    );
+  });
+
+  test('leaves no history file of nft on the host', async () => {
+    const keeper = new Keeper(machine.host);
+    await keeper.run(`export HOME=${quoted(folder)} && cd`);
+    const ports = new PortCursor(folder, { from: 20_000, to: 20_001 }, systemClock, prng('ports'));
+    const networks = new SandboxNetworks({ keeper, keep: 0, ports, ...NOTHING });
+    await networks.prepare();
+    await stop({ keeper, networks, inside: () => [] });
+    expect(readdirSync(folder)).toEqual(['resolv.conf']);
   });
 
   test('is not affected by other workers of the host; the last one leaves nothing, even if it is killed', async () => {
@@ -237,8 +381,7 @@ describe.runIf(isAllowed)('the network of a sandbox', () => {
     const keeper = new Keeper(machine.host);
     await keeper.run('PATH=/nowhere');
     const ports = new PortCursor(folder, { from: 20_000, to: 20_001 }, systemClock, prng('ports'));
-    const nothing = { callerUrl: undefined, host: undefined, listenHost: undefined };
-    await expect(new SandboxNetworks({ keeper, keep: 1, ports, ...nothing }).prepare()).rejects.toThrow(
+    await expect(new SandboxNetworks({ keeper, keep: 1, ports, ...NOTHING }).prepare()).rejects.toThrow(
       'need ip, nft, flock',
     );
     await keeper.close();

@@ -174,12 +174,27 @@ describe('a worker’s file', () => {
   });
 
   it.each([
+    [undefined, { only: [] }],
+    [[5432], { only: [5432] }],
+    [{ except: [22] }, { except: [22, 4333, 9090] }],
+    ['all', { except: [4222, 4333, 6222, 7100, 7200, 7300, 8080, 8081, 9090] }],
+  ])('opens no port of baton with hostPorts %j', (hostPorts, open) => {
+    const nats = { ...worker.nats, servers: ['nats://127.0.0.1:4333'] };
+    const keys = { hostPorts, nats, callerUrl: 'http://127.0.0.1:9090' };
+    expect(loadWorkerFile(file({ ...worker, ...keys })).hostPorts).toEqual(open);
+  });
+
+  it.each([
     [{ runtime: 'docker' }, 'runtime: not an allowed value'],
     [{ ports: { from: 30_000, to: 20_000 } }, 'ports: not a valid port range'],
     [{ capacity: { sandboxes: 1_000_000 } }, 'capacity.sandboxes'],
     [{ startTimeoutMs: 0 }, 'startTimeoutMs'],
     [{ isolation: 'docker' }, 'isolation: not an allowed value'],
     [{ isolation: 'jail', runtime: 'simulated' }, 'isolation: simulated sandboxes have no jails'],
+    [{ hostPorts: [0] }, 'hostPorts: not a list of up to 256 ports'],
+    [{ hostPorts: 5432 }, 'hostPorts: not a list'],
+    [{ hostNetworks: ['fd00::/8'] }, 'hostNetworks[0]: not an IPv4 address or range'],
+    [{ sandboxNetwork: '10.1.2.0/24' }, 'sandboxNetwork: not a /16'],
     [{ ociRuntime: 'bin/crun' }, 'ociRuntime: not a program'],
     [{ listenHost: '10.0.0.7' }, 'listenHost: requires host'],
     [{ labels: { '-disk': 'ssd' } }, 'labels.-disk'],

@@ -144,7 +144,32 @@ export const LIMIT_ENTRIES: Readonly<Record<keyof typeof limits, LimitEntry>> = 
     'The leader keeps retrying at this interval.',
   ],
   workerTlsConnections: [SANDBOXES, "Connections to a worker's TLS listener", CLOSED],
-  relayConnections: [SANDBOXES, "Connections from a worker's functions to a `tls://` `callerUrl`", CLOSED],
+  relayConnections: [
+    SANDBOXES,
+    "Connections from a worker's functions to a `tls://` `callerUrl`; separately, those that it relays to DNS servers and to ::1",
+    CLOSED,
+  ],
+  relayedPerSandbox: [
+    SANDBOXES,
+    'DNS queries and connections to ::1 that a worker relays for one sandbox at a time',
+    'Queries are dropped, and connections are reset.',
+  ],
+  hostPorts: [
+    SANDBOXES,
+    "Ports listed in a worker's `hostPorts`; open host ports with a listener on IPv6",
+    'The list is rejected. Higher ports are reached only if they also listen on IPv4.',
+  ],
+  hostNetworks: [SANDBOXES, "Ranges in a worker's `hostNetworks`", INVALID],
+  refusalHints: [
+    LOGS,
+    'Hints about refused connections in the log of one sandbox',
+    'Further refusals are not logged.',
+  ],
+  recordedRefusals: [
+    LOGS,
+    'Distinct refused connections that one worker records in a minute',
+    'Further refusals get no hint.',
+  ],
 
   imageBytes: [
     IMAGES,

@@ -1,13 +1,20 @@
 /** What `up` leaves running when it is not alone, fails or is interrupted; its processes only sleep. */
-import { existsSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { loadHostAccess, workerKeysOf } from '../../../cluster/local/host-access.ts';
 import { down, isRunning, start, up, type ClusterView } from '../../../cluster/local/local-cluster.ts';
 import * as members from '../../../cluster/local/members.ts';
 import { processOf, startDetached } from '../../../cluster/local/processes.ts';
 import * as readiness from '../../../cluster/local/readiness.ts';
-import { hasCluster, topologyDefaults } from '../../../cluster/local/topology.ts';
+import {
+  hasCluster,
+  makeTopology,
+  topologyDefaults,
+  writeTopology,
+} from '../../../cluster/local/topology.ts';
+import { loadLocalCluster } from '../../../src/config/cluster.ts';
 
 vi.mock(import('../../../cluster/local/members.ts'), async (original) => ({
   ...(await original()),
@@ -123,6 +130,67 @@ it.each([
   const said: string[] = [];
   await up(folder, options, (text) => said.push(text));
   expect(said.find((text) => text.includes('isolated'))).toBe(line);
+});
+
+describe('the host ports of a cluster', () => {
+  const workerKeys = (): object => {
+    const cluster = loadLocalCluster(folder);
+    return workerKeysOf(cluster, loadHostAccess(folder, cluster));
+  };
+  const pids = (): unknown[] => IDS.map((id) => processOf(join(folder, id))?.pid);
+
+  it('are all except those of its processes, with their TLS listeners', async () => {
+    await up(folder, { ...options, tls: true, hostPorts: 'all' }, () => undefined);
+    const cluster = loadLocalCluster(folder);
+    const entries = Object.values(loadHostAccess(folder, cluster).entryPorts);
+    const own = [...members.membersOf(folder, cluster).flatMap(({ ports }) => ports), ...entries];
+    expect(entries).toHaveLength(2);
+    expect(workerKeys()).toEqual({ hostPorts: { except: expect.arrayContaining(own) as unknown } });
+    await expect(up(folder, { ...options, hostPorts: own }, () => undefined)).rejects.toThrow(
+      'a port of the cluster itself',
+    );
+  });
+
+  it.each([{ hostPorts: [5432] }, { isolation: 'none' } as const])(
+    'and its isolation change by a restart of the workers alone, once: %j',
+    async (change) => {
+      await begin();
+      const before = pids();
+      await up(folder, { ...options, ...change }, () => undefined);
+      const after = pids();
+      expect(after.map((pid, i) => pid === before[i])).toEqual([true, true, true, false, false]);
+      await up(folder, { ...options, ...change }, () => undefined);
+      await begin();
+      expect(pids()).toEqual(after);
+      expect({ ...loadLocalCluster(folder), ...workerKeys() }).toMatchObject(change);
+    },
+  );
+
+  it.each([
+    { release: 'f1505d3', mode: 0o755, field: '', open: 'all' },
+    { release: 'f1505d3 under a strict umask', mode: 0o700, field: 'runtime', open: 'all' },
+    { release: '8021aab', mode: 0o700, field: 'driver', open: [] },
+  ])('that $release made are $open', async ({ mode, field, open }) => {
+    const cluster = await makeTopology(options);
+    writeTopology(folder, cluster);
+    for (const path of ['w1', 'r1/data']) mkdirSync(join(folder, path), { recursive: true, mode });
+    writeFileSync(join(folder, 'w1', 'log'), field && `{"${field}":"process","msg":"worker is up"}\n`);
+    expect(loadHostAccess(folder, cluster).hostPorts).toEqual(open);
+  });
+
+  it('are named in one line', async () => {
+    const reported = ['w1', 'w2'].map((id) => ({
+      id,
+      isolation: 'jail (crun)',
+      hostPorts: 'all except 4222',
+    }));
+    vi.mocked(readiness.reportedWorkers).mockResolvedValue(reported);
+    const lines: string[] = [];
+    await up(folder, options, (text) => lines.push(text));
+    expect(lines.filter((text) => text.includes('localhost'))).toEqual([
+      expect.stringContaining('except baton’s own'),
+    ]);
+  });
 });
 
 it('a Ctrl-C while the server is brought in makes no cluster', async () => {

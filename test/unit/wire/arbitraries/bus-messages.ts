@@ -274,6 +274,7 @@ const heartbeat: Arbitrary<WorkerHeartbeat> = fc.record({
   driver: text,
   isolation: text,
   isolates: fc.boolean(),
+  hostPorts: fc.string(),
   labels,
   fence,
   lastCommand: uint64,

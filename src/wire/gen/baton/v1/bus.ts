@@ -154,7 +154,11 @@ export interface WorkerHeartbeat {
   /** It can run images, and functions without egress. */
   readonly isolates: boolean;
   /** The newest function keys that it applies (SPEC_VERSION). Absent: 0. */
-  readonly specVersion?: number | undefined;
+  readonly specVersion?:
+    | number
+    | undefined;
+  /** The host ports that its jails may reach, as in the API's Worker. */
+  readonly hostPorts?: string | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -1459,6 +1463,7 @@ function createBaseWorkerHeartbeat(): WorkerHeartbeat {
     draining: false,
     isolates: false,
     specVersion: undefined,
+    hostPorts: undefined,
     _unknownFields: {},
   };
 }
@@ -1518,6 +1523,9 @@ export const WorkerHeartbeat: MessageFns<WorkerHeartbeat> = {
     }
     if (message.specVersion !== undefined) {
       writer.uint32(160).uint32(message.specVersion);
+    }
+    if (message.hostPorts !== undefined) {
+      writer.uint32(194).string(message.hostPorts);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -1685,6 +1693,14 @@ export const WorkerHeartbeat: MessageFns<WorkerHeartbeat> = {
             }
 
             message.specVersion = reader.uint32();
+            continue;
+          }
+          case 24: {
+            if (tag !== 194) {
+              break;
+            }
+
+            message.hostPorts = reader.string();
             continue;
           }
         }

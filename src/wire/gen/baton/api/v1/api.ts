@@ -528,6 +528,8 @@ export interface Worker {
   /** Number of unpacked artifacts that the worker reports. */
   readonly artifacts: number;
   readonly draining: boolean;
+  /** Ports of its host that jails may reach as localhost: `none`, `5432, 6379` or `all except 4222, 7100`. Absent without jails. */
+  readonly hostPorts?: string | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -5297,6 +5299,7 @@ function createBaseWorker(): Worker {
     labels: {},
     artifacts: 0,
     draining: false,
+    hostPorts: undefined,
     _unknownFields: {},
   };
 }
@@ -5347,6 +5350,9 @@ export const Worker: MessageFns<Worker> = {
     }
     if (message.draining !== false) {
       writer.uint32(120).bool(message.draining);
+    }
+    if (message.hostPorts !== undefined) {
+      writer.uint32(162).string(message.hostPorts);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -5493,6 +5499,14 @@ export const Worker: MessageFns<Worker> = {
             }
 
             message.draining = reader.bool();
+            continue;
+          }
+          case 20: {
+            if (tag !== 162) {
+              break;
+            }
+
+            message.hostPorts = reader.string();
             continue;
           }
         }

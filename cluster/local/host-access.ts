@@ -1,0 +1,122 @@
+/**
+ * `host-access.json`: the parts of this host that a local cluster's jails may reach. It is not a part of cluster.json, whose unknown keys
+ * earlier releases reject.
+ */
+import { closeSync, existsSync, openSync, readSync, renameSync, statSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import * as z from 'zod';
+import type { LocalCluster } from '../../src/config/cluster.ts';
+import { portField } from '../../src/config/common.ts';
+import { hostNetworksField, portListField } from '../../src/config/jail-network.ts';
+import { load } from '../../src/config/parse.ts';
+import { BatonError } from '../../src/lib/errors.ts';
+import { freePorts } from './ports.ts';
+
+const FILE = 'host-access.json';
+const LOG_HEAD_BYTES = 65_536;
+
+export interface HostAccess {
+  /** `all`: except the cluster's own. */
+  readonly hostPorts: 'all' | readonly number[];
+  readonly hostNetworks: readonly string[];
+  /** With TLS, by worker. They are fixed so that `all` can exclude them. */
+  readonly entryPorts: Readonly<Record<string, number>>;
+}
+
+/** Undefined keys stay as they are. */
+export interface HostAccessChange {
+  readonly hostPorts?: HostAccess['hostPorts'] | undefined;
+  readonly hostNetworks?: HostAccess['hostNetworks'] | undefined;
+}
+
+const schema: z.ZodType<HostAccess> = z.strictObject({
+  hostPorts: z.union([z.literal('all'), portListField]),
+  hostNetworks: hostNetworksField,
+  entryPorts: z.record(z.string(), portField),
+});
+
+export function loadHostAccess(directory: string, cluster: LocalCluster): HostAccess {
+  const path = join(directory, FILE);
+  if (existsSync(path)) return load(() => schema, path);
+  return { hostPorts: predatesJails(directory, cluster) ? 'all' : [], hostNetworks: [], entryPorts: {} };
+}
+
+/** @throws BatonError `invalid-argument` for one of the cluster's own ports */
+export async function changedHostAccess(
+  access: HostAccess,
+  cluster: LocalCluster,
+  change: HostAccessChange,
+): Promise<HostAccess> {
+  const { hostPorts = access.hostPorts, hostNetworks = access.hostNetworks } = change;
+  const own = ownPorts(cluster, access);
+  const clash = hostPorts === 'all' ? undefined : hostPorts.find((port) => own.includes(port));
+  if (clash !== undefined)
+    throw new BatonError('invalid-argument', `--host-ports: ${clash} is a port of the cluster itself`, {
+      fields: { path: '--host-ports' },
+      hint: 'remove it; functions call each other at $BATON_URL',
+    });
+  const needsEntries = hostPorts === 'all' && cluster.tls === true && cluster.runtime === 'process';
+  const lacking = cluster.workers.filter(({ id }) => needsEntries && access.entryPorts[id] === undefined);
+  const ports = await freePorts(cluster.host, lacking.length, new Set(own));
+  const added = Object.fromEntries(lacking.map(({ id }, i) => [id, ports[i] ?? 0]));
+  return { hostPorts, hostNetworks, entryPorts: { ...access.entryPorts, ...added } };
+}
+
+export function writeHostAccess(directory: string, access: HostAccess): void {
+  const path = join(directory, FILE);
+  writeFileSync(`${path}.tmp`, `${JSON.stringify(access, null, 2)}\n`);
+  renameSync(`${path}.tmp`, path);
+}
+
+/** The keys for a worker's configuration. */
+export function workerKeysOf(cluster: LocalCluster, access: HostAccess): object {
+  const { hostPorts, hostNetworks } = access;
+  return {
+    ...(hostPorts.length > 0 && {
+      hostPorts: hostPorts === 'all' ? { except: ownPorts(cluster, access) } : hostPorts,
+    }),
+    ...(hostNetworks.length > 0 && { hostNetworks }),
+  };
+}
+
+/** Not the workers' `ports`: jails listen in networks of their own, and MongoDB's 27017 lies in that range. */
+function ownPorts(
+  { nats, replicas, dataPlanes }: LocalCluster,
+  { entryPorts }: HostAccess,
+): readonly number[] {
+  return [
+    ...nats.flatMap(({ port, routePort }) => [port, routePort]),
+    ...replicas.flatMap(({ grpc, http }) => [grpc, http]),
+    ...dataPlanes.flatMap(({ caller, peer }) => [caller, peer]),
+    ...Object.values(entryPorts),
+  ];
+}
+
+/**
+ * Whether release f1505d3 made the directory, whose functions reached the whole host. 8021aab wrote the same cluster.json, but added a
+ * .gitignore, made the replicas' data private, and renamed a field of the worker's first log line.
+ */
+function predatesJails(directory: string, { workers, replicas, isolation, tls }: LocalCluster): boolean {
+  if (
+    /^.*"msg":"worker is up"/m
+      .exec(headOf(join(directory, workers[0]?.id ?? '', 'log')))?.[0]
+      .includes('"runtime":')
+  )
+    return true;
+  if (isolation !== undefined || tls === true || existsSync(join(directory, '.gitignore'))) return false;
+  const modes = replicas.map(
+    ({ id }) => statSync(join(directory, id, 'data'), { throwIfNoEntry: false })?.mode ?? 0,
+  );
+  return modes.some((mode) => (mode & 0o077) !== 0);
+}
+
+function headOf(path: string): string {
+  if (!existsSync(path)) return '';
+  const buffer = Buffer.alloc(LOG_HEAD_BYTES);
+  const file = openSync(path, 'r');
+  try {
+    return buffer.toString('utf8', 0, readSync(file, buffer));
+  } finally {
+    closeSync(file);
+  }
+}

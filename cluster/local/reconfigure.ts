@@ -1,0 +1,46 @@
+/** The settings that `baton up` can change on an existing cluster. Its workers apply them when they restart. */
+import { isDeepStrictEqual } from 'node:util';
+import { join } from 'node:path';
+import { loadLocalCluster, type LocalCluster } from '../../src/config/cluster.ts';
+import type { Progress } from '../provision/provision.ts';
+import { changedHostAccess, loadHostAccess, writeHostAccess } from './host-access.ts';
+import { freePorts, isPortFree, USUAL_PORT } from './ports.ts';
+import { processOf } from './processes.ts';
+import { checkTopology, topologyDefaults, writeTopology, type TopologyOptions } from './topology.ts';
+import { membersOf } from './members.ts';
+
+/** @returns whether a file has changed */
+export async function reconfigure(
+  directory: string,
+  options: TopologyOptions,
+  progress: Progress,
+): Promise<boolean> {
+  const before = loadLocalCluster(directory);
+  const isNewMode = options.isolation !== undefined && options.isolation !== (before.isolation ?? 'auto');
+  const isolation = isNewMode ? options.isolation : before.isolation;
+  checkTopology({ ...topologyDefaults, driver: before.runtime, isolation });
+  const cluster = { ...before, isolation, dataPlanes: await withFreePort(directory, before, progress) };
+  const accessBefore = loadHostAccess(directory, before);
+  const access = await changedHostAccess(accessBefore, cluster, options);
+  // Also if it is unchanged: the traces of an earlier release may not last.
+  writeHostAccess(directory, access);
+  const isSameCluster = !isNewMode && cluster.dataPlanes === before.dataPlanes;
+  if (!isSameCluster) writeTopology(directory, cluster);
+  return !isSameCluster || !isDeepStrictEqual(access, accessBefore);
+}
+
+/** Other programs and clusters also like the usual port, and may have taken it while this cluster was down. */
+async function withFreePort(
+  directory: string,
+  cluster: LocalCluster,
+  progress: Progress,
+): Promise<LocalCluster['dataPlanes']> {
+  const { host, dataPlanes } = cluster;
+  const [first, ...others] = dataPlanes;
+  if (first?.caller !== USUAL_PORT || processOf(join(directory, first.id)) !== undefined) return dataPlanes;
+  if (await isPortFree(host, USUAL_PORT)) return dataPlanes;
+  const taken = new Set(membersOf(directory, cluster).flatMap(({ ports }) => ports));
+  const [caller = 0] = await freePorts(host, 1, taken);
+  progress(`port ${USUAL_PORT} is in use by another process; ${first.id} moves to port ${caller}`);
+  return [{ ...first, caller }, ...others];
+}

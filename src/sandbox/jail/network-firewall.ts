@@ -1,0 +1,141 @@
+/** A worker's table in the host's packet filter. It follows the host's forwarding, default routes and IPv6 listeners while the worker runs. */
+import { randomInt } from 'node:crypto';
+import { readFile } from 'node:fs/promises';
+import { BatonError, explain } from '../../lib/errors.ts';
+import { opensAnyPort } from '../../lib/host-ports.ts';
+import type { Logger } from '../../ports/system.ts';
+import { quoted, type Keeper } from './keeper.ts';
+import { INTERFACE } from './network-addresses.ts';
+import { FIND_UPLINKS, HOST_FORWARDS, startForwarding } from './network-forwarding.ts';
+import { Ipv6Services } from './network-ipv6-services.ts';
+import type { Refusal } from './network-refusals.ts';
+import type { RelayQuota } from './network-relay.ts';
+import { names, rulesOf, type RulesOptions } from './network-rules.ts';
+import { changeRules, DEFAULT_ROUTES, loadRules, UNLOAD_RULES } from './network-scripts.ts';
+
+const REFRESH_MS = 500;
+
+export type FirewallOptions = Omit<RulesOptions, 'table' | 'open' | 'shut' | 'uplinks' | 'exits'>;
+
+export class Firewall {
+  /** Interfaces of this worker's sandboxes are in this group, without egress in the next, and at their end in the one after. */
+  readonly group: number = randomInt(1 << 20, 1 << 28) * 4;
+  readonly #table = `${INTERFACE}${this.group}`;
+  readonly #keeper: Keeper;
+  readonly #options: FirewallOptions;
+  readonly #logger: Logger | undefined;
+  readonly #ipv6: Ipv6Services | undefined;
+  /** The host's `ip_forward` and its default routes, as the table has them. */
+  #forwards = '';
+  #routes = '';
+  #timer: NodeJS.Timeout | undefined;
+  #refresh: Promise<void> | undefined;
+  #isClosed = false;
+
+  constructor(keeper: Keeper, options: FirewallOptions, quota: RelayQuota, logger: Logger | undefined) {
+    this.#keeper = keeper;
+    this.#options = options;
+    this.#logger = logger;
+    this.#ipv6 = opensAnyPort(options.hostPorts) ? new Ipv6Services(options.hostPorts, quota) : undefined;
+  }
+
+  /** @throws BatonError `unsupported` */
+  async load(): Promise<void> {
+    const keeper = this.#keeper;
+    const [table, open, shut] = [this.#table, this.group, this.group + 1];
+    try {
+      this.#forwards = await keeper.run(HOST_FORWARDS);
+      this.#routes = await this.#defaultRoutes();
+      const [uplinks, exits] = [await this.#lines(FIND_UPLINKS), await this.#lines(DEFAULT_ROUTES)];
+      await keeper.run(startForwarding(uplinks));
+      const rules = rulesOf({ ...this.#options, table, open, shut, uplinks, exits });
+      await keeper.run(loadRules(table, [open, shut], rules));
+      await keeper.atEnd(UNLOAD_RULES);
+      // Another worker of this host may have ended as the last one before these rules were there.
+      await keeper.run(startForwarding(uplinks));
+      await this.#followListeners();
+    } catch (error) {
+      throw new BatonError('unsupported', 'cannot install the sandbox firewall rules on this host', {
+        cause: error,
+        hint: 'it needs Linux 5.12, nftables 1.0 and the CAP_NET_ADMIN capability',
+      });
+    }
+    this.#schedule();
+  }
+
+  /** Those of the last minute. */
+  async refusals(): Promise<readonly Refusal[]> {
+    const listing = await this.#keeper.runBeside(`nft -n list set inet ${this.#table} refused`);
+    return Array.from(
+      listing.matchAll(/([\d.]+) \. ([\d.]+) \. (\d+)/g),
+      ([, sender = '', to = '', port]) => ({
+        sender,
+        host: to === this.#options.addresses.closed ? 'localhost' : to,
+        port: Number(port),
+      }),
+    );
+  }
+
+  /** The table ends with the keeper. */
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    clearTimeout(this.#timer);
+    await this.#refresh;
+    this.#ipv6?.close();
+  }
+
+  #schedule(): void {
+    if (!this.#isClosed) this.#timer = setTimeout(() => (this.#refresh = this.#follow()), REFRESH_MS).unref();
+  }
+
+  async #follow(): Promise<void> {
+    try {
+      await this.#followListeners();
+      await this.#followRoutes();
+      await this.#followForwarding();
+    } catch (error) {
+      this.#logger?.warn({ error: explain(error) }, 'cannot update the sandbox firewall rules');
+    }
+    this.#schedule();
+  }
+
+  async #followListeners(): Promise<void> {
+    const relays = await this.#ipv6?.update();
+    if (relays === undefined) return;
+    const pairs = Array.from(relays, ([port, relay]) => `${port} : ${relay}`);
+    await this.#replace('map', 'ipv6_relays', pairs);
+  }
+
+  async #followRoutes(): Promise<void> {
+    const routes = await this.#defaultRoutes();
+    if (routes === this.#routes) return;
+    await this.#replace('set', 'exits', names(await this.#lines(DEFAULT_ROUTES)));
+    this.#routes = routes;
+  }
+
+  /** A write to `ip_forward` changes all interfaces: the host becomes a router, or stops forwarding for sandboxes too. */
+  async #followForwarding(): Promise<void> {
+    const forwards = await this.#keeper.run(HOST_FORWARDS);
+    if (forwards === this.#forwards) return;
+    const uplinks = await this.#lines(FIND_UPLINKS);
+    await this.#replace('set', 'uplinks', names(uplinks));
+    await this.#keeper.run(startForwarding(uplinks));
+    this.#forwards = forwards;
+  }
+
+  async #replace(kind: 'set' | 'map', name: string, elements: readonly string[]): Promise<void> {
+    const target = `inet ${this.#table} ${name}`;
+    const add = elements.length === 0 ? '' : `; add element ${target} { ${elements.join(', ')} }`;
+    await this.#keeper.run(changeRules(quoted(`flush ${kind} ${target}${add}`)));
+  }
+
+  /** Those of the main table, read without starting a process. */
+  async #defaultRoutes(): Promise<string> {
+    const table = await readFile(this.#keeper.networkFile('route'), 'latin1');
+    return table.match(/^\S+\t0{8}\t/gm)?.join() ?? '';
+  }
+
+  async #lines(script: string): Promise<readonly string[]> {
+    return (await this.#keeper.run(script)).split('\n').filter(Boolean);
+  }
+}

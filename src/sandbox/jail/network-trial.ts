@@ -1,0 +1,126 @@
+/**
+ * Tries a sandbox's network on this host, behind the host's own firewalls. Its peers are stand-ins, so no packet leaves the host: a name
+ * server and a service on loopback, and another host in a network namespace.
+ */
+import { spawn } from 'node:child_process';
+import { randomInt } from 'node:crypto';
+import { createSocket } from 'node:dgram';
+import { once } from 'node:events';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { createServer, type AddressInfo } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { systemClock } from '../../adapters/system/clock.ts';
+import { systemRandom } from '../../adapters/system/random.ts';
+import { explain } from '../../lib/errors.ts';
+import { opensAnyPort } from '../../lib/host-ports.ts';
+import { PortCursor } from '../process/ports.ts';
+import { Keeper, quoted } from './keeper.ts';
+import { SandboxNetworks } from './network.ts';
+import type { Tried } from './trial.ts';
+
+/** They only determine the trial's address, away from those of workers. */
+const PORTS = { from: 64_000, to: 64_255 };
+const ANSWER_WITHIN_MS = 3_000;
+export const NO_MODULES = 'the kernel lacks nft_socket or nft_dup_ipv4';
+
+const OTHER_HOST = `require('net').createServer((socket) => socket.on('error', () => {}).end('!')).listen(80, console.log);
+process.stdin.on('end', process.exit).resume();`;
+/** Prints the result of each attempt; null is success. */
+const SANDBOX = `const [gateway, other, port] = process.argv.slice(1);
+const resolver = new (require('dns/promises').Resolver)();
+resolver.setServers([gateway]);
+const read = (host, port) => require('events').once(require('net').connect(port, host), 'data');
+const late = new Promise((resolve) => setTimeout(resolve, ${ANSWER_WITHIN_MS}, 'no response in ${ANSWER_WITHIN_MS / 1_000} s'));
+const attempts = [resolver.resolve4('baton.test'), read(other, 80), read('127.0.0.1', port)];
+Promise.all(attempts.map((attempt) => Promise.race([attempt.then(() => null, (error) => error.code), late])))
+  .then((results) => process.stdout.write(JSON.stringify(results), () => process.exit()));`;
+
+/** Nothing of it is left. */
+export async function tryNetwork(sandboxNetwork: string | undefined): Promise<readonly Tried[]> {
+  const cleanUps: (() => unknown)[] = [];
+  try {
+    return await attempt(sandboxNetwork, (cleanUp) => cleanUps.unshift(cleanUp));
+  } catch (error) {
+    return [{ name: 'sandbox network', error: explain(error) }];
+  } finally {
+    for (const cleanUp of cleanUps) await cleanUp();
+  }
+}
+
+type Defer = (cleanUp: () => unknown) => void;
+
+async function attempt(sandboxNetwork: string | undefined, defer: Defer): Promise<readonly Tried[]> {
+  const folder = mkdtempSync(join(tmpdir(), 'baton-trial-'));
+  defer(() => rmSync(folder, { recursive: true }));
+  const keeper = new Keeper();
+  defer(() => keeper.close());
+  const [nameServerPort, port] = [await startNameServer(defer), await startService(defer)];
+  const other = await startOtherHost(keeper, defer);
+  const networks = new SandboxNetworks({
+    ...{ keeper, keep: 0, sandboxNetwork, nameServerPort },
+    ...{ hostPorts: { only: [port] }, hostNetworks: [other] },
+    ...{ callerUrl: undefined, host: undefined, listenHost: undefined },
+    ports: new PortCursor(folder, PORTS, systemClock, systemRandom()),
+  });
+  defer(() => networks.close());
+  await networks.prepare();
+  const { path } = await networks.take();
+  const words = [process.execPath, '-e', SANDBOX, networks.addresses.gateway, other, String(port)];
+  const output = await keeper.runBeside(`nsenter --net=${path} ${words.map(quoted).join(' ')}`);
+  const [dns, forwarding, localhost] = JSON.parse(output) as readonly (string | null)[];
+  return [
+    { name: 'name resolution', error: dns ?? undefined },
+    { name: 'forwarding', error: forwarding ?? undefined },
+    { name: 'host ports', error: opensAnyPort(networks.hostPorts) ? (localhost ?? undefined) : NO_MODULES },
+  ];
+}
+
+/** It answers each question with 127.0.0.1 (RFC 1035, 4.1). @returns its port */
+async function startNameServer(defer: Defer): Promise<number> {
+  const HEADER = 12;
+  const counts = Buffer.from('81800001000100000000', 'hex');
+  const answer = Buffer.from('c00c000100010000000000047f000001', 'hex');
+  const socket = createSocket('udp4', (query, { address, port }) => {
+    const question = query.subarray(HEADER, query.indexOf(0, HEADER) + 5);
+    socket.send([query.subarray(0, 2), counts, question, answer], port, address);
+  });
+  defer(() => socket.close());
+  await once(socket.bind(0, '127.0.0.1'), 'listening');
+  return socket.address().port;
+}
+
+/** @returns its port */
+async function startService(defer: Defer): Promise<number> {
+  const server = createServer((socket) =>
+    socket
+      .on('error', () => undefined)
+      .end('!')
+      .resume(),
+  );
+  defer(() => server.close());
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  return (server.address() as AddressInfo).port;
+}
+
+/** Its interface is not named like a sandbox's, so a firewall treats it as any other. @returns its address */
+async function startOtherHost(keeper: Keeper, defer: Defer): Promise<string> {
+  const child = spawn('unshare', ['--net', process.execPath, '-e', OTHER_HOST], {
+    stdio: ['pipe', 'pipe', 'ignore'],
+    env: { PATH: keeper.path },
+  });
+  const ended = once(child, 'exit');
+  child.stdin.on('error', () => undefined);
+  defer(() => (child.stdin.end(), ended.catch(() => undefined)));
+  await Promise.race([once(child.stdout, 'data'), ended]);
+  const number = randomInt(1_024);
+  const link = `batontrial${number}`;
+  const at = (first: number): string => `198.19.${first + (number >> 8)}.${number & 255}`;
+  const [near, far] = [at(240), at(244)];
+  await keeper.run(`ip link add ${link} type veth peer name eth0 netns ${child.pid ?? 0}`);
+  await keeper.atEnd(`ip link delete ${link}`);
+  await keeper.run(`echo 1 >/proc/sys/net/ipv4/conf/${link}/forwarding &&
+ip link set ${link} up && ip addr add ${near} peer ${far} dev ${link} &&
+nsenter --target ${child.pid ?? 0} --net sh -c 'ip link set eth0 up && ip addr add ${far} peer ${near} dev eth0'`);
+  return far;
+}

@@ -1,0 +1,43 @@
+/** Services of the host that only the worker's own sockets can reach. resolved.long.test.ts has systemd-resolved. */
+import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { ask, isAllowed, Machine, shell } from './machine.ts';
+
+const NAME_SERVER = ['udp=udp:198.18.0.1:53', 'tcp=tcp:198.18.0.1:53'];
+let machine: Machine;
+
+describe.runIf(isAllowed)('a sandbox reaches', () => {
+  beforeEach(() => (machine = new Machine()).start());
+  afterEach(() => machine.close());
+
+  test('Docker’s name server, which is only a rule for the host’s own sockets', async () => {
+    await machine.serve(machine.host, 'docker=udp:127.0.0.11:4053', 'docker=tcp:127.0.0.11:4053');
+    await shell(
+      machine.host,
+      `nft 'add table ip nat; add chain ip nat OUTPUT { type nat hook output priority -100; };
+        add rule ip nat OUTPUT ip daddr 127.0.0.11 meta l4proto { tcp, udp } th dport 53 dnat to 127.0.0.11:4053'`,
+    );
+    const sandbox = await machine.sandbox('nameserver 127.0.0.11\n');
+    expect(await ask(sandbox, ...NAME_SERVER)).toEqual({ udp: 'docker 127.0.0.1', tcp: 'docker 127.0.0.1' });
+  });
+
+  test('the first name server that responds, on a host that has only IPv6 ones', async () => {
+    await machine.serve(machine.host, 'names=udp:::1:53', 'names=tcp:::1:53');
+    const sandbox = await machine.sandbox('nameserver 2001:db8::53\nnameserver ::1\n');
+    expect(await ask(sandbox, ...NAME_SERVER)).toEqual({ udp: 'names ::1', tcp: 'names ::1' });
+  });
+
+  test('an open port whose service listens on ::1 only, also if it starts later', async () => {
+    const sandbox = await machine.sandbox('', { hostPorts: { except: [4222] } });
+    await machine.serve(machine.host, 'vite=tcp:::1:5173', 'bulk=echo:::1:7', 'bus=tcp:::1:4222');
+    await machine.serve(machine.host, 'six=tcp:::1:5432', 'four=tcp:127.0.0.1:5432');
+    const places = [
+      'vite=tcp:localhost:5173',
+      'bulk=echo:127.0.0.1:7',
+      'bus=tcp:127.0.0.1:4222',
+      'both=tcp:127.0.0.1:5432',
+    ];
+    await expect
+      .poll(() => ask(sandbox, ...places), { timeout: 20_000 })
+      .toEqual({ vite: 'vite ::1', bulk: 'same', bus: 'ECONNREFUSED', both: 'four 127.0.0.1' });
+  });
+});
