@@ -3,16 +3,21 @@ import { open } from 'node:fs/promises';
 import { opensPort, type HostPorts } from '../../lib/host-ports.ts';
 import { limits } from '../../lib/limits.ts';
 import { parseListeners } from '../process/listeners.ts';
+import { textOf } from '../process/proc.ts';
 import { relayTcp, type Relay, type RelayQuota } from './network-relay.ts';
 
 const ON_LOOPBACK: ReadonlySet<string> = new Set(['[::1]', '[::]']);
 /** A line of a socket in another state than LISTEN. */
 const CONNECTION = /^ *\d+: \S+ \S+ (?!0A)\w\w /m;
+/** A listing walks the kernel's whole table of connections. While the number of IPv6 sockets stays the same, it is repeated this rarely. */
+const RELIST_MS = 5_000;
 
 export class Ipv6Services {
   readonly #ports: HostPorts;
   readonly #quota: RelayQuota;
   readonly #relays = new Map<number, Relay>();
+  #sockets = '';
+  #listedMs = Number.NEGATIVE_INFINITY;
 
   constructor(ports: HostPorts, quota: RelayQuota) {
     this.#ports = ports;
@@ -21,6 +26,9 @@ export class Ipv6Services {
 
   /** @returns the relay's port by the service's; undefined: nothing has changed */
   async update(): Promise<ReadonlyMap<number, number> | undefined> {
+    const [sockets = ''] = textOf('/proc/net/sockstat6').split('\n', 1);
+    if (sockets === this.#sockets && performance.now() < this.#listedMs + RELIST_MS) return undefined;
+    [this.#sockets, this.#listedMs] = [sockets, performance.now()];
     const listeners = parseListeners(await listenerLines('/proc/net/tcp6'));
     const ports = listeners
       .filter(({ host, port }) => ON_LOOPBACK.has(host) && opensPort(this.#ports, port))
