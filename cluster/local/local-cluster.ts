@@ -121,6 +121,8 @@ export async function up(
     await untilServing(directory, cluster, launch);
     const workers = await reportedWorkers(cluster, clientIdentity(directory, cluster));
     for (const note of isolationNotes(workers)) progress(note);
+    if (cluster.isolation === 'none' && Array.isArray(options.hostPorts))
+      progress('--host-ports applies only to jails; with --isolation none, functions reach every port');
     return viewOf(directory, cluster);
   } catch (error) {
     if (signal.aborted || !isStarted || !keep) await takeBack(launch);

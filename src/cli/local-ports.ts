@@ -36,9 +36,10 @@ const USUAL_PORTS: readonly (readonly [RegExp, number])[] = [
   [/^(?:http|ws)$/i, 80],
 ];
 
-/** The cluster is asked only if a variable names a local port. @param document valid and complete */
+/** The cluster is asked only if the function has `hostPorts`, or a variable names a local port. @param document valid and complete */
 export async function localPortWarnings(client: ApiClient, document: unknown): Promise<readonly string[]> {
-  if (mentionsIn(parseFunctionDocument(document).spec.sandbox.env).length === 0) return [];
+  const { env, hostPorts } = parseFunctionDocument(document).spec.sandbox;
+  if (hostPorts === undefined && mentionsIn(env).length === 0) return [];
   try {
     return closedPortWarnings(document, (await client.call('listWorkers', {})).rows);
   } catch (error) {
@@ -52,11 +53,18 @@ export async function localPortWarnings(client: ApiClient, document: unknown): P
 export function closedPortWarnings(document: unknown, workers: readonly Worker[]): readonly string[] {
   const { env, port: fixed, hostPorts, egress } = parseFunctionDocument(document).spec.sandbox;
   const { selector = {} } = document as { readonly selector?: Readonly<Record<string, string>> };
-  const jailed = workers
-    .filter(({ state, isolation }) => state !== 'dead' && isolation.startsWith('jail'))
-    .filter(({ labels }) => Object.entries(selector).every(([name, value]) => labels[name] === value))
+  const selected = workers
+    .filter(({ state }) => state !== 'dead')
+    .filter(({ labels }) => Object.entries(selector).every(([name, value]) => labels[name] === value));
+  const jailed = selected
+    .filter(({ isolation }) => isolation.startsWith('jail'))
     .map((worker) => hostPortsFrom(worker.hostPorts ?? ''));
-  if (jailed.length === 0) return [];
+  const isUnenforced =
+    hostPorts !== undefined && selected.some(({ isolation }) => isolation.startsWith('none'));
+  const general = isUnenforced
+    ? ['warning: hostPorts does not restrict the function on workers without jails']
+    : [];
+  if (jailed.length === 0) return general;
   const own = new Set([fixed, Number(env.find(({ name }) => name === 'PORT')?.value)]);
   const reasonOf = ({ host, port }: Mention): string | undefined => {
     const closing = jailed.find((ports) => !opensPort(ports, port));
@@ -73,7 +81,7 @@ export function closedPortWarnings(document: unknown, workers: readonly Worker[]
     const reason = own.has(port) ? undefined : reasonOf(mention);
     return reason === undefined ? [] : `warning: env.${printable(variable)} names ${host}:${port}, ${reason}`;
   });
-  return [...new Set(lines)];
+  return [...general, ...new Set(lines)];
 }
 
 function mentionsIn(env: Variables): readonly Mention[] {

@@ -42,6 +42,12 @@ it('is silent if the port is open, or if workers have no jails', () => {
   expect(warnings({ env }, ...workers)).toEqual([]);
 });
 
+it('reports that only jails enforce the function’s hostPorts', () => {
+  expect(warnings({ hostPorts: [5432] }, worker(undefined, 'none, as configured'))).toEqual([
+    expect.stringContaining('without jails'),
+  ]);
+});
+
 it.each([
   [{}, undefined, 'closed to jails'],
   [{}, 'all except 6379', 'hostPorts excludes'],
