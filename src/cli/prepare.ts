@@ -3,6 +3,7 @@ import { parseFunctionDocument } from '../api/resources/spec.ts';
 import type { Described } from './functions-file.ts';
 import { platformOf, type Platform } from '../packaging/images/platform.ts';
 import { originOf } from './origin.ts';
+import type { PackageOptions } from '../packaging/package-function.ts';
 import { packagedCode, type Packaged } from '../packaging/packaged.ts';
 import { variableFiles } from '../packaging/variable-files.ts';
 import { wsgiDefaults, type WsgiDefaults } from '../packaging/wsgi.ts';
@@ -18,9 +19,10 @@ export interface Prepared extends Described {
 export async function prepare(
   described: Described,
   platform: Platform = platformOf(undefined),
+  options: PackageOptions = {},
 ): Promise<Prepared> {
   const { document } = described;
-  const packaged = await packagedOf(described, platform);
+  const packaged = await packagedOf(described, platform, options);
   const defaults = packaged === undefined ? {} : wsgiDefaults(document, packaged, described.path);
   const prepared = {
     ...described,
@@ -35,6 +37,7 @@ export async function prepare(
 async function packagedOf(
   { document, path, base }: Described,
   platform: Platform,
+  options: PackageOptions,
 ): Promise<Packaged | undefined> {
   const command = (document['command'] ?? []) as readonly string[];
   const { image } = document;
@@ -44,5 +47,6 @@ async function packagedOf(
   }
   if (path === undefined) return undefined;
   const { packageFunction } = await import('../packaging/package-function.ts');
-  return packagedCode(await packageFunction(path, command, variableFiles(document['env'])), originOf(path));
+  const named = variableFiles(document['env']);
+  return packagedCode(await packageFunction(path, command, named, options), originOf(path));
 }

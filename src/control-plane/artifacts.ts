@@ -11,7 +11,6 @@
 import { assert } from '../lib/assert.ts';
 import { BatonError, explain, isBatonError } from '../lib/errors.ts';
 import type { Digest, ReplicaId } from '../lib/ids.ts';
-import { limits } from '../lib/limits.ts';
 import type { ArtifactPeers } from '../ports/artifact-peers.ts';
 import type { ArtifactStore, StoredArtifact } from '../ports/artifact-store.ts';
 import type { Clock, Logger, Timer } from '../ports/system.ts';
@@ -49,8 +48,8 @@ export interface ArtifactsPorts {
   readonly logger: Logger;
 }
 
-/** 10 MB a second. */
-const SLOWEST_BYTES_PER_MS = 10_000;
+/** 1 MB a second: all followers fetch from the leader at once. A transfer that stalls fails earlier. */
+const SLOWEST_BYTES_PER_MS = 1_000;
 /** Digests named in one log line. */
 const MAX_NAMED = 100;
 
@@ -116,14 +115,9 @@ export class Artifacts {
     return this.#ports.store.read(digest);
   }
 
-  /** @param isImage it may have the size of an image */
-  async put(content: AsyncIterable<Uint8Array>, expected?: Digest, isImage = false): Promise<StoredArtifact> {
+  async put(content: AsyncIterable<Uint8Array>, expected?: Digest): Promise<StoredArtifact> {
     try {
-      const stored = await this.#ports.store.put(
-        content,
-        expected,
-        isImage ? limits.imageBytes : limits.artifactBytes,
-      );
+      const stored = await this.#ports.store.put(content, expected);
       this.#touch(stored.digest);
       return stored;
     } catch (error) {
@@ -139,7 +133,7 @@ export class Artifacts {
     if (this.#ports.store.has(digest)) return;
     const running = this.#pulls.get(digest);
     if (running !== undefined) return running;
-    const pull = this.put(this.#ports.peers.fetch(sourceHttp, digest), digest, true)
+    const pull = this.put(this.#ports.peers.fetch(sourceHttp, digest), digest)
       .then(() => undefined)
       .finally(() => this.#pulls.delete(digest));
     this.#pulls.set(digest, pull);

@@ -264,9 +264,8 @@ export class ControlPlane implements ControlPlaneBackend {
   async uploadArtifact(
     content: AsyncIterable<Uint8Array>,
     expected: Digest | undefined,
-    isImage = false,
   ): Promise<StoredArtifact> {
-    const stored = await this.#artifacts.put(content, expected, isImage);
+    const stored = await this.#artifacts.put(content, expected);
     // The leader fetches it, and then another replica does.
     const timeoutMs = ARTIFACT_TIMEOUT_MS + 2 * transferMs(stored.bytes);
     const { clock, peers } = this.#ports;

@@ -1,4 +1,5 @@
 /** Control plane, worker and data plane in this process, with an in-memory bus. */
+import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { ApiClient } from '../api/client/client.ts';
@@ -24,6 +25,7 @@ import type { Logger } from '../ports/system.ts';
 import { workerDefaults } from '../worker/config.ts';
 import { Worker } from '../worker/worker.ts';
 import { serveReplica } from '../bin/processes/control-plane.ts';
+import { withInPlace } from './in-place.ts';
 
 const HOST = '127.0.0.1';
 const CLUSTER = clusterId('dev');
@@ -32,6 +34,8 @@ const TOKENS = { api: undefined, replica: 'a'.repeat(16), worker: 'b'.repeat(16)
 export interface DevCluster {
   readonly client: ApiClient;
   readonly url: string;
+  /** By digest: the directories of programs that run in place. */
+  readonly inPlace: Map<string, string>;
   stop(): Promise<void>;
 }
 
@@ -50,7 +54,8 @@ export async function startDevCluster(wanted: DevClusterOptions): Promise<DevClu
   const broker = new MemoryBroker(systemClock, options.logger);
   const peers = artifactHttp(TOKENS.replica);
   const { replica, grpc } = await startReplica(options, broker, peers);
-  const worker = devWorker(options, broker, peers);
+  const inPlace = new Map<string, string>();
+  const worker = devWorker(options, broker, peers, inPlace);
   await worker.start();
   const dataPlane = devDataPlane(options, broker);
   await dataPlane.start();
@@ -58,6 +63,7 @@ export async function startDevCluster(wanted: DevClusterOptions): Promise<DevClu
   while (!dataPlane.isReady || (await client.call('listWorkers', {})).rows.length === 0) await delay(10);
   return {
     client,
+    inPlace,
     url: `http://${HOST}:${dataPlane.callerPort}`,
     async stop() {
       await dataPlane.stop();
@@ -111,8 +117,11 @@ function devWorker(
   { directory, port, logger, onFatal }: DevClusterOptions,
   broker: MemoryBroker,
   peers: Peers,
+  inPlace: ReadonlyMap<string, string>,
 ): Worker {
   const own = join(directory, 'w1');
+  const home = join(directory, 'home');
+  mkdirSync(home);
   return new Worker(
     {
       ...workerDefaults,
@@ -132,14 +141,14 @@ function devWorker(
         host: undefined,
         callerUrl: `http://${HOST}:${port}`,
         mergesOutput: true,
+        home,
         clock: systemClock,
         random: systemRandom(),
         logger,
       }),
-      artifacts: new ArtifactCache(
-        join(own, 'unpacked'),
-        new FileArtifactStore(join(own, 'artifacts')),
-        peers,
+      artifacts: withInPlace(
+        new ArtifactCache(join(own, 'unpacked'), new FileArtifactStore(join(own, 'artifacts')), peers),
+        inPlace,
       ),
       state: workerStateFile(join(own, 'worker.state')),
       logger,

@@ -1,6 +1,7 @@
 /** Deploys the functions of `baton dev`, and again after each change. What does not start changes nothing. */
 import type { Described } from '../cli/functions-file.ts';
-import type { Sources } from '../packaging/package-function.ts';
+import type { Packaged } from '../packaging/packaged.ts';
+import type { Sources } from '../packaging/plan.ts';
 import { hostUrl } from '../cli/host-url.ts';
 import { prepare } from '../cli/prepare.ts';
 import { renderError, type Terminal } from '../cli/terminal.ts';
@@ -8,6 +9,7 @@ import type { DevCluster } from './dev-cluster.ts';
 import { followLogs } from './dev-output.ts';
 import type { DevPlan } from './dev-plan.ts';
 import { ErrorNews } from './error-news.ts';
+import { ProgramFiles } from './in-place.ts';
 import { SourceWatch } from './source-watch.ts';
 
 /** A function, or the plan itself. */
@@ -16,6 +18,9 @@ interface Watched {
   /** Its last generation; 0: none yet. */
   generation: number;
   readonly news: ErrorNews;
+  readonly files: ProgramFiles;
+  /** The last start in place: its document as JSON, and how it ended. */
+  last?: { readonly document: string; readonly error: Error | undefined };
 }
 
 export class DevLoop {
@@ -60,16 +65,18 @@ export class DevLoop {
     for (const described of functions) {
       const name = String(described.document.name);
       const isDone = await this.#attempt(name, changed, async (watched) => {
-        const { document, packaged } = await prepare(described);
-        if (packaged?.sources !== undefined && packaged.content !== undefined) {
+        const { document, packaged } = await prepare(described, undefined, { isInPlace: true });
+        if (packaged?.sources !== undefined) {
           watched.sources = packaged.sources;
           this.#follow(isBroken);
-          notes.push(...packaged.notices.map((notice) => `${name}: ${notice}`));
+          notes.push(
+            ...[...packaged.notices, ...watched.files.notices].map((notice) => `${name}: ${notice}`),
+          );
           this.#tell(notes);
-          await this.#cluster.client.upload(packaged.content, packaged.keys.artifact);
         }
-        const options = { ifGeneration: undefined, trial: true };
-        const { generation } = await this.#cluster.client.putFunction(document, options);
+        const generation = await (packaged?.directory === undefined
+          ? this.#put(document, packaged?.content)
+          : this.#putInPlace(watched, document, packaged.directory));
         this.#serve(name, watched, generation, changed);
       });
       isBroken ||= !isDone;
@@ -77,6 +84,33 @@ export class DevLoop {
     this.#told = notes;
     // A file that a function needs may be missing, so any change in the folders triggers another attempt.
     if (isBroken) this.#follow(true);
+  }
+
+  /** @returns the function's generation */
+  async #put(document: Described['document'], content: Packaged['content']): Promise<number> {
+    const { client } = this.#cluster;
+    if (content !== undefined) await client.upload(content, String(document['artifact']));
+    return (await client.putFunction(document, { ifGeneration: undefined, trial: true })).generation;
+  }
+
+  /** A start may write files, so even a failed one is repeated only after an edit. */
+  async #putInPlace(watched: Watched, described: Described['document'], directory: string): Promise<number> {
+    const { files, last } = watched;
+    const hasChanged = files.hasChanged(watched.sources, last?.error !== undefined);
+    const text = JSON.stringify(described);
+    if (!hasChanged && text === last?.document) {
+      if (last.error !== undefined) throw last.error;
+      return watched.generation;
+    }
+    const { content, digest } = files.note(directory);
+    this.#cluster.inPlace.set(digest, directory);
+    watched.last = { document: text, error: undefined };
+    try {
+      return await files.whileStarting(() => this.#put({ ...described, artifact: digest }, content));
+    } catch (error) {
+      watched.last = { document: text, error: error as Error };
+      throw error;
+    }
   }
 
   /** Prints an error if it is news. @returns whether it worked */
@@ -101,7 +135,12 @@ export class DevLoop {
   #watchedOf(name: string): Watched {
     const known = this.#watched.get(name);
     if (known !== undefined) return known;
-    const watched = { sources: { files: [], trees: [] }, generation: 0, news: new ErrorNews() };
+    const watched = {
+      sources: { files: [], trees: [] },
+      generation: 0,
+      news: new ErrorNews(),
+      files: new ProgramFiles(),
+    };
     this.#watched.set(name, watched);
     if (name !== '') followLogs(this.#cluster.client, name, this.#terminal, this.#signal);
     return watched;

@@ -26,7 +26,7 @@ export interface DevFlags extends SettingFlags {
 export async function runDev(command: Command, flags: DevFlags, terminal: Terminal): Promise<void> {
   const plan = new DevPlan(command, flags);
   // Package first, so that errors are reported before the cluster starts.
-  for (const described of await plan.read()) await prepare(described);
+  for (const described of await plan.read()) await prepare(described, undefined, { isInPlace: true });
   const directory = mkdtempSync(join(tmpdir(), 'baton-dev-'));
   // Runs however the process ends, except after SIGKILL.
   process.on('exit', () => rmSync(directory, { recursive: true, force: true }));

@@ -1,19 +1,24 @@
-/** Watches the sources of a function. It watches folders and compares names, because editors replace files. */
-import { watch, type FSWatcher } from 'node:fs';
-import { dirname, join } from 'node:path';
+/** Watches the sources of a function. It watches folders and compares names, because editors replace files. Node's recursive watch would visit every installed package. */
+import { statSync, watch, type FSWatcher } from 'node:fs';
+import { dirname, join, relative } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import type { Sources } from '../packaging/package-function.ts';
-import { isWithinLeftOut } from '../packaging/left-out.ts';
+import type { Sources } from '../packaging/plan.ts';
+import { contains, isLeftOut } from '../packaging/left-out.ts';
 import { BatonError } from '../lib/errors.ts';
+import { isOutput, watchedIn } from './watched-files.ts';
 
 /** Saving a file once causes several events. */
 const SETTLE_MS = 50;
+/** A program may write to its directory without a pause. */
+const MAX_SETTLES = 20;
 const MAX_NAMES = 3;
 
 export class SourceWatch {
-  readonly #watchers = new Map<string, FSWatcher>();
+  readonly #watchers = new Map<string, { readonly watcher: FSWatcher; readonly identity: string }>();
   #files: ReadonlySet<string> = new Set();
+  /** Folders in which every entry counts. */
   #trees: ReadonlySet<string> = new Set();
+  #roots: readonly string[] = [];
   #anything = false;
   readonly #changed = new Set<string>();
   #seen = 0;
@@ -26,12 +31,15 @@ export class SourceWatch {
    * @throws BatonError `io` when a folder cannot be watched
    */
   follow(sources: Sources, anything = false): void {
-    this.#files = new Set(sources.files);
-    this.#trees = new Set(sources.trees);
+    const trees = sources.trees.map(watchedIn);
+    // Those of trees too: a link may lead to a file elsewhere.
+    this.#files = new Set([...sources.files, ...trees.flatMap(({ files }) => files)]);
+    this.#trees = new Set(trees.flatMap(({ directories }) => directories));
+    this.#roots = sources.trees;
     this.#anything = anything;
-    const folders = new Set([...sources.files.map((file) => dirname(file)), ...sources.trees]);
-    for (const [folder, watcher] of this.#watchers) {
-      if (folders.has(folder)) continue;
+    const folders = new Set([...[...this.#files].map((file) => dirname(file)), ...this.#trees]);
+    for (const [folder, { watcher, identity }] of this.#watchers) {
+      if (folders.has(folder) && identity === identityOf(folder)) continue;
       watcher.close();
       this.#watchers.delete(folder);
     }
@@ -40,11 +48,12 @@ export class SourceWatch {
 
   #add(folder: string): void {
     try {
-      const recursive = this.#trees.has(folder);
-      const watcher = watch(folder, { recursive }, (_event, name) => this.#saw(folder, name));
+      const identity = identityOf(folder);
+      const watcher = watch(folder, (_event, name) => this.#saw(folder, name));
       watcher.on('error', () => undefined);
-      this.#watchers.set(folder, watcher);
+      this.#watchers.set(folder, { watcher, identity });
     } catch (cause) {
+      if (['ENOENT', 'EACCES'].includes((cause as NodeJS.ErrnoException).code ?? '')) return;
       throw new BatonError('io', `cannot watch ${folder} for changes`, {
         hint: 'if the watch limit is reached, raise fs.inotify.max_user_watches',
         cause,
@@ -56,8 +65,11 @@ export class SourceWatch {
     const isTree = this.#trees.has(folder);
     const isOurs = this.#anything || name === null || isTree || this.#files.has(join(folder, name));
     // Ignore a local cluster's directory: it changes all the time and would cause an endless loop of deployments.
-    if (!isOurs || (name !== null && isTree && isWithinLeftOut(join(folder, name), folder))) return;
-    if (this.#changed.size < MAX_NAMES) this.#changed.add(name ?? folder);
+    const path = join(folder, name ?? '');
+    if (!isOurs || (isTree && !this.#files.has(path) && (isOutput(path) || isLeftOut(path)))) return;
+    const tree = this.#roots.find((root) => contains(root, path));
+    if (this.#changed.size < MAX_NAMES)
+      this.#changed.add(name === null ? folder : relative(tree ?? folder, path));
     this.#seen++;
     this.#wake();
   }
@@ -68,7 +80,7 @@ export class SourceWatch {
    */
   async settled(signal: AbortSignal): Promise<readonly string[]> {
     if (this.#changed.size === 0) await this.#change(signal);
-    for (let seen = -1; seen !== this.#seen && !signal.aborted;) {
+    for (let [seen, n] = [-1, 0]; seen !== this.#seen && n < MAX_SETTLES && !signal.aborted; n++) {
       seen = this.#seen;
       await delay(SETTLE_MS, undefined, { signal }).catch(() => undefined);
     }
@@ -87,7 +99,13 @@ export class SourceWatch {
   }
 
   close(): void {
-    for (const watcher of this.#watchers.values()) watcher.close();
+    for (const { watcher } of this.#watchers.values()) watcher.close();
     this.#watchers.clear();
   }
+}
+
+/** A build may delete a folder and create it again, and the watcher stays with the deleted one. */
+function identityOf(folder: string): string {
+  const stat = statSync(folder, { throwIfNoEntry: false });
+  return `${stat?.ino} ${stat?.birthtimeMs}`;
 }

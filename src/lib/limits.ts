@@ -30,11 +30,13 @@ export const limits = {
   apiMessageBytes: 4_194_304,
   /** HTTP/2 receive window of an upload or a backup. */
   apiWindowBytes: 8_388_608,
-  /** Time to receive a whole request of the HTTP API. */
+  /** Time to receive a whole request of the HTTP API, or the next part of an upload. */
   apiRequestMs: 120_000,
   /** A path is 4,096 bytes at most, and a host name 255. */
   originChars: 4_400,
-  artifactBytes: 67_108_864,
+  artifactBytes: 1_073_741_824,
+  /** The limit of release 8021aab, whose workers fetch no larger artifact. */
+  smallArtifactBytes: 67_108_864,
   /** Replicas delete an artifact that no revision has used for this long. */
   unusedArtifactMs: 3_600_000,
   imageNameChars: 255,
@@ -53,7 +55,9 @@ export const limits = {
   /** Unpacked size of one artifact. */
   unpackedBytes: 1_073_741_824,
   /** Files of one artifact, with directories and links. */
-  unpackedFiles: 50_000,
+  unpackedFiles: 200_000,
+  /** A file or directory that a function may not need is packaged up to this size. */
+  unnamedBytes: 67_108_864,
   envVars: 256,
   envBytes: 65_536,
   /** Size of a program's argv. */
@@ -175,6 +179,7 @@ assert(
   'an append and its framing must fit a message',
 );
 assert(limits.commandBytes < limits.raftAppendBytes, 'one command must fit an append');
+assert(limits.imageBytes <= limits.artifactBytes, 'replicas store an image as an artifact');
 assert(limits.fleet <= limits.workers, 'a fleet is of workers');
 assert(
   limits.envBytes + limits.commandLineBytes + 64 * 1024 <= limits.commandBytes,

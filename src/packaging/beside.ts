@@ -1,6 +1,6 @@
 /** Finds the files that modules read next to themselves, by the usual expressions for their own place. */
 import { existsSync } from 'node:fs';
-import { dirname, join, relative } from 'node:path';
+import { dirname, join } from 'node:path';
 import { contains } from './left-out.ts';
 import { codeOf } from './source.ts';
 
@@ -12,7 +12,7 @@ const OWN_PLACE =
 interface Reads {
   /** Each has a path in its last group, from the module's own place. */
   readonly fromModule: readonly RegExp[];
-  /** The same from the working directory, which is the place of the bundle. */
+  /** The same from the working directory. */
   readonly fromRoot: readonly RegExp[];
   /** The name of a file right there that is made at run time. */
   readonly unknown: RegExp;
@@ -38,7 +38,7 @@ function readsIn(text: string): Reads {
       ),
     ],
     unknown: new RegExp(
-      String.raw`\b(?:join|resolve)\(\s*${place}\s*,\s*(?:[A-Za-z_$]|\x60\$\{)|\bnew URL\(\s*(?:[A-Za-z_$]|\x60(?:\./)?\$\{)[^()]*,\s*import\.meta\.url`,
+      String.raw`\b(?:join|resolve)\(\s*${place}\s*,\s*(?:[A-Za-z_$]|\x60\$\{)|\b(?:readdir|readdirSync|static)\(\s*${place}\s*[,)]|\bnew URL\(\s*(?:[A-Za-z_$]|\x60(?:\./)?\$\{)[^()]*,\s*import\.meta\.url`,
     ),
   };
 }
@@ -58,46 +58,35 @@ export function looksFromOthers(file: string): boolean {
 }
 
 export interface FilesBeside {
-  /** Path in the artifact → path of a file or directory. */
-  readonly found: ReadonlyMap<string, string>;
-  readonly notices: readonly string[];
+  /** Absolute paths of files and directories below the reader. They are packaged whatever they hold. */
+  readonly found: readonly string[];
+  /** Whether one of them is read from the working directory, which then must be `root`. */
+  readonly isFromRoot: boolean;
+  /** Modules that read files next to themselves by names computed at run time. */
+  readonly computing: readonly string[];
 }
 
 /**
- * In the artifact all modules have the place of the bundle. So a file comes to where its reader looks from there.
  * @param files the function's own modules
  * @param root the directory of the first one
  */
 export function filesBeside(files: readonly string[], root: string): FilesBeside {
-  const found = new Map<string, string>();
-  const notices: string[] = [];
+  const found = new Set<string>();
+  const computing: string[] = [];
+  let isFromRoot = false;
   for (const file of files) {
     const text = codeOf(file);
-    const shown = relative(root, file);
     const reads = readsIn(text);
-    const pathsOf = (patterns: readonly RegExp[]): readonly string[] =>
-      patterns.flatMap((pattern) => [...text.matchAll(pattern)].map((match) => match.at(-1) ?? ''));
-    const add = (path: string, directory: string): void => {
-      const source = join(directory, path);
-      // A file that is not there is made at run time.
-      if (!existsSync(source) || contains(source, file)) return;
-      const place = join('.', path).replace(/^\/+|\/+$/g, '');
-      if (place.startsWith('..'))
-        notices.push(
-          `${shown} reads ${path}, which is not packaged: it must be inside the module’s directory`,
-        );
-      else if ((found.get(place) ?? source) !== source)
-        notices.push(
-          `${shown} reads ${path}, which is not packaged: another module reads a different file with the same name`,
-        );
-      else found.set(place, source);
-    };
-    for (const path of pathsOf(reads.fromModule)) add(path, dirname(file));
-    for (const path of pathsOf(reads.fromRoot)) add(path, root);
-    if (reads.unknown.test(text))
-      notices.push(
-        `${shown} reads files next to itself by names computed at run time, so they are not packaged: write their directory as a literal, as in join(__dirname, 'data', name)`,
-      );
+    const below = (directory: string, patterns: readonly RegExp[]): readonly string[] =>
+      patterns
+        .flatMap((pattern) => [...text.matchAll(pattern)])
+        .map((match) => join(directory, match.at(-1) ?? '').replace(/\/$/, ''))
+        // A file that is not there is made at run time.
+        .filter((path) => contains(directory, path) && !contains(path, file) && existsSync(path));
+    const fromRoot = below(root, reads.fromRoot);
+    isFromRoot ||= fromRoot.length > 0;
+    for (const path of [...below(dirname(file), reads.fromModule), ...fromRoot]) found.add(path);
+    if (reads.unknown.test(text)) computing.push(file);
   }
-  return { found, notices };
+  return { found: [...found], isFromRoot, computing };
 }

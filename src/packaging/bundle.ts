@@ -1,26 +1,27 @@
 /** Bundles a module and its imports into one module, and finds the files that it needs beside it. The result does not depend on where the sources are. */
-import { cpSync, existsSync, realpathSync } from 'node:fs';
-import { basename, dirname, join, resolve } from 'node:path';
+import { existsSync, realpathSync } from 'node:fs';
+import { basename, dirname, resolve } from 'node:path';
 import { build, type BuildFailure, type Loader, type Message, type Plugin } from 'esbuild';
-import type { BatonError } from '../lib/errors.ts';
+import { isBatonError, type BatonError } from '../lib/errors.ts';
 import { BinaryModules, LOADERS, NOT_BUILT } from './assets.ts';
 import { InstalledPackages, packageOf } from './installed-packages.ts';
 import { likeNode } from './like-node.ts';
+import { ModulePlaces, PLACE_MARKS } from './module-places.ts';
 import { declaresRequire, ownRequire } from './own-require.ts';
-import { portableCode } from './portable-code.ts';
 import { TOLD } from './runtime-names.ts';
-import { runtimeNeeds, type Output } from './runtime-needs.ts';
+import { runtimeNeeds, type Output, type RuntimeNeeds } from './runtime-needs.ts';
 import { invalidPath } from './source.ts';
 
-export interface Bundle {
-  readonly code: string;
-  /** Absolute paths of the bundled files that are the function's own. */
-  readonly files: readonly string[];
-  /** Absolute paths of files and directories that they read at run time. */
-  readonly filesBeside: readonly string[];
+export interface Bundle<Named> {
+  readonly code: ModulePlaces;
+  /** Those of the first pass, which has all packages in the bundle. */
+  readonly needs: RuntimeNeeds;
+  readonly named: Named;
   readonly notices: readonly string[];
-  /** Writes what the module needs at run time next to where it will be. */
-  readonly writeFilesTo: (directory: string) => void;
+  /** To be copied beside the bundle. */
+  readonly packages: InstalledPackages;
+  /** Name next to the bundle → path. */
+  readonly addons: ReadonlyMap<string, string>;
 }
 
 /**
@@ -41,9 +42,14 @@ const NO_LOADER = /^No loader is configured for "(\.[^"]+)" files: (.+)$/;
 
 /**
  * @param shown the function as the user named it
+ * @param findNamed finds the files that the modules name, and the packages that these import
  * @throws BatonError `invalid-argument`: does not compile
  */
-export async function bundle(shown: string, entry: string): Promise<Bundle> {
+export async function bundle<Named extends { readonly packages: readonly string[] }>(
+  shown: string,
+  entry: string,
+  findNamed: (needs: RuntimeNeeds) => Named,
+): Promise<Bundle<Named>> {
   // If the entry does not exist, esbuild reports that.
   const root = dirname(existsSync(entry) ? realpathSync(entry) : entry);
   const packages = new InstalledPackages();
@@ -68,6 +74,7 @@ export async function bundle(shown: string, entry: string): Promise<Bundle> {
       logLevel: 'silent',
       logOverride: TOLD,
       loader: { ...LOADERS, ...ignored },
+      define: PLACE_MARKS,
       banner: { js: COMMONJS },
       // Node does not know the bundler's own condition "module": https://esbuild.github.io/api/#conditions
       ...(packages.isEmpty ? {} : { conditions: [] }),
@@ -90,23 +97,16 @@ export async function bundle(shown: string, entry: string): Promise<Bundle> {
       output = await passes(...own);
       needs = runtimeNeeds(output, root, packages);
     }
-    while (packages.copy([...needs.packages, ...binaries.importers])) {
+    const first = needs;
+    const named = findNamed(first);
+    while (packages.copy([...needs.packages, ...named.packages, ...binaries.importers])) {
       output = await pass(likeNode(packages, missing), ...own);
       needs = runtimeNeeds(output, root, packages);
     }
-    return {
-      code: portableCode(output.outputFiles, output.metafile),
-      files: needs.own,
-      filesBeside: [...needs.files.values()],
-      notices: needs.notices,
-      writeFilesTo: (directory) => {
-        packages.writeTo(directory);
-        for (const [place, source] of [...needs.files, ...binaries.addons])
-          cpSync(source, join(directory, place), { recursive: true });
-      },
-    };
+    const code = new ModulePlaces(output, root);
+    return { code, needs: first, named, notices: needs.notices, packages, addons: binaries.addons };
   } catch (error) {
-    throw refusal(shown, entry, error as BuildFailure);
+    throw isBatonError(error) ? error : refusal(shown, entry, error as BuildFailure);
   }
 }
 

@@ -1,12 +1,16 @@
 /** Tells of `emitDecoratorMetadata`, which the bundler does not support, because it compiles without types. */
 import { getTsconfig } from 'get-tsconfig';
+import type { ModulePlaces } from './module-places.ts';
 
 /** esbuild's helper for `experimentalDecorators`. */
 const DECORATES = 'var __decorateClass = ';
 const TYPESCRIPT = /\.[cm]?tsx?$/;
 
 /** @param files absolute paths of the bundled files, without installed packages */
-export function decoratorNotices(code: string, files: readonly string[]): readonly string[] {
+export function decoratorNotices(
+  code: Pick<ModulePlaces, 'includes'>,
+  files: readonly string[],
+): readonly string[] {
   if (!code.includes(DECORATES)) return [];
   const cache = new Map<string, never>();
   const isWanted = files.some(

@@ -2,8 +2,11 @@
  * Installed packages that are copied beside the bundle, because they need their own files: those with native addons, those that read files next
  * to themselves, and those that are loaded by a name made at run time. Node finds them there as it did in the project.
  */
-import { cpSync, existsSync, readFileSync, realpathSync } from 'node:fs';
-import { dirname, join, relative, sep } from 'node:path';
+import { existsSync, readFileSync, realpathSync } from 'node:fs';
+import { basename, dirname, join } from 'node:path';
+import { ancestorsOf } from './left-out.ts';
+import { mayHoldSecrets } from './secrets.ts';
+import type { Filter, Tree } from './tree.ts';
 
 /** The last `node_modules/NAME` or `node_modules/@SCOPE/NAME` of a path. */
 const PACKAGE = /^.*[\\/]node_modules[\\/]((?:@[^\\/]+[\\/])?[^\\/]+)/;
@@ -20,10 +23,15 @@ export interface Package {
 }
 
 export interface Manifest {
+  readonly name?: string;
+  readonly bin?: string | Readonly<Record<string, string>>;
+  readonly scripts?: Readonly<Record<string, string>>;
+  readonly workspaces?: unknown;
   readonly exports?: unknown;
   readonly type?: string;
   readonly cpu?: readonly string[];
   readonly dependencies?: Readonly<Record<string, string>>;
+  readonly devDependencies?: Readonly<Record<string, string>>;
   readonly optionalDependencies?: Readonly<Record<string, string>>;
   readonly peerDependencies?: Readonly<Record<string, string>>;
   readonly peerDependenciesMeta?: Readonly<Record<string, unknown>>;
@@ -38,19 +46,23 @@ export function packageOf(file: string): Package | undefined {
 export function manifestOf(directory: string): Manifest {
   try {
     const text = readFileSync(join(directory, 'package.json'), 'utf8');
-    return JSON.parse(text.replace(/^\uFEFF/, '')) as Manifest;
+    return (JSON.parse(text.replace(/^\uFEFF/, '')) as Manifest | null) ?? {};
   } catch {
     return {};
   }
 }
 
-/** As Node looks for a package, from the directory of who needs it. */
+/** As Node looks for a package, from the directory of who needs it. @returns the path in a node_modules, which may be a link */
+export function locatePackage(name: string, from: string): string | undefined {
+  return ancestorsOf(from)
+    .map((at) => join(at, 'node_modules', name))
+    .find((path) => existsSync(path));
+}
+
+/** The same without links. */
 export function findPackage(name: string, from: string): string | undefined {
-  for (let at = from; ; at = dirname(at)) {
-    const directory = join(at, 'node_modules', name);
-    if (existsSync(directory)) return realpathSync(directory);
-    if (dirname(at) === at) return undefined;
-  }
+  const path = locatePackage(name, from);
+  return path === undefined ? undefined : realpathSync(path);
 }
 
 export function hasAddon(directory: string): boolean {
@@ -91,7 +103,8 @@ export class InstalledPackages {
   /** @returns whether any of them is new */
   copy(directories: Iterable<string>): boolean {
     const { size } = this.#copied;
-    for (const directory of directories) this.#copied.add(directory);
+    // Those in Yarn's zip archives stay in the bundle.
+    for (const directory of directories) if (existsSync(directory)) this.#copied.add(directory);
     if (this.#copied.size === size) return false;
     this.#places = this.#placed();
     return true;
@@ -111,14 +124,17 @@ export class InstalledPackages {
     return this.#places.get(join('node_modules', name)) === directory;
   }
 
-  writeTo(stage: string): void {
-    for (const [place, directory] of this.#places)
-      cpSync(directory, join(stage, place), {
-        recursive: true,
-        dereference: true,
-        filter: (source) =>
-          !relative(directory, source).split(sep).includes('node_modules') && !NOT_LOADED.test(source),
-      });
+  /** Adds them at the tree's root, where all its modules find them. */
+  addTo(tree: Tree): void {
+    for (const [place, directory] of this.#places) {
+      // A package of a workspace is a directory in which people work.
+      const isInstalled = packageOf(directory) !== undefined;
+      const filter: Filter = (path, stat, source) =>
+        basename(path) !== 'node_modules' &&
+        (stat.isDirectory() || !NOT_LOADED.test(path)) &&
+        (isInstalled || stat.isSymbolicLink() || !mayHoldSecrets(source, stat));
+      if (existsSync(directory)) tree.add(directory, { at: join(tree.root, place), filter, isLenient: true });
+    }
   }
 
   /** Like npm: as high as possible, and below its dependent if another version has that place. Breadth first, so that nothing found before is hidden. */
@@ -134,7 +150,8 @@ export class InstalledPackages {
       places.set(place, directory);
       queue.push({ place, directory });
     };
-    for (const directory of [...this.#copied].sort()) put(packageOf(directory)?.name ?? '', directory, '');
+    for (const directory of [...this.#copied].sort())
+      put(packageOf(directory)?.name ?? manifestOf(directory).name ?? basename(directory), directory, '');
     for (const { place, directory } of queue)
       for (const [name, found] of this.#dependencies(directory)) put(name, found, place);
     return places;

@@ -1,7 +1,7 @@
 /** The first module of a directory, by Node's rules for package.json: https://nodejs.org/api/modules.html#all-together */
-import { existsSync, readFileSync, statSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { invalidPath } from './source.ts';
+import { invalidPath, statOf } from './source.ts';
 
 export const MODULE_EXTENSIONS: readonly string[] = ['.ts', '.mts', '.tsx', '.js', '.mjs', '.cjs', '.jsx'];
 const CONDITIONS = ['node', 'import', 'require', 'default'];
@@ -41,10 +41,10 @@ export function exportOf(directory: string, { exports }: ProjectManifest): strin
 }
 
 /** A file with or without its extension, or a directory with an index. */
-function findModule(path: string): string | undefined {
+export function findModule(path: string): string | undefined {
   const files = [path, ...MODULE_EXTENSIONS.map((extension) => path + extension)];
   const indexes = MODULE_EXTENSIONS.map((extension) => join(path, `index${extension}`));
-  return [...files, ...indexes].find((file) => statSync(file, { throwIfNoEntry: false })?.isFile() === true);
+  return [...files, ...indexes].find((file) => statOf(file)?.isFile() === true);
 }
 
 /** https://nodejs.org/api/packages.html#conditional-exports */

@@ -1,7 +1,8 @@
 /** Code or a container image, ready to be deployed. */
 import type { Uploaded } from '../api/client/client.ts';
 import type { ImagePorts } from '../sandbox/process/port-choice.ts';
-import type { PackagedFunction, Sources } from './package-function.ts';
+import type { PackagedFunction } from './package-function.ts';
+import type { Sources } from './plan.ts';
 
 export interface Packaged {
   /** What follows from it in the function's document. */
@@ -17,6 +18,8 @@ export interface Packaged {
   readonly content: Uploaded | undefined;
   /** The files that it is made from; undefined: it is an image. */
   readonly sources?: Sources;
+  /** Set for a program that runs in place, whose artifact is empty. */
+  readonly directory?: string | undefined;
   /** Undefined: it is not an image. */
   readonly imagePorts?: ImagePorts;
   /** An image's Entrypoint and Cmd. */
@@ -28,7 +31,7 @@ export interface Packaged {
 }
 
 export function packagedCode(packaged: PackagedFunction, origin: string): Packaged {
-  const { runtime, entry, command, digest, artifact, sources, notices } = packaged;
+  const { runtime, entry, command, digest, artifact, sources, notices, directory } = packaged;
   const keys = {
     runtime,
     entry,
@@ -37,5 +40,5 @@ export function packagedCode(packaged: PackagedFunction, origin: string): Packag
     artifactBytes: artifact.length,
     image: undefined,
   };
-  return { keys, content: artifact, sources, origin, notices };
+  return { keys, content: artifact, sources, origin, notices, directory };
 }

@@ -1,18 +1,12 @@
 /** The bundler's output without what depends on the layout of directories: equal functions have equal digests. */
-import type { Metafile, OutputFile } from 'esbuild';
 
 /** esbuild's function for `require('./' + name)`, which knows the files by their whole names. */
 const BY_WHOLE_NAME = 'var fn = map[path];';
 const AS_NODE = `var fn = ["", ".js", ".json", ".cjs", ".mjs", ".ts", "/index.js", "/index.ts"].map((end) => map[path + end]).find(Boolean);`;
 
-export function portableCode(outputFiles: readonly OutputFile[], metafile: Metafile): string {
-  const [map = '', code = ''] = ['.map', ''].map(
-    (extension) => outputFiles.find(({ path }) => path.endsWith(`.js${extension}`))?.text,
-  );
-  return (
-    withPortablePaths(code, new Set(Object.keys(metafile.inputs))).replace(BY_WHOLE_NAME, AS_NODE) +
-    inlined(map)
-  );
+/** @param inputs the bundled files, as the bundler names them */
+export function portableCode(code: string, map: string, inputs: ReadonlySet<string>): string {
+  return withPortablePaths(code, inputs).replace(BY_WHOLE_NAME, AS_NODE) + inlined(map);
 }
 
 /**

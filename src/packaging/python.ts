@@ -1,8 +1,10 @@
 /** How a Python web application is started: by the server that is installed for its kind. */
 import { execFileSync } from 'node:child_process';
 import { existsSync, readdirSync } from 'node:fs';
-import { basename, join } from 'node:path';
+import { basename, dirname, join, relative } from 'node:path';
 import { readSourceText } from '../config/text.ts';
+import { ancestorsOf } from './left-out.ts';
+import { entriesOf } from './own-files.ts';
 
 const USUAL = ['main.py', 'app.py', 'wsgi.py', 'asgi.py', 'application.py', 'server.py'];
 const ENVIRONMENTS = ['.venv', 'venv', 'env'];
@@ -47,14 +49,24 @@ export function pythonStart(directory: string, only?: string): PythonStart | und
   const isListed =
     existsSync(join(directory, 'requirements.txt')) && missing.every((name) => listed.includes(name));
   const install = `${environment === undefined ? 'python3 -m venv .venv && .venv' : environment}/bin/pip install ${isListed ? '-r requirements.txt' : missing.join(' ')}`;
-  const notices = missing.length === 0 ? [] : [`${missing.join(', ')} not installed; run: ${install}`];
+  // Poetry keeps its environment outside the project unless there is a .venv.
+  const isPoetry =
+    only === undefined && environment === undefined && existsSync(join(directory, 'poetry.lock'));
+  const fix = isPoetry ? 'python3 -m venv .venv && poetry install' : install;
+  const notices = missing.length === 0 ? [] : [`${missing.join(', ')} not installed; run: ${fix}`];
   const command = run.isScript ? [python, run.line] : ['sh', '-c', `exec ${python} ${run.line}`];
   return { command, notices };
 }
 
-/** The name of the virtual environment in a directory. */
+/** The relative path of the virtual environment in a directory, or of its uv workspace: https://docs.astral.sh/uv/concepts/projects/workspaces/ */
 export function pythonEnvironment(directory: string): string | undefined {
-  return ENVIRONMENTS.find((name) => existsSync(join(directory, name, 'pyvenv.cfg')));
+  const isEnvironment = (path: string): boolean => existsSync(join(directory, path, 'pyvenv.cfg'));
+  const own = ENVIRONMENTS.find(isEnvironment);
+  if (own !== undefined || !existsSync(join(directory, 'pyproject.toml'))) return own;
+  return ancestorsOf(dirname(directory))
+    .filter((at) => /^\[tool\.uv\.workspace\]/m.test(textOf(join(at, 'pyproject.toml'))))
+    .map((at) => join(relative(directory, at), '.venv'))
+    .find(isEnvironment);
 }
 
 interface Run {
@@ -101,14 +113,22 @@ function startsItself(file: string): boolean {
   return /\bPORT\b/.test(textOf(file));
 }
 
-/** Also those of a package, as in `app/main.py` or `flaskr/__init__.py`. */
+/** Also those of a package, as in `app/main.py`, `flaskr/__init__.py` or, once it is installed, `src/shop/main.py`. */
 function applicationFiles(directory: string): readonly string[] {
   const entries = readdirSync(directory, { withFileTypes: true });
   const scripts = entries.filter((entry) => entry.isFile() && entry.name.endsWith('.py'));
   const packages = entries.filter((entry) => entry.isDirectory() && !ENVIRONMENTS.includes(entry.name));
   const within = ({ name }: { name: string }): readonly string[] =>
     ['main.py', 'app.py', 'wsgi.py', '__init__.py'].map((file) => join(name, file));
-  return [...USUAL, ...scripts.map(({ name }) => name).sort(), ...packages.flatMap(within).sort()];
+  const installed = entriesOf(join(directory, 'src'))
+    .filter((entry) => entry.isDirectory())
+    .map(({ name }) => ({ name: join('src', name) }));
+  return [
+    ...USUAL,
+    ...scripts.map(({ name }) => name).sort(),
+    ...packages.flatMap(within).sort(),
+    ...installed.flatMap(within).sort(),
+  ];
 }
 
 function findApplication(directory: string, files: readonly string[]): Application | undefined {
@@ -116,7 +136,10 @@ function findApplication(directory: string, files: readonly string[]): Applicati
     const text = textOf(join(directory, file));
     const isAsync = ASGI.test(text) || basename(file) === 'asgi.py';
     if (!isAsync && !WSGI.test(text) && basename(file) !== 'wsgi.py') continue;
-    const module = file.replace(/(?:\/__init__)?\.py$/, '').replaceAll('/', '.');
+    const module = file
+      .replace(/^src\/(?=.*\/)/, '')
+      .replace(/(?:\/__init__)?\.py$/, '')
+      .replaceAll('/', '.');
     const found = OBJECT.exec(text) ?? FACTORY.exec(text);
     if (found !== null)
       return { module, name: found[1] ?? '', isFactory: found[0].startsWith('def'), isAsync };

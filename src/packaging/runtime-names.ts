@@ -1,5 +1,5 @@
 /** Finds the packages that `require(name)` and `import(name)` may mean, where the bundler cannot know the name. */
-import { readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve } from 'node:path';
 import type { LogLevel, Message } from 'esbuild';
 import { findPackage, manifestOf, packageOf, type InstalledPackages } from './installed-packages.ts';
@@ -16,6 +16,8 @@ const LITERAL = /^(['"])(.*)\1$/s;
 export interface NamedPackages {
   /** Directories of packages. */
   readonly found: readonly string[];
+  /** Whose code loads a module by a computed name; `own` if both do. */
+  readonly loader: 'own' | 'installed' | undefined;
   readonly notices: readonly string[];
 }
 
@@ -32,6 +34,7 @@ export function namedPackages(
   const ownTexts = textsOf(ownCode);
   const found = new Set<string>();
   const notices = new Set<string>();
+  let loader: NamedPackages['loader'];
   for (const { id, location } of warnings) {
     if (location === null || !(id in TOLD)) continue;
     const file = resolve(root, location.file);
@@ -39,6 +42,7 @@ export function namedPackages(
     const call = location.lineText.slice(location.column);
     // It loads view engines so, and most applications have none.
     if (owner?.name === 'express' && !/\brender\s*\(/.test(ownCode)) continue;
+    loader = owner === undefined ? 'own' : (loader ?? 'installed');
     if (id === INDIRECT) {
       // `require.extensions` loads nothing.
       if (owner !== undefined && !/^require\s*\./.test(call)) found.add(owner.directory);
@@ -52,7 +56,7 @@ export function namedPackages(
       `${place}:${location.line} loads a module by a name computed at run time: only packages named in the function’s own code are available`,
     );
   }
-  return { found: [...found], notices: [...notices] };
+  return { found: [...found], loader, notices: [...notices] };
 }
 
 /** @returns undefined if there is no hint at all */
@@ -88,6 +92,8 @@ function textsOf(code: string): ReadonlySet<string> {
 
 /** Whoever loads a module in `try` can do without it. */
 function isGuarded(file: string, line: number): boolean {
+  // It is in one of Yarn's zip archives.
+  if (!existsSync(file)) return true;
   const before = readFileSync(file, 'utf8')
     .split('\n')
     .slice(Math.max(0, line - 4), line);

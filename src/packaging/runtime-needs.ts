@@ -2,9 +2,18 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import type { BuildResult } from 'esbuild';
-import { filesBeside, looksBeside, looksFromOthers } from './beside.ts';
+import { looksBeside, looksFromOthers } from './beside.ts';
 import { hasAddon, packageOf, type InstalledPackages } from './installed-packages.ts';
 import { namedPackages, packagesInTexts } from './runtime-names.ts';
+
+/** Node's modules by which code reads a file. */
+const FILE_MODULES = /^(?:node:)?(?:fs|fs\/promises|child_process|worker_threads|cluster|sqlite|wasi)$/;
+const READS_FILES =
+  /['"](?:node:)?(?:fs|fs\/promises|sqlite)['"]|__dirname|import\.meta\.(?:dirname|resolve)|,\s*import\.meta\.url|require\.resolve|process\.cwd|\.static\(|[sS]erveStatic|\.(?:sendFile|render)\(/;
+const STARTS_MODULES = /['"](?:(?:node:)?(?:child_process|worker_threads)|piscina|workerpool|tinypool)['"]/;
+
+const ZIPPED =
+  'packages of Yarn Plug’n’Play are only bundled, so one that is loaded by name or reads its own files fails; if so, set nodeLinker: node-modules in .yarnrc.yml';
 
 export type Output = BuildResult<{ metafile: true; write: false }>;
 
@@ -13,8 +22,10 @@ export interface RuntimeNeeds {
   readonly own: readonly string[];
   /** Directories of installed packages. */
   readonly packages: readonly string[];
-  /** Path in the artifact → path. */
-  readonly files: ReadonlyMap<string, string>;
+  /** Whether its own code, or only an installed package, may read files. */
+  readonly reader: 'own' | 'installed' | undefined;
+  /** The same for loading modules by a path that is computed at run time. */
+  readonly loader: 'own' | 'installed' | undefined;
   readonly notices: readonly string[];
 }
 
@@ -24,9 +35,11 @@ export function runtimeNeeds(output: Output, root: string, packages: InstalledPa
   const needed = new Set<string>();
   const seen = new Set<string>();
   let isAnyNamed = false;
+  let isAnyReader = false;
   for (const [input, { imports }] of Object.entries(output.metafile.inputs)) {
     const file = resolve(root, input);
     const owner = packageOf(file);
+    isAnyReader ||= imports.some(({ path }) => FILE_MODULES.test(path) || path.endsWith('.node'));
     if (owner === undefined) {
       if (existsSync(file)) own.push(file);
       continue;
@@ -43,11 +56,22 @@ export function runtimeNeeds(output: Output, root: string, packages: InstalledPa
   }
   const code = own.map((file) => readFileSync(file, 'utf8')).join('\n');
   const named = namedPackages(output.warnings, root, code, packages);
-  const { found, notices } = filesBeside(own, root);
+  const loader = STARTS_MODULES.test(code) ? 'own' : named.loader;
+  const isOwnReader = loader === 'own' || READS_FILES.test(code);
   return {
     own,
     packages: [...needed, ...named.found, ...(isAnyNamed ? packagesInTexts(code, root) : [])],
-    files: found,
-    notices: [...named.notices, ...notices],
+    reader: isOwnReader
+      ? 'own'
+      : isAnyReader || needed.size > 0 || loader !== undefined
+        ? 'installed'
+        : undefined,
+    loader,
+    notices: [
+      ...named.notices,
+      ...(Object.keys(output.metafile.inputs).some((input) => input.includes('.zip/node_modules/'))
+        ? [ZIPPED]
+        : []),
+    ],
   };
 }

@@ -1,5 +1,5 @@
 /** The file or directory that a user named, and the text of modules. */
-import { readFileSync, statSync, type Stats } from 'node:fs';
+import { closeSync, openSync, readFileSync, readSync, statSync, type Stats } from 'node:fs';
 import { resolve } from 'node:path';
 import { BatonError } from '../lib/errors.ts';
 
@@ -27,15 +27,32 @@ export function locate(shown: string): Source {
   return { path, stat };
 }
 
-function statOf(path: string): Stats | undefined {
+/** Undefined for any error, since any text may be tried as a path. */
+export function statOf(path: string): Stats | undefined {
   try {
-    return statSync(path);
+    return statSync(path, { throwIfNoEntry: false });
   } catch {
     return undefined;
   }
 }
 
-/** Without lines that are comments, whose examples would be taken for code. */
+/** Without lines that are comments, whose examples would be taken for code. Empty for a file in one of Yarn's zip archives. */
 export function codeOf(file: string): string {
-  return readFileSync(file, 'utf8').replaceAll(/^\s*(?:\*|\/\/|\/\*).*$/gm, '');
+  if (statOf(file) === undefined) return '';
+  return readFileSync(file, 'utf8').replaceAll(/^[ \t]*(?:\*|\/\/|\/\*).*$/gm, '');
+}
+
+export function headOf(file: string, bytes = 256): string {
+  const buffer = Buffer.alloc(bytes);
+  const handle = openSync(file, 'r');
+  try {
+    return buffer.toString('latin1', 0, readSync(handle, buffer));
+  } finally {
+    closeSync(handle);
+  }
+}
+
+/** The text as one word of a shell command. */
+export function shellWord(text: string): string {
+  return /^[\w@./-]+$/.test(text) ? text : `'${text.replaceAll("'", String.raw`'\''`)}'`;
 }

@@ -1,11 +1,12 @@
 /** The commands that projects name themselves: a Procfile, and the start script of package.json. */
-import { closeSync, existsSync, openSync, readdirSync, readSync, statSync } from 'node:fs';
+import { existsSync, readdirSync, statSync } from 'node:fs';
 import { basename, join, resolve } from 'node:path';
 import { readTextFile } from '../config/text.ts';
 import { LISTEN_ON_PORT, listeningModule } from './listening-module.ts';
 import type { ProjectManifest } from './manifest.ts';
+import { workspaceOf } from './project-root.ts';
 import { pythonEnvironment } from './python.ts';
-import { invalidPath } from './source.ts';
+import { headOf, invalidPath } from './source.ts';
 
 /** Programs that workers have. */
 const SYSTEM = new Set(['node', 'npm', 'npx', 'sh', 'bash', 'env', 'python', 'python3']);
@@ -14,7 +15,6 @@ const PROGRAM = /(?<=(?:^|&&|;)\s*(?:exec\s+|\w+=\S*\s+)*)[\w./-]+(?=\s|$)/g;
 const SINGLE_COMMAND = /^(?!exec\s|\w+=)[\w./](?:'[^']*'|[^;&|\n'])*$/;
 /** pip writes the second form where the path is long or has a space. */
 const PYTHON_SCRIPT = /^#!(?:.*python|\/bin\/sh\n'''exec')/;
-const HEAD_BYTES = 256;
 const BYTE_ORDER_MARK = '\u00EF\u00BB\u00BF';
 
 /** Heroku's format: https://devcenter.heroku.com/articles/procfile#procfile-format */
@@ -30,7 +30,9 @@ export function startScript(directory: string, { scripts }: ProjectManifest): re
   const line = scripts?.start;
   if (typeof line !== 'string' || line === '') return undefined;
   const program = line.split(/\s+/).find((word) => !word.includes('=')) ?? '';
-  const isThere = SYSTEM.has(program) || existsSync(join(directory, 'node_modules/.bin', program));
+  const places = [directory, workspaceOf(directory) ?? directory];
+  const isThere =
+    SYSTEM.has(program) || places.some((at) => existsSync(join(at, 'node_modules/.bin', program)));
   return isThere || program.includes('/') ? shell(directory, line) : undefined;
 }
 
@@ -101,14 +103,4 @@ export function demandInterpreter(shown: string, file: string): void {
       `${JSON.stringify(line.slice(0, -1))} ends in a carriage return: no interpreter has that name`,
       `save it with Unix line endings: sed -i 's/\\r$//' ${shown}`,
     );
-}
-
-function headOf(file: string): string {
-  const buffer = Buffer.alloc(HEAD_BYTES);
-  const handle = openSync(file, 'r');
-  try {
-    return buffer.toString('latin1', 0, readSync(handle, buffer));
-  } finally {
-    closeSync(handle);
-  }
 }

@@ -10,10 +10,9 @@ export interface ArtifactStore {
   /**
    * Streams into a temporary file, verifies, fsyncs, renames, fsyncs the folder; resolves when it is durable.
    * @param expected when given, another digest is refused with `invalid-argument`
-   * @param maxBytes undefined: the store's own limit
    * @throws BatonError `too-large`, `invalid-argument`, `io`
    */
-  put(content: AsyncIterable<Uint8Array>, expected?: Digest, maxBytes?: number): Promise<StoredArtifact>;
+  put(content: AsyncIterable<Uint8Array>, expected?: Digest): Promise<StoredArtifact>;
   has(digest: Digest): boolean;
   /** 0: it is not there. */
   bytesOf(digest: Digest): number;

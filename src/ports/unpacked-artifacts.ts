@@ -1,14 +1,22 @@
 /** Artifacts as a worker needs them: fetched once, verified, unpacked, and shared by the sandboxes that run from them. */
 import type { Digest } from '../lib/ids.ts';
 
+export interface FetchListener {
+  /** Receives one line, again and again while the work goes on. */
+  readonly onProgress: (text: string) => void;
+  /** Another image or artifact was removed, to make room. */
+  readonly onRemoved: (digest: Digest) => void;
+}
+
+export interface WantedArtifact extends FetchListener {
+  /** Compressed; 0: unknown. */
+  readonly bytes: number;
+}
+
 /** A container image, whose digest is that of its manifest or of its archive. */
-export interface WantedImage {
+export interface WantedImage extends FetchListener {
   /** REPOSITORY@sha256:DIGEST in a registry; undefined: replicas have an archive of it. */
   readonly name: string | undefined;
-  /** Says in one line how far it is, again and again while it goes on. */
-  readonly onProgress: (text: string) => void;
-  /** Another image was removed, to make room. */
-  readonly onRemoved: (digest: Digest) => void;
 }
 
 export interface UnpackedArtifacts {
@@ -17,10 +25,9 @@ export interface UnpackedArtifacts {
   /**
    * The directory with the artifact's files, for one more sandbox; concurrent calls for one digest share the work.
    * @param sources base URLs of replicas, tried in turn
-   * @param image undefined: it is none
    * @throws BatonError `not-found`, `disconnected`, `unauthorized`, `damaged`, `io`
    */
-  ensure(digest: Digest, sources: readonly string[], image?: WantedImage): Promise<string>;
+  ensure(digest: Digest, sources: readonly string[], wanted?: WantedArtifact | WantedImage): Promise<string>;
   /**
    * Reports the fate of a sandbox in a directory that `ensure` returned: it started or failed, and in the end it is gone. Sandboxes may
    * write to their directory: if one fails after others have started, the next one gets a fresh directory, and running ones keep theirs.

@@ -25,7 +25,7 @@ import {
   encodeWorkerReport,
   splitStatuses,
 } from '../wire/worker-codec.ts';
-import type { WantedImage } from '../ports/unpacked-artifacts.ts';
+import type { WantedArtifact, WantedImage } from '../ports/unpacked-artifacts.ts';
 import type { WorkerConfig, WorkerPorts } from './config.ts';
 import { OutputKeeper } from './output-keeper.ts';
 
@@ -322,7 +322,7 @@ export class Worker {
       if (needsIsolation(spec) && !driver.isolates)
         throw new BatonError('unsupported', `this worker does not isolate functions: ${driver.isolation}`);
       if (driver.needsArtifacts) {
-        artifactDir = await artifacts.ensure(spec.artifact, create.artifactSources, this.#imageOf(create));
+        artifactDir = await artifacts.ensure(spec.artifact, create.artifactSources, this.#wantedBy(create));
         this.#directories.set(sandbox, artifactDir);
         core.onArtifact(spec.artifact);
       }
@@ -346,14 +346,13 @@ export class Worker {
     this.#flushSoon();
   }
 
-  /** Undefined: it runs from an artifact. */
-  #imageOf({ sandbox, spec }: CreateSandbox): WantedImage | undefined {
-    if (spec.runtime !== 'image') return undefined;
-    const tell = (text: string): void => {
+  #wantedBy({ sandbox, spec }: CreateSandbox): WantedArtifact | WantedImage {
+    const onProgress = (text: string): void => {
       this.#core?.onProgress(sandbox, text, this.#ports.clock.now());
       this.#flushSoon();
     };
-    return { name: spec.image, onProgress: tell, onRemoved: (image) => this.#core?.onArtifactRemoved(image) };
+    const files = spec.runtime === 'image' ? { name: spec.image } : { bytes: spec.artifactBytes };
+    return { ...files, onProgress, onRemoved: (digest) => this.#core?.onArtifactRemoved(digest) };
   }
 
   #gone(sandbox: SandboxId, reason: string, log: string): void {

@@ -208,10 +208,16 @@ describe('the API', () => {
       });
     const digest = createHash('sha256').update('other').digest('hex');
     expect((await post(Buffer.from('content'), `?digest=${digest}`)).status).toBe(400);
-    const large = await post(Buffer.alloc(64 * 1_048_576 + 1));
+    expect((await post(Buffer.alloc(64 * 1_048_576 + 1))).status).toBe(200);
+    // The answer comes before any of the body.
+    const headers = { 'content-type': 'application/octet-stream', 'content-length': String(2 ** 30 + 1) };
+    const large = await http(`${base(1)}/v1/artifacts`, { method: 'POST', headers });
     expect([large.status, JSON.parse(large.body)]).toEqual([
       413,
-      expect.objectContaining({ reason: 'too-large' }),
+      expect.objectContaining({
+        reason: 'too-large',
+        message: 'the artifact has 1025 MiB; the limit is 1024 MiB',
+      }),
     ]);
     expect((await http(`${base()}/internal/artifacts/${digest}`)).status).toBe(401);
   });

@@ -1,5 +1,5 @@
 /** `baton dev` with a project: its file, its variables, several functions, a program, and processes that end. */
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
@@ -69,6 +69,22 @@ describe('baton dev in a project', () => {
     await dev.line('server | err 4');
     const lines = dev.errors.split('\n').filter((line) => line.startsWith('server | '));
     expect(lines).toEqual([0, 1, 2, 3, 4].flatMap((n) => [`server | out ${n}`, `server | err ${n}`]));
+  });
+
+  it('runs a program in place, and restarts it after an edit', async () => {
+    onTestFinished(async () => {
+      write('server/serve.js', PROGRAM);
+      await serves(server, 'from .env');
+    });
+    write(
+      'server/serve.js',
+      PROGRAM.replace(
+        'process.env.GREETING',
+        'require("fs").writeFileSync("visit.txt", "") ?? process.cwd()',
+      ),
+    );
+    await serves(server, realpathSync(join(dir, 'server')));
+    expect(existsSync(join(dir, 'server/visit.txt'))).toBe(true);
   });
 
   it('says how a process ended that was not told to', async () => {

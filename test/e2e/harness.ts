@@ -135,7 +135,7 @@ export class TestCluster {
     const packaged = await packageFunction(file);
     const answer = await http(`${this.view.replicas[replica]?.http}/v1/artifacts`, {
       method: 'POST',
-      body: packaged.artifact,
+      body: Buffer.from(packaged.artifact.subarray(0, packaged.artifact.length)),
       headers: { 'content-type': 'application/octet-stream' },
     });
     if (answer.status !== 200) throw new Error(`upload: ${answer.status} ${answer.body}`);

@@ -15,6 +15,9 @@ import { limits } from '../../lib/limits.ts';
 import type { ArtifactStore, StoredArtifact } from '../../ports/artifact-store.ts';
 import { nodeFiles } from '../system/node-files.ts';
 
+/** One fsync of a whole large artifact would delay those of Raft's log on the same disk. */
+const SYNC_EVERY_BYTES = 33_554_432;
+
 export class FileArtifactStore implements ArtifactStore {
   readonly #directory: string;
   readonly #maxBytes: number;
@@ -30,14 +33,10 @@ export class FileArtifactStore implements ArtifactStore {
     return join(this.#directory, digest);
   }
 
-  async put(
-    content: AsyncIterable<Uint8Array>,
-    expected?: Digest,
-    maxBytes: number = this.#maxBytes,
-  ): Promise<StoredArtifact> {
+  async put(content: AsyncIterable<Uint8Array>, expected?: Digest): Promise<StoredArtifact> {
     const temporary = join(this.#directory, `${randomBytes(8).toString('hex')}.tmp`);
     try {
-      const { digest, bytes } = await writeDurably(temporary, content, maxBytes);
+      const { digest, bytes } = await writeDurably(temporary, content, this.#maxBytes);
       if (expected !== undefined && expected !== digest) {
         throw new BatonError('invalid-argument', `the content's SHA-256 is ${digest}, not ${expected}`, {
           fields: { path: 'digest' },
@@ -120,6 +119,7 @@ async function writeDurably(
       }
       hash.update(chunk);
       await file.writeFile(chunk);
+      if (bytes % SYNC_EVERY_BYTES < chunk.length) await file.datasync();
     }
     await file.sync();
   } finally {

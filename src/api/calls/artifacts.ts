@@ -16,13 +16,16 @@ export const uploadArtifact: Call<'uploadArtifact'> = {
           name: 'digest',
           parse: ([value], name) => (value === undefined ? undefined : digest(value, name)),
         },
-        image: { ...flag('the body is a tar of an OCI layout', false), parse: ([value]) => value === 'true' },
+        image: {
+          ...flag('has no effect; version 0.1.0 needs it for a body over 64 MiB', false),
+          parse: ([value]) => value === 'true',
+        },
       },
     },
   ],
-  async upload({ expectedDigest, image }, { backend, by, call, untilRevoked }, content) {
+  async upload({ expectedDigest }, { backend, by, call, untilRevoked }, content) {
     const expected = expectedDigest === '' ? undefined : digest(expectedDigest, 'expectedDigest');
-    const stored = await backend.uploadArtifact(untilRevoked(content), expected, image);
+    const stored = await backend.uploadArtifact(untilRevoked(content), expected);
     if (by.prefix !== '') await call('noteUpload', { digest: stored.digest, prefix: by.prefix });
     return { digest: stored.digest, bytes: stored.bytes };
   },

@@ -1,6 +1,5 @@
 /** Restores a backup through the API. Each step leaves alone what is there already, so a restore can be repeated. */
 import { BatonError } from '../../lib/errors.ts';
-import { limits } from '../../lib/limits.ts';
 import type { BackupContents } from '../resources/backup-file.ts';
 import type { ApiClient } from './client.ts';
 
@@ -10,13 +9,13 @@ export { readBackup, type BackupContents } from '../resources/backup-file.ts';
 const AT_ONCE = 8;
 
 /**
- * @param onFunction called with the number of functions done
+ * @param onProgress called with the numbers of functions done and of bytes uploaded
  * @throws BatonError `already-exists`, before anything is changed, if the cluster has what this backup did not bring
  */
 export async function restoreBackup(
   client: Pick<ApiClient, 'call' | 'upload' | 'restore'>,
   { tokens, functions, artifacts }: BackupContents,
-  onFunction: (done: number) => void,
+  onProgress: (done: number, bytes: number) => void,
 ): Promise<void> {
   const oldTokens = (await client.call('listTokens', {})).rows;
   const old = new Set((await client.call('listFunctions', {})).rows.map(({ name }) => name));
@@ -30,27 +29,27 @@ export async function restoreBackup(
       },
     );
 
+  let [done, bytes] = [0, 0];
   const uploads = new Map<string, Promise<unknown>>();
   const upload = async (digest: string): Promise<void> => {
     const artifact = artifacts.get(digest);
     // An image in a registry has none.
     if (artifact === undefined) return;
-    const { length } = artifact;
-    const content = {
-      length,
-      isImage: length > limits.artifactBytes,
-      subarray: artifact.subarray.bind(artifact),
+    let counted = 0;
+    const onSent = (sent: number): void => {
+      bytes += sent - counted;
+      counted = sent;
+      onProgress(done, bytes);
     };
-    if (!uploads.has(digest)) uploads.set(digest, client.upload(content, digest));
+    if (!uploads.has(digest)) uploads.set(digest, client.upload(artifact, digest, onSent));
     await uploads.get(digest);
   };
-  let done = 0;
   const restoreFunction = async (name: string): Promise<void> => {
     for (const { entry, artifact } of functions.get(name) ?? []) {
       if (!old.has(name)) await upload(artifact);
       await client.restore(entry.subarray());
     }
-    onFunction(++done);
+    onProgress(++done, bytes);
   };
 
   // First what is there by name: it is only compared.

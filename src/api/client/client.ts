@@ -58,8 +58,10 @@ export interface RollbackOptions {
   readonly to: number | undefined;
 }
 
-/** 1 MB a second. */
+/** 1 MB a second, within a cluster. */
 const SLOWEST_BYTES_PER_MS = 1_000;
+/** 100 kB a second. Keepalive pings detect a lost replica much earlier. */
+const SLOWEST_UPLINK_BYTES_PER_MS = 100;
 const RETRY_MS = 50;
 /** Connect timeout of one attempt, if there are other replicas to try. */
 const CONNECT_MS = 1_000;
@@ -128,18 +130,23 @@ export class ApiClient {
     return callOf(method).timeoutMs ?? this.#timeoutMs;
   }
 
-  async upload(bytes: Uploaded, digest: string): Promise<api.Artifact> {
+  /** @param onSent called with the number of bytes sent; it starts at 0 again if a replica fails */
+  async upload(bytes: Uploaded, digest: string, onSent?: (bytes: number) => void): Promise<api.Artifact> {
     const timeoutMs = this.#timeoutMs + bytes.length / SLOWEST_BYTES_PER_MS;
-    return this.#withRetries(timeoutMs, (channel, leftMs) => channel.upload(bytes, digest, leftMs));
+    const sendingMs = bytes.length / SLOWEST_UPLINK_BYTES_PER_MS;
+    return this.#withRetries(timeoutMs, (channel, leftMs) =>
+      channel.upload(bytes, digest, leftMs + sendingMs, onSent),
+    );
   }
 
   /** @throws BatonError `invalid-argument` before anything is sent when the document is wrong; `unsupported` if a replica is too old for it */
   async putFunction(document: unknown, options: PutOptions): Promise<api.PutFunctionReply> {
     const message = writtenToWire(document);
     await demandKnownKeys(message, () => this.call('getStatus', {}));
-    // Only an image needs the long timeout of the call. Others get their own start timeout in addition.
+    // Only an image needs the long timeout of the call. Others get their own start timeout and the worker's fetch in addition.
+    const fetchMs = (message.artifactBytes ?? 0) / SLOWEST_BYTES_PER_MS;
     const timeoutMs =
-      message.runtime === 'image' ? undefined : this.#timeoutMs + (message.startTimeoutMs ?? 0);
+      message.runtime === 'image' ? undefined : this.#timeoutMs + (message.startTimeoutMs ?? 0) + fetchMs;
     return this.mutate('putFunction', { ...options, function: message }, timeoutMs);
   }
 

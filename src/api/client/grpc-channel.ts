@@ -36,8 +36,6 @@ const FOR_BACKUPS = {
 /** What is uploaded: bytes in memory, or in a file. */
 export interface Uploaded {
   readonly length: number;
-  /** Set for an archive of an image, which may be larger than others. */
-  readonly isImage?: boolean;
   subarray(from: number, to: number): Uint8Array;
 }
 
@@ -139,7 +137,12 @@ export class GrpcChannel {
     return answer as ReplyOf<M>;
   }
 
-  async upload(bytes: Uploaded, expectedDigest: string, timeoutMs: number): Promise<Artifact> {
+  async upload(
+    bytes: Uploaded,
+    expectedDigest: string,
+    timeoutMs: number,
+    onSent?: (bytes: number) => void,
+  ): Promise<Artifact> {
     const deadline = Date.now() + timeoutMs;
     await this.#connected(deadline);
     return new Promise((resolve, reject) => {
@@ -155,8 +158,10 @@ export class GrpcChannel {
           const first = at === 0;
           at += data.length;
           const isLast = at >= bytes.length;
-          const image = first && bytes.isImage === true;
+          // Release 8021aab accepts a larger artifact only with this flag.
+          const image = first && bytes.length > limits.smallArtifactBytes;
           const more = call.write({ expectedDigest: first ? expectedDigest : '', data, image });
+          onSent?.(at);
           if (isLast) {
             call.end();
             return;

@@ -1,5 +1,6 @@
 /** A leader of an earlier release drops function keys that it does not know, without an error. So the client refuses them. */
 import { BatonError } from '../../lib/errors.ts';
+import { limits } from '../../lib/limits.ts';
 import type * as api from '../../wire/gen/baton/api/v1/api.ts';
 import { documentFromWire } from '../resources/document.ts';
 
@@ -9,7 +10,7 @@ const NEWER_KEYS = ['port', 'args', 'startTimeoutMs', 'scratchMiB', 'hostPorts',
 
 /**
  * Any replica may lead when the deployment arrives, so all must know its keys.
- * @param readStatus is called only if the function has such a key
+ * @param readStatus is called only if the function has such a key, or an artifact that an earlier worker cannot fetch
  * @throws BatonError `unsupported` that names the keys
  */
 export async function demandKnownKeys(
@@ -18,10 +19,17 @@ export async function demandKnownKeys(
 ): Promise<void> {
   const document = documentFromWire(message);
   const keys = NEWER_KEYS.filter((key) => Object.hasOwn(document, key));
-  if (keys.length === 0) return;
+  const isLarge = message.runtime !== 'image' && (message.artifactBytes ?? 0) > limits.smallArtifactBytes;
+  if (keys.length === 0 && !isLarge) return;
   const { replicas } = await readStatus();
   const old = replicas.find(({ version }) => version === OLD_VERSION);
   if (old === undefined) return;
+  if (isLarge)
+    throw new BatonError(
+      'unsupported',
+      `${message.name}: replica ${old.id} runs baton ${OLD_VERSION}, which runs no artifact over ${limits.smallArtifactBytes / 1_048_576} MiB`,
+      { hint: 'upgrade all replicas and at least one worker first' },
+    );
   throw new BatonError(
     'unsupported',
     `${message.name}: replica ${old.id} runs baton ${OLD_VERSION}, which would ignore ${keys.join(', ')}`,

@@ -57,7 +57,7 @@ const sandbox = {
   artifact: z
     .string()
     .regex(/^[0-9a-f]{64}$/, 'give the SHA-256 of an uploaded artifact, 64 hexadecimal digits'),
-  artifactBytes: whole(0, limits.imageBytes).default(0),
+  artifactBytes: whole(0, limits.artifactBytes).default(0),
   entry: z.string().max(limits.pathChars).default(''),
   command: z.array(z.string().max(limits.commandWordChars)).max(limits.commandWords).default([]),
   env: map(z.string().regex(/^[A-Za-z_][A-Za-z0-9_]*$/, 'use letters, digits and "_"'), z.string()),

@@ -193,11 +193,7 @@ export interface ControlPlaneBackend {
   hasArtifact(digest: Digest): boolean;
   readArtifact(digest: Digest): AsyncIterable<Uint8Array>;
   /** Resolves once this replica and a majority that includes the leader have stored the artifact. */
-  uploadArtifact(
-    content: AsyncIterable<Uint8Array>,
-    expected: Digest | undefined,
-    isImage: boolean,
-  ): Promise<StoredArtifact>;
+  uploadArtifact(content: AsyncIterable<Uint8Array>, expected: Digest | undefined): Promise<StoredArtifact>;
   /** Internal: stores the artifact here, pulling it from `sourceHttp` if it is missing. */
   holdArtifact(digest: Digest, sourceHttp: string): Promise<void>;
   /** Internal, leader only: stores the artifact on a majority. */

@@ -15,15 +15,17 @@ import type { ControlPlaneBackend } from './backend.ts';
 import { errorBody, httpStatusOf } from '../errors.ts';
 import { certificateRefused } from '../grpc-tls.ts';
 import { METRICS_CONTENT_TYPE, renderMetrics } from './metrics.ts';
+import { demandArtifact, requestDeadline, uploadOf } from './http-upload.ts';
 import { laterFeature, matchPath, matchRoute, requestOf, responseOf, type Route } from './http-routes.ts';
 import { openApiDocument } from './openapi.ts';
 import { BatonService } from '../../wire/gen/baton/api/v1/api.ts';
 import type { StreamMethod, UnaryMethod, UploadMethod } from '../methods.ts';
-import { invalidField } from '../resources/invalid.ts';
 import { withoutUnknown } from '../resources/plain.ts';
 import type { ApiService } from './service.ts';
 
 const CLOSE_GRACE_MS = 2_000;
+/** Node's default, which it drops together with `requestTimeout`. */
+const HEADERS_MS = 60_000;
 
 export interface HttpServerOptions {
   readonly host: string;
@@ -40,6 +42,8 @@ interface Call {
   readonly response: ServerResponse;
   readonly path: string;
   readonly query: URLSearchParams;
+  /** Ends a request that arrives too slowly. */
+  readonly deadline: NodeJS.Timeout;
 }
 
 export class HttpServer {
@@ -53,7 +57,12 @@ export class HttpServer {
     this.#backend = backend;
     this.#options = options;
     const { identity } = options;
-    const bounds = { maxHeaderSize: limits.requestHeaderBytes, requestTimeout: limits.apiRequestMs };
+    // Node's requestTimeout would also limit the duration of an upload.
+    const bounds = {
+      maxHeaderSize: limits.requestHeaderBytes,
+      requestTimeout: 0,
+      headersTimeout: HEADERS_MS,
+    };
     this.#server = identity?.serve(createTlsServer({ ...bounds, ...SERVER_OPTIONS })) ?? createServer(bounds);
     this.#server.on('request', (request, response) => void this.#handle(request, response));
   }
@@ -90,9 +99,10 @@ export class HttpServer {
   }
 
   async #handle(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    const deadline = requestDeadline(request, response);
     try {
       const url = new URL(request.url ?? '/', 'http://local');
-      await this.#dispatch({ request, response, path: url.pathname, query: url.searchParams });
+      await this.#dispatch({ request, response, path: url.pathname, query: url.searchParams, deadline });
     } catch (error) {
       if (!(error instanceof BatonError) || error.code === 'internal')
         this.#options.logger.error({ url: request.url, err: error }, 'a call failed unexpectedly');
@@ -148,7 +158,7 @@ export class HttpServer {
   ): Promise<void> {
     const { request, response, query } = call;
     const { requestStream, responseStream } = BatonService[route.calls];
-    if (requestStream) demandOctetStream(request);
+    if (requestStream) demandArtifact(request);
     const hasJson = route.method !== 'GET' && !requestStream;
     const decode = route.body?.decode;
     const body = hasJson ? await readJson(request, decode !== undefined, decode) : undefined;
@@ -157,7 +167,12 @@ export class HttpServer {
     const message = requestOf(route, { params, query, body, freshRequestId });
     if (responseStream) return this.#download(response, route.calls as StreamMethod, message, secret);
     const reply = requestStream
-      ? await this.#service.upload(route.calls as UploadMethod, message, request, secret)
+      ? await this.#service.upload(
+          route.calls as UploadMethod,
+          message,
+          uploadOf(request, call.deadline),
+          secret,
+        )
       : await this.#service.call(route.calls as UnaryMethod, message, false, secret);
     sendJson(response, 200, responseOf(route, reply as Record<string, unknown>));
   }
@@ -228,15 +243,6 @@ function wrongMethod({ request, response }: Call, allowed: readonly string[]): v
     message: `${request.method ?? ''} is not allowed for this path`,
     hint: `use ${allowed.join(' or ')}`,
   });
-}
-
-function demandOctetStream({ headers }: IncomingMessage): void {
-  if ((headers['content-type'] ?? '').startsWith('application/octet-stream')) return;
-  throw invalidField(
-    'content-type',
-    'send the artifact as application/octet-stream',
-    'curl --data-binary @artifact.tgz -H "content-type: application/octet-stream"',
-  );
 }
 
 async function readJson(

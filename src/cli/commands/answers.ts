@@ -2,6 +2,7 @@
 import type { FunctionMessage, PutFunctionReply } from '../../api/client/client.ts';
 import { BatonError, isBatonError } from '../../lib/errors.ts';
 import type { Context } from '../context.ts';
+import { printable } from '../terminal.ts';
 
 const MAX_KEYS = 8;
 
@@ -41,7 +42,7 @@ export function pairsText(pairs: FunctionMessage['traffic'] | FunctionMessage['t
 
 /** @param notices of `PackagedFunction` */
 export function tellNotices(context: Context, name: string, notices: readonly string[]): void {
-  for (const notice of notices) context.progress(`${name}: ${notice}`);
+  for (const notice of notices) context.progress(printable(`${name}: ${notice}`));
 }
 
 export function tellTrial(context: Context, { name, trialSkipped }: PutFunctionReply): void {

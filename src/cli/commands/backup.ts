@@ -8,9 +8,9 @@ import { readBackup, restoreBackup, type BackupContents } from '../../api/client
 import { BatonError, isBatonError } from '../../lib/errors.ts';
 import { Context } from '../context.ts';
 import { usage } from '../flags.ts';
+import { nowAndThen } from '../progress.ts';
 import type { Terminal } from '../terminal.ts';
 
-const PROGRESS_EVERY_MS = 2_000;
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
 export function addBackupCommands(program: Command, terminal: Terminal): void {
@@ -83,8 +83,8 @@ async function restore(context: Context, path: string): Promise<void> {
   try {
     const contents = await readBackup(file.fd, path, (bytes) => progress(`${megabytes(bytes)} checked`));
     await context.withClient((client) =>
-      restoreBackup(client, contents, (done) =>
-        progress(`${done} of ${contents.functions.size} functions restored`),
+      restoreBackup(client, contents, (done, bytes) =>
+        progress(`${done} of ${contents.functions.size} functions restored, ${megabytes(bytes)} uploaded`),
       ),
     );
     report(context, path, contents, 'restored from');
@@ -103,15 +103,6 @@ function demandFile(path: string): void {
 }
 
 const megabytes = (bytes: number): string => `${Math.round(bytes / 1e6)} MB`;
-
-function nowAndThen(context: Context): (line: string) => void {
-  let shownMs = performance.now();
-  return (line) => {
-    if (performance.now() - shownMs < PROGRESS_EVERY_MS) return;
-    shownMs = performance.now();
-    context.progress(line);
-  };
-}
 
 function report(context: Context, file: string, contents: BackupContents, done: string): void {
   const counts = {

@@ -12,6 +12,7 @@ import { hostUrl } from '../host-url.ts';
 import { PLATFORM_HELP, platformOf } from '../../packaging/images/platform.ts';
 import { originOf } from '../origin.ts';
 import { packagedCode, type Packaged } from '../../packaging/packaged.ts';
+import { byteProgress } from '../progress.ts';
 import { pathAndCommand, projectFunctions, targetOf, undescribed, type Overrides } from '../project.ts';
 import { addSettingOptions, type SettingFlags } from '../setting-flags.ts';
 import { changesOf } from '../settings.ts';
@@ -132,7 +133,9 @@ async function deployTarget(
   if (target.kind === 'project') return deployProject(context, target.file, overrides, flags);
   const name = overrides.name ?? defaultName(target.path);
   const { packageFunction } = await import('../../packaging/package-function.ts');
-  const packaged = packagedCode(await packageFunction(target.path, overrides.command), originOf(target.path));
+  const onProgress = byteProgress(context, `${name}: packaging`);
+  const code = await packageFunction(target.path, overrides.command, [], { onProgress });
+  const packaged = packagedCode(code, originOf(target.path));
   return [await deployPackaged(context, packaged, name, resolve(target.path), overrides, flags)];
 }
 

@@ -1,9 +1,11 @@
-/** Tells how far a worker's pull of an image is, while a deployment waits for it. */
+/** Prints a worker's progress with an image or a large artifact, while a deployment waits for it. */
 import { setTimeout as delay } from 'node:timers/promises';
 import type { ApiClient } from '../../api/client/client.ts';
 import type { Context } from '../context.ts';
 
 const EVERY_MS = 500;
+/** A smaller artifact is unpacked before there is any progress to print. */
+const QUICK_BYTES = 1_048_576;
 
 /** @param document of the function that `deploy` deploys */
 export async function withPulls<T>(
@@ -12,7 +14,8 @@ export async function withPulls<T>(
   document: Readonly<Record<string, unknown>>,
   deploy: () => Promise<T>,
 ): Promise<T> {
-  if (document['runtime'] !== 'image') return deploy();
+  if (document['runtime'] !== 'image' && Number(document['artifactBytes'] ?? 0) < QUICK_BYTES)
+    return deploy();
   const deployed = new AbortController();
   // A leader of an earlier version does not know this kind of event, and one that is going may not answer: the deployment says what matters.
   const telling = tell(context, client, String(document['name']), deployed.signal).catch(() => undefined);

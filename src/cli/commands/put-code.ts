@@ -15,6 +15,7 @@ import { confirmReplacement } from '../origin.ts';
 import { packagedCode, type Packaged } from '../../packaging/packaged.ts';
 import { variableFiles } from '../../packaging/variable-files.ts';
 import { wsgiDefaults } from '../../packaging/wsgi.ts';
+import { byteProgress, upload } from '../progress.ts';
 import { changedSettings, type Change } from '../settings.ts';
 import { tellNotices } from './answers.ts';
 import { currentFunction, demandRevisions } from './current.ts';
@@ -47,8 +48,8 @@ export async function putCode(context: Context, client: ApiClient, wanted: Wante
     const current = await currentFunction(client, name);
     const generation = current?.generation ?? 0;
     const { ifGeneration = generation } = flags;
-    const packaged = await withVariableFiles(wanted, documentOf(wanted, current)['env']);
-    const { content, keys, origin } = packaged;
+    const packaged = await withVariableFiles(context, wanted, documentOf(wanted, current)['env']);
+    const { origin } = packaged;
     const written = documentOf({ ...wanted, packaged }, current);
     const document = await withUsableDefaults(
       context,
@@ -64,7 +65,7 @@ export async function putCode(context: Context, client: ApiClient, wanted: Wante
     // With another --if-generation the cluster refuses the request, so there is no need to ask.
     if (flags.yes !== true && current !== undefined && ifGeneration === generation)
       await confirmReplacement(context, current, { document, origin });
-    if (content !== undefined) await client.upload(content, keys.artifact);
+    await upload(context, client, name, packaged);
     try {
       const put = { ifGeneration, trial: flags.trial, origin };
       const reply = await withPulls(context, client, document, () => client.putFunction(document, put));
@@ -77,11 +78,16 @@ export async function putCode(context: Context, client: ApiClient, wanted: Wante
 }
 
 /** Packages the code again if its variables name files: those of an earlier deployment are known only now. */
-async function withVariableFiles({ packaged, path, command }: Wanted, env: unknown): Promise<Packaged> {
+async function withVariableFiles(
+  context: Context,
+  { name, packaged, path, command }: Wanted,
+  env: unknown,
+): Promise<Packaged> {
   const named = variableFiles(env);
   if (path === undefined || named.length === 0) return packaged;
   const { packageFunction } = await import('../../packaging/package-function.ts');
-  return packagedCode(await packageFunction(path, command, named), packaged.origin);
+  const onProgress = byteProgress(context, `${name}: packaging`);
+  return packagedCode(await packageFunction(path, command, named, { onProgress }), packaged.origin);
 }
 
 /** @throws BatonError `invalid-argument` that names the key */

@@ -9,6 +9,7 @@ import { noticesOf } from '../notices.ts';
 import { confirmReplacement } from '../origin.ts';
 import { placeholderWarnings } from '../placeholders.ts';
 import { prepare, type Prepared } from '../prepare.ts';
+import { byteProgress, upload } from '../progress.ts';
 import { confirmRemovals } from '../removed-variables.ts';
 import type { Change } from '../settings.ts';
 import { oneByOne, tellNotices } from './answers.ts';
@@ -34,7 +35,10 @@ export async function prepareAll(
 ): Promise<readonly Prepared[]> {
   demandDistinct(described);
   const prepared: Prepared[] = [];
-  for (const one of described) prepared.push(await prepare(one, platform));
+  for (const one of described) {
+    const onProgress = byteProgress(context, `${one.document.name}: packaging`);
+    prepared.push(await prepare(one, platform, { onProgress }));
+  }
   for (const { document, packaged } of prepared)
     tellNotices(context, String(document.name), [
       ...noticesOf(document, packaged),
@@ -100,7 +104,7 @@ async function put(
   { document, packaged, defaults }: Prepared,
   { trial, ifGeneration }: PutFlags,
 ): Promise<PutFunctionReply> {
-  if (packaged?.content !== undefined) await client.upload(packaged.content, packaged.keys.artifact);
+  if (packaged !== undefined) await upload(context, client, String(document.name), packaged);
   const options = { ifGeneration, trial, ...(packaged && { origin: packaged.origin }) };
   const sent = await withUsableDefaults(context, client, document, defaults);
   return withPulls(context, client, sent, () => client.putFunction(sent, options));

@@ -14,6 +14,7 @@ import type { RevisionLoad } from '../model/data-plane-report.ts';
 import { NO_FENCE, NO_INCARNATION, type Fence, type Incarnation } from '../model/fence.ts';
 import {
   needsIsolation,
+  hasLargeArtifact,
   specVersionOf,
   percentOf,
   type FunctionRecord,
@@ -66,7 +67,7 @@ export function fitRequestOf({ sandbox, scaling }: FunctionSpec): FitRequest {
     resources: sandbox.resources,
     selector: scaling.selector,
     isolated: needsIsolation(sandbox),
-    specVersion: specVersionOf(sandbox),
+    specVersion: Math.max(specVersionOf(sandbox), hasLargeArtifact(sandbox) ? 1 : 0),
   };
 }
 

@@ -15,7 +15,7 @@ import { prng } from '../../lib/prng.ts';
 import { EndpointWriter } from '../endpoints/endpoint-writer.ts';
 import type { WorkerCommand } from '../model/command.ts';
 import { orderIncarnation, type Incarnation } from '../model/fence.ts';
-import { percentOf, type FunctionRecord, type FunctionSpec } from '../model/function.ts';
+import { hasLargeArtifact, percentOf, type FunctionRecord, type FunctionSpec } from '../model/function.ts';
 import type { ResourceSpec } from '../model/resources.ts';
 import type { Endpoint } from '../model/sandbox.ts';
 import { explainNoRoom, type Candidate } from '../placement/filter.ts';
@@ -197,7 +197,7 @@ export class LeaderState {
     const request: PlacementRequest = {
       ...fitRequestOf(spec),
       strategy,
-      isImage: spec.sandbox.runtime === 'image',
+      isSlowToFetch: spec.sandbox.runtime === 'image' || hasLargeArtifact(spec.sandbox),
     };
     const holders = this.holders.of(spec.sandbox.artifact);
     const place = (wanted: PlacementRequest): WorkerNode | undefined =>

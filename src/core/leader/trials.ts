@@ -84,10 +84,10 @@ function timeoutOf(s: LeaderState, { spec }: TrialPlan): number {
   return s.options.trialTimeoutMs + (spec.sandbox.startTimeoutMs ?? 0);
 }
 
-/** How long a worker may be silent about an image that it pulls for a trial. */
+/** How long a worker may be silent about an image or artifact that it fetches for a trial. */
 const PULL_MS = 30_000;
 
-/** The worker pulls the image first: that does not count as the start. */
+/** The worker fetches the image or artifact first: that does not count as the start. */
 export function proceed(s: LeaderState, placed: Placed, progress: string): void {
   const trial = s.trials.get(placed.id);
   if (trial !== undefined) trial.deadlineMs = s.nowMs + Math.max(PULL_MS, timeoutOf(s, trial.plan));

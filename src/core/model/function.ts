@@ -5,6 +5,7 @@
 import { assert } from '../../lib/assert.ts';
 import type { Digest, FunctionName, FunctionUid, RevisionId } from '../../lib/ids.ts';
 import { hashLane } from '../../lib/lanes.ts';
+import { limits } from '../../lib/limits.ts';
 import { BALANCING } from '../dispatch/balancing.ts';
 import { PLACEMENT } from '../placement/placement.ts';
 import type { Label, ResourceSpec } from './resources.ts';
@@ -91,6 +92,11 @@ export function specVersionOf(spec: SandboxSpec): number {
   const { port, args, startTimeoutMs, scratchMiB, hostPorts, user } = spec;
   if (hostPorts !== undefined || user !== undefined) return 2;
   return [port, args, startTimeoutMs, scratchMiB].some((value) => value !== undefined) ? 1 : 0;
+}
+
+/** Whether its artifact takes long to fetch. Workers of {@link SPEC_VERSION} 0 fetch only an image of this size. */
+export function hasLargeArtifact({ runtime, artifactBytes }: SandboxSpec): boolean {
+  return runtime !== 'image' && artifactBytes > limits.smallArtifactBytes;
 }
 
 /** The artifact that replicas keep for it. Undefined: its image is in a registry. */

@@ -31,8 +31,8 @@ const BLOCKERS = [
   { bit: 64, one: 'cannot isolate functions', many: 'cannot isolate functions' },
   {
     bit: 128,
-    one: 'needs an upgrade for the function’s keys',
-    many: 'need an upgrade for the function’s keys',
+    one: 'needs an upgrade for the function’s keys or size',
+    many: 'need an upgrade for the function’s keys or size',
   },
   { bit: 8, one: 'is at the sandbox limit', many: 'are at the sandbox limit' },
   { bit: 16, one: 'lacks CPU', many: 'lack CPU' },

@@ -63,7 +63,7 @@ export interface Choice<T extends Candidate> {
   readonly workers: readonly T[];
   /** Those among them that hold the artifact already. */
   readonly holders: readonly T[];
-  readonly request: FitRequest & Pick<PlacementRequest, 'isImage'>;
+  readonly request: FitRequest & Pick<PlacementRequest, 'isSlowToFetch'>;
   readonly turn: Turn;
   readonly random: Prng;
   /** Successive searches of many workers begin where the last one ended. */
@@ -107,7 +107,7 @@ export const PLACEMENT = {
 export interface PlacementRequest extends FitRequest {
   readonly strategy: keyof typeof PLACEMENT;
   /** What it runs from takes seconds to get, not milliseconds. */
-  readonly isImage: boolean;
+  readonly isSlowToFetch: boolean;
 }
 
 export class Placer {
@@ -141,7 +141,7 @@ export class Placer {
 function leastAllocatedFirst<T extends Candidate>(choice: Choice<T>): T | undefined {
   const { workers, holders, request, anywhere, holding } = choice;
   const best = spread(workers, request, anywhere);
-  const holder = request.isImage ? spread(holders, request, holding) : undefined;
+  const holder = request.isSlowToFetch ? spread(holders, request, holding) : undefined;
   if (holder === undefined || best === undefined) return best;
   const { resources } = request;
   return emptyAndEven(holder, resources) + IMAGE_BONUS >= emptyAndEven(best, resources) ? holder : best;

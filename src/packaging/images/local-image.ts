@@ -4,11 +4,9 @@ import {
   createReadStream,
   createWriteStream,
   existsSync,
-  fstatSync,
   mkdtempSync,
   openSync,
   readdirSync,
-  readSync,
   rmSync,
   statSync,
 } from 'node:fs';
@@ -22,6 +20,7 @@ import type { Uploaded } from '../../api/client/client.ts';
 import { BatonError } from '../../lib/errors.ts';
 import { limits } from '../../lib/limits.ts';
 import { COPY_AS_GZIP, skopeoError } from '../../sandbox/images/skopeo.ts';
+import { fileContent } from '../file-content.ts';
 import type { Packaged } from '../packaged.ts';
 import { imageCommandOf, imagePortsOf } from './image-ports.ts';
 import type { BuiltFor, Platform } from './platform.ts';
@@ -66,7 +65,7 @@ export async function localImage(
     platform.demand(written, JSON.parse(await inspect(written, [target], stop.signal)) as BuiltFor);
     configuration = await inspect(written, ['--config', target], stop.signal);
     const file = join(directory, 'image.tar');
-    made = { artifact: await pack(layout, file), content: fileContent(file) };
+    made = { artifact: await pack(layout, file), content: fileContent(openSync(file, 'r')) };
   } finally {
     rmSync(directory, { recursive: true, force: true });
     for (const signal of SIGNALS) process.off(signal, onSignal);
@@ -192,19 +191,4 @@ async function pack(layout: string, file: string): Promise<string> {
     createWriteStream(file),
   );
   return hash.digest('hex');
-}
-
-/** Read piece by piece: an image may be larger than this machine's memory allows. The file may be deleted meanwhile. */
-function fileContent(file: string): Uploaded {
-  const descriptor = openSync(file, 'r');
-  const { size } = fstatSync(descriptor);
-  return {
-    length: size,
-    isImage: true,
-    subarray(from, to) {
-      const piece = Buffer.alloc(Math.max(0, Math.min(to, size) - from));
-      readSync(descriptor, piece, 0, piece.length, from);
-      return piece;
-    },
-  };
 }

@@ -2,18 +2,17 @@
  * A worker's artifacts: fetched from any replica, verified by digest, unpacked beside, renamed when complete. It is a cache: lost artifacts
  * are fetched again, and one that sandboxes may have damaged is unpacked again into a fresh directory.
  */
-import { existsSync, mkdirSync, readdirSync, renameSync, statSync } from 'node:fs';
-import { access, chmod, mkdir, mkdtemp, readdir, rename, rm, symlink } from 'node:fs/promises';
-import { basename, dirname, join, resolve, sep } from 'node:path';
-import { Readable } from 'node:stream';
-import { pipeline } from 'node:stream/promises';
-import { Unpack } from 'tar';
+import { existsSync, mkdirSync, readdirSync, renameSync, statfsSync, statSync } from 'node:fs';
+import { access, chmod, mkdtemp, readdir, rename, rm } from 'node:fs/promises';
+import { basename, join } from 'node:path';
 import { BatonError } from '../../lib/errors.ts';
 import { isDigest, type Digest } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
 import type { ArtifactSource } from '../../ports/artifact-peers.ts';
 import type { ArtifactStore } from '../../ports/artifact-store.ts';
-import type { UnpackedArtifacts } from '../../ports/unpacked-artifacts.ts';
+import type { UnpackedArtifacts, WantedArtifact } from '../../ports/unpacked-artifacts.ts';
+import { extract, type UnpackedLimits } from './extract.ts';
+import { FetchProgress } from './fetch-progress.ts';
 
 /** Prefix of directories that are being unpacked or removed; a restart deletes them. */
 const UNPACKING = 'unpacking-';
@@ -21,12 +20,8 @@ const UNPACKING = 'unpacking-';
 const PROBATION_MS = 300_000;
 /** Most directories of one artifact that are in use at the same time. */
 const MOST_COPIES = 3;
-
-export interface UnpackedLimits {
-  readonly bytes: number;
-  /** Files, directories and links. */
-  readonly files: number;
-}
+/** Disk space that an artifact and its unpacked files usually take, as a multiple of its size. */
+const DISK_FACTOR = 5;
 
 /** A directory with an unpacked artifact. */
 interface Place {
@@ -42,7 +37,10 @@ export class ArtifactCache implements UnpackedArtifacts {
   readonly #store: ArtifactStore;
   readonly #source: ArtifactSource;
   readonly #limits: UnpackedLimits;
-  readonly #inFlight = new Map<Digest, Promise<string>>();
+  readonly #inFlight = new Map<
+    Digest,
+    { readonly work: Promise<string>; readonly progress: FetchProgress }
+  >();
   /** Artifacts that are being removed: a new request for one waits for that. */
   readonly #leaving = new Map<Digest, Promise<void>>();
   /** By directory. */
@@ -86,9 +84,9 @@ export class ArtifactCache implements UnpackedArtifacts {
       .map(({ digest }) => digest);
   }
 
-  async ensure(digest: Digest, sources: readonly string[]): Promise<string> {
+  async ensure(digest: Digest, sources: readonly string[], wanted?: WantedArtifact): Promise<string> {
     for (;;) {
-      const directory = await this.#share(digest, sources);
+      const directory = await this.#share(digest, sources, wanted);
       // Otherwise the directory was given up meanwhile.
       if (directory !== this.#directoryOf(digest)) continue;
       this.#placeOf(digest).sandboxes++;
@@ -127,11 +125,13 @@ export class ArtifactCache implements UnpackedArtifacts {
     return place;
   }
 
-  #share(digest: Digest, sources: readonly string[]): Promise<string> {
+  #share(digest: Digest, sources: readonly string[], wanted: WantedArtifact | undefined): Promise<string> {
     const running = this.#inFlight.get(digest);
-    if (running !== undefined) return running;
-    const work = this.#ensure(digest, sources).finally(() => this.#inFlight.delete(digest));
-    this.#inFlight.set(digest, work);
+    const progress = running?.progress ?? new FetchProgress();
+    if (wanted !== undefined) progress.add(wanted);
+    if (running !== undefined) return running.work;
+    const work = this.#ensure(digest, sources, progress).finally(() => this.#inFlight.delete(digest));
+    this.#inFlight.set(digest, { work, progress });
     return work;
   }
 
@@ -159,23 +159,44 @@ export class ArtifactCache implements UnpackedArtifacts {
     await removeTree(beside);
   }
 
-  async #ensure(digest: Digest, sources: readonly string[]): Promise<string> {
+  async #ensure(digest: Digest, sources: readonly string[], progress: FetchProgress): Promise<string> {
     await this.#leaving.get(digest)?.catch(() => undefined);
     const directory = this.#directoryOf(digest);
     if (await isThere(directory)) return directory;
-    if (!this.#store.has(digest)) await this.#fetch(digest, sources);
-    await this.#unpack(digest, directory);
+    await this.#makeRoom(progress);
+    if (!this.#store.has(digest)) await this.#fetch(digest, sources, progress);
+    await this.#unpack(digest, directory, progress);
     this.#placeOf(digest).suspectFromMs = performance.now() + PROBATION_MS;
     return directory;
   }
 
-  async #fetch(digest: Digest, sources: readonly string[]): Promise<void> {
+  /** Removes artifacts that no sandbox uses, the oldest first, while the disk is nearly full. */
+  async #makeRoom(progress: FetchProgress): Promise<void> {
+    const isEnough = (): boolean => {
+      const { bavail, bsize } = statfsSync(this.#directory);
+      return bavail * bsize >= limits.diskReserveBytes + DISK_FACTOR * progress.bytes;
+    };
+    if (isEnough()) return;
+    for (const digest of this.held()) {
+      const isUsed = [...this.#places.values()].some(
+        (place) => place.digest === digest && place.sandboxes > 0,
+      );
+      if (isUsed || this.#inFlight.has(digest)) continue;
+      progress.onRemoved(digest);
+      await this.forget(digest);
+      if (isEnough()) return;
+    }
+  }
+
+  async #fetch(digest: Digest, sources: readonly string[], progress: FetchProgress): Promise<void> {
     let last: unknown;
     for (const source of sources) {
       try {
-        await this.#store.put(this.#source.fetch(source, digest), digest);
+        await this.#store.put(progress.of('fetching', this.#source.fetch(source, digest)), digest);
         return;
       } catch (error) {
+        // Another replica would not help.
+        if (error instanceof BatonError && isDiskFull(error.cause)) throw error;
         last = error;
       }
     }
@@ -185,63 +206,24 @@ export class ArtifactCache implements UnpackedArtifacts {
     });
   }
 
-  async #unpack(digest: Digest, directory: string): Promise<void> {
+  async #unpack(digest: Digest, directory: string, progress: FetchProgress): Promise<void> {
     const beside = await mkdtemp(join(this.#directory, UNPACKING));
     try {
-      await this.#extract(digest, beside);
+      await extract(progress.of('unpacking', this.#store.read(digest)), beside, this.#limits);
       await rename(beside, directory);
     } catch (cause) {
       // tar may still be creating files by path, which would make a plain removal fail.
       await this.#discard(beside);
       if (await isThere(directory)) return;
       if (cause instanceof BatonError && cause.code === 'too-large') throw cause;
+      if (isDiskFull(cause))
+        throw new BatonError('io', 'the artifact cannot be unpacked: the worker’s disk is full');
       throw new BatonError('damaged', 'the artifact cannot be unpacked', {
         hint: 'it must be a gzip tar; baton deploy creates one',
         cause,
       });
     }
   }
-
-  async #extract(digest: Digest, directory: string): Promise<void> {
-    const links = new Map<string, string>();
-    let bytes = 0;
-    let files = 0;
-    const unpack = new Unpack({
-      cwd: directory,
-      strict: true,
-      preserveOwner: false,
-      filter: (path, entry) => {
-        bytes += entry.size ?? 0;
-        files++;
-        if (bytes > this.#limits.bytes || files > this.#limits.files) {
-          // A thrown error could not be caught: tar also calls this from its own callbacks.
-          unpack.abort(
-            new BatonError('too-large', `the unpacked artifact exceeds the size or file limit at ${path}`),
-          );
-          return false;
-        }
-        if (!('type' in entry) || entry.type !== 'SymbolicLink') return true;
-        links.set(resolve(directory, path), entry.linkpath ?? '');
-        return false;
-      },
-    });
-    // Files that were being written when it failed may report further errors.
-    unpack.on('error', () => undefined);
-    await pipeline(Readable.from(this.#store.read(digest)), unpack);
-    await makeLinks(directory, links);
-  }
-}
-
-/**
- * A link may point anywhere (a Python venv's do), so all links are made last, after every file and directory.
- */
-async function makeLinks(directory: string, links: ReadonlyMap<string, string>): Promise<void> {
-  for (const path of links.keys()) {
-    if (!path.startsWith(resolve(directory) + sep))
-      throw new BatonError('damaged', `a link is outside the artifact: ${path}`);
-    await mkdir(dirname(path), { recursive: true });
-  }
-  for (const [path, target] of links) await symlink(target, path);
 }
 
 /** Also removes read-only directories, which Go's module cache has. */
@@ -259,6 +241,10 @@ async function makeWritable(directory: string): Promise<void> {
   await chmod(directory, 0o700);
   for (const entry of await readdir(directory, { withFileTypes: true }))
     if (entry.isDirectory()) await makeWritable(join(directory, entry.name));
+}
+
+function isDiskFull(error: unknown): boolean {
+  return (error as NodeJS.ErrnoException | undefined)?.code === 'ENOSPC';
 }
 
 function isThere(path: string): Promise<boolean> {

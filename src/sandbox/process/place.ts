@@ -18,6 +18,8 @@ export interface PlaceOptions {
   readonly listenHost?: string | undefined;
   /** Where functions call each other; they have it as `BATON_URL`. */
   readonly callerUrl?: string | undefined;
+  /** $HOME of programs without a jail; undefined: the function's directory. */
+  readonly home?: string | undefined;
   /** For people: why functions are not isolated, or a fault of the jails. */
   readonly isolation?: string | undefined;
   readonly clock: Clock;
@@ -37,6 +39,8 @@ export interface Places {
   readonly callerUrl: string | undefined;
   /** What they are told as $HOST. */
   readonly listenHost: string;
+  /** As in {@link PlaceOptions}. */
+  readonly home?: string | undefined;
   /** Idempotent. */
   prepare(): Promise<void>;
   /** A place for one sandbox. */

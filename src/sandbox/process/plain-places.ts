@@ -20,6 +20,7 @@ export class PlainPlaces implements Places {
   readonly mark: Readonly<Record<string, string>>;
   readonly callerUrl: string | undefined;
   readonly host: string | undefined;
+  readonly home: string | undefined;
   readonly listenHost: string;
   /** Where a port must be free. */
   readonly portHost: string;
@@ -31,6 +32,7 @@ export class PlainPlaces implements Places {
     const { directory, ports, host, listenHost, callerUrl, clock, random, logger } = options;
     this.isolation = options.isolation ?? 'none; programs use the host’s network';
     this.host = host;
+    this.home = options.home;
     this.portHost = listenHost ?? EVERYWHERE;
     this.listenHost = host === undefined ? '127.0.0.1' : this.portHost;
     this.guardian = new Guardian({ directory, logger });

@@ -26,7 +26,7 @@ export function environmentOf(
   places: Places,
   defaults: Command['env'] = {},
 ): Command['env'] {
-  const inside = { ...request, artifactDir: places.directoryOf(request.artifactDir) };
+  const inside = { ...request, artifactDir: places.home ?? places.directoryOf(request.artifactDir) };
   return fullEnvironment(inside, {
     ...callerVariable(places),
     ...tmpVariable(places),

@@ -17,7 +17,7 @@ const anyRequest: fc.Arbitrary<PlacementRequest> = fc.record({
   }),
   selector: fc.array(label, { maxLength: 1 }),
   isolated: fc.boolean(),
-  isImage: fc.boolean(),
+  isSlowToFetch: fc.boolean(),
   strategy: fc.constantFrom(...PLACEMENT_STRATEGIES),
 });
 const anyWorker = fc.record({

@@ -169,6 +169,14 @@ describe('a function with keys that an earlier release would ignore', () => {
   });
 });
 
+it('an artifact that workers of an earlier release cannot fetch is refused while a replica runs that release', async () => {
+  const { client } = await replica([], 5_000, 'leader', ['0.3.0', '0.1.0']);
+  const document = { name: 'a', artifact: 'a'.repeat(64), entry: 'index.mjs', artifactBytes: 70_000_000 };
+  await expect(client.putFunction(document, { ifGeneration: undefined, trial: true })).rejects.toThrow(
+    'a: replica r2 runs baton 0.1.0, which runs no artifact over 64 MiB',
+  );
+});
+
 it('a mutation that is refused is not asked for again', async () => {
   const { client, ids } = await replica([new BatonError('conflict', 'generation 4 is there')]);
   await expect(put(client)).rejects.toMatchObject({ code: 'conflict' });

@@ -32,7 +32,11 @@ it('a worker that would ignore them gets only functions without them', () => {
     isolates: true,
   };
   const request = fitRequestOf(parseFunctionDocument({ ...base, startTimeoutMs: 30_000 }).spec);
-  expect(explainNoRoom([old], request)).toBe('0 of 1 workers: 1 needs an upgrade for the function’s keys');
+  expect(explainNoRoom([old], request)).toBe(
+    '0 of 1 workers: 1 needs an upgrade for the function’s keys or size',
+  );
   expect(fits({ ...old, specVersion: SPEC_VERSION }, request)).toBe(true);
   expect(fits(old, fitRequestOf(parseFunctionDocument(base).spec))).toBe(true);
+  const large = fitRequestOf(parseFunctionDocument({ ...base, artifactBytes: 70_000_000 }).spec);
+  expect([fits(old, large), fits({ ...old, specVersion: SPEC_VERSION }, large)]).toEqual([false, true]);
 });

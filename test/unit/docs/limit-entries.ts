@@ -30,8 +30,18 @@ export const LIMIT_ENTRIES: Readonly<Record<keyof typeof limits, LimitEntry>> = 
   tags: [FUNCTIONS, 'Tags per function', NO_CAPACITY],
   routeChanges: [FUNCTIONS, 'Revisions or tags in one traffic change', INVALID],
   artifactBytes: [FUNCTIONS, 'Artifact size, compressed', TOO_LARGE],
+  smallArtifactBytes: [
+    FUNCTIONS,
+    'Artifact size, compressed, for replicas and workers of version 0.1.0',
+    'Only upgraded workers run it, once all replicas are upgraded.',
+  ],
   unpackedBytes: [FUNCTIONS, 'Artifact size, unpacked', TOO_LARGE],
   unpackedFiles: [FUNCTIONS, 'Files, directories and links in an artifact', TOO_LARGE],
+  unnamedBytes: [
+    FUNCTIONS,
+    'A file or directory that is packaged because the code might read it',
+    'It is left out, and `baton deploy` names it.',
+  ],
   unusedArtifactMs: [
     FUNCTIONS,
     'Retention of an artifact that no revision uses',
@@ -225,7 +235,7 @@ export const LIMIT_ENTRIES: Readonly<Record<keyof typeof limits, LimitEntry>> = 
     'The oldest are forgotten; upload the artifact again.',
   ],
   apiBodyBytes: [CLUSTER, 'JSON body of an HTTP API request', TOO_LARGE],
-  apiRequestMs: [CLUSTER, 'Time to send an HTTP API request, including an upload', 'HTTP 408.'],
+  apiRequestMs: [CLUSTER, 'Time to send an HTTP API request, or the next part of an upload', 'HTTP 408.'],
   apiMessageBytes: [CLUSTER, 'Size of a gRPC API request message', 'gRPC `RESOURCE_EXHAUSTED`.'],
   pageBytes: [CLUSTER, 'Size of one page of a list', 'The rest is on the next page.'],
   raftProposals: [CLUSTER, 'Changes waiting to be committed', error('unavailable')],

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { list } from 'tar';
+import type { Uploaded } from '../../../src/api/client/client.ts';
 import { packageFunction } from '../../../src/packaging/package-function.ts';
 import { unpack } from './unpack.ts';
 
@@ -15,9 +16,9 @@ const file = (name: string, text: string): string => {
   return path;
 };
 
-function tarOf(artifact: Buffer): string {
+function tarOf(artifact: Uploaded): string {
   const path = join(folder, 'artifact.tgz');
-  writeFileSync(path, artifact);
+  writeFileSync(path, artifact.subarray(0, artifact.length));
   return path;
 }
 

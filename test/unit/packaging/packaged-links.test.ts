@@ -14,6 +14,7 @@ import {
 import { tmpdir } from 'node:os';
 import { dirname, join, relative } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { watchedIn } from '../../../src/dev/watched-files.ts';
 import { packageFunction } from '../../../src/packaging/package-function.ts';
 import { unpack } from './unpack.ts';
 
@@ -101,7 +102,9 @@ describe('a link that is deployed', () => {
       'sub/shared/back': '→ ../../main.py',
     });
     const { sources } = await packageFunction(at('fn'));
-    expect(sources).toEqual({ files: [at('data.json')], trees: [at('fn'), at('shared')] });
+    expect(watchedIn(sources.trees[0] ?? '').files).toEqual(
+      expect.arrayContaining([at('data.json'), at('shared/lib/util.py')]),
+    );
   });
 
   it('to a device stays: every machine has those', async () => {
@@ -135,7 +138,7 @@ describe('a link that is deployed', () => {
     file('huge/disk');
     truncateSync(at('huge/disk'), 1_073_741_825);
     await expect(packageFunction(at('fn'))).rejects.toThrow(
-      `${at('fn')}: over 50000 files or 1024 MiB, including the target of the link huge`,
+      `${at('fn')}: 1025 MiB of files, over the limit of 1024 MiB; largest: huge/ (1024 MiB)`,
     );
   });
 });

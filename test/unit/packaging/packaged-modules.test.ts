@@ -195,10 +195,10 @@ export default () => [read(new URL('./a/one.txt', import.meta.url)), read(join(_
   readFileSync('four.txt', 'utf8'), read(join(here, 'five.txt')), read(join(process.cwd(), 'six.txt')), readdirSync(join(__dirname, 'a'))];`,
     });
     expect(await folder.answer('.')).toEqual(['1', '2', '3', '4', '5', '6', ['one.txt', 'two.txt']]);
-    const { files, trees } = (await packageFunction(folder.path)).sources;
+    const { files, trees } = (await packageFunction(folder.at('index.js'))).sources;
     expect(new Set(files)).toEqual(
       new Set(
-        ['index.js', 'a/one.txt', 'three.txt', 'four.txt', 'five.txt', 'six.txt'].map((path) =>
+        ['index.js', 'a/one.txt', 'a/two.txt', 'three.txt', 'four.txt', 'five.txt', 'six.txt'].map((path) =>
           folder.at(path),
         ),
       ),
@@ -206,24 +206,26 @@ export default () => [read(new URL('./a/one.txt', import.meta.url)), read(join(_
     expect(trees).toEqual([folder.at('a')]);
   });
 
-  it('is told of where its name is made at run time', async () => {
+  it('is told of where its name is made at run time, and the module is in no project', async () => {
     folder.write({
       'index.js': `import { readFileSync } from 'node:fs'; import { join } from 'node:path';
 export default ({ url }) => readFileSync(join(__dirname, url), 'utf8');`,
     });
-    expect((await packageFunction(folder.path)).notices).toEqual([
-      "index.js reads files next to itself by names computed at run time, so they are not packaged: write their directory as a literal, as in join(__dirname, 'data', name)",
+    expect((await packageFunction(folder.at('index.js'))).notices).toEqual([
+      'index.js reads files next to itself by names computed at run time, so they are not packaged: deploy its directory instead',
     ]);
   });
 
-  it('is told of where it is not below the module', async () => {
+  it('is told of where it may be a secret above the module, or is outside the project', async () => {
     folder.write({
-      'secret.txt': '',
-      'fn/index.js': `import { readdirSync } from 'node:fs';
-export default () => readFileSync(new URL('../secret.txt', import.meta.url), 'utf8');`,
+      'other.txt': '',
+      'project/secret.txt': '',
+      'project/fn/index.js': `import { readFileSync } from 'node:fs';
+export default () => ['../secret.txt', '../../other.txt'].map((path) => readFileSync(path));`,
     });
-    expect((await packageFunction(folder.at('fn'))).notices).toEqual([
-      'index.js reads ../secret.txt, which is not packaged: it must be inside the module’s directory',
+    expect((await packageFunction(folder.at('project/fn'))).notices).toEqual([
+      `../../other.txt is named in the code but not packaged: it is outside the project ${folder.at('project')}`,
+      'not packaged: ../secret.txt (may hold secrets); to include one, link it into the function’s directory',
     ]);
   });
 });

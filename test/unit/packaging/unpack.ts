@@ -8,7 +8,7 @@ import type { PackagedFunction } from '../../../src/packaging/package-function.t
 /** @returns the directory, below `folder` */
 export async function unpack(folder: string, { artifact, digest }: PackagedFunction): Promise<string> {
   const store = new FileArtifactStore(join(folder, 'store'));
-  await store.put(Readable.from([artifact]), digest);
+  await store.put(Readable.from([artifact.subarray(0, artifact.length)]), digest);
   const nobody = { fetch: () => Readable.from([]) };
   return new ArtifactCache(join(folder, 'cache'), store, nobody).ensure(digest, []);
 }

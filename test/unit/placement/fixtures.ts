@@ -28,7 +28,7 @@ export function request(more: Partial<PlacementRequest> = {}): PlacementRequest 
     resources: { cpuMillis: 100, memoryMiB: 100 },
     selector: [],
     isolated: false,
-    isImage: false,
+    isSlowToFetch: false,
     strategy: 'least-allocated',
     ...more,
   };

@@ -101,8 +101,8 @@ describe('a choice', () => {
   it('of least-allocated prefers workers that have an image, until they are much fuller than others', () => {
     const workers = [worker(0), worker(1, { allocated: { cpuMillis: 400, memoryMiB: 400, sandboxes: 1 } })];
     const [, holder] = workers as [Worker, Worker];
-    const choose = (isImage: boolean): number | undefined =>
-      placer().place(workers, request({ isImage }), { next: 0 }, [holder])?.id;
+    const choose = (isSlowToFetch: boolean): number | undefined =>
+      placer().place(workers, request({ isSlowToFetch }), { next: 0 }, [holder])?.id;
     expect([choose(true), choose(false)]).toEqual([1, 0]);
     holder.allocated.cpuMillis = 800;
     holder.allocated.memoryMiB = 800;

@@ -15,7 +15,8 @@ import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { create } from 'tar';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { ArtifactCache, type UnpackedLimits } from '../../../src/sandbox/artifacts/artifact-cache.ts';
+import { ArtifactCache } from '../../../src/sandbox/artifacts/artifact-cache.ts';
+import type { UnpackedLimits } from '../../../src/sandbox/artifacts/extract.ts';
 import { FileArtifactStore } from '../../../src/adapters/artifact-file/artifact-file.ts';
 import { digest, type Digest } from '../../../src/lib/ids.ts';
 
@@ -80,6 +81,23 @@ describe('unpacked artifacts', () => {
     }, limits);
     await expect(cache.ensure(artifact, [])).rejects.toMatchObject({ code: 'too-large' });
     expect(readdirSync(unpacked)).toEqual([]);
+  });
+
+  it('that no sandbox uses make room for one that would fill the disk', async () => {
+    const { cache, artifact: used } = await packed((source) => writeFileSync(join(source, 'a'), ''));
+    await cache.ensure(used, []);
+    const unused = digest('b'.repeat(64));
+    mkdirSync(join(directory, 'unpacked', unused));
+    const removed: Digest[] = [];
+    const wanted = {
+      bytes: 2 ** 50,
+      onProgress: () => undefined,
+      onRemoved: (one: Digest) => void removed.push(one),
+    };
+    await expect(cache.ensure(digest('c'.repeat(64)), [], wanted)).rejects.toMatchObject({
+      code: 'not-found',
+    });
+    expect([removed, cache.held()]).toEqual([[unused], [used]]);
   });
 
   it('may hold links to anywhere, and nothing is written through them', async () => {

@@ -718,7 +718,7 @@ export interface ArtifactChunk {
   /** In the first chunk, optional: the expected SHA-256. */
   readonly expectedDigest: string;
   readonly data: Uint8Array;
-  /** In the first chunk: it is a tar of an OCI layout with one image, which may be larger. */
+  /** Has no effect. Version 0.1.0 needs it in the first chunk of an artifact over 64 MiB. */
   readonly image: boolean;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }

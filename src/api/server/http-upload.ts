@@ -1,0 +1,49 @@
+/** Limits of request bodies of the HTTP API. An upload may take any time while its data keeps arriving. */
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import { BatonError } from '../../lib/errors.ts';
+import { limits } from '../../lib/limits.ts';
+import { invalidField } from '../resources/invalid.ts';
+
+const MIB = 1_048_576;
+
+/** Responds with 408 and closes the connection unless the whole request arrives in time. */
+export function requestDeadline(request: IncomingMessage, response: ServerResponse): NodeJS.Timeout {
+  const deadline = setTimeout(() => {
+    if (request.complete) return;
+    if (!response.headersSent) response.writeHead(408, { connection: 'close' }).end();
+    request.socket.destroySoon();
+  }, limits.apiRequestMs).unref();
+  request.once('close', () => clearTimeout(deadline));
+  return deadline;
+}
+
+/** The body of an upload. Each part restarts the deadline. */
+export async function* uploadOf(
+  request: IncomingMessage,
+  deadline: NodeJS.Timeout,
+): AsyncGenerator<Uint8Array> {
+  for await (const part of request as AsyncIterable<Buffer>) {
+    deadline.refresh();
+    yield part;
+  }
+}
+
+/** Checks the headers, before the body is read. @throws BatonError `invalid-argument`, `too-large` */
+export function demandArtifact({ headers }: IncomingMessage): void {
+  if (!(headers['content-type'] ?? '').startsWith('application/octet-stream'))
+    throw invalidField(
+      'content-type',
+      'send the artifact as application/octet-stream',
+      'curl -X POST -T artifact.tgz -H "content-type: application/octet-stream"',
+    );
+  const bytes = Number(headers['content-length'] ?? 0);
+  if (bytes > limits.artifactBytes)
+    throw new BatonError(
+      'too-large',
+      `the artifact has ${Math.ceil(bytes / MIB)} MiB; the limit is ${limits.artifactBytes / MIB} MiB`,
+      {
+        fields: { path: 'artifact', limitBytes: limits.artifactBytes },
+        hint: 'exclude files that the function does not need at run time',
+      },
+    );
+}

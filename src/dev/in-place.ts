@@ -1,0 +1,120 @@
+/** Runs programs in their own directories. The artifact of such a revision is only a note with the directory and the state of its files. */
+import { createHash } from 'node:crypto';
+import { rmSync, statSync } from 'node:fs';
+import { basename, dirname, join, relative } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
+import type { Digest } from '../lib/ids.ts';
+import { entriesOf } from '../packaging/own-files.ts';
+import type { Sources } from '../packaging/plan.ts';
+import type { UnpackedArtifacts } from '../ports/unpacked-artifacts.ts';
+import { isCode, watchedIn } from './watched-files.ts';
+
+/** A file that changes during this many starts in a row is the program's output. */
+const MAX_STRIKES = 3;
+/** After a start, its log lines are printed, perhaps into a file. */
+const AFTER_START_MS = 50;
+/** The clock of file times lags by up to one tick of the kernel. */
+const TICK_MS = 10;
+
+interface Stamp {
+  readonly changedMs: number;
+  readonly bytes: number;
+}
+
+/** @param directories by digest: the programs that run in place */
+export function withInPlace(
+  cache: UnpackedArtifacts,
+  directories: ReadonlyMap<string, string>,
+): UnpackedArtifacts {
+  return {
+    held: () => cache.held(),
+    async ensure(digest: Digest, sources, wanted) {
+      return directories.get(digest) ?? cache.ensure(digest, sources, wanted);
+    },
+    // The cache ignores directories that are not its own.
+    onSandbox: (directory, became) => cache.onSandbox(directory, became),
+    forget: (digest) => cache.forget(digest),
+  };
+}
+
+/** Tells edits of one program from the files that it writes itself, which must not restart it. */
+export class ProgramFiles {
+  /** By path, as of the last start. */
+  #stamps: ReadonlyMap<string, Stamp> = new Map();
+  readonly #strikes = new Map<string, number>();
+  #start = { fromMs: 0, toMs: 0 };
+  #count = 0;
+
+  /**
+   * @param isBroken the last start failed, so a new file may be the missing one
+   * @returns whether an edit calls for a new start
+   */
+  hasChanged(sources: Sources, isBroken: boolean): boolean {
+    const stamps = stampsOf(sources);
+    const changed = [...new Set([...stamps.keys(), ...this.#stamps.keys()])].filter(
+      (path) => !isDeepStrictEqual(stamps.get(path), this.#stamps.get(path)) && !this.#isOutput(path),
+    );
+    const isDuringStart = (path: string): boolean => {
+      const time = stamps.get(path)?.changedMs ?? 0;
+      return !isCode(path) && time >= this.#start.fromMs && time <= this.#start.toMs;
+    };
+    // The program cannot have read a new file at its start.
+    const isNew = (path: string): boolean => !isCode(path) && !this.#stamps.has(path);
+    for (const path of changed) if (isNew(path) && isDuringStart(path)) this.#strikes.set(path, MAX_STRIKES);
+    if (this.#count > 0 && changed.every((path) => isNew(path) && (!isBroken || this.#isOutput(path))))
+      return false;
+    for (const path of changed) {
+      if (!this.#isOutput(path))
+        this.#strikes.set(path, isDuringStart(path) ? (this.#strikes.get(path) ?? 0) + 1 : 0);
+      if (this.#stamps.has(path)) removeBytecode(path);
+    }
+    this.#stamps = stamps;
+    this.#count++;
+    return true;
+  }
+
+  /** The same until the next change. */
+  note(directory: string): { readonly content: Buffer; readonly digest: string } {
+    const content = Buffer.from(`${directory} runs in place, version ${this.#count}\n`);
+    return { content, digest: createHash('sha256').update(content).digest('hex') };
+  }
+
+  async whileStarting<T>(start: () => Promise<T>): Promise<T> {
+    const fromMs = Date.now() - TICK_MS;
+    try {
+      return await start();
+    } finally {
+      this.#start = { fromMs, toMs: Date.now() + AFTER_START_MS };
+    }
+  }
+
+  get notices(): readonly string[] {
+    return [...this.#strikes.keys()]
+      .filter((path) => this.#isOutput(path))
+      .map((path) => `${relative('.', path)} changes at each start, so it causes no restart`);
+  }
+
+  #isOutput(path: string): boolean {
+    return (this.#strikes.get(path) ?? 0) >= MAX_STRIKES;
+  }
+}
+
+function stampsOf({ files, trees }: Sources): ReadonlyMap<string, Stamp> {
+  const watched = trees.map(watchedIn);
+  const paths = [...files, ...watched.flatMap((tree) => [...tree.files, ...tree.installed])];
+  const stamps = new Map<string, Stamp>();
+  for (const path of paths) {
+    const stat = statSync(path, { throwIfNoEntry: false });
+    // ctime also changes with the permissions, and when an older file is moved here.
+    if (stat !== undefined) stamps.set(path, { changedMs: stat.ctimeMs, bytes: stat.size });
+  }
+  return stamps;
+}
+
+/** Python compares only the size and the second of a module's last change, so it may miss a quick edit. */
+function removeBytecode(path: string): void {
+  if (!path.endsWith('.py')) return;
+  const directory = join(dirname(path), '__pycache__');
+  for (const { name } of entriesOf(directory))
+    if (name.startsWith(`${basename(path, '.py')}.`)) rmSync(join(directory, name), { force: true });
+}

@@ -1,0 +1,47 @@
+/** The files in a function's directory whose changes count as edits. */
+import { statSync } from 'node:fs';
+import { basename, join, relative } from 'node:path';
+import { sitePackages } from '../packaging/editable.ts';
+import { ignoreRules } from '../packaging/left-out.ts';
+import { entriesOf, ownFiles } from '../packaging/own-files.ts';
+
+const CODE =
+  /\.(?:[cm]?[jt]sx?|py|rb|php|lua|pl|sh|jar|so|wasm|html?|jinja2?|j2|ejs|hbs|pug|njk|tmpl)$|\.(?:dist|egg)-info$/;
+/** Programs and editors write these. */
+const OUTPUT = /\.(?:log|out|pid|pyc|sock|tmp|sw[a-p]|db|sqlite3?)$|-(?:journal|wal|shm)$|~$|^\.#/;
+const OUTPUT_DIRECTORY = /^(?:uploads?|logs?|tmp|temp|cache|sessions?)\//;
+
+export interface WatchedFiles {
+  readonly files: readonly string[];
+  /** Those that have these files or the installed packages as entries. */
+  readonly directories: readonly string[];
+  /** One path for each installed package, or for all in a node_modules. */
+  readonly installed: readonly string[];
+}
+
+/** Whether a change is an edit for certain: of code, a template, an executable or the installed packages. */
+export function isCode(path: string): boolean {
+  if (CODE.test(path) || basename(path) === 'node_modules') return true;
+  return ((statSync(path, { throwIfNoEntry: false })?.mode ?? 0) & 0o111) !== 0;
+}
+
+export function isOutput(name: string): boolean {
+  return OUTPUT.test(basename(name)) || basename(name) === '__pycache__';
+}
+
+export function watchedIn(tree: string): WatchedFiles {
+  const { files, directories, dependencies } = ownFiles(tree);
+  const git = ignoreRules(tree, '.gitignore');
+  const isData = (file: string): boolean =>
+    OUTPUT_DIRECTORY.test(relative(tree, file)) || git.of(file, false) === 'ignored';
+  const modules = dependencies.filter((directory) => basename(directory) === 'node_modules');
+  const sites = dependencies.flatMap(sitePackages);
+  const distributions = sites.flatMap((site) =>
+    entriesOf(site).flatMap(({ name }) => (name.endsWith('-info') ? join(site, name) : [])),
+  );
+  return {
+    files: files.filter((file) => !isOutput(file) && (!isData(file) || isCode(file))),
+    directories: [...directories, ...modules, ...sites],
+    installed: [...modules, ...distributions],
+  };
+}

@@ -1,0 +1,188 @@
+/** Chooses among files that a function may need, although nobody asked to deploy them, and names those that are left out. */
+import { accessSync, constants, lstatSync, readdirSync, statSync, type Stats } from 'node:fs';
+import { basename, dirname, join, relative } from 'node:path';
+import { limits } from '../lib/limits.ts';
+import {
+  ancestorsOf,
+  contains,
+  IGNORE_FILE,
+  ignoreRules,
+  isLeftOut,
+  isWithinLeftOut,
+  type Rules,
+} from './left-out.ts';
+import { isDependencies } from './own-files.ts';
+import { projectRoot } from './project-root.ts';
+import { mayHoldSecrets } from './secrets.ts';
+import type { Filter, Tree } from './tree.ts';
+
+const MAX_NAMED = 8;
+/** No function reads them, so they are not named. */
+const ROUTINE =
+  /^(?:\.gitignore|\.gitattributes|\.gitkeep|\.batonignore|\.DS_Store|baton\.ya?ml|node_modules|__pycache__)$/;
+/** Files that npm and its peers write or read, and documentation. */
+const FOR_PEOPLE_AND_TOOLS =
+  /^(?:package(?:-lock)?\.json|.*\.lockb?|pnpm-.*\.yaml|tsconfig.*\.json|README.*|LICENSE.*)$/;
+const LARGE = `over ${limits.unnamedBytes / 1_048_576} MiB`;
+
+export class FileChoice {
+  readonly #tree: Tree;
+  readonly #own: Rules;
+  readonly #projectRoot: string;
+  /** By directory. */
+  readonly #gitRules = new Map<string, Rules>();
+  /** The reason for each path. */
+  readonly #leftOut = new Map<string, { readonly reason: string; readonly isDirectory: boolean }>();
+
+  constructor(tree: Tree) {
+    this.#tree = tree;
+    this.#own = ignoreRules(tree.home, IGNORE_FILE);
+    this.#projectRoot = projectRoot(tree.home);
+  }
+
+  /** Adds what the lines with "!" in .batonignore name. */
+  addIncluded(): readonly string[] {
+    const paths = this.#own.included();
+    for (const path of paths) this.addNamed(path);
+    return paths;
+  }
+
+  /** Adds a path that the code names, without secrets. */
+  addNamed(path: string, isWanted: Filter = () => true): void {
+    this.#add(
+      path,
+      (place, stat, source) =>
+        isWanted(place, stat, source) && this.#admits(place, stat, source, () => undefined),
+    );
+  }
+
+  /** The same for a path that is no part of the function's project, unless it is large. */
+  addNamedOutside(path: string): void {
+    if (isLarge(path)) this.#leaveOut(path, statSync(path), LARGE);
+    else this.addNamed(path);
+  }
+
+  /** Adds the content of a directory, also without hidden, generated and large entries. */
+  addUnnamed(directory: string): void {
+    this.#add(directory, (place, stat, source) =>
+      this.#admits(place, stat, source, () => {
+        if (place === directory) return undefined;
+        const name = basename(place);
+        if (name.startsWith('.') && name !== '.well-known') return 'hidden';
+        if (/\.log$|^nohup\.out$/.test(name) || (stat.isDirectory() && isDependencies(source)))
+          return 'generated';
+        if (this.#isIgnoredByGit(place, stat)) return 'in .gitignore';
+        return dirname(place) === directory && isLarge(source) ? LARGE : undefined;
+      }),
+    );
+  }
+
+  /** Notes the entries of the function's directory that are not in the tree, except for the modules of its bundle. */
+  noteRest(bundled: readonly string[]): void {
+    const { home } = this.#tree;
+    const places = [...bundled, ...this.#tree.contents.keys()];
+    for (const name of readdirSync(home)) {
+      const path = join(home, name);
+      if (name.startsWith('.') || ROUTINE.test(name) || FOR_PEOPLE_AND_TOOLS.test(name) || isLeftOut(path))
+        continue;
+      const stat = lstatSync(path);
+      const isCode = /\.[cm]?[jt]sx?$/.test(name);
+      if (
+        !isCode &&
+        this.#own.of(path, stat.isDirectory()) !== 'ignored' &&
+        !places.some((place) => contains(path, place))
+      )
+        this.#leaveOut(path, stat, 'not named in the code');
+    }
+  }
+
+  get notices(): readonly string[] {
+    const byReason = new Map<string, string[]>();
+    for (const [path, { reason, isDirectory }] of [...this.#leftOut].sort(([one], [other]) =>
+      one < other ? -1 : 1,
+    )) {
+      if (this.#tree.has(path)) continue;
+      const name = `${relative(this.#tree.home, path)}${isDirectory ? '/' : ''}`;
+      byReason.set(reason, [...(byReason.get(reason) ?? []), name]);
+    }
+    if (byReason.size === 0) return [];
+    const groups = [...byReason].map(([reason, names]) => `${listed(names)} (${reason})`);
+    const isInside = [...byReason.values()].flat().some((name) => !name.startsWith('../'));
+    const fix = isInside
+      ? `add the line "!/PATH" to ${IGNORE_FILE}`
+      : 'link it into the function’s directory';
+    return [`not packaged: ${groups.join('; ')}; to include one, ${fix}`];
+  }
+
+  #add(path: string, filter: Filter): void {
+    if (!isWithinLeftOut(path, this.#tree.home)) this.#tree.add(path, { filter, isLenient: true });
+  }
+
+  #admits(place: string, stat: Stats, source: string, objection: () => string | undefined): boolean {
+    const own = this.#own.of(place, stat.isDirectory());
+    if (own !== undefined) return own === 'included';
+    const name = basename(place);
+    if (name !== '__pycache__' && ROUTINE.test(name)) return false;
+    const isSecret = (): boolean =>
+      mayHoldSecrets(source, stat) ||
+      (name !== basename(source) && mayHoldSecrets(place, stat)) ||
+      this.#isInSecretDirectory(place);
+    const reason = !isReadable(source) ? 'unreadable' : isSecret() ? 'may hold secrets' : objection();
+    if (reason !== undefined && !ROUTINE.test(name)) this.#leaveOut(place, stat, reason);
+    return reason === undefined;
+  }
+
+  #isInSecretDirectory(place: string): boolean {
+    const parent = dirname(place);
+    return (
+      !this.#tree.has(parent) &&
+      !contains(parent, this.#tree.home) &&
+      mayHoldSecrets(parent, statSync(parent))
+    );
+  }
+
+  #leaveOut(path: string, stat: Stats, reason: string): void {
+    if (!this.#leftOut.has(path)) this.#leftOut.set(path, { reason, isDirectory: stat.isDirectory() });
+  }
+
+  #isIgnoredByGit(place: string, stat: Stats): boolean {
+    for (const directory of ancestorsOf(dirname(place))) {
+      if (!contains(this.#projectRoot, directory)) break;
+      const rules = this.#gitRules.get(directory) ?? ignoreRules(directory, '.gitignore');
+      this.#gitRules.set(directory, rules);
+      // Rules that ignore the deployed directory itself, such as dist/, say nothing about its files.
+      if (rules.of(this.#tree.home, true) === 'ignored') break;
+      const verdict = rules.of(place, stat.isDirectory());
+      if (verdict !== undefined) return verdict === 'ignored';
+    }
+    return false;
+  }
+}
+
+export function listed(names: readonly string[]): string {
+  const more = names.length > MAX_NAMED ? ` and ${names.length - MAX_NAMED} more` : '';
+  return `${names.slice(0, MAX_NAMED).join(', ')}${more}`;
+}
+
+function isReadable(path: string): boolean {
+  try {
+    accessSync(path, constants.R_OK);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+/** Each entry counts as a block of a disk at least, which also bounds the number of files. */
+function isLarge(path: string): boolean {
+  const queue = [path];
+  let bytes = 0;
+  for (const next of queue) {
+    const stat = lstatSync(next);
+    bytes += Math.max(stat.size, 4_096);
+    if (bytes > limits.unnamedBytes) return true;
+    if (!stat.isDirectory() || !isReadable(next) || isLeftOut(next) || isDependencies(next)) continue;
+    for (const name of readdirSync(next)) queue.push(join(next, name));
+  }
+  return false;
+}

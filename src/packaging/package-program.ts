@@ -1,0 +1,125 @@
+/** Packages a program: its directory as it is, and the files and packages that it uses from outside. */
+import { existsSync, realpathSync } from 'node:fs';
+import { basename, dirname, join, relative } from 'node:path';
+import { pythonNeeds } from './editable.ts';
+import { FileChoice, listed } from './file-choice.ts';
+import { ancestorsOf, contains, holdsCluster, IGNORE_FILE, ignoreRules } from './left-out.ts';
+import { codeIn, NamedFiles } from './named-files.ts';
+import { entriesOf } from './own-files.ts';
+import { sourcesOf, type Code, type Needs, type Plan } from './plan.ts';
+import { plugAndPlay } from './plug-n-play.ts';
+import { pythonEnvironment } from './python.ts';
+import { isPython } from './references.ts';
+import { sizeNotices } from './sizes.ts';
+import { invalidPath, shellWord, statOf } from './source.ts';
+import { demandInterpreter } from './start-command.ts';
+import { Tree } from './tree.ts';
+import { packagesOutside } from './workspace.ts';
+
+const RUNS_NODE = /\b(?:node|npm|npx|tsx)\b|\.[cm]?[jt]s\b/;
+/** Node and tsx read these in the directories above a module. */
+const INHERITED = /^(?:package|tsconfig.*)\.json$/;
+
+interface Program {
+  readonly home: string;
+  readonly needs: readonly Needs[];
+}
+
+/** @param isInPlace it runs in its own directory, so its files are not listed */
+export function planProgram(
+  shown: string,
+  source: Code,
+  command: readonly string[],
+  isInPlace: boolean,
+): Plan {
+  const { home, needs } = source.stat.isFile()
+    ? fileProgram(shown, source)
+    : directoryProgram(shown, source, command);
+  const setup = needs.flatMap((need) => need.setup);
+  const plan = {
+    runtime: 'program',
+    entry: '',
+    sources: sourcesOf(needs.flatMap(({ sources }) => sources)),
+  } as const;
+  if (isInPlace)
+    return { ...plan, command: after(setup, command), notices: [], entries: [], directory: home };
+  const tree = new Tree(shown, home);
+  const choice = new FileChoice(tree);
+  const notices = needs.flatMap((need) => need.addTo(tree, choice));
+  const outside = ancestorsOf(dirname(home)).filter((at) => contains(tree.root, at) && at !== home);
+  const others = outside.flatMap((at) => entriesOf(at).map(({ name }) => join(at, name)));
+  if (existsSync(join(tree.root, 'package.json')))
+    for (const file of others.filter((path) => INHERITED.test(basename(path)))) choice.addNamed(file);
+  const entries = tree.entries();
+  const beside = others.filter((path) => tree.has(path) && path !== home && !INHERITED.test(basename(path)));
+  const added = beside.filter((path) => !contains(path, home)).map((path) => relative(home, path));
+  if (added.length > 0) notices.push(`also packaged, as far as it is used: ${listed(added.sort())}`);
+  const enter = tree.root === home ? [] : [`cd ${shellWord(`./${relative(tree.root, home)}`)}`];
+  return {
+    ...plan,
+    command: after([...enter, ...setup], command),
+    notices: [...notices, ...choice.notices, ...sizeNotices(home, tree.contents)],
+    entries,
+  };
+}
+
+function after(setup: readonly string[], command: readonly string[]): readonly string[] {
+  return setup.length === 0 ? command : ['sh', '-c', [...setup, 'exec "$@"'].join(' && '), 'sh', ...command];
+}
+
+/** A single file comes with the files and modules that it names. */
+function fileProgram(shown: string, { path, beside }: Code): Program {
+  demandInterpreter(shown, path);
+  const home = realpathSync(dirname(path));
+  const file = join(home, basename(path));
+  const named = new NamedFiles({ home, isLoaded: true });
+  named.scan([file]);
+  const environment = isPython(file) ? pythonEnvironment(home) : undefined;
+  const installed = environment ?? (named.imports.size > 0 ? 'node_modules' : undefined);
+  const own: Needs = {
+    sources: [path, realpathSync(path), ...named.paths],
+    setup: [],
+    addTo(tree, choice) {
+      for (const one of [file, ...beside.paths.map((other) => join(home, other))]) tree.add(one);
+      for (const one of named.paths) choice.addNamedOutside(one);
+      choice.addIncluded();
+      const alone = `not packaged with a single file: ${installed}; to include it, deploy the directory`;
+      return [...(installed === undefined ? [] : [alone]), ...named.notices];
+    },
+  };
+  return { home, needs: [own] };
+}
+
+function directoryProgram(shown: string, { path }: Code, command: readonly string[]): Program {
+  const home = realpathSync(path);
+  if (holdsCluster(home))
+    throw invalidPath(
+      `${shown}: this is a local cluster's directory and contains its secrets`,
+      'move the function to a directory of its own',
+    );
+  const [program = ''] = command;
+  if (program.includes('/') && statOf(join(home, program))?.isFile() === true)
+    demandInterpreter(join(shown, program), join(home, program));
+  const python = pythonNeeds(home);
+  const line = command.join(' ').replaceAll('node_modules', '');
+  const isNode = RUNS_NODE.test(line) || (existsSync(join(home, 'package.json')) && !/\bpython/.test(line));
+  const named = new NamedFiles({ home, isLoaded: true, isOutsideOnly: true });
+  named.scan(codeIn(home).filter((file) => isNode || isPython(file)));
+  for (const [word] of line.matchAll(/(?<=^|[\s='"])\.\.\/[^\s'":;]+/g))
+    if (!word.includes('.venv/')) named.addPath(word);
+  const packages = isNode ? (plugAndPlay(home) ?? packagesOutside(home, command, named)) : undefined;
+  const rules = ignoreRules(home, IGNORE_FILE);
+  const own: Needs = {
+    sources: [home, ...named.paths],
+    setup: [],
+    addTo(tree, choice) {
+      tree.add(home, {
+        filter: (place, stat) => rules.of(place, stat.isDirectory()) !== 'ignored',
+        keepsPackageLinks: packages !== undefined,
+      });
+      for (const one of named.paths) choice.addNamedOutside(one);
+      return named.notices;
+    },
+  };
+  return { home, needs: [own, packages, python].filter((need) => need !== undefined) };
+}

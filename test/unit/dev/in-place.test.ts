@@ -1,0 +1,72 @@
+/** Which changes in its directory restart a program that runs in place. */
+import { rmSync } from 'node:fs';
+import { afterEach, beforeEach, expect, it } from 'vitest';
+import { ProgramFiles } from '../../../src/dev/in-place.ts';
+import { Folder } from '../cli/folder.ts';
+
+let folder: Folder;
+let files: ProgramFiles;
+const restarts = (isBroken = false): boolean =>
+  files.hasChanged({ files: [], trees: [folder.path] }, isBroken);
+let edits = 0;
+/** The size changes too: a file's time has a resolution of milliseconds. */
+const edit = (path: string): void => folder.write({ [path]: '.'.repeat(++edits) });
+
+beforeEach(() => {
+  folder = new Folder();
+  folder.write({ '.venv/pyvenv.cfg': '', '.gitignore': 'state.json\ndist', '.batonignore': 'notes.md' });
+  for (const path of [
+    'main.py',
+    'words.txt',
+    'state.json',
+    'notes.md',
+    'shop.db',
+    'uploads/a.png',
+    'dist/a.js',
+  ])
+    edit(path);
+  files = new ProgramFiles();
+  restarts();
+});
+afterEach(() => folder.remove());
+
+it.each([
+  'main.py',
+  'lib/new.py',
+  'templates/new.html',
+  'dist/a.js',
+  'words.txt',
+  '.venv/lib/python3.11/site-packages/redis-5.dist-info/METADATA',
+])('a change of %s does, once', (path) => {
+  edit(path);
+  expect([restarts(), restarts()]).toEqual([true, false]);
+});
+
+it.each([
+  'state.json',
+  'notes.md',
+  'shop.db',
+  'uploads/a.png',
+  'new.csv',
+  '__pycache__/main.cpython-311.pyc',
+])('a change of %s does not', (path) => {
+  edit(path);
+  expect(restarts()).toBe(false);
+});
+
+it('a deleted file does, and a new one if the last start failed', () => {
+  rmSync(folder.at('words.txt'));
+  expect(restarts()).toBe(true);
+  edit('words.txt');
+  expect(restarts(true)).toBe(true);
+});
+
+it('a file that each start writes causes no endless restarts', async () => {
+  let starts = 0;
+  do await files.whileStarting(() => Promise.resolve(edit('words.txt')));
+  while (restarts() && ++starts < 10);
+  expect(starts).toBe(3);
+  expect(files.notices).toEqual([
+    expect.stringMatching(/words\.txt changes at each start, so it causes no restart$/),
+  ]);
+});
