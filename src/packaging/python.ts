@@ -92,7 +92,7 @@ function runOf(
   }
   if (application !== undefined && isInstalled('gunicorn')) {
     const call = application.isFactory ? '()' : '';
-    return { line: `-m gunicorn --bind "$HOST:$PORT" '${object}${call}'`, needs: [] };
+    return { line: `-m gunicorn --timeout 0 --bind "$HOST:$PORT" '${object}${call}'`, needs: [] };
   }
   if (only === undefined && existsSync(join(directory, 'manage.py')))
     return { line: 'manage.py runserver --noreload "$HOST:$PORT"', needs: ['django'] };

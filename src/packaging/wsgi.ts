@@ -36,6 +36,16 @@ export function wsgiDefaults(
   return isWsgi(words.join(' '), directory) ? { bufferBodyMiB: BUFFER_BODY_MIB } : {};
 }
 
+/**
+ * Whether a deployed function's `bufferBodyMiB` is the default for its earlier code, so that the new code is judged afresh.
+ * The cluster does not store who set a key, so any other value counts as the user's.
+ */
+export function hasWsgiDefault(inForce: Readonly<Record<string, unknown>>, runtime: string): boolean {
+  if (inForce['bufferBodyMiB'] !== BUFFER_BODY_MIB) return false;
+  const command = (inForce['command'] ?? []) as readonly string[];
+  return inForce['runtime'] !== runtime || isWsgi(command.join(' '), undefined);
+}
+
 /** Follows the scripts that the command names, and their local imports, to the first sign of either interface. */
 function isWsgi(command: string, directory: string | undefined): boolean {
   const files = new Set<string>();

@@ -14,12 +14,12 @@ import { noticesOf } from '../notices.ts';
 import { confirmReplacement } from '../origin.ts';
 import { packagedCode, type Packaged } from '../../packaging/packaged.ts';
 import { variableFiles } from '../../packaging/variable-files.ts';
-import { wsgiDefaults } from '../../packaging/wsgi.ts';
+import { hasWsgiDefault, wsgiDefaults } from '../../packaging/wsgi.ts';
 import { byteProgress, upload } from '../progress.ts';
 import { changedSettings, type Change } from '../settings.ts';
 import { tellNotices } from './answers.ts';
 import { currentFunction, demandRevisions } from './current.ts';
-import { withUsableDefaults } from './default-keys.ts';
+import { removalNotices, withUsableDefaults } from './default-keys.ts';
 import { withPulls } from './pulls.ts';
 import { isRouted, type PutFlags } from './put-functions.ts';
 
@@ -60,6 +60,7 @@ export async function putCode(context: Context, client: ApiClient, wanted: Wante
     if (attempt === 1)
       tellNotices(context, name, [
         ...noticesOf(document, packaged),
+        ...removalNotices(current, document),
         ...(await localPortWarnings(client, document)),
       ]);
     // With another --if-generation the cluster refuses the request, so there is no need to ask.
@@ -99,6 +100,8 @@ function documentOf(
   // Earlier arguments belong to an image's earlier command.
   if (command.length > 0 || packaged.keys.runtime !== 'image') delete inForce?.['args'];
   if (packaged.keys.runtime !== 'image') delete inForce?.['user'];
+  if (inForce !== undefined && hasWsgiDefault(inForce, packaged.keys.runtime))
+    delete inForce['bufferBodyMiB'];
   const document: Record<string, unknown> = { ...changedSettings(inForce, changes), name, ...packaged.keys };
   if (current !== undefined && isRouted(document)) demandRevisions(current);
   parseFunctionDocument(document);

@@ -1,18 +1,15 @@
 /** The default for WSGI applications never makes a deployment fail. */
 import { expect, it, onTestFinished } from 'vitest';
 import { ApiClient } from '../../../src/api/client/client.ts';
-import { withUsableDefaults } from '../../../src/cli/commands/default-keys.ts';
+import { removalNotices, withUsableDefaults } from '../../../src/cli/commands/default-keys.ts';
+import { currentFunction } from '../../../src/cli/commands/current.ts';
 import type { Context } from '../../../src/cli/context.ts';
 import { startReplica } from '../api/replica.ts';
 
 const DOCUMENT = { name: 'shop', runtime: 'program', command: ['gunicorn'], artifact: 'a'.repeat(64) };
 const DEFAULTS = { bufferBodyMiB: 16 };
 
-it.each([
-  [{ role: 'follower', version: '0.2.0' }, undefined],
-  [{ role: 'follower', version: '0.1.0' }, 'replica r2 runs baton 0.1.0'],
-  [{ role: 'unreachable', version: '' }, 'replica r2 is unreachable'],
-])('with a replica %o', async (other, obstacle) => {
+async function clusterWith(other: object): Promise<{ client: ApiClient; context: Context; lines: string[] }> {
   const replica = await startReplica();
   const client = new ApiClient({ servers: [replica.grpc], token: undefined, timeoutMs: 5_000 });
   onTestFinished(() => {
@@ -26,7 +23,30 @@ it.each([
     method === 'getStatus' ? Promise.resolve(status as never) : call(method, request);
   const lines: string[] = [];
   const context = { progress: (line: string) => lines.push(line) } as unknown as Context;
+  return { client, context, lines };
+}
+
+it.each([
+  [{ role: 'follower', version: '0.2.0' }, undefined],
+  [{ role: 'follower', version: '0.1.0' }, 'replica r2 runs baton 0.1.0'],
+  [{ role: 'unreachable', version: '' }, 'replica r2 is unreachable'],
+])('with a replica %o', async (other, obstacle) => {
+  const { client, context, lines } = await clusterWith(other);
   const sent = await withUsableDefaults(context, client, { ...DOCUMENT, ...DEFAULTS }, DEFAULTS);
   expect(sent).toEqual(obstacle === undefined ? { ...DOCUMENT, ...DEFAULTS } : DOCUMENT);
   expect(/^shop: warning: .* because (.*), so/.exec(lines.join())?.[1]).toBe(obstacle);
+});
+
+it('an existing function gets one notice when the default is added, and one when it is removed', async () => {
+  const { client, context, lines } = await clusterWith({ role: 'follower', version: '0.2.0' });
+  const put = { ifGeneration: undefined, trial: false };
+  await withUsableDefaults(context, client, DOCUMENT, DEFAULTS);
+  expect(lines, 'a new function').toEqual([]);
+  await client.putFunction(DOCUMENT, put);
+  for (let deploy = 0; deploy < 2; deploy++)
+    await client.putFunction(await withUsableDefaults(context, client, DOCUMENT, DEFAULTS), put);
+  expect(lines).toEqual([expect.stringContaining('set bufferBodyMiB=0')]);
+  const current = await currentFunction(client, 'shop');
+  expect(removalNotices(current, { ...DOCUMENT, ...DEFAULTS })).toEqual([]);
+  expect(removalNotices(current, DOCUMENT)).toEqual([expect.stringContaining('set bufferBodyMiB=16')]);
 });

@@ -60,7 +60,9 @@ describe('a Python application', () => {
       ...environment('gunicorn'),
       'wsgi.py': 'from shop import create_app\napp = create_app()\n',
     };
-    expect(await commandOf(files)).toBe(`exec .venv/bin/python -m gunicorn --bind "$HOST:$PORT" 'wsgi:app'`);
+    expect(await commandOf(files)).toBe(
+      `exec .venv/bin/python -m gunicorn --timeout 0 --bind "$HOST:$PORT" 'wsgi:app'`,
+    );
   });
 
   it('that reads $PORT starts itself', async () => {

@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { wsgiDefaults } from '../../../src/packaging/wsgi.ts';
+import { hasWsgiDefault, wsgiDefaults } from '../../../src/packaging/wsgi.ts';
 
 const KEYS = { runtime: 'program', entry: '', artifact: '', artifactBytes: 0, image: undefined };
 
@@ -41,3 +41,16 @@ it('an image is judged by its own command', () => {
   const image = { keys: { ...KEYS, runtime: 'image', command: [] }, imageCommand: ['/entry.sh', 'gunicorn'] };
   expect(wsgiDefaults({}, image, undefined)).toEqual({ bufferBodyMiB: 16 });
 });
+
+it.each([
+  [16, 'python3 app.py', 'javascript', true],
+  [16, 'gunicorn app:app', 'program', true],
+  [16, 'php -S 0:8080', 'program', false],
+  [32, 'gunicorn app:app', 'javascript', false],
+  [0, 'gunicorn app:app', 'image', false],
+])(
+  'bufferBodyMiB %i of `%s`, followed by runtime %s, is a default: %s',
+  (bufferBodyMiB, line, runtime, is) => {
+    expect(hasWsgiDefault({ runtime: 'program', command: line.split(' '), bufferBodyMiB }, runtime)).toBe(is);
+  },
+);
