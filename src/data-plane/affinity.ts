@@ -9,6 +9,12 @@ export const AFFINITY_HEADER = 'x-baton-affinity';
 /** The token of a caller that has no sandbox yet. */
 const NO_TOKEN = '-';
 const VALUE = /^(\d{1,15})\.([0-9a-z-]{1,16})$/;
+/** Directives of Cache-Control; a quoted argument may contain commas. */
+const DIRECTIVE = /(?:[^,"]|"[^"]*")+/g;
+/** Directives that let a shared cache store a response, or part of it (RFC 9111, section 5.2.2). */
+const SHARING = /^(?:public|private|s-maxage)(?:=|$)/i;
+/** A CDN or nginx obeys these instead of Cache-Control (RFC 9213, section 2.2). */
+const CDN_HEADER = /(?:^|-)cdn-cache-control$|^surrogate-control$|^x-accel-expires$/;
 
 export interface Affinity {
   /** Undefined: the request was forwarded, and the other data plane sets the cookie. */
@@ -50,4 +56,15 @@ export function addAffinity(
   // Browsers send a cookie to another site only with SameSite=None, which requires Secure.
   const scope = served.isHttps ? 'Secure; SameSite=None' : 'SameSite=Lax';
   headers.push(['set-cookie', `${cookieName}=${served.revision}.${token}; Path=/; HttpOnly; ${scope}`]);
+  makePrivate(headers);
+}
+
+/** Set-Cookie does not prevent caching (RFC 9111, section 7.3): a shared cache would send all callers to one sandbox. */
+function makePrivate(headers: [string, string][]): void {
+  const directives = headers
+    .flatMap(([name, value]) => (name === 'cache-control' ? (value.match(DIRECTIVE) ?? []) : []))
+    .map((directive) => directive.trim())
+    .filter((directive) => directive !== '' && !SHARING.test(directive));
+  const others = headers.filter(([name]) => name !== 'cache-control' && !CDN_HEADER.test(name));
+  headers.splice(0, headers.length, ...others, ['cache-control', ['private', ...directives].join(', ')]);
 }

@@ -2,9 +2,10 @@
  * A request whose body is read before it is queued, so that it gets a Content-Length (`bufferBodyMiB`). WSGI applications read no more
  * than that header announces (PEP 3333).
  *
- *   BR1  a body above the function's limit, or above what is free of the data plane's budget, is passed on whole, without a length;
+ *   BR1  a body above the function's limit is passed on whole, without a length. One that finds no room in the budget is refused;
  *   BR2  each block returns to the budget once: when it is passed on, or when the request ends.
  */
+import type { RevisionId } from '../lib/ids.ts';
 import { limits } from '../lib/limits.ts';
 import type { ByteSink, ByteSource, Trailers } from '../ports/byte-stream.ts';
 import type { HeaderList, InboundRequest } from '../ports/http-front.ts';
@@ -15,9 +16,26 @@ const BLOCK_BYTES = 16_384;
 const SMALL_BODY_BYTES = 65_536;
 
 /** Shared by the requests of a data plane. */
-export interface BufferBudget {
-  usedBytes: number;
+export class BufferBudget {
+  usedBytes = 0;
+  readonly #byRevision = new Map<RevisionId, number>();
+
+  /** @param bytes negative: they are returned */
+  add(revision: RevisionId, bytes: number): void {
+    this.usedBytes += bytes;
+    const share = (this.#byRevision.get(revision) ?? 0) + bytes;
+    if (share === 0) this.#byRevision.delete(revision);
+    else this.#byRevision.set(revision, share);
+  }
+
+  isExceeded(revision: RevisionId): boolean {
+    const share = this.#byRevision.get(revision) ?? 0;
+    return this.usedBytes > limits.bufferedBodiesBytes || share > limits.bufferedRevisionBytes;
+  }
 }
+
+/** BR1 */
+export type Filled = 'complete' | 'too-large' | 'no-room';
 
 type OnGone = (how: 'left' | 'stalled') => void;
 
@@ -81,6 +99,7 @@ export class BufferedBody implements ByteSource {
   length: number | undefined = undefined;
   readonly #source: ByteSource;
   readonly #budget: BufferBudget;
+  readonly #revision: RevisionId;
   #blocks: Uint8Array[] = [];
   #bytes = 0;
   #sink: ByteSink | undefined = undefined;
@@ -88,36 +107,36 @@ export class BufferedBody implements ByteSource {
   /** Passes the end of the source on, if it came while blocks were held. */
   #finish: ((sink: ByteSink) => void) | undefined = undefined;
 
-  constructor(source: ByteSource, budget: BufferBudget) {
+  constructor(source: ByteSource, budget: BufferBudget, revision: RevisionId) {
     this.#source = source;
     this.#budget = budget;
+    this.#revision = revision;
   }
 
   get isStarted(): boolean {
     return this.#sink !== undefined;
   }
 
-  /** @param onFilled the body is complete, or too large (BR1). Not called if the caller is gone before. */
-  fill(mostBytes: number, onFilled: () => void): void {
-    const hold = (): void => {
+  /** @param onFilled not called if the caller is gone before */
+  fill(mostBytes: number, onFilled: (how: Filled) => void): void {
+    const hold = (how: Filled): void => {
       this.#phase = 'holding';
-      onFilled();
+      onFilled(how);
     };
     this.#source.start({
       write: (chunk) => {
         if (this.#phase !== 'filling') return this.#sink?.write(chunk) ?? false;
         this.#keep(chunk);
-        const hasRoom =
-          this.#budget.usedBytes <= limits.bufferedBodiesBytes || this.#bytes <= SMALL_BODY_BYTES;
-        if (hasRoom && this.#bytes <= mostBytes) return true;
-        hold();
+        if (this.#bytes > mostBytes) hold('too-large');
+        else if (this.#bytes > SMALL_BODY_BYTES && this.#budget.isExceeded(this.#revision)) hold('no-room');
+        else return true;
         return false;
       },
       end: (trailers?: Trailers) => {
         this.#onEnd((sink) => sink.end(trailers));
         if (this.#phase !== 'filling') return;
         this.length = this.#bytes;
-        hold();
+        hold('complete');
       },
       fail: (error) => this.#onEnd((sink) => sink.fail(error)),
     });
@@ -128,7 +147,7 @@ export class BufferedBody implements ByteSource {
       const offset = this.#bytes % BLOCK_BYTES;
       if (offset === 0) {
         this.#blocks.push(new Uint8Array(BLOCK_BYTES));
-        this.#budget.usedBytes += BLOCK_BYTES;
+        this.#budget.add(this.#revision, BLOCK_BYTES);
       }
       const part = chunk.subarray(at, at + BLOCK_BYTES - offset);
       this.#blocks.at(-1)?.set(part, offset);
@@ -151,7 +170,7 @@ export class BufferedBody implements ByteSource {
     const sink = this.#sink;
     if (sink === undefined) return;
     for (let block = this.#blocks.shift(); block !== undefined; block = this.#blocks.shift()) {
-      this.#budget.usedBytes -= BLOCK_BYTES;
+      this.#budget.add(this.#revision, -BLOCK_BYTES);
       const part = block.subarray(0, Math.min(BLOCK_BYTES, this.#bytes));
       this.#bytes -= part.length;
       if (!sink.write(part)) return;
@@ -170,7 +189,7 @@ export class BufferedBody implements ByteSource {
   /** BR2 */
   release(): void {
     this.#phase = 'over';
-    this.#budget.usedBytes -= this.#blocks.length * BLOCK_BYTES;
+    this.#budget.add(this.#revision, -this.#blocks.length * BLOCK_BYTES);
     this.#blocks = [];
   }
 }

@@ -28,6 +28,7 @@ import { Reception } from './reception.ts';
 import { Reporter } from './reporter.ts';
 import { StartupGate } from './startup-gate.ts';
 import { Tables } from './tables.ts';
+import { throttledWarning } from './warnings.ts';
 
 /** Lets the report go out before the request on the same connection. */
 const ASK_AFTER_REPORT_MS = 1;
@@ -35,8 +36,6 @@ const ASK_AFTER_REPORT_MS = 1;
 const LAST_WORD_MS = 250;
 /** Thousands of requests to one function may be dispatched or refused at once. The rest waits for the next turn, so that others are served in between. */
 export const EFFECTS_AT_ONCE = 64;
-/** Of several bad answers within this time one is logged. */
-const BAD_ANSWER_LOG_MS = 1_000;
 
 export class DataPlane {
   readonly #config: DataPlaneConfig;
@@ -63,7 +62,6 @@ export class DataPlane {
   #continues = false;
   #wake: Timer | undefined;
   #wakeMs = Number.POSITIVE_INFINITY;
-  #nextBadAnswerMs = 0;
   /** Not ready any more. Requests on open connections are still served. */
   #stopping = false;
   /** Requests that would have to wait are refused. */
@@ -137,6 +135,7 @@ export class DataPlane {
       startupGate: this.#startupGate,
       metrics: this.#metrics,
       context: this.#makeContext(),
+      logger,
       isReady: () => this.isReady,
     });
   }
@@ -178,16 +177,8 @@ export class DataPlane {
       onSilent: () => this.#reporter?.soon(),
       logLeft: (callId, name) =>
         logger.debug({ callId, function: name, status: 499 }, 'the caller disconnected'),
-      logBadAnswer: (callId, name, why) => this.#logBadAnswer(callId, name, why),
+      logBadAnswer: throttledWarning(clock, logger, 'a sandbox sent an invalid HTTP response'),
     };
-  }
-
-  /** A program may answer like this each time. */
-  #logBadAnswer(callId: string, name: string, why: string): void {
-    const now = this.#ports.clock.now();
-    if (now < this.#nextBadAnswerMs) return;
-    this.#nextBadAnswerMs = now + BAD_ANSWER_LOG_MS;
-    this.#ports.logger.warn({ callId, function: name, why }, 'a sandbox sent an invalid HTTP response');
   }
 
   /** Resolves once requests are served, at first from the table file if there is one. @throws BatonError `io` */

@@ -32,8 +32,9 @@ import { headerOf, requestHeaders, requestHeadersFromPeer, responseHeaders } fro
 import type { DataPlaneMetrics } from './metrics.ts';
 import { OnceBody } from './once-body.ts';
 import { hopHeaders, type TablePosition } from './peer-hop.ts';
-import { checkSandbox } from './sandbox-check.ts';
+import { checkSandbox, reactionMs } from './sandbox-check.ts';
 import { serverTiming, timingWish, wantsTiming } from './server-timing.ts';
+import type { Warning } from './warnings.ts';
 
 /** Attempts for a request that this data plane could not send. */
 const MAX_UNSENT = 16;
@@ -60,7 +61,7 @@ export interface InvocationContext {
   readonly onRefused: (endpoint: EndpointState) => void;
   readonly onSilent: () => void;
   readonly logLeft: (callId: string, functionName: string) => void;
-  readonly logBadAnswer: (callId: string, functionName: string, why: string) => void;
+  readonly logBadAnswer: Warning;
 }
 
 export interface InvocationOptions {
@@ -183,12 +184,12 @@ export class Invocation {
         upgrade: request.upgrade,
         isGrpc: request.isGrpc,
         headTimeoutMs: timeoutMs,
-        lingerMs: isLimited ? Math.max(timeoutMs, limits.sandboxCheckMs) : 0,
+        lingerMs: isLimited ? reactionMs(timeoutMs) : 0,
         hidesLeaving: isLimited && revision.isProgram,
       },
       {
         onInterim: (status, headers) => this.#inform(status, headers, false),
-        onSlowBody: () => dispatcher.streams(ticket, clock.now()),
+        onSlowBody: () => dispatcher.slowBody(ticket, clock.now()),
         onResponse: (status, headers, body) => {
           if (dispatcher.answered(ticket, clock.now())) this.#context.run();
           this.#respond(status, headers, body, false);
@@ -298,6 +299,7 @@ export class Invocation {
     attempt: Attempt,
   ): void {
     const { dispatcher, clock, metrics, endings, run, onRefused } = this.#context;
+    const { request, revision, callId, name } = this.#options;
     switch (failure) {
       case 'refused':
       case 'unsent': {
@@ -330,13 +332,13 @@ export class Invocation {
         );
       case 'timeout':
         // With a concurrency limit the slot is watched instead (`quarantine`).
-        if (this.#options.revision.routing.concurrency === 0 && endpoint.answers === attempt.answersBefore)
-          checkSandbox(this.#context, endpoint, this.#options.request.isGrpc === true);
+        if (revision.routing.concurrency === 0 && endpoint.answers === attempt.answersBefore)
+          checkSandbox(this.#context, ticket, revision.routing.timeoutMs, request.isGrpc === true);
         return this.#fail('function-timeout');
       case 'unsupported':
         return this.#fail('unsupported', error.message);
       case 'protocol':
-        this.#context.logBadAnswer(this.#options.callId, this.#options.name, error.message);
+        this.#context.logBadAnswer({ callId, function: name, why: error.message });
         return this.#fail('bad-response', `the sandbox sent an invalid HTTP response: ${error.message}`);
       default:
         return unreachable(failure, 'upstream failure');
@@ -385,11 +387,8 @@ export class Invocation {
   #addAffinity(answer: [string, string][], affinity: Affinity): void {
     const { request, target, name, revision } = this.#options;
     const isHttps = callerToTell(request, target, name, this.#context.isTrustedProxy).proto === 'https';
-    addAffinity(answer, affinity, {
-      revision: revision.number,
-      token: this.#ticket?.endpoint?.token,
-      isHttps,
-    });
+    const token = this.#ticket?.endpoint?.token;
+    addAffinity(answer, affinity, { revision: revision.number, token, isHttps });
   }
 
   #noteTimes(

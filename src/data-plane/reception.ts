@@ -9,10 +9,10 @@ import type { RoutedRevision } from '../core/model/function.ts';
 import type { ByteSource } from '../ports/byte-stream.ts';
 import { LOWER_FENCE_MESSAGE } from '../core/model/lower-beacons.ts';
 import type { InboundRequest } from '../ports/http-front.ts';
-import type { Clock, Random } from '../ports/system.ts';
+import type { Clock, Logger, Random } from '../ports/system.ts';
 import { affinityOf, affinityOfHop, type Affinity } from './affinity.ts';
 import { respondError, respondText, type ErrorReason } from './answers.ts';
-import { BufferedBody, BufferedRequest, lacksLength, type BufferBudget } from './buffered-request.ts';
+import { BufferBudget, BufferedBody, BufferedRequest, lacksLength } from './buffered-request.ts';
 import type { DataPlaneConfig } from './config.ts';
 import { deadlineOf } from './grpc-deadline.ts';
 import { callerCallId } from './headers.ts';
@@ -25,10 +25,13 @@ import { route, type OwnPath } from './routing.ts';
 import type { StartupGate } from './startup-gate.ts';
 import { tableView } from './table-view.ts';
 import type { Tables } from './tables.ts';
+import { throttledWarning, type Warning } from './warnings.ts';
 
 /** Between two looks for a revision that another data plane knows already. */
 const HOP_RETRY_MS = 20;
 const MIB = 1_048_576;
+const NO_ROOM = 'no memory is free to buffer the request body; retry, or send a Content-Length';
+const TOO_LARGE = 'a request body exceeds bufferBodyMiB and is passed on without a Content-Length';
 
 export interface ReceptionOptions {
   readonly config: DataPlaneConfig;
@@ -40,6 +43,7 @@ export interface ReceptionOptions {
   readonly startupGate: StartupGate;
   readonly metrics: DataPlaneMetrics;
   readonly context: InvocationContext;
+  readonly logger: Logger;
   readonly isReady: () => boolean;
 }
 
@@ -50,14 +54,18 @@ interface Call {
   readonly address: FunctionName;
   readonly target: string;
   readonly deadlineMs: number;
+  /** The number of the revision for which its body was buffered. It stays with that one while it has traffic. */
+  readonly kept?: number;
 }
 
 export class Reception {
   readonly #options: ReceptionOptions;
-  readonly #buffers: BufferBudget = { usedBytes: 0 };
+  readonly #buffers = new BufferBudget();
+  readonly #logTooLarge: Warning;
 
   constructor(options: ReceptionOptions) {
     this.#options = options;
+    this.#logTooLarge = throttledWarning(options.clock, options.logger, TOO_LARGE);
   }
 
   /** Requests to functions, and to this process's own paths. */
@@ -98,7 +106,7 @@ export class Reception {
     const fn = tables.specs.find(address);
     if (fn !== undefined) {
       const affinity = tables.routes.hasAffinity(fn) ? affinityOf(request.headers, address) : undefined;
-      return this.#invoke(call, fn.name, tables.routes.choose(fn, affinity?.revision), affinity);
+      return this.#invoke(call, fn.name, tables.routes.choose(fn, call.kept ?? affinity?.revision), affinity);
     }
     const called = tables.specs.findRevision(address);
     if (called !== undefined) {
@@ -163,11 +171,8 @@ export class Reception {
 
   #invoke(call: Call, name: FunctionName, revision: RoutedRevision, affinity: Affinity | undefined): void {
     const { request, callId, target, deadlineMs } = call;
-    const { bufferBodyMiB = 0 } = revision.routing;
-    if (bufferBodyMiB > 0 && lacksLength(request))
-      return this.#buffer(call, request.body, bufferBodyMiB * MIB, (buffered) =>
-        this.#invoke(buffered, name, revision, affinity),
-      );
+    if ((revision.routing.bufferBodyMiB ?? 0) > 0 && lacksLength(request))
+      return this.#buffer(call, request.body, name, revision);
     const onRerouted = (): void => this.#find(call);
     const options = {
       request,
@@ -183,18 +188,20 @@ export class Reception {
     this.#begin(options, revision.routing.queueTimeoutMs, false);
   }
 
-  /** A slow upload occupies no sandbox meanwhile. If functions have changed by its end, the revision is chosen again. */
-  #buffer(call: Call, source: ByteSource, mostBytes: number, invoke: (buffered: Call) => void): void {
-    const { tables, metrics } = this.#options;
-    const { specIndex } = tables.specs;
-    const request = new BufferedRequest(call.request, new BufferedBody(source, this.#buffers));
+  /** A slow upload occupies no sandbox meanwhile. Routes may change before its end, so the revision is found again. */
+  #buffer(call: Call, source: ByteSource, name: FunctionName, revision: RoutedRevision): void {
+    const { metrics } = this.#options;
+    const { callId } = call;
+    const { bufferBodyMiB = 0 } = revision.routing;
+    const request = new BufferedRequest(call.request, new BufferedBody(source, this.#buffers, revision.id));
     request.onGone((how) => {
-      if (how === 'stalled') this.#refuse(request, call.callId, 'request-timeout');
+      if (how === 'stalled') this.#refuse(request, callId, 'request-timeout');
       else metrics.requests.inc({ outcome: 'client-left' });
     });
-    request.body.fill(mostBytes, () => {
-      if (tables.specs.specIndex === specIndex) invoke({ ...call, request });
-      else this.#find({ ...call, request });
+    request.body.fill(bufferBodyMiB * MIB, (how) => {
+      if (how === 'no-room') return this.#refuse(request, callId, 'overloaded', NO_ROOM);
+      if (how === 'too-large') this.#logTooLarge({ callId, function: name, bufferBodyMiB });
+      this.#find({ ...call, request, kept: revision.number });
     });
   }
 

@@ -137,10 +137,14 @@ export const limits = {
   http2BufferBytes: 268_435_456,
   /** Request bodies that one data plane holds for `bufferBodyMiB`. */
   bufferedBodiesBytes: 268_435_456,
+  /** One revision's share of that. Above the largest `bufferBodyMiB`. */
+  bufferedRevisionBytes: 134_217_728,
   /** Requests of one revision that wait for the sandbox of their cookie while another one is free. */
   affinityWaiters: 1_000,
-  /** Time for a sandbox to react to a check, after a request timed out there. */
+  /** Time for a sandbox to react to a check, after a request timed out there, unless `timeoutMs` is longer. */
   sandboxCheckMs: 5_000,
+  /** Timeouts without a response in between, after which a sandbox is replaced. */
+  timeoutsInARow: 3,
   /** Retries after a lost sandbox. If a worker fails, all its sandboxes are lost within milliseconds, so the first retry may meet another one. */
   crashRetries: 2,
   /** A larger message closes its connection with code 1009. */

@@ -1,8 +1,8 @@
 /**
  * HTTP/2 receive windows of the gRPC server. With the default of 64 KiB, an upload carries only that much per round trip (RFC 9113, section 6.9.2).
  *
- * A stream's window is fixed, and bounds its memory. The connection's window follows the measured rate: a client's keepalive ping queues
- * behind its data, and would time out on a slow link if that link held more than about a second of it.
+ * A stream's window is fixed, and bounds its memory. The connection's window widens with the highest measured rate, and never narrows: a
+ * client's keepalive ping queues behind its data, and would time out on a slow link if that link held more than about a second of it.
  */
 import type { Http2Server, ServerHttp2Session } from 'node:http2';
 import type { Server } from '@grpc/grpc-js';
@@ -18,11 +18,11 @@ export function widenWindows(grpc: Server): void {
   Reflect.set(grpc, 'createHttp2Server', (...given: unknown[]) => {
     const server = create.apply(grpc, given);
     server.updateSettings({ initialWindowSize: limits.apiWindowBytes });
-    return server.on('session', followRate);
+    return server.on('session', widenWithRate);
   });
 }
 
-function followRate(session: ServerHttp2Session): void {
+function widenWithRate(session: ServerHttp2Session): void {
   let windowBytes = 65_535;
   let sinceMs = 0;
   let bytes = 0;

@@ -169,11 +169,8 @@ export class Dispatcher<T> {
 
   /** The endpoint refused the connection: it is ejected, reported and tried again later. The request returns to the queue. */
   refused(ticket: Ticket<T>, nowMs: number): void {
-    const { endpoint } = ticket;
-    assert(
-      ticket.state === 'dispatched' && endpoint !== undefined,
-      'a refusal belongs to a dispatched ticket',
-    );
+    const { state, endpoint } = ticket;
+    assert(state === 'dispatched' && endpoint !== undefined, 'a refusal belongs to a dispatched ticket');
     this.#eject(endpoint, 'refused', nowMs);
     this.requeue(ticket, nowMs);
   }
@@ -185,9 +182,11 @@ export class Dispatcher<T> {
     this.#eject(endpoint, 'quarantined', nowMs);
   }
 
-  /** The endpoint let a request time out, and has answered none since that was sent. @returns true: check it, and call {@link checked} */
-  suspect(endpoint: EndpointState, nowMs: number): boolean {
-    const isDue = this.#ejected.beginCheck(endpoint);
+  /** The request timed out, and its endpoint has answered none since it was sent. @returns true: check that, and call {@link checked} */
+  suspect(ticket: Ticket<T>, nowMs: number): boolean {
+    const { endpoint } = ticket;
+    ticket.setSlowBody(false);
+    const isDue = endpoint !== undefined && this.#ejected.beginCheck(endpoint);
     if (isDue) this.#refresh(endpoint, nowMs);
     return isDue;
   }
@@ -198,17 +197,19 @@ export class Dispatcher<T> {
 
   /** Only the function and its caller decide now how long the request takes. */
   streams(ticket: Ticket<T>, nowMs: number): void {
-    const { endpoint, isStream } = ticket;
-    if (endpoint === undefined || isStream) return;
-    ticket.isStream = true;
-    endpoint.streams++;
-    endpoint.graceFromMs = nowMs;
+    ticket.beginStream(nowMs);
+  }
+
+  slowBody(ticket: Ticket<T>, nowMs: number): void {
+    ticket.beginStream(nowMs);
+    ticket.setSlowBody(true);
   }
 
   /** The endpoint's answer to the request has begun: resets its backoff. @returns true: it serves again, which may have effects */
   answered(ticket: Ticket<T>, nowMs: number): boolean {
     const { endpoint } = ticket;
-    this.streams(ticket, nowMs);
+    ticket.beginStream(nowMs);
+    ticket.setSlowBody(false);
     const isBack = endpoint !== undefined && this.#ejected.answered(endpoint);
     if (isBack) this.#refresh(endpoint, nowMs);
     return isBack;
@@ -389,8 +390,7 @@ export class Dispatcher<T> {
     assert(endpoint !== undefined, 'DI2: a dispatched ticket has an endpoint');
     const state = this.#stateOf(endpoint);
     state.giveBack(endpoint);
-    if (ticket.isStream) endpoint.streams--;
-    ticket.isStream = false;
+    ticket.endExchange();
     state.load.set(state.inFlight, nowMs);
     if (endpoint.phase === 'withdrawing' && endpoint.inFlight === 0) this.#drained(endpoint, nowMs);
     return state;

@@ -50,9 +50,9 @@ export class EjectedEndpoints {
     return true;
   }
 
-  /** @returns false if the endpoint does not serve, and needs no check */
+  /** @returns false if the endpoint does not serve, or may be blocked by a slow upload */
   beginCheck(state: EndpointState): boolean {
-    if (state.phase !== 'serving') return false;
+    if (state.phase !== 'serving' || state.slowBodies > 0) return false;
     state.phase = 'checking';
     state.checks++;
     return true;
@@ -61,7 +61,7 @@ export class EjectedEndpoints {
   /** @returns false if the result is outdated */
   endCheck(state: EndpointState, isAlive: boolean, nowMs: number): boolean {
     if (state.phase !== 'checking') return false;
-    if (!isAlive) return this.eject(state, 'silent', nowMs);
+    if (!isAlive && state.slowBodies === 0) return this.eject(state, 'silent', nowMs);
     // Other requests that were sent before the check cause no further one.
     state.answers++;
     state.phase = 'serving';

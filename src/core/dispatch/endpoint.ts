@@ -18,6 +18,8 @@ export class EndpointState {
   inFlight = 0;
   /** How many of those in flight are streams ({@link Ticket.isStream}). */
   streams = 0;
+  /** How many wait for their caller ({@link Ticket.hasSlowBody}). A synchronous server responds to nothing else meanwhile. */
+  slowBodies = 0;
   /** When it was withdrawn or, if that was later, when its last stream began. */
   graceFromMs = 0;
   /** This data plane is the sandbox's owner (OW1 of core/leader/ownership.ts). Only used with a concurrency limit. */
@@ -30,7 +32,7 @@ export class EndpointState {
   isQuarantined = false;
   /** How many requests and checks it has answered. */
   answers = 0;
-  /** Checks since it last answered a request. */
+  /** Checks since it last answered a request: timeouts in a row, with those of concurrent requests counted once. */
   checks = 0;
   retryAtMs = 0;
   backoffMs = 0;

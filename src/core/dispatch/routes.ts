@@ -52,7 +52,7 @@ export class Routes {
 
   /**
    * @param fn the function's present record in the table
-   * @param kept the number of the revision that the caller's cookie names (RT5)
+   * @param kept the number of the revision that the caller's cookie names (RT5), or that was chosen before
    */
   choose(fn: RoutedFunction, kept?: number): RoutedRevision {
     const routes = this.#routesOf(fn);

@@ -30,6 +30,8 @@ export class Ticket<T> {
   failedAt: readonly EndpointState[] | undefined = undefined;
   /** Its function's `timeoutMs` no longer limits it: its answer has begun, its upload has outlasted that time, or it is a gRPC call. */
   isStream = false;
+  /** Its upload has outlasted `timeoutMs`, and its answer has not begun. */
+  hasSlowBody = false;
   /** When a demand was first sent while it was at the head of its queue; undefined: none was. */
   demandedMs: number | undefined = undefined;
   previous: Ticket<T> | undefined = undefined;
@@ -56,6 +58,26 @@ export class Ticket<T> {
   /** For the compiler, which does not see that a call has changed `state`. */
   get isQueued(): boolean {
     return this.state === 'queued';
+  }
+
+  beginStream(nowMs: number): void {
+    if (this.endpoint === undefined || this.isStream) return;
+    this.isStream = true;
+    this.endpoint.streams++;
+    this.endpoint.graceFromMs = nowMs;
+  }
+
+  setSlowBody(isSlow: boolean): void {
+    if (this.endpoint === undefined || this.hasSlowBody === isSlow) return;
+    this.hasSlowBody = isSlow;
+    this.endpoint.slowBodies += isSlow ? 1 : -1;
+  }
+
+  /** Removes it from its endpoint's counts of streams and slow bodies. */
+  endExchange(): void {
+    this.setSlowBody(false);
+    if (this.endpoint !== undefined && this.isStream) this.endpoint.streams--;
+    this.isStream = false;
   }
 }
 

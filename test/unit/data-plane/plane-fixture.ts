@@ -17,6 +17,7 @@ import {
 } from '../../../src/lib/ids.ts';
 import { prng } from '../../../src/lib/prng.ts';
 import type { Bus } from '../../../src/ports/bus.ts';
+import type { ByteSource } from '../../../src/ports/byte-stream.ts';
 import type { HeaderList } from '../../../src/ports/http-front.ts';
 import type {
   Exchange,
@@ -60,12 +61,14 @@ class Sandboxes implements Upstream {
   readonly sent: string[] = [];
   /** Of the request that came last. */
   headers: HeaderList = [];
+  headTimeoutMs = 0;
   failures: UpstreamFailure[] = [];
   #last: UpstreamHandlers | undefined;
 
-  send({ address, headers }: UpstreamRequest, handlers: UpstreamHandlers): Exchange {
+  send({ address, headers, headTimeoutMs }: UpstreamRequest, handlers: UpstreamHandlers): Exchange {
     this.sent.push(address);
     this.headers = headers;
+    this.headTimeoutMs = headTimeoutMs;
     this.#last = handlers;
     const failure = this.failures.shift();
     if (failure !== undefined) queueMicrotask(() => fail(handlers, failure));
@@ -164,6 +167,12 @@ export class Plane {
 
   call(headers: HeaderList = []): void {
     this.#front.send('/function/ant', headers, (answer) => this.answers.push(answer));
+  }
+
+  /** A request without a length. */
+  upload(body: ByteSource): void {
+    const request = { method: 'POST', target: '/function/ant', headers: [], remoteAddress: 'client', body };
+    this.#front.receive(request, () => undefined);
   }
 
   /** @returns what the caller does to leave */

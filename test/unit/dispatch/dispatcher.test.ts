@@ -193,13 +193,34 @@ describe('endpoints', () => {
     expect(bench.said()).toEqual(['a→s-1', 'a→s-1']);
   });
 
+  it('does not blame an endpoint for timeouts while it waits for a slow upload', () => {
+    const { dispatcher } = bench;
+    bench.put();
+    dispatcher.putEndpoint(endpoint('s-1'), 0);
+    const [blocked, left, answered, late] = [
+      bench.submit('a'),
+      bench.submit('b'),
+      bench.submit('c'),
+      bench.submit('d'),
+    ];
+    assert(blocked.endpoint !== undefined, 'it is dispatched');
+    expect(dispatcher.suspect(blocked, 0)).toBe(true);
+    for (const upload of [left, left, answered, late]) dispatcher.slowBody(upload, 1);
+    dispatcher.checked(blocked.endpoint, false, 2);
+    expect([dispatcher.refusedEndpoints(), dispatcher.suspect(blocked, 2)]).toEqual([[], false]);
+    dispatcher.done(left, 3);
+    dispatcher.answered(answered, 3);
+    expect(dispatcher.suspect(blocked, 3)).toBe(false);
+    expect(dispatcher.suspect(late, 4), 'the last upload itself times out').toBe(true);
+  });
+
   it('prefers others to an endpoint that is silent, until that answers or a long pause is over', () => {
     bench.put();
     bench.dispatcher.putEndpoint(endpoint('s-1'), 0);
     const [a, b] = [bench.submit('a'), bench.submit('b')];
     bench.take();
     const failCheck = (nowMs: number): void => {
-      assert(a.endpoint !== undefined && bench.dispatcher.suspect(a.endpoint, nowMs), 'it is checked');
+      assert(a.endpoint !== undefined && bench.dispatcher.suspect(a, nowMs), 'it is checked');
       bench.dispatcher.checked(a.endpoint, false, nowMs);
     };
     failCheck(0);

@@ -234,10 +234,11 @@ export const INVOCATION_ERRORS: Readonly<Record<ErrorReason | ErrorAnswer['reaso
       'Run `baton describe function NAME` for the reason: failing starts, the `max` setting, full workers, or no leader.',
   },
   overloaded: {
-    meaning: 'The function has no sandbox, and cold starts across the cluster are backed up.',
+    meaning:
+      'The function has no sandbox, and cold starts across the cluster are backed up. Or the data plane has no memory left to buffer a request body.',
     retry: NOT_RUN,
     remedy:
-      'Retry with backoff. Add workers, or set `min: 1` on functions that must not wait for a cold start.',
+      'Retry with backoff. Add workers, or set `min: 1` on functions that must not wait for a cold start. Send uploads with a `Content-Length`, so that they need no buffer.',
   },
   'no-leader': {
     meaning:

@@ -100,7 +100,12 @@ export const LIMIT_ENTRIES: Readonly<Record<keyof typeof limits, LimitEntry>> = 
   bufferedBodiesBytes: [
     REQUESTS,
     'Memory of a data plane for `bufferBodyMiB`',
-    'Bodies above 64 KiB are passed on without a length.',
+    '503 `overloaded` for a body above 64 KiB.',
+  ],
+  bufferedRevisionBytes: [
+    REQUESTS,
+    'Share of one revision in that memory',
+    '503 `overloaded` for a body above 64 KiB.',
   ],
   affinityWaiters: [
     REQUESTS,
@@ -109,7 +114,12 @@ export const LIMIT_ENTRIES: Readonly<Record<keyof typeof limits, LimitEntry>> = 
   ],
   sandboxCheckMs: [
     SANDBOXES,
-    'Time to respond to the check after a `function-timeout`',
+    'Time to respond to the check after a `function-timeout`, unless `timeoutMs` is longer',
+    'The sandbox is replaced.',
+  ],
+  timeoutsInARow: [
+    SANDBOXES,
+    'Timeouts of a sandbox without a response in between',
     'The sandbox is replaced.',
   ],
   apiWindowBytes: [CLUSTER, 'HTTP/2 receive window of an upload or a backup over gRPC', 'The sender waits.'],

@@ -5,9 +5,16 @@ import type { AddressInfo, Socket } from 'node:net';
 import { expect, it, onTestFinished } from 'vitest';
 import { liveParts } from './live-plane.ts';
 
+const CACHING = {
+  'Cache-Control': ['Public, max-age=60', 's-maxage=600, private="a, b"'],
+  'CDN-Cache-Control': 'max-age=600',
+};
+
 async function sandboxOf(name: string): Promise<string> {
   const server = createServer(({ headers }, response) =>
-    response.writeHead(200, { sandbox: name, 'set-cookie': 'own=1', got: headers.cookie ?? '' }).end(),
+    response
+      .writeHead(200, { ...CACHING, sandbox: name, 'set-cookie': 'own=1', got: headers.cookie ?? '' })
+      .end(),
   );
   server.on('upgrade', (_request, socket) =>
     socket.end(`HTTP/1.1 101 OK\r\nupgrade: websocket\r\nconnection: upgrade\r\nsandbox: ${name}\r\n\r\n`),
@@ -50,6 +57,7 @@ it.each([0, 2])(
     const [own, affinity = ''] = first['set-cookie'] ?? [];
     expect([own, first['x-baton-affinity']]).toEqual(['own=1', undefined]);
     expect(affinity).toMatch(/^baton-affinity-ant=1\.[0-9a-z]+; Path=\/; HttpOnly; SameSite=Lax$/);
+    expect([first['cache-control'], first['cdn-cache-control']]).toEqual(['private, max-age=60', undefined]);
 
     const cookie = `own=1; ${affinity.split(';')[0]}`;
     const upgrade = { connection: 'upgrade', upgrade: 'websocket' };
@@ -58,6 +66,7 @@ it.each([0, 2])(
         sandbox: first['sandbox'],
         'set-cookie': ['own=1'],
         got: cookie,
+        'cache-control': CACHING['Cache-Control'].join(', '),
       });
       expect((await call(port, { cookie, ...upgrade }))['sandbox']).toBe(first['sandbox']);
     }

@@ -6,7 +6,8 @@ import type { AddressInfo } from 'node:net';
 import type { Writable } from 'node:stream';
 import { buffer, text } from 'node:stream/consumers';
 import { setTimeout as delay } from 'node:timers/promises';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { BufferBudget } from '../../../src/data-plane/buffered-request.ts';
 import type { DataPlane } from '../../../src/data-plane/data-plane.ts';
 import type { FrontOptions } from '../../../src/proxy/server/front.ts';
 import type { RecordOptions } from '../dispatch/fixtures.ts';
@@ -92,6 +93,16 @@ describe.each([
     },
   );
 
+  it('a body that finds no room in the buffers is refused', async () => {
+    const plane = await planeOf(measure, { bufferBodyMiB: 1 });
+    const isExceeded = vi.spyOn(BufferBudget.prototype, 'isExceeded').mockReturnValue(true);
+    onTestFinished(() => isExceeded.mockRestore());
+    const { body, answer } = upload(plane);
+    body.on('error', () => undefined).end(Buffer.alloc(100_000));
+    expect(await answer).toMatch(/^503 .*overloaded.*send a Content-Length/);
+    body.destroy();
+  });
+
   it('a body up to bufferBodyMiB gets a length, and a larger one arrives whole without it', async () => {
     const plane = await planeOf(measure, { bufferBodyMiB: 1 });
     const answers: string[] = [];
@@ -120,18 +131,19 @@ it('under a concurrency limit, a request that ends long after its timeout does n
   expect([(await fetch(`${url}/slow`)).status, (await fetch(url)).status]).toEqual([504, 200]);
 });
 
-it('the first check after a timeout stays in the HTTP server, and the second reaches the application', async () => {
+it('checks do not reach the application, and a response restarts the count of timeouts', async () => {
   const seen: string[] = [];
   const plane = await planeOf(
     ({ method = '', url }, response) => {
       seen.push(`${method} ${url}`);
       if (url !== '/slow') response.end();
     },
-    { timeoutMs: TIMEOUT_MS },
+    { timeoutMs: TIMEOUT_MS, queueTimeoutMs: 1_000 },
   );
+  const paths = ['/slow', '/slow', '/', '/slow', '/'];
   const statuses: number[] = [];
-  for (const path of ['/slow', '/slow', '/'])
+  for (const path of paths)
     statuses.push((await fetch(`http://127.0.0.1:${plane.callerPort}/function/ant${path}`)).status);
-  expect(statuses).toEqual([504, 504, 200]);
-  expect(seen).toEqual(['GET /slow', 'GET /slow', 'OPTIONS /', 'GET /']);
+  expect(statuses).toEqual([504, 504, 200, 504, 200]);
+  expect(seen).toEqual(paths.map((path) => `GET ${path}`));
 });
