@@ -85,6 +85,7 @@ function observe(s: LeaderState, id: RevisionId): void {
     if (total > 0 && queued === 0) return;
     node.isRetired = false;
   }
+  if (total > 0 || node.load > 0) node.busyMs = s.nowMs;
   node.scaler.observe(s.nowMs, total);
   // Its callers left before anything was started for them (SC5).
   if (total === 0 && node.placed.size === 0) node.forgetLoad(s.nowMs);

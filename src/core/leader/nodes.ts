@@ -45,12 +45,14 @@ export interface Placed {
   graceMs: number;
   /** When it became ready; undefined: it is not. -Infinity: it was ready before this leader heard of it. */
   readySinceMs: number | undefined;
+  /** It was withdrawn to make room for this revision (idle.ts). */
+  roomFor: RevisionId | undefined;
 }
 
 type Known = 'id' | 'revision' | 'worker' | 'state' | 'resources' | 'owner' | 'graceMs';
 
 export function newPlaced(known: Pick<Placed, Known> & Partial<Placed>): Placed {
-  return { address: '', pid: 0, withdrawSeq: 0, readySinceMs: undefined, ...known };
+  return { address: '', pid: 0, withdrawSeq: 0, readySinceMs: undefined, roomFor: undefined, ...known };
 }
 
 export type Room = { -readonly [Resource in keyof WorkerCapacity]: number };
@@ -180,6 +182,10 @@ export class RevisionNode {
   desired = 0;
   /** Since when requests have been queued for it; undefined: none are. */
   queuedSinceMs: number | undefined = undefined;
+  /** When it last had load. */
+  busyMs: number = Number.NEGATIVE_INFINITY;
+  /** Idle sandboxes that were withdrawn for it; each group makes room for one start. */
+  evictions: { readonly atMs: number; readonly sandboxes: readonly Placed[] }[] = [];
   /** Undefined: data planes have reported no request in this term. */
   times: TimesOfRevision | undefined = undefined;
   /** The last decision was made after reconciliation had closed. */

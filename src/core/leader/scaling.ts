@@ -18,6 +18,7 @@ import { newPlaced, type Placed, type RevisionNode } from './nodes.ts';
 import { avoidedBy } from './failures.ts';
 import type { LeaderState } from './state.ts';
 import { isGivingRoom, isRoomToCome, makeRoom, publishReady } from './handover.ts';
+import { evictIdle } from './idle.ts';
 import { scaleOf } from './scale.ts';
 import { withdraw } from './withdrawal.ts';
 
@@ -103,6 +104,7 @@ function grow(s: LeaderState, node: RevisionNode, wanted: number): void {
     node.obstacle = { kind: 'room', missing, why: placed };
     reportNoRoom(s, node, `no worker has capacity for ${missing} more (${placed})`);
     makeRoom(s, node);
+    evictIdle(s, node, missing);
     return;
   }
   node.lastPacedMs = s.nowMs;

@@ -69,8 +69,13 @@ export class LeaderState {
   readonly confirmed: Map<Placed, { readonly atMs: number; readonly seq: number }> = new Map();
   /** Sandboxes that refused again after that, and whom: to be replaced. */
   readonly refusing: Map<Placed, Set<DataPlaneId>> = new Map();
-  /** Revisions with a sandbox that became ready in this turn while others are to be moved: those need not wait for the next tick. */
+  /** Revisions that need not wait for the next tick: room was made for them, or a sandbox became ready while others are to be moved. */
   readonly arrived: Set<RevisionId> = new Set();
+  /** A cache of idle.ts. */
+  idle: { readonly listedMs: number; readonly byWorker: ReadonlyMap<WorkerNode, readonly Placed[]> } = {
+    listedMs: Number.NEGATIVE_INFINITY,
+    byWorker: new Map(),
+  };
   readonly starts: Starts = new Starts();
   readonly trials: Map<SandboxId, Trial> = new Map();
   /** Trials that failed or were lost with their workers, to be repeated once: the fault may be the worker's. */
@@ -246,6 +251,7 @@ export class LeaderState {
     this.starts.take(placed.id);
     take(placed.worker.reserved, placed.resources, -1);
     this.active.add(placed.revision);
+    if (placed.roomFor !== undefined) this.arrived.add(placed.roomFor);
   }
 
   endpointOf(placed: Placed): Endpoint {

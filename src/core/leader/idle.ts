@@ -1,0 +1,119 @@
+/**
+ * Withdraws idle sandboxes when a request waits for capacity.
+ *
+ *   ID1  a revision keeps its minimum, and a sandbox for each request that it has; one in a rollout keeps all;
+ *   ID2  the longest-idle sandboxes go first, and only if that lets the waiting revision fit on their worker;
+ *   ID3  a revision that gives up a sandbox forgets its past load, so that it does not start the sandbox again.
+ */
+import { capacityOf } from '../autoscaler/kpa.ts';
+import { couldFit, fits, type FitRequest } from '../placement/filter.ts';
+import { fitRequestOf, take, type Placed, type RevisionNode, type WorkerNode } from './nodes.ts';
+import type { LeaderState } from './state.ts';
+import { withdraw } from './withdrawal.ts';
+
+/** The list of idle sandboxes is reused for this long: thousands of revisions may wait at once. */
+const LIST_MS = 100;
+/** A withdrawn sandbox may be slow to exit. After this time, others make room too. */
+const EXIT_MS = 2_000;
+/** Per decision. A revision that lacks more is decided again. */
+const MAX_STARTS = 16;
+
+/** Makes room for `missing` sandboxes of a revision, including the room that is being made already. */
+export function evictIdle(s: LeaderState, node: RevisionNode, missing: number): void {
+  if (!s.closed || node.queuedSinceMs === undefined) return;
+  node.evictions = node.evictions.filter(
+    ({ atMs, sandboxes }) => s.nowMs - atMs < EXIT_MS && sandboxes.some(({ id }) => s.placed.has(id)),
+  );
+  const request = fitRequestOf(node.spec);
+  while (node.evictions.length < Math.min(missing, MAX_STARTS)) {
+    const sandboxes = choose(s, request);
+    if (sandboxes === undefined) return;
+    node.evictions.push({ atMs: s.nowMs, sandboxes });
+    for (const placed of sandboxes) evict(s, placed, node);
+  }
+}
+
+function evict(s: LeaderState, placed: Placed, waiting: RevisionNode): void {
+  const node = s.revisions.get(placed.revision);
+  if (node === undefined) return;
+  const { load } = node;
+  node.forgetLoad(s.nowMs);
+  node.scaler.observe(s.nowMs, load);
+  placed.roomFor = waiting.id;
+  // The event must not name the other function: a token's prefix may hide it.
+  withdraw(
+    s,
+    placed,
+    node.spec.routing.timeoutMs,
+    'it is idle, and a request to another function waits for capacity',
+  );
+}
+
+/** ID2: of each worker's first sandboxes that give enough room, those whose last one has been idle longest. */
+function choose(s: LeaderState, request: FitRequest): readonly Placed[] | undefined {
+  let best: readonly Placed[] | undefined;
+  let bestMs = Number.POSITIVE_INFINITY;
+  for (const [worker, idle] of idleSandboxes(s)) {
+    if (worker.availability !== 'available' || !couldFit(worker, request)) continue;
+    const enough = enoughOf(s, worker, idle, request);
+    const last = enough.at(-1);
+    if (last === undefined || (best !== undefined && idleSinceMs(s, last) >= bestMs)) continue;
+    best = enough;
+    bestMs = idleSinceMs(s, last);
+  }
+  return best;
+}
+
+/** Empty: all idle sandboxes of the worker are not enough, or it has room already. */
+function enoughOf(
+  s: LeaderState,
+  worker: WorkerNode,
+  idle: readonly Placed[],
+  request: FitRequest,
+): Placed[] {
+  const { capacity, availability, labels, isolates, specVersion } = worker;
+  const rest = { capacity, availability, labels, isolates, specVersion, allocated: { ...worker.allocated } };
+  const chosen: Placed[] = [];
+  for (const placed of idle) {
+    if (fits(rest, request)) break;
+    if (placed.state !== 'ready' || !s.placed.has(placed.id)) continue;
+    const taken = chosen.filter(({ revision }) => revision === placed.revision).length;
+    if (taken >= spareOf(s, s.revisions.get(placed.revision))) continue;
+    chosen.push(placed);
+    take(rest.allocated, placed.resources, -1);
+  }
+  return fits(rest, request) ? chosen : [];
+}
+
+/** By worker, longest-idle first. Entries may be outdated. */
+function idleSandboxes(s: LeaderState): ReadonlyMap<WorkerNode, readonly Placed[]> {
+  if (s.nowMs - s.idle.listedMs < LIST_MS) return s.idle.byWorker;
+  const byWorker = new Map<WorkerNode, Placed[]>();
+  for (const node of s.revisions.touched()) {
+    if (node.placed.size <= node.min || spareOf(s, node) === 0) continue;
+    for (const placed of node.placed) {
+      const others = byWorker.get(placed.worker);
+      if (others === undefined) byWorker.set(placed.worker, [placed]);
+      else others.push(placed);
+    }
+  }
+  for (const idle of byWorker.values()) idle.sort((a, b) => idleSinceMs(s, a) - idleSinceMs(s, b));
+  s.idle = { listedMs: s.nowMs, byWorker };
+  return byWorker;
+}
+
+/** ID1. */
+function spareOf(s: LeaderState, node: RevisionNode | undefined): number {
+  if (node === undefined || node.queuedSinceMs !== undefined || s.rollouts.has(node.record.uid)) return 0;
+  const { load, spec, min, rolloutFloor } = node;
+  const needed = Math.ceil(load / Math.min(1, capacityOf(spec).target));
+  const kept = Math.max(min, rolloutFloor, load > 0 ? Math.max(needed, spec.scaling.activation) : 0);
+  let ready = 0;
+  for (const { state } of node.placed) if (state === 'ready') ready++;
+  return Math.max(0, ready - kept);
+}
+
+/** Data planes report load by revision. The leader knows nothing of the time before its term. */
+function idleSinceMs(s: LeaderState, { revision, readySinceMs = s.nowMs }: Placed): number {
+  return Math.max(s.startedMs, readySinceMs, s.revisions.get(revision)?.busyMs ?? s.nowMs);
+}

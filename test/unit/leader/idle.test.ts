@@ -1,0 +1,97 @@
+/** Idle sandboxes make room for a request that waits for capacity. */
+import { expect, it } from 'vitest';
+import type { SpecParts } from '../../fixtures/functions.ts';
+import { Stage, type Deployed } from './stage.ts';
+
+const ELASTIC = { min: 0, max: 0, stableWindowMs: 60_000 };
+
+function stageWith(capacity: { sandboxes?: number; memoryMiB?: number }): Stage {
+  const stage = new Stage().reconciled();
+  stage.worker('w1', { capacity });
+  return stage;
+}
+
+const put = (stage: Stage, name: string, more: SpecParts = {}): Deployed =>
+  stage.put(name, 0, { ...more, scaling: { ...ELASTIC, ...more.scaling } });
+
+/** Deploys it, and gives it requests that end. */
+function used(stage: Stage, name: string, requests: number, more: SpecParts = {}): Deployed {
+  const deployed = put(stage, name, more);
+  stage.loads = [{ revision: deployed.revision, inFlight: 0, queued: requests }];
+  stage.run(500);
+  stage.loads = [];
+  stage.run(500);
+  return deployed;
+}
+
+function waitFor(stage: Stage, ...waiting: Deployed[]): void {
+  stage.loads = [...stage.loads, ...waiting.map(({ revision }) => ({ revision, inFlight: 0, queued: 1 }))];
+  stage.run(100);
+}
+
+const running = (stage: Stage): string[] =>
+  stage.leader
+    .sandboxes()
+    .flatMap((row) => (row.state === 'ready' ? [row.function] : []))
+    .toSorted();
+
+it('the longest-idle one goes, at once, and is not started again', () => {
+  const stage = stageWith({ sandboxes: 3 });
+  const [first] = ['a', 'b', 'c'].map((name) => used(stage, name, 1));
+  stage.loads = first === undefined ? [] : [{ revision: first.revision, inFlight: 1, queued: 0 }];
+  stage.run(100);
+  stage.loads = [];
+  waitFor(stage, put(stage, 'new'));
+  expect(running(stage)).toEqual(['a', 'c', 'new']);
+  stage.run(3_000);
+  expect(stage.commands.filter((command) => command.includes('create'))).toHaveLength(4);
+  expect(stage.leader.scales().map(({ desired, ready }) => desired - ready)).toEqual([0, 0, 0, 0]);
+});
+
+it('each of several waiting functions gets room, and no more sandboxes go than needed', () => {
+  const stage = stageWith({ sandboxes: 5 });
+  used(stage, 'a', 5);
+  waitFor(stage, put(stage, 'x'), put(stage, 'y'));
+  stage.run(3_000);
+  expect(running(stage)).toEqual(['a', 'a', 'a', 'x', 'y']);
+});
+
+it('a function keeps its minimum, and a sandbox for each of its requests', () => {
+  const stage = stageWith({ sandboxes: 5 });
+  used(stage, 'kept', 2, { scaling: { min: 2 } });
+  const busy = used(stage, 'busy', 3);
+  stage.loads = [{ revision: busy.revision, inFlight: 2, queued: 0 }];
+  waitFor(stage, put(stage, 'x'), put(stage, 'y'));
+  stage.run(3_000);
+  expect(running(stage)).toEqual(['busy', 'busy', 'kept', 'kept', 'x']);
+});
+
+it('several go for a large function, and none for one that would not fit even then', () => {
+  const stage = stageWith({ memoryMiB: 256 });
+  const sized = (memoryMiB: number): SpecParts => ({ sandbox: { resources: { cpuMillis: 1, memoryMiB } } });
+  used(stage, 'kept', 1, { ...sized(64), scaling: { min: 1 } });
+  used(stage, 'a', 3, sized(64));
+  waitFor(stage, put(stage, 'huge', sized(256)));
+  expect(running(stage)).toEqual(['a', 'a', 'a', 'kept']);
+  waitFor(stage, put(stage, 'large', sized(128)));
+  stage.run(100);
+  expect(running(stage)).toEqual(['a', 'kept', 'large']);
+});
+
+it('none goes for a minimum that no request waits for', () => {
+  const stage = stageWith({ sandboxes: 1 });
+  used(stage, 'a', 1);
+  stage.put('warm', 1);
+  stage.run(3_000);
+  expect(running(stage)).toEqual(['a']);
+});
+
+it('none goes before a new leader has rebuilt its state', () => {
+  const stage = stageWith({ sandboxes: 1 });
+  used(stage, 'a', 1);
+  const waiting = put(stage, 'new');
+  stage.failover();
+  waitFor(stage, waiting);
+  expect(stage.commands.filter((command) => !command.includes('create'))).toEqual([]);
+  expect(running(stage.reconciled())).toEqual(['new']);
+});
