@@ -24,6 +24,9 @@ const CHECK = {
   lingerMs: 0,
 } as const;
 
+/** The sandbox gets no requests meanwhile. Those that wait for it should see its replacement within the default `queueTimeoutMs`. */
+const MAX_CHECK_MS = 20_000;
+
 interface CheckContext<T> {
   readonly clock: Clock;
   readonly dispatcher: Pick<Dispatcher<T>, 'suspect' | 'checked'>;
@@ -55,7 +58,11 @@ export function checkSandbox<T>(
   };
   if (isGrpc || endpoint.checks >= limits.timeoutsInARow) return onResult(false);
   upstream.send(
-    { ...CHECK, address: endpoint.endpoint.address, headTimeoutMs: reactionMs(timeoutMs) },
+    {
+      ...CHECK,
+      address: endpoint.endpoint.address,
+      headTimeoutMs: Math.min(reactionMs(timeoutMs), MAX_CHECK_MS),
+    },
     {
       onResponse: (_status, _headers, body) => {
         body.cancel();

@@ -37,7 +37,7 @@ it('during its check a sandbox is not reported, and requests wait for the result
 
 it.each([
   [500, 5_000],
-  [60_000, 60_000],
+  [60_000, 20_000],
 ])('with timeoutMs %i the check may take %i ms', async (timeoutMs, checkMs) => {
   const plane = await Plane.open();
   plane.publish([routed({ uid: 19, name: 'ant', timeoutMs })]);

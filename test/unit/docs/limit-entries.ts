@@ -114,7 +114,7 @@ export const LIMIT_ENTRIES: Readonly<Record<keyof typeof limits, LimitEntry>> = 
   ],
   sandboxCheckMs: [
     SANDBOXES,
-    'Time to respond to the check after a `function-timeout`, unless `timeoutMs` is longer',
+    'Time to respond to the check after a `function-timeout`; up to 20 s with a longer `timeoutMs`',
     'The sandbox is replaced.',
   ],
   timeoutsInARow: [
