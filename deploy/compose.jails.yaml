@@ -4,8 +4,15 @@
 #   docker compose -f deploy/compose.yaml -f deploy/compose.jails.yaml up -d
 #
 # In older configuration files, add "isolation": "jail". Without it, a worker whose jails do not work runs functions with the worker's own privileges.
+#
+# Jails would inherit no-new-privileges, and sudo, set-user-ID programs and file capabilities would fail in images. The workers share no YAML
+# anchor, because some versions of Compose ignore !reset in an alias.
 services:
-  w1: &jails
+  w1:
     user: root
     privileged: true
-  w2: *jails
+    security_opt: !reset []
+  w2:
+    user: root
+    privileged: true
+    security_opt: !reset []

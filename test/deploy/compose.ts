@@ -23,7 +23,10 @@ export class Project {
     this.#images = images;
     for (const file of files) {
       const [{ services, secrets }] = documents(
-        deployed(file).replaceAll(/\$\{BATON_FILES:-.*?\}/g, folder),
+        // Here a later file's key replaces the earlier one anyway.
+        deployed(file)
+          .replaceAll(/\$\{BATON_FILES:-.*?\}/g, folder)
+          .replaceAll(': !reset ', ': '),
       ) as [Compose];
       Object.assign(this.#secrets, secrets);
       for (const [name, service] of Object.entries(services))

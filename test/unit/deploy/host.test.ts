@@ -92,12 +92,15 @@ describe('systemd', () => {
     expect(`/var/lib/${StateDirectory}`).toBe(site.stateDir(role));
   });
 
-  it('only the worker is root, and no unit gains rights or writes to the system', () => {
+  it('only the worker is root, only its jails gain rights, and no unit writes to the system', () => {
     expect(units.filter((unit) => section(unit, 'Service')['User'] !== 'baton')).toEqual([
       'baton-worker.service',
     ]);
-    for (const unit of units)
-      expect(section(unit, 'Service')).toMatchObject({ NoNewPrivileges: 'yes', ProtectSystem: 'strict' });
+    for (const unit of units) expect(section(unit, 'Service')['ProtectSystem']).toBe('strict');
+    const all = [...units, 'without-jails.conf'];
+    expect(all.filter((unit) => section(unit, 'Service')['NoNewPrivileges'] !== 'yes')).toEqual([
+      'baton-worker.service',
+    ]);
   });
 
   it('the worker starts as root only with a file that demands jails', () => {
