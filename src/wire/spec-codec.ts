@@ -47,6 +47,7 @@ export function sandboxSpecTo(spec: SandboxSpec): wire.SandboxSpec {
     scratchMib,
     args: spec.args ?? [],
     hostPorts: spec.hostPorts ?? [],
+    ...(spec.hostPorts?.length === 0 && { noHostPorts: true }),
     artifact: digestTo(spec.artifact),
     resources: { cpuMillis, memoryMib: memoryMiB },
   };
@@ -63,6 +64,7 @@ export function sandboxSpecFrom(message: wire.SandboxSpec | undefined): SandboxS
     startTimeoutMs,
     scratchMib,
     hostPorts,
+    noHostPorts,
     user,
     ...spec
   } = fieldsOf(required(message, 'sandbox'));
@@ -82,7 +84,7 @@ export function sandboxSpecFrom(message: wire.SandboxSpec | undefined): SandboxS
     ...(args.length === 0 ? {} : { args }),
     ...(startTimeoutMs === undefined ? {} : { startTimeoutMs }),
     ...(scratchMib === undefined ? {} : { scratchMiB: scratchMib }),
-    ...(hostPorts.length === 0 ? {} : { hostPorts }),
+    ...(hostPorts.length === 0 && noHostPorts !== true ? {} : { hostPorts }),
     ...(user === undefined ? {} : { user }),
   };
 }

@@ -12,6 +12,7 @@ export function documentFromWire(message: api.FunctionDocument): Record<string, 
     bufferBodyMib: bufferBodyMiB,
     args,
     hostPorts,
+    noHostPorts,
     _unknownFields: _newer,
     ...rest
   } = message;
@@ -19,7 +20,7 @@ export function documentFromWire(message: api.FunctionDocument): Record<string, 
   for (const [key, value] of Object.entries({ ...rest, memoryLimitMiB, scratchMiB, bufferBodyMiB }))
     if (value !== undefined) document[key] = value;
   if (args.length > 0) document['args'] = args;
-  if (hostPorts.length > 0) document['hostPorts'] = hostPorts;
+  if (hostPorts.length > 0 || noHostPorts === true) document['hostPorts'] = hostPorts;
   if (resources !== undefined) {
     const { cpuMillis, memoryMib } = resources;
     document['resources'] = {
@@ -43,7 +44,7 @@ export function documentToWire(document: WrittenDocument): api.FunctionDocument 
     memoryLimitMiB,
     scratchMiB,
     bufferBodyMiB,
-    hostPorts = [],
+    hostPorts,
     args = [],
     command = [],
     env = {},
@@ -55,7 +56,8 @@ export function documentToWire(document: WrittenDocument): api.FunctionDocument 
     memoryLimitMib: memoryLimitMiB,
     scratchMib: scratchMiB,
     bufferBodyMib: bufferBodyMiB,
-    hostPorts,
+    hostPorts: hostPorts ?? [],
+    ...(hostPorts?.length === 0 && { noHostPorts: true }),
     command,
     args,
     env,

@@ -178,9 +178,9 @@ export function parseFunctionDocument(document: unknown, where = ''): FunctionDe
       'document',
       'docs/reference/function-keys.md lists the keys, their ranges and defaults',
     );
-  // The wire does not distinguish an empty list from none.
-  const { args, hostPorts } = result.data;
-  const parsed = { ...result.data, args: unlessEmpty(args), hostPorts: unlessEmpty(hostPorts) };
+  // The wire does not distinguish an empty list of arguments from none.
+  const { args } = result.data;
+  const parsed = { ...result.data, args: args?.length === 0 ? undefined : args };
   const problem = problemOf(parsed) ?? startProblemOf(parsed);
   if (problem !== undefined) throw invalidField(`${where}${problem[0]}`, problem[1], problem[2]);
   const { tag, traffic } = parsed;
@@ -193,9 +193,6 @@ export function parseFunctionDocument(document: unknown, where = ''): FunctionDe
   };
   return { name, spec, traffic, tag };
 }
-
-const unlessEmpty = <Item>(list: Item[] | undefined): Item[] | undefined =>
-  list?.length === 0 ? undefined : list;
 
 /** An image has the digest of its manifest for an artifact. Only the digest says for all time what runs. */
 function withImage(document: unknown, where: string): unknown {

@@ -78,7 +78,7 @@ export interface SandboxSpec {
   readonly startTimeoutMs?: number | undefined;
   /** Space for the files that a jail writes. Undefined: half of the memory limit, and at least `limits.jailWritableMiB`. */
   readonly scratchMiB?: number | undefined;
-  /** Ports of the worker's host that it reaches as localhost:PORT. Never empty. Undefined: all that the worker opens. */
+  /** Ports of the worker's host that it reaches as localhost:PORT. Empty: none. Undefined: all that the worker opens. */
   readonly hostPorts?: readonly number[] | undefined;
   /** `image`: USER or USER:GROUP, by name or number. Undefined: the image's. */
   readonly user?: string | undefined;

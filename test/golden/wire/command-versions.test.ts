@@ -58,7 +58,7 @@ it.each([
   [4, { port: 8080 }],
   [4, { startTimeoutMs: 30_000 }],
   [4, { scratchMiB: 600 }],
-  [1, { hostPorts: [] }],
+  [5, { hostPorts: [] }],
   [5, { hostPorts: [5432] }],
   [5, { runtime: 'image', user: 'www-data' }],
   [5, { bufferBodyMiB: 1 }],

@@ -5,6 +5,8 @@ import { parseFunctionDocument } from '../../../src/api/resources/spec.ts';
 import { fitRequestOf } from '../../../src/core/leader/nodes.ts';
 import { SPEC_VERSION } from '../../../src/core/model/function.ts';
 import { explainNoRoom, fits, type Candidate } from '../../../src/core/placement/filter.ts';
+import { FunctionDocument } from '../../../src/wire/gen/baton/api/v1/api.ts';
+import { sandboxSpecFrom, sandboxSpecTo } from '../../../src/wire/spec-codec.ts';
 
 const base = { name: 'a', artifact: 'a'.repeat(64), entry: 'index.mjs' };
 const keys = { runtime: 'image', port: 80, args: ['-v'] };
@@ -13,6 +15,12 @@ it('they reach the leader, also in their short forms', () => {
   const message = writtenToWire({ ...base, ...keys, startTimeout: '2m', scratch: '1Gi' });
   const { sandbox } = parseFunctionDocument(documentFromWire(message)).spec;
   expect(sandbox).toMatchObject({ ...keys, startTimeoutMs: 120_000, scratchMiB: 1_024 });
+});
+
+it.each([[undefined], [[]], [[5432]]])('hostPorts %j reaches the leader and the worker', (hostPorts) => {
+  const bytes = FunctionDocument.encode(writtenToWire({ ...base, hostPorts })).finish();
+  const { sandbox } = parseFunctionDocument(documentFromWire(FunctionDocument.decode(bytes))).spec;
+  expect(sandboxSpecFrom(sandboxSpecTo(sandbox)).hostPorts).toEqual(hostPorts);
 });
 
 it.each([

@@ -108,7 +108,7 @@ const laterKeys = fc.record(
     args: fc.array(fc.string(), { minLength: 1, maxLength: 3 }),
     startTimeoutMs: fc.nat(),
     scratchMiB: fc.nat(),
-    hostPorts: fc.array(fc.nat(65_535), { minLength: 1, maxLength: 3 }),
+    hostPorts: fc.array(fc.nat(65_535), { maxLength: 3 }),
     user: text,
   },
   { requiredKeys: [] },

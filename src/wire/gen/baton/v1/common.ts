@@ -151,7 +151,11 @@ export interface SandboxSpec {
   readonly startTimeoutMs?: number | undefined;
   readonly scratchMib?: number | undefined;
   readonly hostPorts: readonly number[];
-  readonly user?: string | undefined;
+  readonly user?:
+    | string
+    | undefined;
+  /** True: host_ports is an empty list, not absent. */
+  readonly noHostPorts?: boolean | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -939,6 +943,7 @@ function createBaseSandboxSpec(): SandboxSpec {
     scratchMib: undefined,
     hostPorts: [],
     user: undefined,
+    noHostPorts: undefined,
     _unknownFields: {},
   };
 }
@@ -999,6 +1004,9 @@ export const SandboxSpec: MessageFns<SandboxSpec> = {
     }
     if (message.user !== undefined) {
       writer.uint32(202).string(message.user);
+    }
+    if (message.noHostPorts !== undefined) {
+      writer.uint32(208).bool(message.noHostPorts);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -1168,6 +1176,14 @@ export const SandboxSpec: MessageFns<SandboxSpec> = {
             }
 
             message.user = reader.string();
+            continue;
+          }
+          case 26: {
+            if (tag !== 208) {
+              break;
+            }
+
+            message.noHostPorts = reader.bool();
             continue;
           }
         }

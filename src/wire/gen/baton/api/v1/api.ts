@@ -176,8 +176,12 @@ export interface FunctionDocument {
   readonly scratchMib?:
     | number
     | undefined;
-  /** Ports on the worker's loopback interface that the function needs. */
+  /** Ports on the worker's loopback interface that the function needs. Empty: all that the worker opens, unless no_host_ports is set. */
   readonly hostPorts: readonly number[];
+  /** True: the empty host_ports opens no port. It stands for `hostPorts: []` in JSON and YAML. */
+  readonly noHostPorts?:
+    | boolean
+    | undefined;
   /** For images: USER or USER:GROUP, by name or number, instead of the image's. */
   readonly user?:
     | string
@@ -1707,6 +1711,7 @@ function createBaseFunctionDocument(): FunctionDocument {
     startTimeoutMs: undefined,
     scratchMib: undefined,
     hostPorts: [],
+    noHostPorts: undefined,
     user: undefined,
     bufferBodyMib: undefined,
     _unknownFields: {},
@@ -1835,6 +1840,9 @@ export const FunctionDocument: MessageFns<FunctionDocument> = {
         writer.uint32(v);
       }
       writer.join();
+    }
+    if (message.noHostPorts !== undefined) {
+      writer.uint32(376).bool(message.noHostPorts);
     }
     if (message.user !== undefined) {
       writer.uint32(362).string(message.user);
@@ -2193,6 +2201,14 @@ export const FunctionDocument: MessageFns<FunctionDocument> = {
             }
 
             break;
+          }
+          case 47: {
+            if (tag !== 376) {
+              break;
+            }
+
+            message.noHostPorts = reader.bool();
+            continue;
           }
           case 45: {
             if (tag !== 362) {
