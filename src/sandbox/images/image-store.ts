@@ -1,7 +1,7 @@
 /**
  * A worker's unpacked images: pulled once however many starts ask, and removed by last use when there are too many bytes of them.
  *
- *   IM1  a directory under a digest is complete, on the disk, and never changes: sandboxes write elsewhere;
+ *   IM1  a directory under a digest is complete, on the disk, and never changes once a sandbox has it: sandboxes write elsewhere;
  *   IM2  an image that a sandbox runs in, or waits for, is not removed.
  */
 import { mkdirSync, readdirSync, readFileSync, renameSync, statSync, utimesSync } from 'node:fs';
@@ -13,7 +13,15 @@ import { limits } from '../../lib/limits.ts';
 import type { ArtifactSource } from '../../ports/artifact-peers.ts';
 import type { Logger } from '../../ports/system.ts';
 import type { WantedImage } from '../../ports/unpacked-artifacts.ts';
-import { fetchImage, freeBytes, pulledBytes, pullImage, unpackImage } from './pull.ts';
+import {
+  fetchImage,
+  freeBytes,
+  ownImpliedDirectories,
+  ownsImpliedDirectories,
+  pulledBytes,
+  pullImage,
+  unpackImage,
+} from './pull.ts';
 import { runTool, type ToolOptions } from './tools.ts';
 
 /** Prefix of directories that are being made or removed; a restart deletes them. */
@@ -43,6 +51,7 @@ export interface ImageStoreOptions {
 export class ImageStore {
   readonly #options: ImageStoreOptions;
   readonly #pulls = new Map<Digest, Pull>();
+  readonly #repairs = new Map<string, Promise<void>>();
   /** IM2: sandboxes by the image that they run in or wait for. */
   readonly #users = new Map<Digest, number>();
   /** Pulls that wait for their turn. */
@@ -73,6 +82,7 @@ export class ImageStore {
     this.#count(digest, 1);
     try {
       if (!this.#has(digest)) await this.#pull(digest, sources, image);
+      if (!ownsImpliedDirectories(directory)) await this.#repair(directory);
       const now = new Date();
       utimesSync(directory, now, now);
       return directory;
@@ -124,6 +134,14 @@ export class ImageStore {
     const listeners = [image];
     const done = this.#make(digest, sources, listeners).finally(() => this.#pulls.delete(digest));
     this.#pulls.set(digest, { done, listeners });
+    return done;
+  }
+
+  #repair(cwd: string): Promise<void> {
+    const done =
+      this.#repairs.get(cwd) ??
+      ownImpliedDirectories({ cwd, signal: this.#closing.signal }).finally(() => this.#repairs.delete(cwd));
+    this.#repairs.set(cwd, done);
     return done;
   }
 

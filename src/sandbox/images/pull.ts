@@ -1,7 +1,7 @@
 /** Gets an image as an OCI layout: from its registry, or as an archive from a replica. Then unpacks it. */
 import { createHash } from 'node:crypto';
-import { readdirSync, statfsSync, statSync } from 'node:fs';
-import { mkdir, rm } from 'node:fs/promises';
+import { existsSync, readdirSync, statfsSync, statSync } from 'node:fs';
+import { mkdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
@@ -19,6 +19,8 @@ import { runTool, type ToolOptions } from './tools.ts';
 /** Relative names: an absolute path may have a colon, which separates the tag. */
 const LAYOUT = 'layout';
 const TAGGED = `${LAYOUT}:image`;
+/** An empty file beside the image's root: no directory in it belongs to the host's root. */
+const OWNED = 'owned';
 
 /**
  * @param stallMs skopeo itself waits for ever for a registry that has stopped sending
@@ -120,13 +122,19 @@ export async function unpackImage(options: ToolOptions): Promise<void> {
 }
 
 /** A layer need not list the parents of its files. umoci creates those as the host's root, so that root in a jail could not write there. */
-async function ownImpliedDirectories(options: ToolOptions): Promise<void> {
+export async function ownImpliedDirectories(options: ToolOptions): Promise<void> {
   const { first } = JAIL_USERS;
   const each = (...command: readonly string[]): readonly string[] => ['-exec', ...command, '{}', '+'];
   const changes = [...each('chmod', '755'), ...each('chown', `${first}:${first}`)];
   const { ok, stderr } = await runTool('find', [ROOTFS, '-type', 'd', '-user', '0', ...changes], options);
   if (!ok)
     throw new BatonError('io', 'the image cannot be stored', { cause: new Error(stderr.split('\n')[0]) });
+  await writeFile(join(options.cwd, OWNED), '');
+}
+
+/** False for an image that release 8021aab unpacked, until {@link ownImpliedDirectories} has run. */
+export function ownsImpliedDirectories(directory: string): boolean {
+  return existsSync(join(directory, OWNED));
 }
 
 /** What has arrived of it. */

@@ -96,6 +96,16 @@ describe.skipIf(missing !== '')(`a worker's images${missing && `: ${missing}`}`,
     expect(store.held()).toEqual([image]);
   });
 
+  it('of release 8021aab lose their directories of the host’s root, once', async () => {
+    const image = digest('a'.repeat(64));
+    const [implied, later] = [join(directory, image, 'rootfs/app'), join(directory, image, 'rootfs/later')];
+    mkdirSync(implied, { recursive: true });
+    await Promise.all([1, 2].map(() => store.ensure(image, [], wanted(image))));
+    mkdirSync(later);
+    await open().ensure(image, [], wanted(image));
+    expect([statSync(implied).uid, statSync(later).uid]).toEqual([JAIL_USERS.first, 0]);
+  });
+
   it('say what to run, as whom and where', async () => {
     const config = {
       User: 'web',
