@@ -36,6 +36,8 @@ interface Launch {
   readonly started: Member[];
   /** When it stopped the workers to restart them. Earlier reports describe their previous settings. */
   restartedMs?: number;
+  /** If it changed the settings: their restoration, and the workers that ran with them. */
+  previous?: { readonly restore: () => void; readonly workers: readonly Member[] };
 }
 
 export interface ClusterView {
@@ -90,7 +92,7 @@ export function isRunning(directory: string): boolean {
 
 /**
  * Creates the cluster if there is none, starts processes that do not run, and resolves once requests can be served. If it is interrupted or
- * a process does not start, it stops the processes that it started, and no others.
+ * a process does not start, it stops the processes that it started, and no others. It also restores the previous settings and their workers.
  * @param options of a new cluster. An existing one takes `isolation`, `hostPorts` and `hostNetworks`, if they are set
  * @param keep processes stay running even if the cluster does not become ready
  * @throws BatonError `canceled` with the signal
@@ -108,8 +110,8 @@ export async function up(
     const { path: natsServer } = await provision('nats-server', progress, thisMachine(signal));
     const cluster = await whileLocked(directory, async () => {
       signal.throwIfAborted();
-      if (hasCluster(directory) && (await reconfigure(directory, options, progress)))
-        await stopWorkers(directory, launch);
+      const restore = hasCluster(directory) ? await reconfigure(directory, options, progress) : undefined;
+      if (restore !== undefined) await stopWorkers(directory, launch, restore);
       const cluster = hasCluster(directory)
         ? loadLocalCluster(directory)
         : await createCluster(directory, options, natsServer, progress);
@@ -125,21 +127,48 @@ export async function up(
       progress('--host-ports applies only to jails; with --isolation none, functions reach every port');
     return viewOf(directory, cluster);
   } catch (error) {
-    if (signal.aborted || !isStarted || !keep) await takeBack(launch);
+    const isKept = keep && isStarted && !signal.aborted;
+    if (!isKept) await takeBack(launch);
+    await revert(directory, launch, isKept).catch((cause: unknown) =>
+      progress(`could not restore the previous settings: ${explain(cause)}`),
+    );
     // After an interruption any error is reported as one: a Ctrl-C ends children too.
     if (signal.aborted) throw new BatonError('canceled', 'interrupted before the cluster was ready');
     throw error;
   }
 }
 
-async function stopWorkers(directory: string, launch: Launch): Promise<void> {
+async function stopWorkers(directory: string, launch: Launch, restore: () => void): Promise<void> {
   const running = membersOf(directory, loadLocalCluster(directory)).filter(
     (member) => member.kind === 'worker' && processOf(member.directory) !== undefined,
   );
+  launch.previous = { restore, workers: running };
   if (running.length === 0) return;
   launch.progress(`restarting ${running.map(({ id }) => id).join(', ')} with the new settings …`);
   await stopMembers(running);
   launch.restartedMs = performance.now();
+}
+
+/** @param isKept the workers that the command started run again too */
+async function revert(
+  directory: string,
+  { previous, started, progress }: Launch,
+  isKept: boolean,
+): Promise<void> {
+  if (previous === undefined) return;
+  progress('restoring the previous settings …');
+  const wanted = new Set([...previous.workers, ...(isKept ? started : [])].map(({ id }) => id));
+  const { path } = await provision('nats-server', progress);
+  const restart = async (): Promise<void> => {
+    previous.restore();
+    const cluster = loadLocalCluster(directory);
+    const workers = membersOf(directory, cluster).filter(
+      ({ id, kind }) => kind === 'worker' && wanted.has(id),
+    );
+    await stopMembers(workers);
+    await startMembers(workers, cluster, path, { progress, signal: NEVER, started: [] });
+  };
+  await whileLocked(directory, restart, SERVE_TIMEOUT_MS);
 }
 
 /** Our processes notice new certificates by themselves; a NATS server needs a signal. */

@@ -9,12 +9,12 @@ import { processOf } from './processes.ts';
 import { checkTopology, topologyDefaults, writeTopology, type TopologyOptions } from './topology.ts';
 import { membersOf } from './members.ts';
 
-/** @returns whether a file has changed */
+/** @returns a function that restores the previous settings; undefined: no file has changed */
 export async function reconfigure(
   directory: string,
   options: TopologyOptions,
   progress: Progress,
-): Promise<boolean> {
+): Promise<(() => void) | undefined> {
   const before = loadLocalCluster(directory);
   const isNewMode = options.isolation !== undefined && options.isolation !== (before.isolation ?? 'auto');
   const isolation = isNewMode ? options.isolation : before.isolation;
@@ -26,7 +26,12 @@ export async function reconfigure(
   writeHostAccess(directory, access);
   const isSameCluster = !isNewMode && cluster.dataPlanes === before.dataPlanes;
   if (!isSameCluster) writeTopology(directory, cluster);
-  return !isSameCluster || !isDeepStrictEqual(access, accessBefore);
+  if (isSameCluster && isDeepStrictEqual(access, accessBefore)) return undefined;
+  return () => {
+    writeHostAccess(directory, accessBefore);
+    // A data plane that has moved keeps its new port.
+    writeTopology(directory, { ...cluster, isolation: before.isolation });
+  };
 }
 
 /** Other programs and clusters also like the usual port, and may have taken it while this cluster was down. */
