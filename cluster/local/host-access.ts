@@ -70,10 +70,11 @@ export function writeHostAccess(directory: string, access: HostAccess): void {
 
 /** The keys for a worker's configuration. */
 export function workerKeysOf(cluster: LocalCluster, access: HostAccess): object {
+  if (cluster.isolation === 'none') return {};
   const { hostPorts, hostNetworks } = access;
   return {
     ...(hostPorts.length > 0 && {
-      hostPorts: hostPorts === 'all' ? { except: ownPorts(cluster, access) } : hostPorts,
+      hostPorts: hostPorts === 'all' ? { except: ownPorts(cluster, access), exact: true } : hostPorts,
     }),
     ...(hostNetworks.length > 0 && { hostNetworks }),
   };

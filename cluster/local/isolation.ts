@@ -23,7 +23,7 @@ function hostPortsNote(workers: readonly Reported[]): string | undefined {
   const open = workers.map(({ hostPorts = '' }) => hostPortsFrom(hostPorts)).find(opensAnyPort);
   if (open === undefined) return undefined;
   const which = 'only' in open ? `at port ${open.only.join(', ')}` : 'at all ports except baton’s own';
-  return `functions can reach this host’s localhost ${which}; baton up --host-ports none closes it`;
+  return `functions can reach this host’s localhost ${which}; baton up --detach --host-ports none closes it`;
 }
 
 /** Undefined: all workers isolate functions, or are not to. */

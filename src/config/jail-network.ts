@@ -20,14 +20,14 @@ export const portListField: z.ZodType<readonly number[]> = z
   .array(z.int().min(1).max(65_535))
   .max(limits.hostPorts);
 
+const ALL = { except: Object.values(DEFAULT_PORTS) };
+
 const written = z.union([
-  z
-    .enum(['none', 'all'])
-    .transform((word): HostPorts =>
-      word === 'none' ? NO_HOST_PORTS : { except: Object.values(DEFAULT_PORTS) },
-    ),
+  z.enum(['none', 'all']).transform((word): HostPorts => (word === 'none' ? NO_HOST_PORTS : ALL)),
   portListField.transform((only): HostPorts => ({ only })),
-  z.strictObject({ except: portListField }),
+  z
+    .strictObject({ except: portListField, exact: z.boolean().default(false) })
+    .transform(({ except, exact }): HostPorts => (exact ? { except } : withoutOwnPorts(ALL, except))),
 ]);
 
 /** Without the ports that {@link withoutOwnPorts} excludes. */

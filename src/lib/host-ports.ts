@@ -28,5 +28,5 @@ export function hostPortsFrom(text: string): HostPorts {
 /** The fix for a port that a worker's list lacks. */
 export function howToOpen(port: number, listed: readonly number[]): string {
   const flag = `--host-ports ${[...listed, port].join(',')}`;
-  return `add it to hostPorts in the worker’s configuration (local cluster: baton up ${flag})`;
+  return `add it to hostPorts in the worker’s configuration (local cluster: baton up --detach ${flag})`;
 }

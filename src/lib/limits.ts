@@ -78,9 +78,9 @@ export const limits = {
   /** Longest pause after failed starts. */
   startBackoffMs: 30_000,
   workerTlsConnections: 30_000,
-  /** Calls between functions that a worker relays over TLS; also its relayed DNS queries and connections to ::1. Functions must not use up its file descriptors. */
+  /** Calls between functions that a worker relays over TLS; separately, its relayed DNS queries, and its connections to ::1. Functions must not use up its file descriptors. */
   relayConnections: 8_192,
-  /** DNS queries and connections to ::1 that a worker relays for one sandbox at a time. */
+  /** DNS queries that a worker relays for one sandbox at a time; separately, connections to ::1. */
   relayedPerSandbox: 512,
   /** Ports in a worker's `hostPorts`, and open ports with a listener on IPv6 only. */
   hostPorts: 256,

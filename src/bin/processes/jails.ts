@@ -1,6 +1,13 @@
 /** Whether a worker starts its sandboxes in jails. */
-import { examineHost, examineNetwork, networkFault, notIsolated } from '../../sandbox/jail/host.ts';
+import {
+  examineHost,
+  examineNetwork,
+  lacksOnlyAddresses,
+  networkFault,
+  notIsolated,
+} from '../../sandbox/jail/host.ts';
 import type { WorkerFile } from '../../config/worker.ts';
+import { opensAnyPort } from '../../lib/host-ports.ts';
 import type { Logger } from '../../ports/system.ts';
 
 export interface Jails {
@@ -10,13 +17,11 @@ export interface Jails {
   readonly isolation?: string;
 }
 
-/** @throws BatonError `unavailable` if the file demands jails, and this host does not allow them */
-export async function jailsFor(
-  { runtime, isolation, ociRuntime, sandboxNetwork }: WorkerFile,
-  logger: Logger,
-): Promise<Jails> {
+/** @throws BatonError `unavailable` if the file demands jails and this host does not allow them, or if they lack only addresses */
+export async function jailsFor(file: WorkerFile, logger: Logger): Promise<Jails> {
+  const { runtime, isolation, ociRuntime, sandboxNetwork } = file;
   if (runtime !== 'process') return {};
-  if (isolation === 'none') return { isolation: 'none, as configured' };
+  if (isolation === 'none') return withoutJails(file, 'none, as configured', logger);
   const host = { runtime: ociRuntime, sandboxNetwork };
   const report = await examineHost(host);
   if (report.isUndecided) {
@@ -30,8 +35,20 @@ export async function jailsFor(
     logger.warn({ remedy: fault.hint }, fault.message);
     return { runtime: ociRuntime, isolation: `jail (${ociRuntime}): ${fault.message} — ${fault.hint}` };
   }
-  if (isolation === 'jail') throw notIsolated(report);
+  // A new route, such as a VPN's, must not make functions run as root.
+  if (isolation === 'jail' || lacksOnlyAddresses(report)) throw notIsolated(report);
   const { obstacle, remedy } = report;
   logger.warn({ remedy }, `functions are not isolated: ${obstacle}`);
-  return { isolation: `none: ${obstacle} — ${remedy}` };
+  return withoutJails(file, `none: ${obstacle} — ${remedy}`, logger);
+}
+
+function withoutJails(file: WorkerFile, isolation: string, logger: Logger): Jails {
+  const keys = [
+    ...(opensAnyPort(file.hostPorts) ? ['hostPorts'] : []),
+    ...((file.hostNetworks ?? []).length > 0 ? ['hostNetworks'] : []),
+    ...(file.sandboxNetwork === undefined ? [] : ['sandboxNetwork']),
+  ];
+  if (keys.length > 0)
+    logger.warn({ keys }, `no effect without jails: ${keys.join(', ')}; functions reach the whole host`);
+  return { isolation };
 }

@@ -29,6 +29,7 @@ export interface HostReport {
 }
 
 const DETAIL_CHARACTERS = 200;
+const ADDRESSES = 'addresses';
 const FOR_JAILS = ['unshare', 'nsenter', 'ip', 'nft'];
 const FOR_IMAGES = ['skopeo', 'umoci', 'setpriv'];
 
@@ -92,7 +93,7 @@ export async function examineNetwork(
       return `a firewall of this host drops their packets; run: ${commands.join('; ')}`;
     return 'allow the interfaces baton-* in this host’s firewall (docs/operate/jail-network.md)';
   };
-  return (await tryNetwork(sandboxNetwork)).map((tried) => findingOf(tried, 'network', remedyOf));
+  return (await tryNetwork(addresses.detail)).map((tried) => findingOf(tried, 'network', remedyOf));
 }
 
 /** Undefined: the network of jails works. */
@@ -122,7 +123,7 @@ function findingOf(
 
 /** If it is OK, its detail is the range. */
 async function examineAddresses(wanted: string | undefined): Promise<Finding> {
-  const finding = { name: 'addresses', neededFor: 'isolation' } as const;
+  const finding = { name: ADDRESSES, neededFor: 'isolation' } as const;
   const { isOk, output } = await run('sh', '-c', ROUTES);
   if (!isOk) return findingOf({ name: finding.name, error: output }, 'isolation', remedyFor);
   try {
@@ -131,6 +132,12 @@ async function examineAddresses(wanted: string | undefined): Promise<Finding> {
     const remedy = error instanceof BatonError ? error.hint : undefined;
     return { ...finding, isOk: false, detail: explain(error), ...(remedy !== undefined && { remedy }) };
   }
+}
+
+/** Whether jails would work with another `sandboxNetwork`, as far as the trials show. */
+export function lacksOnlyAddresses({ findings }: HostReport): boolean {
+  const [first, next] = findings.filter(({ isOk, neededFor }) => !isOk && neededFor === 'isolation');
+  return first?.name === ADDRESSES && (next === undefined || isInconclusive(next.detail));
 }
 
 /** For a host that cannot isolate functions. */

@@ -13,6 +13,8 @@ const SHORTEST_PREFIX = 8;
 export const GATEWAY_MAC = '02:00:c6:12:00:01';
 /** The prefix of the names of all sandbox interfaces on the host, of every worker. */
 export const INTERFACE = 'baton-';
+/** The same for the stand-in host of a network trial. Firewall rules for {@link INTERFACE} do not match it. */
+export const TRIAL_INTERFACE = 'batontrial';
 
 /** No sandbox has one of the named addresses, because no port is below 1,024. */
 export class Addresses {
@@ -52,7 +54,8 @@ export function macOf(port: number): string {
  * @throws BatonError `unsupported` that quotes the route
  */
 export function chooseAddresses(routes: string, wanted: string | undefined): Addresses {
-  const foreign = routes.split('\n').filter((route) => !route.includes(` dev ${INTERFACE}`));
+  const own = new RegExp(` dev (?:${INTERFACE}|${TRIAL_INTERFACE})`);
+  const foreign = routes.split('\n').filter((route) => !own.test(route));
   const ranges = wanted === undefined ? RANGES : [wanted];
   const clashes = ranges.map((range) => foreign.find((route) => overlaps(route, range)));
   const free = ranges[clashes.indexOf(undefined)];

@@ -9,7 +9,7 @@ import { INTERFACE } from './network-addresses.ts';
 import { FIND_UPLINKS, HOST_FORWARDS, startForwarding } from './network-forwarding.ts';
 import { Ipv6Services } from './network-ipv6-services.ts';
 import type { Refusal } from './network-refusals.ts';
-import type { RelayQuota } from './network-relay.ts';
+import { RelayQuota } from './network-relay.ts';
 import { names, rulesOf, type RulesOptions } from './network-rules.ts';
 import { changeRules, DEFAULT_ROUTES, loadRules, UNLOAD_RULES } from './network-scripts.ts';
 
@@ -32,11 +32,13 @@ export class Firewall {
   #refresh: Promise<void> | undefined;
   #isClosed = false;
 
-  constructor(keeper: Keeper, options: FirewallOptions, quota: RelayQuota, logger: Logger | undefined) {
+  constructor(keeper: Keeper, options: FirewallOptions, logger: Logger | undefined) {
     this.#keeper = keeper;
     this.#options = options;
     this.#logger = logger;
-    this.#ipv6 = opensAnyPort(options.hostPorts) ? new Ipv6Services(options.hostPorts, quota) : undefined;
+    this.#ipv6 = opensAnyPort(options.hostPorts)
+      ? new Ipv6Services(options.hostPorts, new RelayQuota())
+      : undefined;
   }
 
   /** @throws BatonError `unsupported` */

@@ -13,6 +13,8 @@ export const RELAY_HOST = '127.0.98.1';
 /** Before the next server is tried. glibc waits 5 s for the relay (resolv.conf(5)). */
 const FAILOVER_MS = 1_500;
 const LAST_SERVER_MS = 10_000;
+/** For bursts of queries. Linux caps it at net.core.rmem_max. */
+const RECEIVE_BUFFER_BYTES = 1_048_576;
 
 export interface Target {
   readonly host: string;
@@ -26,7 +28,7 @@ export interface Relay {
   close(): void;
 }
 
-/** Counts the file descriptors of a worker's relays, so that one sandbox cannot take them from the others. */
+/** Counts the file descriptors of one kind of relay, so that one sandbox cannot take them from the others. */
 export class RelayQuota {
   readonly #bySender = new Map<string, number>();
   #total = 0;
@@ -82,7 +84,7 @@ function forward(client: Socket, [target, ...others]: readonly Target[]): void {
 
 /** Each datagram is a query with one response, from the first target that responds. */
 export async function relayUdp(targets: readonly Target[], quota: RelayQuota): Promise<Relay> {
-  const listener = createSocket('udp4');
+  const listener = createSocket({ type: 'udp4', recvBufferSize: RECEIVE_BUFFER_BYTES });
   let isClosed = false;
   const relay = async (query: Buffer, { address, port }: RemoteInfo): Promise<void> => {
     for (const [i, target] of targets.entries()) {

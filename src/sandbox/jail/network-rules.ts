@@ -15,6 +15,7 @@ import { INTERFACE, type Addresses } from './network-addresses.ts';
 import { routerRules } from './network-forwarding.ts';
 import { portSet } from './network-localhost.ts';
 import { RELAY_HOST } from './network-relay.ts';
+import type { OpenService } from './network-services.ts';
 
 /** Link-local addresses, and those that Azure and Alibaba Cloud have instead. */
 const METADATA = ['169.254.0.0/16', '168.63.129.16', '100.100.100.200'];
@@ -27,18 +28,6 @@ const MARK = '0x03';
 const RECORD = 'tcp flags syn update @refused { ip saddr . ip daddr . tcp dport }';
 /** A local network of containers or virtual machines. A bridge or veth with a default route leads to other hosts. */
 const TO_GUESTS = 'meta oifkind { "bridge", "veth" } oifname != @exits ip daddr != @host_networks';
-
-/** A service that sandboxes reach although it may be on the host. */
-export interface OpenService {
-  readonly protocol: 'tcp' | 'udp';
-  /** Where sandboxes see it. */
-  readonly address: string;
-  readonly port: number;
-  /** Where it is, if sandboxes see it at the gateway: ADDRESS or ADDRESS:PORT on the host's loopback. */
-  readonly on?: string | undefined;
-  /** Also sandboxes without egress reach it. */
-  readonly isForAll: boolean;
-}
 
 export interface RulesOptions {
   readonly table: string;
@@ -180,7 +169,8 @@ function toLocalhost({ open, shut, addresses, hostPorts }: RulesOptions): string
 function toSandboxes(options: RulesOptions): string {
   const { open, shut, addresses, ports } = options;
   const mine = `{ ${open}, ${shut} }`;
-  const own = `${addresses.of(ports.from)}-${addresses.of(ports.to)}`;
+  // The nft of Ubuntu 22.04 rejects a range of one address.
+  const own = [...new Set([ports.from, ports.to])].map((port) => addresses.of(port)).join('-');
   const arrivals = arrivalsOf(options);
   return `chain translate {
     type nat hook prerouting priority dstnat

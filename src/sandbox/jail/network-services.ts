@@ -1,10 +1,21 @@
 /** The services that sandboxes reach wherever they are: the data planes' caller address, and the host's name servers. */
 import { lookup } from 'node:dns/promises';
 import { isIP, isIPv4 } from 'node:net';
-import { relayTcp, relayUdp, type Relay, type RelayQuota, RELAY_HOST } from './network-relay.ts';
-import type { OpenService } from './network-rules.ts';
+import { relayTcp, relayUdp, type Relay, RelayQuota, RELAY_HOST } from './network-relay.ts';
 
 export const DNS_PORT = 53;
+
+/** A service that sandboxes reach although it may be on the host. */
+export interface OpenService {
+  readonly protocol: 'tcp' | 'udp';
+  /** Where sandboxes see it. */
+  readonly address: string;
+  readonly port: number;
+  /** Where it is, if sandboxes see it at the gateway: ADDRESS or ADDRESS:PORT on the host's loopback. */
+  readonly on?: string | undefined;
+  /** Also sandboxes without egress reach it. */
+  readonly isForAll: boolean;
+}
 
 export interface NameServers {
   /** Sandboxes send their queries to these addresses themselves. */
@@ -37,8 +48,9 @@ export function nameServersOf(resolvConf: string, gateway: string): NameServers 
 /** Starts the relays. @param port of the relayed servers */
 export async function openNameServers(
   { direct, relayed }: NameServers,
-  { gateway, quota, port }: { readonly gateway: string; readonly quota: RelayQuota; readonly port: number },
+  { gateway, port }: { readonly gateway: string; readonly port: number },
 ): Promise<{ readonly services: readonly OpenService[]; readonly relays: readonly Relay[] }> {
+  const quota = new RelayQuota();
   const dns = { port: DNS_PORT, isForAll: false };
   const targets = relayed.map((host) => ({ host, port }));
   const services: OpenService[] = [];

@@ -16,6 +16,7 @@ import { explain } from '../../lib/errors.ts';
 import { opensAnyPort } from '../../lib/host-ports.ts';
 import { PortCursor } from '../process/ports.ts';
 import { Keeper, quoted } from './keeper.ts';
+import { TRIAL_INTERFACE } from './network-addresses.ts';
 import { SandboxNetworks } from './network.ts';
 import type { Tried } from './trial.ts';
 
@@ -37,7 +38,7 @@ Promise.all(attempts.map((attempt) => Promise.race([attempt.then(() => null, (er
   .then((results) => process.stdout.write(JSON.stringify(results), () => process.exit()));`;
 
 /** Nothing of it is left. */
-export async function tryNetwork(sandboxNetwork: string | undefined): Promise<readonly Tried[]> {
+export async function tryNetwork(sandboxNetwork: string): Promise<readonly Tried[]> {
   const cleanUps: (() => unknown)[] = [];
   try {
     return await attempt(sandboxNetwork, (cleanUp) => cleanUps.unshift(cleanUp));
@@ -50,7 +51,7 @@ export async function tryNetwork(sandboxNetwork: string | undefined): Promise<re
 
 type Defer = (cleanUp: () => unknown) => void;
 
-async function attempt(sandboxNetwork: string | undefined, defer: Defer): Promise<readonly Tried[]> {
+async function attempt(sandboxNetwork: string, defer: Defer): Promise<readonly Tried[]> {
   const folder = mkdtempSync(join(tmpdir(), 'baton-trial-'));
   defer(() => rmSync(folder, { recursive: true }));
   const keeper = new Keeper();
@@ -114,7 +115,7 @@ async function startOtherHost(keeper: Keeper, defer: Defer): Promise<string> {
   defer(() => (child.stdin.end(), ended.catch(() => undefined)));
   await Promise.race([once(child.stdout, 'data'), ended]);
   const number = randomInt(1_024);
-  const link = `batontrial${number}`;
+  const link = `${TRIAL_INTERFACE}${number}`;
   const at = (first: number): string => `198.19.${first + (number >> 8)}.${number & 255}`;
   const [near, far] = [at(240), at(244)];
   await keeper.run(`ip link add ${link} type veth peer name eth0 netns ${child.pid ?? 0}`);

@@ -14,7 +14,7 @@ import { chooseAddresses, type Addresses } from './network-addresses.ts';
 import { Firewall } from './network-firewall.ts';
 import { restrictTo } from './network-localhost.ts';
 import { Refusals } from './network-refusals.ts';
-import { RelayQuota, type Relay } from './network-relay.ts';
+import type { Relay } from './network-relay.ts';
 import {
   makeNetworks,
   MISSING_PROGRAMS,
@@ -221,10 +221,9 @@ export class SandboxNetworks {
   async #loadRules(addresses: Addresses): Promise<void> {
     const { keeper, ports, hostNetworks = [], nameServerPort, logger } = this.#options;
     const { gateway } = addresses;
-    const quota = new RelayQuota();
     const resolvConf = nameServerPort === undefined ? await keeper.run('cat /etc/resolv.conf || true') : '';
     const servers = nameServersOf(resolvConf, gateway);
-    const dns = await openNameServers(servers, { gateway, quota, port: nameServerPort ?? DNS_PORT });
+    const dns = await openNameServers(servers, { gateway, port: nameServerPort ?? DNS_PORT });
     this.#resolvConf = servers.resolvConf;
     this.#relays = dns.relays;
     this.#caller = await this.#findCaller(gateway);
@@ -237,7 +236,7 @@ export class SandboxNetworks {
       ports: ports.range,
       listenHost: this.#listenHost,
     };
-    this.#firewall = new Firewall(keeper, rules, quota, logger);
+    this.#firewall = new Firewall(keeper, rules, logger);
     await this.#firewall.load();
     this.#plan = { addresses, group: this.#firewall.group, hostPorts };
   }

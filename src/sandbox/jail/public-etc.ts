@@ -37,8 +37,8 @@ const KNOWN_NAMES = String.raw`
   odbcinst\.ini OpenCL vulkan glvnd gtk-.* php php\.d php\.ini
 `;
 const KNOWN = new RegExp(`^(?:${KNOWN_NAMES.trim().split(/\s+/).join('|')})$`);
-/** PHP's settings for the host's web servers often have passwords. */
-const OF_SERVERS = /^php\/[^/]+\/(?!(?:cli|mods-available)(?:\/|$))/;
+/** These often have passwords: PHP's settings for the host's web servers, R's variables, and CPAN's proxy and mirrors. */
+const PRIVATE = /^(?:php\/[^/]+\/(?!(?:cli|mods-available)(?:\/|$))|R\/Renviron\.site|perl\/CPAN)/;
 
 const PACKAGES = 'var/lib/dpkg/status';
 /** A line of the field Conffiles there: the file, and the checksum of the package's version. */
@@ -87,7 +87,7 @@ export class PublicEtc {
   }
 
   #below(path: string): readonly (readonly [string, PublicFile])[] {
-    if (OF_SERVERS.test(path)) return [];
+    if (PRIVATE.test(path)) return [];
     const file = this.#read(path);
     if (file !== undefined) return [[path, file]];
     if (!this.#isOpen(path)) return [];

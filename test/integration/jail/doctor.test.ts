@@ -9,7 +9,6 @@ import { examineHost, notIsolated } from '../../../src/sandbox/jail/host.ts';
 import { jailsFor } from '../../../src/bin/processes/jails.ts';
 import type { WorkerFile } from '../../../src/config/worker.ts';
 import type { Logger } from '../../../src/ports/system.ts';
-import { Machine, shell } from './machine.ts';
 
 const isLinux = process.platform === 'linux';
 const isRoot = isLinux && process.getuid?.() === 0;
@@ -28,28 +27,6 @@ it.runIf(canMount).each(runtimes)('a jail is started with %s, and nothing of it 
   expect([canIsolate, leftBehind()]).toEqual([true, []]);
 });
 
-it.runIf(canMount && runtimes.includes('crun'))(
-  'baton doctor finds a firewall that drops the packets of jails, and its commands let them pass',
-  async () => {
-    const machine = new Machine();
-    onTestFinished(() => machine.close());
-    await machine.start();
-    await shell(
-      machine.host,
-      `nft 'add table inet own; add chain inet own in { type filter hook input priority 0; policy drop; };
-        add rule inet own in iif lo accept; add chain inet own through { type filter hook forward priority 0; policy drop; }'`,
-    );
-    const doctor = (): Promise<string> =>
-      shell(machine.host, `'${process.execPath}' '${batonProgram()}' doctor 2>&1; echo "exit $?"`);
-    const [, commands = ''] =
-      /jails have no name resolution, forwarding, host ports: .* run: (.*)\nexit 1\n$/.exec(await doctor()) ??
-      [];
-    await shell(machine.host, commands);
-    expect(await doctor()).toMatch(/name resolution +yes.*\nforwarding +yes.*\nhost ports +yes[^]*exit 0\n$/);
-    expect(await shell(machine.host, 'ip -o link; nft list tables')).not.toContain('baton');
-  },
-);
-
 it.runIf(canMount)(
   'isolation: auto keeps its jails if their trial is killed, as after a timeout',
   async () => {
@@ -65,6 +42,20 @@ it.runIf(canMount)(
     ]);
   },
 );
+
+it('a worker without jails names the keys that have no effect', async () => {
+  const warn = vi.fn<Logger['warn']>();
+  const file = {
+    runtime: 'process',
+    isolation: 'none',
+    hostPorts: { only: [5432] },
+    sandboxNetwork: '10.9.0.0/16',
+  };
+  await jailsFor(file as unknown as WorkerFile, { warn } as unknown as Logger);
+  expect(warn.mock.calls).toEqual([
+    [expect.anything(), expect.stringContaining('hostPorts, sandboxNetwork')],
+  ]);
+});
 
 it.runIf(isLinux)('without root it takes one line to say so', async () => {
   vi.spyOn(process, 'getuid').mockReturnValueOnce(1_000);

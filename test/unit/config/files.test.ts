@@ -176,7 +176,8 @@ describe('a worker’s file', () => {
   it.each([
     [undefined, { only: [] }],
     [[5432], { only: [5432] }],
-    [{ except: [22] }, { except: [22, 4333, 9090] }],
+    [{ except: [22] }, { except: [22, 4222, 4333, 6222, 7100, 7200, 7300, 8080, 8081, 9090] }],
+    [{ except: [22], exact: true }, { except: [22, 4333, 9090] }],
     ['all', { except: [4222, 4333, 6222, 7100, 7200, 7300, 8080, 8081, 9090] }],
   ])('opens no port of baton with hostPorts %j', (hostPorts, open) => {
     const nats = { ...worker.nats, servers: ['nats://127.0.0.1:4333'] };

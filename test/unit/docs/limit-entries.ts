@@ -166,12 +166,12 @@ export const LIMIT_ENTRIES: Readonly<Record<keyof typeof limits, LimitEntry>> = 
   workerTlsConnections: [SANDBOXES, "Connections to a worker's TLS listener", CLOSED],
   relayConnections: [
     SANDBOXES,
-    "Connections from a worker's functions to a `tls://` `callerUrl`; separately, those that it relays to DNS servers and to ::1",
+    "Connections from a worker's functions to a `tls://` `callerUrl`; separately, relayed ones to DNS servers, and those to ::1",
     CLOSED,
   ],
   relayedPerSandbox: [
     SANDBOXES,
-    'DNS queries and connections to ::1 that a worker relays for one sandbox at a time',
+    'DNS queries that a worker relays for one sandbox at a time; separately, connections to ::1',
     'Queries are dropped, and connections are reset.',
   ],
   hostPorts: [

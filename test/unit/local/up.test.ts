@@ -145,7 +145,9 @@ describe('the host ports of a cluster', () => {
     const entries = Object.values(loadHostAccess(folder, cluster).entryPorts);
     const own = [...members.membersOf(folder, cluster).flatMap(({ ports }) => ports), ...entries];
     expect(entries).toHaveLength(2);
-    expect(workerKeys()).toEqual({ hostPorts: { except: expect.arrayContaining(own) as unknown } });
+    expect(workerKeys()).toEqual({
+      hostPorts: { except: expect.arrayContaining(own) as unknown, exact: true },
+    });
     await expect(up(folder, { ...options, hostPorts: own }, () => undefined)).rejects.toThrow(
       'a port of the cluster itself',
     );
@@ -163,6 +165,24 @@ describe('the host ports of a cluster', () => {
       await begin();
       expect(pids()).toEqual(after);
       expect({ ...loadLocalCluster(folder), ...workerKeys() }).toMatchObject(change);
+    },
+  );
+
+  it.each([true, false])(
+    'and its isolation are restored if workers fail with the new ones (detached: %s)',
+    async (keep) => {
+      await begin();
+      const before = pids();
+      vi.mocked(members.prepareMember).mockImplementation((_member, { isolation }) =>
+        isolation === 'jail' ? { file: 'sleep', args: ['0.05'] } : SLEEP,
+      );
+      vi.mocked(readiness.missingToServe).mockResolvedValue(['w1']);
+      const changed = { ...options, isolation: 'jail', hostPorts: [5432] } as const;
+      await expect(up(folder, changed, () => undefined, undefined, keep)).rejects.toThrow(
+        'exited during startup',
+      );
+      expect([running(), pids().slice(0, 3)]).toEqual([IDS, before.slice(0, 3)]);
+      expect([loadLocalCluster(folder).isolation, workerKeys()]).toEqual([options.isolation, {}]);
     },
   );
 

@@ -7,6 +7,7 @@ it.each([
   ['default via 10.0.0.1 dev eth0\n128.0.0.0/1 dev tun0', '198.18.0.0/16'],
   ['198.18.78.32 dev baton-20000 scope link\nlocal 198.18.0.1 dev baton-20000 table local', '198.18.0.0/16'],
   ['198.18.0.0/30 dev Meta proto kernel', '198.19.0.0/16'],
+  ['198.18.0.0/30 dev Meta\n198.19.244.7 dev batontrial7 proto kernel', '198.19.0.0/16'],
   ['local 198.18.0.1 dev lo table local', '198.19.0.0/16'],
   ['198.18.0.0/15 dev tun0 table 2022\nblackhole 10.0.0.0/8', '172.30.0.0/16'],
 ])('with the routes %j, jails get %s', (routes, range) => {

@@ -64,6 +64,8 @@ describe('the /etc of jails', () => {
       environment: 'secret',
       'baton/worker.json': 'secret',
       'php/8.2/fpm/www.conf': 'secret',
+      'R/Renviron.site': 'secret',
+      'perl/CPAN/Config.pm': 'secret',
     });
     expect(host.shared()).toEqual(known);
   });

@@ -1,0 +1,46 @@
+/** The network trials of `baton doctor` and workers, on a host with other firewalls and routes. */
+import { spawnSync } from 'node:child_process';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { batonProgram } from '../../../cluster/package-root.ts';
+import { isAllowed, Machine, shell } from './machine.ts';
+
+const JAILS = new URL('../../../src/bin/processes/jails.ts', import.meta.url).href;
+const canRun = isAllowed && spawnSync('crun', ['--version']).status === 0;
+let machine: Machine;
+
+const doctor = (flags = ''): Promise<string> =>
+  shell(machine.host, `'${process.execPath}' '${batonProgram()}' doctor ${flags} 2>&1; echo "exit $?"`);
+
+describe.runIf(canRun)('with root and crun', () => {
+  beforeEach(() => (machine = new Machine()).start());
+  afterEach(() => machine.close());
+
+  it('baton doctor finds a firewall that drops the packets of jails, and its commands let them pass', async () => {
+    await shell(
+      machine.host,
+      `nft 'add table inet own; add chain inet own in { type filter hook input priority 0; policy drop; };
+        add rule inet own in iif lo accept; add chain inet own through { type filter hook forward priority 0; policy drop; }'`,
+    );
+    const [, commands = ''] =
+      /jails have no name resolution, forwarding, host ports: .* run: (.*)\nexit 1\n$/.exec(await doctor()) ??
+      [];
+    await shell(machine.host, commands);
+    expect(await doctor()).toMatch(/name resolution +yes.*\nforwarding +yes.*\nhost ports +yes[^]*exit 0\n$/);
+    expect(await shell(machine.host, 'ip -o link; nft list tables')).not.toContain('baton');
+  });
+
+  it('baton doctor accepts the range of its own stand-in host', async () => {
+    expect(await doctor('--sandbox-network 198.19.0.0/16')).toMatch(/forwarding +yes[^]*exit 0\n$/);
+  });
+
+  it('isolation: auto fails with the remedy if jails lack only addresses', async () => {
+    const file = {
+      runtime: 'process',
+      isolation: 'auto',
+      ociRuntime: 'crun',
+      sandboxNetwork: '10.77.0.0/16',
+    };
+    const script = `import("${JAILS}").then(({ jailsFor }) => jailsFor(${JSON.stringify(file)}, console)).catch(({ hint }) => console.log(hint))`;
+    expect(await shell(machine.host, `'${process.execPath}' -e '${script}'`)).toMatch(/^set sandboxNetwork/);
+  });
+});
