@@ -6,15 +6,21 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Digest } from '../lib/ids.ts';
 import { entriesOf } from '../packaging/own-files.ts';
 import type { Sources } from '../packaging/plan.ts';
+import { isPython, isScript } from '../packaging/references.ts';
+import { codeOf } from '../packaging/source.ts';
 import type { UnpackedArtifacts } from '../ports/unpacked-artifacts.ts';
 import { isCode, watchedIn } from './watched-files.ts';
 
 /** A file that changes during this many starts in a row is the program's output. */
 const MAX_STRIKES = 3;
+/** Changed files that are looked up in the code at one time. */
+const MAX_EXAMINED = 16;
 /** After a start, its log lines are printed, perhaps into a file. */
 const AFTER_START_MS = 50;
 /** The clock of file times lags by up to one tick of the kernel. */
 const TICK_MS = 10;
+
+const WRITES = /\b(?:write|append)File|createWriteStream|write_(?:text|bytes)|\bopen\(.*,.*['"][wa]b?\+?['"]/;
 
 interface Stamp {
   readonly changedMs: number;
@@ -54,18 +60,24 @@ export class ProgramFiles {
     const changed = [...new Set([...stamps.keys(), ...this.#stamps.keys()])].filter(
       (path) => !isDeepStrictEqual(stamps.get(path), this.#stamps.get(path)) && !this.#isOutput(path),
     );
-    const isDuringStart = (path: string): boolean => {
+    const data = changed.filter((path) => !isCode(path));
+    const duringStart = data.filter((path) => {
       const time = stamps.get(path)?.changedMs ?? 0;
-      return !isCode(path) && time >= this.#start.fromMs && time <= this.#start.toMs;
-    };
+      return time >= this.#start.fromMs && time <= this.#start.toMs;
+    });
     // The program cannot have read a new file at its start.
     const isNew = (path: string): boolean => !isCode(path) && !this.#stamps.has(path);
-    for (const path of changed) if (isNew(path) && isDuringStart(path)) this.#strikes.set(path, MAX_STRIKES);
-    if (this.#count > 0 && changed.every((path) => isNew(path) && (!isBroken || this.#isOutput(path))))
-      return false;
-    for (const path of changed) {
-      if (!this.#isOutput(path))
-        this.#strikes.set(path, isDuringStart(path) ? (this.#strikes.get(path) ?? 0) + 1 : 0);
+    const examined = this.#count === 0 ? [] : data.slice(0, MAX_EXAMINED);
+    for (const path of examined) {
+      const lines = linesNaming(path, stamps.keys());
+      // The program runs although the file that it names was missing, so it has created it.
+      const isCreated = isNew(path) && (duringStart.includes(path) || (!isBroken && lines.length > 0));
+      if (isCreated || lines.some((line) => WRITES.test(line))) this.#strikes.set(path, MAX_STRIKES);
+    }
+    const edited = changed.filter((path) => !this.#isOutput(path));
+    if (this.#count > 0 && edited.every((path) => isNew(path) && !isBroken)) return false;
+    for (const path of edited) {
+      this.#strikes.set(path, duringStart.includes(path) ? (this.#strikes.get(path) ?? 0) + 1 : 0);
       if (this.#stamps.has(path)) removeBytecode(path);
     }
     this.#stamps = stamps;
@@ -91,7 +103,7 @@ export class ProgramFiles {
   get notices(): readonly string[] {
     return [...this.#strikes.keys()]
       .filter((path) => this.#isOutput(path))
-      .map((path) => `${relative('.', path)} changes at each start, so it causes no restart`);
+      .map((path) => `${relative('.', path)} is written by the program, so its changes cause no restart`);
   }
 
   #isOutput(path: string): boolean {
@@ -109,6 +121,17 @@ function stampsOf({ files, trees }: Sources): ReadonlyMap<string, Stamp> {
     if (stat !== undefined) stamps.set(path, { changedMs: stat.ctimeMs, bytes: stat.size });
   }
   return stamps;
+}
+
+/** The lines of code that have the file's name. */
+function linesNaming(path: string, files: Iterable<string>): readonly string[] {
+  return [...files]
+    .filter((file) => isScript(file) || isPython(file))
+    .flatMap((file) =>
+      codeOf(file)
+        .split('\n')
+        .filter((line) => line.includes(basename(path))),
+    );
 }
 
 /** Python compares only the size and the second of a module's last change, so it may miss a quick edit. */

@@ -1,15 +1,18 @@
 /** The files in a function's directory whose changes count as edits. */
-import { statSync } from 'node:fs';
+import { fstatSync } from 'node:fs';
 import { basename, join, relative } from 'node:path';
 import { sitePackages } from '../packaging/editable.ts';
 import { ignoreRules } from '../packaging/left-out.ts';
 import { entriesOf, ownFiles } from '../packaging/own-files.ts';
+import { statOf } from '../packaging/source.ts';
 
 const CODE =
   /\.(?:[cm]?[jt]sx?|py|rb|php|lua|pl|sh|jar|so|wasm|html?|jinja2?|j2|ejs|hbs|pug|njk|tmpl)$|\.(?:dist|egg)-info$/;
 /** Programs and editors write these. */
 const OUTPUT = /\.(?:log|out|pid|pyc|sock|tmp|sw[a-p]|db|sqlite3?)$|-(?:journal|wal|shm)$|~$|^\.#/;
 const OUTPUT_DIRECTORY = /^(?:uploads?|logs?|tmp|temp|cache|sessions?)\//;
+
+const OWN_OUTPUT = [fstatSync(1), fstatSync(2)];
 
 export interface WatchedFiles {
   readonly files: readonly string[];
@@ -22,11 +25,14 @@ export interface WatchedFiles {
 /** Whether a change is an edit for certain: of code, a template, an executable or the installed packages. */
 export function isCode(path: string): boolean {
   if (CODE.test(path) || basename(path) === 'node_modules') return true;
-  return ((statSync(path, { throwIfNoEntry: false })?.mode ?? 0) & 0o111) !== 0;
+  return ((statOf(path)?.mode ?? 0) & 0o111) !== 0;
 }
 
-export function isOutput(name: string): boolean {
-  return OUTPUT.test(basename(name)) || basename(name) === '__pycache__';
+export function isOutput(path: string): boolean {
+  if (OUTPUT.test(basename(path)) || basename(path) === '__pycache__') return true;
+  // As after `baton dev > lines.txt`.
+  const { dev, ino } = statOf(path) ?? {};
+  return OWN_OUTPUT.some((own) => own.dev === dev && own.ino === ino);
 }
 
 export function watchedIn(tree: string): WatchedFiles {

@@ -33,7 +33,8 @@ export function namedPackages(
 ): NamedPackages {
   const ownTexts = textsOf(ownCode);
   const found = new Set<string>();
-  const notices = new Set<string>();
+  /** One for each file. */
+  const notices = new Map<string, string>();
   let loader: NamedPackages['loader'];
   for (const { id, location } of warnings) {
     if (location === null || !(id in TOLD)) continue;
@@ -50,13 +51,14 @@ export function namedPackages(
     }
     const matches = candidates(owner?.directory ?? dirname(file), argumentOf(call), ownTexts, packages);
     for (const directory of matches ?? []) found.add(directory);
-    if (matches !== undefined || isGuarded(file, location.line)) continue;
+    if (matches !== undefined || notices.has(file) || isGuarded(file, location.line)) continue;
     const place = owner === undefined ? basename(file) : `${owner.name}/${relative(owner.directory, file)}`;
-    notices.add(
-      `${place}:${location.line} loads a module by a name computed at run time: only packages named in the function’s own code are available`,
+    notices.set(
+      file,
+      `${place}:${location.line} loads a module by a name computed at run time: only packages named in the function’s own code, and packaged files, are available`,
     );
   }
-  return { found: [...found], loader, notices: [...notices] };
+  return { found: [...found], loader, notices: [...notices.values()] };
 }
 
 /** @returns undefined if there is no hint at all */

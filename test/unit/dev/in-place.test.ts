@@ -61,12 +61,22 @@ it('a deleted file does, and a new one if the last start failed', () => {
   expect(restarts(true)).toBe(true);
 });
 
+it('a file that the code writes or creates does not, also after later restarts', () => {
+  folder.write({ 'main.py': 'open("words.txt", "a")\nDATABASE = "shop.json"' });
+  for (const round of [1, 2]) {
+    folder.write({ 'other.py': '#'.repeat(round) });
+    expect(restarts()).toBe(true);
+    for (const path of ['words.txt', 'shop.json']) edit(path);
+    expect(restarts()).toBe(false);
+  }
+});
+
 it('a file that each start writes causes no endless restarts', async () => {
   let starts = 0;
   do await files.whileStarting(() => Promise.resolve(edit('words.txt')));
   while (restarts() && ++starts < 10);
   expect(starts).toBe(3);
   expect(files.notices).toEqual([
-    expect.stringMatching(/words\.txt changes at each start, so it causes no restart$/),
+    expect.stringMatching(/words\.txt is written by the program, so its changes cause no restart$/),
   ]);
 });

@@ -67,7 +67,7 @@ module.exports = () => [at('en'), at('en.js'), at('de')];`,
   it('is told of where nothing is known of it', async () => {
     folder.write({ 'index.js': 'export default () => require(process.env.DRIVER);' });
     expect((await packageFunction(folder.path)).notices).toEqual([
-      'index.js:1 loads a module by a name computed at run time: only packages named in the function’s own code are available',
+      'index.js:1 loads a module by a name computed at run time: only packages named in the function’s own code, and packaged files, are available',
     ]);
   });
 });
