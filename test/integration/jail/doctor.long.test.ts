@@ -4,7 +4,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { batonProgram } from '../../../cluster/package-root.ts';
 import { isAllowed, Machine, shell } from './machine.ts';
 
-const JAILS = new URL('../../../src/bin/processes/jails.ts', import.meta.url).href;
+const JAILS = new URL('../../../dist/src/bin/processes/jails.js', import.meta.url).href;
 const canRun = isAllowed && spawnSync('crun', ['--version']).status === 0;
 let machine: Machine;
 
