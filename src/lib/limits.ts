@@ -82,6 +82,8 @@ export const limits = {
   relayConnections: 8_192,
   /** DNS queries that a worker relays for one sandbox at a time; separately, connections to ::1. */
   relayedPerSandbox: 512,
+  /** From one sandbox to the worker's DNS relay. Amazon VPC allows a whole machine 1,024. */
+  dnsPacketsPerSecond: 2_000,
   /** Ports in a worker's `hostPorts`, and open ports with a listener on IPv6 only. */
   hostPorts: 256,
   /** Ranges in a worker's `hostNetworks`. */

@@ -15,7 +15,7 @@ import { INTERFACE, type Addresses } from './network-addresses.ts';
 import { routerRules } from './network-forwarding.ts';
 import { portSet } from './network-localhost.ts';
 import { RELAY_HOST } from './network-relay.ts';
-import type { OpenService } from './network-services.ts';
+import { DNS_PORT, type OpenService } from './network-services.ts';
 
 /** Link-local addresses, and those that Azure and Alibaba Cloud have instead. */
 const METADATA = ['169.254.0.0/16', '168.63.129.16', '100.100.100.200'];
@@ -26,6 +26,8 @@ const METADATA = ['169.254.0.0/16', '168.63.129.16', '100.100.100.200'];
 const MARK = '0x03';
 /** For the hint in the function's log. It is a rule of its own, because it fails when the set is full. */
 const RECORD = 'tcp flags syn update @refused { ip saddr . ip daddr . tcp dport }';
+/** In the kernel, so that one sandbox's queries fill neither the socket of the DNS relay nor the worker's event loop. */
+const TOO_MANY_QUERIES = `update @queries { ip saddr limit rate over ${limits.dnsPacketsPerSecond}/second burst ${limits.relayedPerSandbox} packets }`;
 /** A local network of containers or virtual machines. A bridge or veth with a default route leads to other hosts. */
 const TO_GUESTS = 'meta oifkind { "bridge", "veth" } oifname != @exits ip daddr != @host_networks';
 
@@ -88,6 +90,7 @@ function setsOf(options: RulesOptions): string {
   set exits { type ifname; ${elements(names(exits))} }
   set host_networks { type ipv4_addr; flags interval; auto-merge; ${elements(hostNetworks)} }
   set refused { type ipv4_addr . ipv4_addr . inet_service; flags dynamic, timeout; timeout 1m; size ${limits.recordedRefusals}; }
+  set queries { type ipv4_addr; flags dynamic, timeout; timeout 1m; size 65535; }
   ${portSet('host_ports', hostPorts)}`;
 }
 
@@ -106,6 +109,7 @@ function fromSandboxes(options: RulesOptions): string {
     iifgroup != ${mine} accept
     meta nfproto != ipv4 drop
     fib saddr . iif oif missing drop
+    ip daddr ${addresses.gateway} meta l4proto { tcp, udp } th dport ${DNS_PORT} ${TOO_MANY_QUERIES} drop
     ct state established,related accept
     ip daddr . meta l4proto . th dport @for_all accept
     ip daddr ${addresses.localhost} meta l4proto { tcp, udp } th dport @host_ports accept

@@ -1,8 +1,15 @@
 /** Services of the host that only the worker's own sockets can reach. resolved.long.test.ts has systemd-resolved. */
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { limits } from '../../../src/lib/limits.ts';
 import { ask, isAllowed, Machine, shell } from './machine.ts';
 
 const NAME_SERVER = ['udp=udp:198.18.0.1:53', 'tcp=tcp:198.18.0.1:53'];
+/** Sends queries for two seconds, and prints the number of responses. */
+const QUERY_LOOP = `const socket = require("dgram").createSocket("udp4");
+let count = 0;
+socket.on("message", () => count++);
+setInterval(() => { for (let i = 0; i < 20; i++) socket.send("?", 53, "198.18.0.1"); }, 1);
+setTimeout(() => (console.log(count), process.exit()), 2000);`;
 let machine: Machine;
 
 describe.runIf(isAllowed)('a sandbox reaches', () => {
@@ -24,6 +31,15 @@ describe.runIf(isAllowed)('a sandbox reaches', () => {
     await machine.serve(machine.host, 'names=udp:::1:53', 'names=tcp:::1:53');
     const sandbox = await machine.sandbox('nameserver 2001:db8::53\nnameserver ::1\n');
     expect(await ask(sandbox, ...NAME_SERVER)).toEqual({ udp: 'names ::1', tcp: 'names ::1' });
+  });
+
+  test('its name server at a limited rate', async () => {
+    await machine.serve(machine.host, 'names=udp:127.0.0.1:53');
+    const sandbox = await machine.sandbox('nameserver 127.0.0.1\n');
+    const responses = Number(await shell(sandbox, `'${process.execPath}' -e '${QUERY_LOOP}'`));
+    expect(responses).toBeGreaterThan(100);
+    expect(responses).toBeLessThan(2.2 * limits.dnsPacketsPerSecond + limits.relayedPerSandbox);
+    expect(await ask(sandbox, 'udp=udp:198.18.0.1:53')).toEqual({ udp: 'names 127.0.0.1' });
   });
 
   test('an open port whose service listens on ::1 only, also if it starts later', async () => {

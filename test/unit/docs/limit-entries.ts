@@ -174,6 +174,11 @@ export const LIMIT_ENTRIES: Readonly<Record<keyof typeof limits, LimitEntry>> = 
     'DNS queries that a worker relays for one sandbox at a time; separately, connections to ::1',
     'Queries are dropped, and connections are reset.',
   ],
+  dnsPacketsPerSecond: [
+    SANDBOXES,
+    "Packets per second from one sandbox to its worker's DNS relay",
+    'Packets are dropped.',
+  ],
   hostPorts: [
     SANDBOXES,
     "Ports listed in a worker's `hostPorts`; open host ports with a listener on IPv6",
