@@ -1,8 +1,6 @@
 /** The jail of one sandbox, from its empty file system to its removal. */
-import { spawn, type ChildProcess, type StdioOptions } from 'node:child_process';
-import { once } from 'node:events';
-import { chmodSync, chownSync, closeSync, constants, openSync, readFileSync, writeFileSync } from 'node:fs';
-import { Socket } from 'node:net';
+import type { ChildProcess } from 'node:child_process';
+import { chmodSync, chownSync, readFileSync, writeFileSync } from 'node:fs';
 import { constants as system } from 'node:os';
 import { dirname, join } from 'node:path';
 import { assert } from '../../lib/assert.ts';
@@ -18,6 +16,7 @@ import type { PortChoice } from '../process/port-choice.ts';
 import { textOf } from '../process/proc.ts';
 import { bundleOf, type Surroundings } from './bundle.ts';
 import type { JailCgroups } from './cgroups.ts';
+import { FILES, openShell } from './jail-shell.ts';
 import { quoted, type Keeper } from './keeper.ts';
 import type { SandboxNetwork, SandboxNetworks } from './network.ts';
 import type { OciRuntime } from './oci-runtime.ts';
@@ -25,7 +24,6 @@ import { JAIL_USERS } from './jail-users.ts';
 
 /** Where the function's files are, inside. */
 const APP = '/app';
-const FILES = 'files';
 /** Until a stem cell has its function. */
 const UNUSED = { memoryLimitMiB: MEMORY_LIMIT_MIB, cpuMillis: 50 };
 /** The status of a shell or a runtime whose process was ended by a signal is that signal's number and this. */
@@ -88,45 +86,13 @@ export class Jail implements Place {
     this.#folder = join(site.mounts, id);
   }
 
-  /**
-   * Makes a cgroup, an empty file system, and pipes for what the sandbox writes. Links in `run` lead nowhere: data planes connect to a socket
-   * there, and would follow a link in its place to any socket of the host.
-   */
+  /** Makes a cgroup, an empty file system, and the shell that will become the runtime. */
   async furnish(): Promise<void> {
-    const { keeper, cgroups } = this.#site;
+    const { cgroups, runtime } = this.#site;
     cgroups.make(this.#id);
     cgroups.limit(this.#id, UNUSED);
-    const folder = quoted(this.#folder);
-    await keeper.runBeside(
-      `umask 022 && mount -t tmpfs -o X-mount.mkdir,mode=711,size=${limits.jailWritableMiB}m baton ${folder} && cd ${folder} && ` +
-        `mkdir -m 1777 tmp shm && mkdir -p app/${FILES} upper work run sys && mkfifo -m 666 out err && : >in && ` +
-        'mount -t tmpfs -o mode=755,size=1m,nosymfollow baton run && ' +
-        `nsenter --net=${quoted(this.#network.path)} mount -cin -t sysfs -o ro,nosuid,nodev,noexec sysfs ${folder}/sys && ` +
-        `chown ${JAIL_USERS.first}:${JAIL_USERS.first} upper run tmp shm`,
-    );
-    await once(this.#spawnShell(), 'spawn');
-  }
-
-  /** Ahead of the start, because it takes milliseconds to fork a process as large as the worker. */
-  #spawnShell(): ChildProcess {
-    const { keeper, mark, runtime, cgroups } = this.#site;
-    const [file = '', ...args] = keeper.enter(['/bin/sh']);
-    const [stdout, stderr] = [outputBy(this.#own('out')), outputBy(this.#own('err'))];
-    try {
-      const stdio: StdioOptions = ['pipe', stdout.writer, stderr.writer, 'pipe'];
-      const shell = spawn(file, args, {
-        cwd: '/',
-        env: { PATH: keeper.path, ...mark },
-        stdio,
-        detached: true,
-      });
-      shell.stdin?.on('error', () => undefined);
-      if (runtime.inheritsCgroup) shell.stdin?.write(cgroups.entry(this.#id));
-      this.#runtime = Object.assign(shell, { stdout: stdout.reader, stderr: stderr.reader });
-      return shell;
-    } finally {
-      for (const { writer } of [stdout, stderr]) closeSync(writer);
-    }
+    this.#runtime = await openShell(this.#site, this.#folder, this.#network.path);
+    if (runtime.inheritsCgroup) this.#runtime.stdin?.write(cgroups.entry(this.#id));
   }
 
   async bring({ artifactDir, spec }: StartRequest): Promise<void> {
@@ -343,14 +309,6 @@ umount -cl ${folder}; rmdir ${folder}`,
     // Otherwise no process is left, and callers wait to hear why.
     if (wasCutOff) await removed;
   }
-}
-
-/**
- * A named pipe. Many programs open /dev/stdout, which the kernel refuses where it is a socket (ENXIO of open(2)), as Node's own pipes are.
- */
-function outputBy(path: string): { readonly reader: Socket; readonly writer: number } {
-  const fd = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
-  return { reader: new Socket({ fd, readable: true, writable: false }), writer: openSync(path, 'w') };
 }
 
 /** Images name it `SIGQUIT`, `QUIT` or `3`. */

@@ -78,10 +78,8 @@ export class Keeper {
 
   /** As {@link run}, in a shell of their own: for slow commands, which a start should not wait behind. @returns their stdout */
   runBeside(commands: string): Promise<string> {
-    const [file = '', ...args] = this.enter(['/bin/sh', '-c', commands]);
     return new Promise((resolve, reject) => {
-      // Another process may have its id by now.
-      if (this.#isOver) throw new BatonError('io', HAS_ENDED);
+      const [file = '', ...args] = this.enter(['/bin/sh', '-c', commands]);
       execFile(file, args, { cwd: '/', env: { PATH: this.path } }, (error, stdout, stderr) => {
         if (error === null) resolve(stdout);
         else
@@ -112,10 +110,16 @@ export class Keeper {
     await this.run(`at_end="$at_end; "${quoted(commands)}`);
   }
 
-  /** argv that runs a command of the host inside. */
-  enter(command: readonly string[]): readonly string[] {
+  /**
+   * argv that runs a command of the host inside.
+   * @param network the path of a network namespace among its mounts; left out: its own
+   */
+  enter(command: readonly string[], network?: string): readonly string[] {
+    // Another process may have its id by now.
+    if (this.#isOver) throw new BatonError('io', HAS_ENDED);
     const namespaces = `/proc/${this.#shell.pid ?? 0}/ns`;
-    return ['nsenter', `--mount=${namespaces}/mnt`, `--net=${namespaces}/net`, '--', ...command];
+    const net = network === undefined ? `${namespaces}/net` : this.fromOutside(network);
+    return ['nsenter', `--mount=${namespaces}/mnt`, `--net=${net}`, '--', ...command];
   }
 
   async close(): Promise<void> {

@@ -89,9 +89,7 @@ trap - EXIT`;
 /** `route_localnet` lets packets from and to 127.0.0.1 pass, which the rules translate. Code in a sandbox is never privileged, but has all ports. */
 function furnish(port: number, { addresses, hostPorts }: NetworkPlan): string {
   const [own, { gateway }] = [addresses.of(port), addresses];
-  const rules =
-    hostPorts &&
-    `nsenter --net=${NAMESPACES}/${port} nft -f - <<'END'\n${localhostRules(addresses, own, hostPorts)}\nEND`;
+  const lastPrograms = hostPorts === undefined ? 'exec ip -batch -' : 'ip -batch - && exec nft -f - <&3';
   return `cd ${SETTINGS}/ipv4/conf/${INTERFACE}${port}
 echo 1 >forwarding
 echo 1 >route_localnet
@@ -102,14 +100,15 @@ echo 1 >ipv4/conf/eth0/route_localnet
 echo 0 >ipv4/ip_unprivileged_port_start
 echo 0 2147483647 >ipv4/ping_group_range
 [ ! -d ipv6 ] || echo 1 >ipv6/conf/eth0/disable_ipv6
-exec ip -batch -' <<'END'
+${lastPrograms}' <<'END' 3<<'RULES'
 link set lo up
 link set eth0 up
 addr add ${own} peer ${gateway} dev eth0
 neigh add ${gateway} lladdr ${GATEWAY_MAC} dev eth0 nud permanent
 route add default via ${gateway}
 END
-${rules ?? ''}`;
+${hostPorts === undefined ? '' : localhostRules(addresses, own, hostPorts)}
+RULES`;
 }
 
 /** @param group of no other interfaces: deleted as one, they cost the kernel as much as a single one */

@@ -258,7 +258,7 @@ export class SandboxNetworks {
   }
 
   get #lacking(): number {
-    return Math.min(BATCH, this.#waiting.length || this.#options.keep - this.#ready.length);
+    return Math.min(BATCH, this.#waiting.length + this.#options.keep - this.#ready.length);
   }
 
   #beginLater(): void {
