@@ -12,6 +12,8 @@ export interface StartRequest extends Pick<
 > {
   /** The unpacked artifact, shared with others; empty for drivers that need none. */
   readonly artifactDir: string;
+  /** Called when the driver queues the start behind others, every few seconds while it waits, and when it begins. */
+  readonly onQueued?: (() => void) | undefined;
 }
 
 export interface StartedSandbox {

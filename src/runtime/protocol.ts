@@ -41,6 +41,9 @@ export type FromShim =
 /** The file descriptor, in the shim. */
 export const CHANNEL = 3;
 
+/** With this variable the shim skips its warm-up. Functions do not see it. */
+export const NO_WARM_UP = 'BATON_NO_WARM_UP';
+
 export function encodeMessage(message: ToShim | FromShim): string {
   return `${JSON.stringify(message)}\n`;
 }

@@ -16,6 +16,7 @@ import { adviceFor, findApplication } from './node-application.ts';
 import {
   CHANNEL,
   encodeMessage,
+  NO_WARM_UP,
   type Drain,
   type FromShim,
   type StartModule,
@@ -198,4 +199,6 @@ eachLine(
   },
   COMMAND_BYTES,
 );
-void warmUp().finally(() => tell({ kind: 'booted' }));
+if (process.env[NO_WARM_UP] === undefined) void warmUp().finally(() => tell({ kind: 'booted' }));
+else tell({ kind: 'booted' });
+delete process.env[NO_WARM_UP];

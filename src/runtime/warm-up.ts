@@ -1,5 +1,5 @@
 /**
- * Runs once in every stem cell, ahead of its start: otherwise the first request would take some twenty milliseconds longer, for parts of
+ * Runs once in every stem cell of the pool, ahead of its start: otherwise the first request would take some twenty milliseconds longer, for parts of
  * Node that are loaded and compiled at their first use (Request, Response, streams, the parser, the loader of modules).
  */
 import { readFile } from 'node:fs/promises';

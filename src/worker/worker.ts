@@ -11,7 +11,7 @@ import { WorkerCore } from '../core/worker/worker-core.ts';
 import type { CommandEnvelope, CreateSandbox } from '../core/model/command.ts';
 import { compareFence, NO_FENCE } from '../core/model/fence.ts';
 import { needsIsolation } from '../core/model/function.ts';
-import type { SandboxStatus, StartStage } from '../core/model/sandbox.ts';
+import { QUEUED, type SandboxStatus, type StartStage } from '../core/model/sandbox.ts';
 import { LOWER_FENCE_MESSAGE } from '../core/model/lower-beacons.ts';
 import type { BusMessage, BusSubscription } from '../ports/bus.ts';
 import type { Timer } from '../ports/system.ts';
@@ -332,7 +332,9 @@ export class Worker {
         name: 'artifact',
         micros: Math.round((clock.now() - beganMs) * 1_000),
       };
-      const started = await driver.start({ ...create, artifactDir });
+      // Only a trial has a deadline in the leader.
+      const onQueued = create.trial ? (): void => this.#progress(sandbox, QUEUED) : undefined;
+      const started = await driver.start({ ...create, artifactDir, onQueued });
       artifacts.onSandbox(artifactDir, 'started');
       core.onStarted(sandbox, { ...started, stages: [artifactStage, ...started.stages] });
       if (core.isWanted(sandbox)) logger.debug({ sandbox, pid: started.pid }, 'sandbox ready');
@@ -347,12 +349,14 @@ export class Worker {
   }
 
   #wantedBy({ sandbox, spec }: CreateSandbox): WantedArtifact | WantedImage {
-    const onProgress = (text: string): void => {
-      this.#core?.onProgress(sandbox, text, this.#ports.clock.now());
-      this.#flushSoon();
-    };
+    const onProgress = (text: string): void => this.#progress(sandbox, text);
     const files = spec.runtime === 'image' ? { name: spec.image } : { bytes: spec.artifactBytes };
     return { ...files, onProgress, onRemoved: (digest) => this.#core?.onArtifactRemoved(digest) };
+  }
+
+  #progress(sandbox: SandboxId, text: string): void {
+    this.#core?.onProgress(sandbox, text, this.#ports.clock.now());
+    this.#flushSoon();
   }
 
   #gone(sandbox: SandboxId, reason: string, log: string): void {

@@ -79,6 +79,8 @@ export class WorkerNode implements Candidate {
   session: CommandSession | undefined;
   state: 'alive' | 'silent' | 'dead' = 'alive';
   readonly placed: Map<SandboxId, Placed> = new Map();
+  /** Those that it has not yet reported as ready or ending. */
+  readonly starting: Set<Placed> = new Set();
   /** Requested by all sandboxes placed here. */
   readonly reserved: Room = { cpuMillis: 0, memoryMiB: 0, sandboxes: 0 };
   /** Taken by what the worker claims to run, and by what was created since; undefined: its inventory has arrived. */
@@ -111,6 +113,10 @@ export class WorkerNode implements Candidate {
     this.id = id;
     this.view = new WorkerView(id);
     this.heardMs = nowMs;
+  }
+
+  get backlog(): number {
+    return this.starting.size;
   }
 
   get isolates(): boolean {

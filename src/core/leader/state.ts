@@ -213,6 +213,7 @@ export class LeaderState {
 
   addCreated(placed: Placed, seq: number): void {
     this.addPlaced(placed);
+    placed.worker.starting.add(placed);
     placed.worker.unseen.set(placed, { seq, version: undefined });
     if (placed.worker.claimed !== undefined) take(placed.worker.claimed, placed.resources, 1);
   }
@@ -244,6 +245,7 @@ export class LeaderState {
     placed.worker.placed.delete(placed.id);
     this.revisions.get(placed.revision)?.placed.delete(placed);
     placed.worker.unseen.delete(placed);
+    placed.worker.starting.delete(placed);
     this.withdrawing.delete(placed);
     this.moves.delete(placed);
     this.confirmed.delete(placed);

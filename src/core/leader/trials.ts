@@ -4,7 +4,7 @@
  */
 import { revisionId, type SandboxId } from '../../lib/ids.ts';
 import { canonicalSpec } from '../metadata/canonical.ts';
-import type { SandboxStatus } from '../model/sandbox.ts';
+import { QUEUED, type SandboxStatus } from '../model/sandbox.ts';
 import { couldFit } from '../placement/filter.ts';
 import { ensureOwner, ownerOfNew } from './ownership.ts';
 import {
@@ -84,14 +84,14 @@ function timeoutOf(s: LeaderState, { spec }: TrialPlan): number {
   return s.options.trialTimeoutMs + (spec.sandbox.startTimeoutMs ?? 0);
 }
 
-/** How long a worker may be silent about an image or artifact that it fetches for a trial. */
+/** How long a worker may be silent about a trial that waits for its image or artifact, or in the queue of starts. */
 const PULL_MS = 30_000;
 
-/** The worker fetches the image or artifact first: that does not count as the start. */
+/** The worker fetches the image or artifact first, or runs other starts: that does not count as the start. */
 export function proceed(s: LeaderState, placed: Placed, progress: string): void {
   const trial = s.trials.get(placed.id);
   if (trial !== undefined) trial.deadlineMs = s.nowMs + Math.max(PULL_MS, timeoutOf(s, trial.plan));
-  s.sandboxEvent('pulling', placed, progress);
+  if (progress !== QUEUED) s.sandboxEvent('pulling', placed, progress);
 }
 
 /** The worker's report about a trial; `status` undefined: the worker does not have it. */

@@ -220,6 +220,8 @@ function discover(s: LeaderState, node: WorkerNode, status: SandboxStatus): Plac
 function adoptStatus(s: LeaderState, node: WorkerNode, placed: Placed, status: SandboxStatus): void {
   s.active.add(placed.revision);
   node.unseen.delete(placed);
+  if (status.state === 'starting') node.starting.add(placed);
+  else node.starting.delete(placed);
   placed.pid = status.pid;
   placed.owner = status.owner;
   if (placed.state === 'withdrawing' || placed.state === 'draining') return;

@@ -11,6 +11,11 @@ export type SandboxState = 'starting' | 'ready' | 'draining' | 'gone';
 /** `unix:/absolute/path`, `tcp:host:port`, or behind its worker's entry `tls:host:port/sandbox`. */
 export type SandboxAddress = string;
 
+/** The stage of a start that waited in its worker's queue. */
+export const QUEUE_STAGE = 'queue';
+/** The `reason` of a trial that waits there. */
+export const QUEUED = 'waiting for other starts on the worker';
+
 /** Duration of one stage of a start, measured and named by the driver. */
 export interface StartStage {
   readonly name: string;

@@ -10,6 +10,8 @@ export interface Candidate {
   readonly isolates: boolean;
   /** Its `SPEC_VERSION`. Undefined: 0. */
   readonly specVersion?: number;
+  /** Its starts that are commanded, queued or running. Undefined: 0. */
+  readonly backlog?: number;
 }
 
 export interface FitRequest {

@@ -4,7 +4,8 @@
  *   PL1  a worker is never given more than its capacity; requests are reservations, not measurements;
  *   PL2  nothing is placed on a worker that is cordoned, does not report, or lacks a label of the selector;
  *   PL3  the choice is a function of what is passed in: the workers in their order, the turn, and the generator;
- *   PL4  a choice scores at most SCORED workers, however many there are.
+ *   PL4  a choice scores at most SCORED workers, however many there are;
+ *   PL5  the strategies that spread sandboxes avoid a worker whose starts are queued.
  *
  * The scores are kube-scheduler's, over CPU and memory as they would be after the placement, without its rounding to
  * whole numbers: 50 mCPU on a machine of 64 cores would not move them.
@@ -25,6 +26,10 @@ const DRAWS = 16;
 const BEST = 100;
 /** Half of a worker's capacity: so much fuller one may be that has the image. */
 const IMAGE_BONUS = BEST / 2;
+/** PL5: each round of starts that a new one would wait for costs as much as a tenth of the worker's capacity. */
+const ROUND_PENALTY = BEST / 10;
+/** Workers do not report their cores. This is the default capacity per core. */
+const CPU_MILLIS_PER_CORE = 4_000;
 
 /** LeastAllocated: the mean free share, 0 to 100. */
 export function leastAllocated(candidate: Candidate, request: ResourceSpec): number {
@@ -50,8 +55,13 @@ const cpuShare = ({ allocated, capacity }: Candidate, request: ResourceSpec): nu
 const memoryShare = ({ allocated, capacity }: Candidate, request: ResourceSpec): number =>
   share(allocated.memoryMiB + request.memoryMiB, capacity.memoryMiB);
 
+const roundsAhead = ({ backlog = 0, capacity }: Candidate): number =>
+  Math.floor(backlog / Math.max(1, capacity.cpuMillis / CPU_MILLIS_PER_CORE));
+
 const emptyAndEven = (candidate: Candidate, request: ResourceSpec): number =>
-  leastAllocated(candidate, request) + balancedAllocation(candidate, request);
+  leastAllocated(candidate, request) +
+  balancedAllocation(candidate, request) -
+  ROUND_PENALTY * roundsAhead(candidate);
 
 interface Cursor {
   at: number;

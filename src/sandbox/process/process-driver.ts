@@ -13,7 +13,7 @@ import { assert } from '../../lib/assert.ts';
 import { BatonError, explain } from '../../lib/errors.ts';
 import type { SandboxId } from '../../lib/ids.ts';
 import { MEMORY_LIMIT_MIB, type SandboxSpec } from '../../core/model/function.ts';
-import type { SandboxAddress, StartStage } from '../../core/model/sandbox.ts';
+import { QUEUE_STAGE, type SandboxAddress, type StartStage } from '../../core/model/sandbox.ts';
 import type {
   LogLine,
   SandboxExit,
@@ -29,6 +29,7 @@ import { PlainPlaces } from './plain-places.ts';
 import { callerVariable, environmentOf, programOf, tmpVariable } from './program-command.ts';
 import { isReady, statusAt } from './readiness.ts';
 import { SandboxLifecycle } from './sandbox-lifecycle.ts';
+import { StartGate } from './start-gate.ts';
 import { SHIM, StemCells, type Cell } from './stem-cells.ts';
 
 const START_TIMEOUT_MS = 10_000;
@@ -44,7 +45,7 @@ const LAST_WORD_MS = 1_000;
 
 export interface ProcessDriverOptions extends PlaceOptions {
   readonly stemCells: number;
-  /** From the call of start to the first accepted connection. */
+  /** From the end of a start's time in the queue to the first accepted connection. */
   readonly startTimeoutMs?: number;
   /** Programs write stderr to the pipe of stdout: lines keep their order, and their stream is not known. */
   readonly mergesOutput?: boolean;
@@ -76,6 +77,7 @@ export class ProcessDriver implements SandboxDriver {
   readonly #startTimeoutMs: number;
   readonly #places: Places;
   readonly #cells: StemCells;
+  readonly #gate: StartGate;
   readonly #memory = new MemoryWatch();
   readonly #running = new Map<SandboxId, Running>();
   #isClosed = false;
@@ -89,12 +91,14 @@ export class ProcessDriver implements SandboxDriver {
     this.#places = places;
     this.isolation = places.isolation;
     this.isolates = places.isolates;
+    this.#gate = new StartGate(options.clock);
     this.#cells = new StemCells({
       keep: options.stemCells,
       clock: options.clock,
       env: { ...commonEnvironment(), ...tmpVariable(places), ...this.#places.mark },
       shim: this.#places.programAt(SHIM),
       open: () => this.#places.open(),
+      hasSpareCore: () => this.#gate.hasSpareCore(),
     });
   }
 
@@ -119,6 +123,26 @@ export class ProcessDriver implements SandboxDriver {
   async start(request: StartRequest): Promise<StartedSandbox> {
     const running = this.#begin(request.sandbox);
     const { lifecycle, ended } = running;
+    try {
+      const queuedMs = await Promise.race([this.#gate.enter(request, () => lifecycle.pid), ended]);
+      const started = await this.#startInTime(request, running);
+      if (queuedMs === 0) return started;
+      const queue: StartStage = { name: QUEUE_STAGE, micros: Math.round(queuedMs * 1_000) };
+      return { ...started, stages: [queue, ...started.stages] };
+    } catch (error) {
+      lifecycle.fail(explain(error));
+      const { log } = await lifecycle.over;
+      const code = error instanceof BatonError ? error.code : 'trial-failed';
+      const message = error instanceof Error ? error.message : String(error);
+      throw new BatonError(code, message, { fields: { log } });
+    } finally {
+      this.#gate.leave(request);
+      this.#cells.refill();
+    }
+  }
+
+  async #startInTime(request: StartRequest, running: Running): Promise<StartedSandbox> {
+    if (running.lifecycle.isEnding) return running.ended;
     let timer: NodeJS.Timeout | undefined;
     const isModule = request.spec.runtime === 'javascript';
     const { startTimeoutMs = this.#startTimeoutMs } = request.spec;
@@ -130,19 +154,8 @@ export class ProcessDriver implements SandboxDriver {
       };
       timer = setTimeout(fail, startTimeoutMs);
     });
-    try {
-      const work = isModule ? this.#startModule(request, running) : this.#startProgram(request, running);
-      return await Promise.race([work, ended, late]);
-    } catch (error) {
-      lifecycle.fail(explain(error));
-      const { log } = await lifecycle.over;
-      const code = error instanceof BatonError ? error.code : 'trial-failed';
-      const message = error instanceof Error ? error.message : String(error);
-      throw new BatonError(code, message, { fields: { log } });
-    } finally {
-      clearTimeout(timer);
-      this.#cells.refill();
-    }
+    const work = isModule ? this.#startModule(request, running) : this.#startProgram(request, running);
+    return Promise.race([work, running.ended, late]).finally(() => clearTimeout(timer));
   }
 
   #begin(id: SandboxId): Running {

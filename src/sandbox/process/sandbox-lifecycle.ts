@@ -39,6 +39,11 @@ export class SandboxLifecycle {
     this.over = new Promise((resolve) => (this.#report = resolve));
   }
 
+  /** Undefined: it has no process yet. */
+  get pid(): number | undefined {
+    return this.#child?.pid;
+  }
+
   /** No process may be given to it any more. */
   get isEnding(): boolean {
     return this.#isEnding;

@@ -14,6 +14,7 @@ import {
   CHANNEL,
   decodeFromShim,
   encodeMessage,
+  NO_WARM_UP,
   type FromShim,
   type ToShim,
 } from '../../runtime/protocol.ts';
@@ -90,6 +91,8 @@ export interface StemCellOptions {
   /** The path of {@link SHIM} inside a place. */
   readonly shim: string;
   readonly open: () => Promise<Place>;
+  /** False: starts need the cores. The end of each calls {@link StemCells.refill}. */
+  readonly hasSpareCore: () => boolean;
 }
 
 /** Of a process for one function. Its variables may name its files, which Node reads before the shim runs. */
@@ -151,7 +154,7 @@ export class StemCells {
   }
 
   #growTo(count: number): void {
-    while (this.#booting < BOOTS_AT_ONCE && this.#lacking(count) > 0)
+    while (this.#booting < BOOTS_AT_ONCE && this.#lacking(count) > 0 && this.#options.hasSpareCore())
       void this.#add().then((hasBooted) => hasBooted && this.#growTo(count));
   }
 
@@ -160,7 +163,7 @@ export class StemCells {
     this.#opening++;
     this.#booting++;
     try {
-      const cell = await this.boot().finally(() => this.#opening--);
+      const cell = await this.#boot({}).finally(() => this.#opening--);
       this.#cells.push(cell);
       if (this.#closed) cell.place.signal('SIGKILL');
       void cell.ended.then(() => this.#forget(cell));
@@ -185,7 +188,12 @@ export class StemCells {
     for (const { place } of this.#cells) place.signal('SIGKILL');
   }
 
-  async boot(own?: OwnStart): Promise<Cell> {
+  /** For a start that waits. A warm-up would cost it more than its first request gains. */
+  boot(own?: OwnStart): Promise<Cell> {
+    return this.#boot({ [NO_WARM_UP]: '1' }, own);
+  }
+
+  async #boot(variables: Command['env'], own?: OwnStart): Promise<Cell> {
     const place = await this.#options.open();
     const { shim } = this.#options;
     const { env, cwd } = own ?? { env: this.#options.env, cwd: dirname(shim) };
@@ -193,7 +201,7 @@ export class StemCells {
     const argv = [process.execPath, ...sources, '--enable-source-maps', '--no-warnings', shim];
     try {
       await own?.furnish(place);
-      return new Cell(place, place.run({ argv, env, cwd, hasChannel: true }));
+      return new Cell(place, place.run({ argv, env: { ...env, ...variables }, cwd, hasChannel: true }));
     } catch (error) {
       void place.close(undefined);
       throw error;

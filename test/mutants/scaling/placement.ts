@@ -41,8 +41,8 @@ export const placement: readonly Mutant[] = [
   }),
   mutant('balance-ignored', 'least-allocated fills the memory of a worker and leaves its CPU idle', {
     file: PLACEMENT,
-    find: '  leastAllocated(candidate, request) + balancedAllocation(candidate, request);',
-    replace: '  leastAllocated(candidate, request);',
+    find: '  balancedAllocation(candidate, request) -\n',
+    replace: '  0 -\n',
   }),
   mutant('packing-spreads', 'bin-packing takes the emptiest worker', {
     file: PLACEMENT,

@@ -16,6 +16,27 @@ describe('a leader places', () => {
     expect(packing.spread()).toEqual({ w1: 6, w2: 0, w3: 0 });
   });
 
+  it('around a worker with a backlog of starts, until they are over', () => {
+    const stage = new Stage().reconciled();
+    const capacity = { cpuMillis: 4_000, memoryMiB: 4_096, sandboxes: 40 };
+    stage.worker('w1', { capacity });
+    stage.put('old', 8);
+    stage.run(1_000);
+    const slow = stage.worker('w2', { capacity });
+    slow.starts = 'never';
+    for (let i = 1; i <= 6; i++) {
+      stage.put(`new-${i}`, 1);
+      stage.run(1_000);
+    }
+    const backlog = slow.core.sandboxes.size;
+    expect(backlog).toBeGreaterThan(0);
+    expect(backlog).toBeLessThan(6);
+    stage.catchUp(slow);
+    stage.put('last', 1);
+    stage.run(1_000);
+    expect(slow.core.sandboxes.size).toBe(backlog + 1);
+  });
+
   it('as the function chooses, whatever the cluster does', () => {
     const stage = new Stage({ placement: 'bin-packing' }).reconciled();
     for (const name of ['w1', 'w2', 'w3']) stage.worker(name);

@@ -1,5 +1,6 @@
 /** A new specification is tried before it counts: whoever deploys hears at once what became of that. */
 import { expect, it } from 'vitest';
+import { QUEUED } from '../../../src/core/model/sandbox.ts';
 import { Stage } from './stage.ts';
 
 /** A trial that has begun on the only worker, and goes on. */
@@ -27,6 +28,20 @@ it('succeeds where it is started the second time', () => {
   stage.worker('w1');
   stage.run(1_000);
   expect(stage.trials).toMatchObject([{ ok: true }]);
+});
+
+it('does not time out while it waits in the queue of its worker', () => {
+  const stage = new Stage().reconciled();
+  const staged = stage.worker('w1');
+  staged.starts = 'never';
+  stage.try('hello', stage.put('hello', 0).spec);
+  for (let report = 0; report < 15; report++) {
+    stage.run(report === 0 ? 100 : 5_000);
+    for (const { id } of staged.core.sandboxes.values()) staged.core.onProgress(id, QUEUED, stage.nowMs);
+  }
+  stage.catchUp(staged);
+  expect(stage.trials).toMatchObject([{ ok: true }]);
+  expect(stage.events).not.toContainEqual(expect.objectContaining({ event: 'pulling' }));
 });
 
 it('has the time that its image takes to arrive, as long as its worker tells how far it is', () => {

@@ -1,0 +1,60 @@
+/** The queue of starts, with real processes. */
+import { availableParallelism } from 'node:os';
+import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { freeRange } from '../../fixtures/free-range.ts';
+import { startRequest } from '../../unit/sandbox/fixtures.ts';
+import { call, makeBench, program, type Beginning, type Bench } from './harness.ts';
+
+const CORES = availableParallelism();
+const COMPUTES = program('/bin/sh', '-c', 'while :; do :; done');
+const WAITS = program('/bin/sh', '-c', 'sleep 600; exit');
+
+let bench: Bench;
+beforeEach(async () => {
+  bench = await makeBench({ stemCells: 0, ports: await freeRange(CORES + 10) });
+});
+afterEach(() => bench.remove());
+
+function begin(spec: typeof WAITS, startTimeoutMs: number): Beginning {
+  const beginning = bench.begin({}, { ...spec, startTimeoutMs });
+  beginning.started.catch(() => undefined);
+  return beginning;
+}
+
+function occupyCores(spec: typeof WAITS, startTimeoutMs: number): readonly string[] {
+  return Array.from({ length: CORES }, () => begin(spec, startTimeoutMs).id);
+}
+
+test('the start timeout begins when a start leaves the queue', async () => {
+  const ahead = occupyCores(COMPUTES, 400);
+  await expect(begin(WAITS, 100).started).rejects.toThrow('within 100 ms');
+  expect(ahead).toContain(bench.exits[0]?.sandbox);
+});
+
+test('a start that is killed in the queue exits once, without waiting for its turn', async () => {
+  occupyCores(COMPUTES, 600_000);
+  const { id, started } = begin(WAITS, 600_000);
+  bench.driver.kill(id);
+  await expect(started).rejects.toMatchObject({ code: 'canceled' });
+  expect(bench.exits).toEqual([{ sandbox: id, reason: 'killed', log: '' }]);
+});
+
+test.runIf(process.platform === 'linux')('starts that only wait do not hold the next one up', async () => {
+  occupyCores(WAITS, 600_000);
+  const handler = `export default () => Object.keys(process.env).filter((name) => name.includes('WARM_UP'));`;
+  const { address, stages } = await bench.start({ 'main.mjs': handler });
+  expect(stages.map(({ name }) => name)).toEqual(['queue', 'boot', 'load', 'listen']);
+  expect((await call(address)).body).toBe('[]');
+  expect(bench.exits).toEqual([]);
+});
+
+test('a queued start is reported when it is queued and when it begins', async () => {
+  const [first = ''] = occupyCores(COMPUTES, 600_000);
+  const onQueued = vi.fn<() => void>();
+  const request = startRequest('trial', program('/bin/sh', '-c', 'exit 1'), bench.directory);
+  const started = bench.driver.start({ ...request, onQueued });
+  expect(onQueued).toHaveBeenCalledTimes(1);
+  bench.driver.kill(startRequest(first).sandbox);
+  await expect(started).rejects.toThrow('exit 1');
+  expect(onQueued).toHaveBeenCalledTimes(2);
+});
