@@ -61,23 +61,23 @@ export class ProgramFiles {
       (path) => !isDeepStrictEqual(stamps.get(path), this.#stamps.get(path)) && !this.#isOutput(path),
     );
     const data = changed.filter((path) => !isCode(path));
-    const duringStart = data.filter((path) => {
+    const isDuringStart = (path: string): boolean => {
       const time = stamps.get(path)?.changedMs ?? 0;
-      return time >= this.#start.fromMs && time <= this.#start.toMs;
-    });
+      return !isCode(path) && time >= this.#start.fromMs && time <= this.#start.toMs;
+    };
     // The program cannot have read a new file at its start.
     const isNew = (path: string): boolean => !isCode(path) && !this.#stamps.has(path);
     const examined = this.#count === 0 ? [] : data.slice(0, MAX_EXAMINED);
     for (const path of examined) {
       const lines = linesNaming(path, stamps.keys());
       // The program runs although the file that it names was missing, so it has created it.
-      const isCreated = isNew(path) && (duringStart.includes(path) || (!isBroken && lines.length > 0));
+      const isCreated = isNew(path) && (isDuringStart(path) || (!isBroken && lines.length > 0));
       if (isCreated || lines.some((line) => WRITES.test(line))) this.#strikes.set(path, MAX_STRIKES);
     }
     const edited = changed.filter((path) => !this.#isOutput(path));
     if (this.#count > 0 && edited.every((path) => isNew(path) && !isBroken)) return false;
     for (const path of edited) {
-      this.#strikes.set(path, duringStart.includes(path) ? (this.#strikes.get(path) ?? 0) + 1 : 0);
+      this.#strikes.set(path, isDuringStart(path) ? (this.#strikes.get(path) ?? 0) + 1 : 0);
       if (this.#stamps.has(path)) removeBytecode(path);
     }
     this.#stamps = stamps;
