@@ -1,4 +1,5 @@
 /** Deploys the functions of `baton dev`, and again after each change. What does not start changes nothing. */
+import { setTimeout as delay } from 'node:timers/promises';
 import type { Described } from '../cli/functions-file.ts';
 import type { Packaged } from '../packaging/packaged.ts';
 import type { Sources } from '../packaging/plan.ts';
@@ -11,6 +12,10 @@ import type { DevPlan } from './dev-plan.ts';
 import { ErrorNews } from './error-news.ts';
 import { ProgramFiles } from './in-place.ts';
 import { SourceWatch } from './source-watch.ts';
+
+/** The output of a start that failed because the previous process holds a lock or a port. */
+const IS_HELD = /(?:\b|_)[ef]?lock(?:ed|f|file)?\b|BlockingIOError|EADDRINUSE|already (?:in use|running)/i;
+const STOP_POLL_MS = 20;
 
 /** A function, or the plan itself. */
 interface Watched {
@@ -106,11 +111,28 @@ export class DevLoop {
     this.#cluster.inPlace.set(digest, directory);
     watched.last = { document: text, error: undefined };
     try {
-      return await files.whileStarting(() => this.#put({ ...described, artifact: digest }, content));
+      const put = (): Promise<number> => this.#put({ ...described, artifact: digest }, content);
+      return await files.whileStarting(() =>
+        put().catch(async (error: unknown) => {
+          if (watched.generation === 0 || !IS_HELD.test(renderError(error))) throw error;
+          await this.#stop(String(described.name), watched);
+          return put();
+        }),
+      );
     } catch (error) {
       watched.last = { document: text, error: error as Error };
       throw error;
     }
+  }
+
+  /** Resolves when the function's processes have ended. */
+  async #stop(name: string, watched: Watched): Promise<void> {
+    const { client } = this.#cluster;
+    this.#terminal.err(`${name}: stopping the previous version, which may hold a lock\n`);
+    await client.deleteFunction(name);
+    watched.generation = 0;
+    const isRunning = async (): Promise<boolean> => (await client.call('listSandboxes', {})).rows.some((row) => row.function === name);
+    while (!this.#signal.aborted && (await isRunning())) await delay(STOP_POLL_MS);
   }
 
   /** Prints an error if it is news. @returns whether it worked */

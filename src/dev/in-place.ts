@@ -4,6 +4,7 @@ import { rmSync, statSync } from 'node:fs';
 import { basename, dirname, join, relative } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import type { Digest } from '../lib/ids.ts';
+import { listed } from '../packaging/file-choice.ts';
 import { entriesOf } from '../packaging/own-files.ts';
 import type { Sources } from '../packaging/plan.ts';
 import { isPython, isScript } from '../packaging/references.ts';
@@ -48,7 +49,7 @@ export class ProgramFiles {
   /** By path, as of the last start. */
   #stamps: ReadonlyMap<string, Stamp> = new Map();
   readonly #strikes = new Map<string, number>();
-  #start = { fromMs: 0, toMs: 0 };
+  #start = { fromMs: Infinity, toMs: 0 };
   #count = 0;
 
   /**
@@ -57,14 +58,18 @@ export class ProgramFiles {
    */
   hasChanged(sources: Sources, isBroken: boolean): boolean {
     const stamps = stampsOf(sources);
-    const changed = [...new Set([...stamps.keys(), ...this.#stamps.keys()])].filter(
-      (path) => !isDeepStrictEqual(stamps.get(path), this.#stamps.get(path)) && !this.#isOutput(path),
-    );
-    const data = changed.filter((path) => !isCode(path));
     const isDuringStart = (path: string): boolean => {
       const time = stamps.get(path)?.changedMs ?? 0;
-      return !isCode(path) && time >= this.#start.fromMs && time <= this.#start.toMs;
+      return time >= this.#start.fromMs && time <= this.#start.toMs;
     };
+    const different = [...new Set([...stamps.keys(), ...this.#stamps.keys()])].filter(
+      (path) => !isDeepStrictEqual(stamps.get(path), this.#stamps.get(path)),
+    );
+    // Code that changes between starts was edited. Data may be written at any time.
+    for (const path of different)
+      if (stamps.has(path) && !isDuringStart(path) && isCode(path)) this.#strikes.delete(path);
+    const changed = different.filter((path) => !this.#isOutput(path));
+    const data = changed.filter((path) => !isCode(path));
     // The program cannot have read a new file at its start.
     const isNew = (path: string): boolean => !isCode(path) && !this.#stamps.has(path);
     const examined = this.#count === 0 ? [] : data.slice(0, MAX_EXAMINED);
@@ -101,9 +106,13 @@ export class ProgramFiles {
   }
 
   get notices(): readonly string[] {
-    return [...this.#strikes.keys()]
+    const names = [...this.#strikes.keys()]
       .filter((path) => this.#isOutput(path))
-      .map((path) => `${relative('.', path)} is written by the program, so its changes cause no restart`);
+      .map((path) => relative('.', path));
+    if (names.length === 0) return [];
+    const effect =
+      names.length === 1 ? 'is written by the program, so its' : 'are written by the program, so their';
+    return [`${listed(names)} ${effect} changes cause no restart`];
   }
 
   #isOutput(path: string): boolean {

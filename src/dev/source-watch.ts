@@ -19,6 +19,7 @@ export class SourceWatch {
   /** Folders in which every entry counts. */
   #trees: ReadonlySet<string> = new Set();
   #roots: readonly string[] = [];
+  #isData: (path: string) => boolean = () => false;
   #anything = false;
   readonly #changed = new Set<string>();
   #seen = 0;
@@ -36,6 +37,7 @@ export class SourceWatch {
     this.#files = new Set([...sources.files, ...trees.flatMap(({ files }) => files)]);
     this.#trees = new Set(trees.flatMap(({ directories }) => directories));
     this.#roots = sources.trees;
+    this.#isData = (path) => !anything && trees.some(({ isData }) => isData(path));
     this.#anything = anything;
     const folders = new Set([...[...this.#files].map((file) => dirname(file)), ...this.#trees]);
     for (const [folder, { watcher, identity }] of this.#watchers) {
@@ -66,7 +68,11 @@ export class SourceWatch {
     const isOurs = this.#anything || name === null || isTree || this.#files.has(join(folder, name));
     // Ignore a local cluster's directory: it changes all the time and would cause an endless loop of deployments.
     const path = join(folder, name ?? '');
-    if (!isOurs || (isTree && !this.#files.has(path) && (isOutput(path) || isLeftOut(path)))) return;
+    if (
+      !isOurs ||
+      (isTree && !this.#files.has(path) && (isOutput(path) || isLeftOut(path) || this.#isData(path)))
+    )
+      return;
     const tree = this.#roots.find((root) => contains(root, path));
     if (this.#changed.size < MAX_NAMES)
       this.#changed.add(name === null ? folder : relative(tree ?? folder, path));

@@ -20,6 +20,8 @@ export interface WatchedFiles {
   readonly directories: readonly string[];
   /** One path for each installed package, or for all in a node_modules. */
   readonly installed: readonly string[];
+  /** Whether a path is in this directory and is data, such as an upload. It need not exist. */
+  readonly isData: (path: string) => boolean;
 }
 
 /** Whether a change is an edit for certain: of code, a template, an executable or the installed packages. */
@@ -39,14 +41,15 @@ export function watchedIn(tree: string): WatchedFiles {
   const { files, directories, dependencies } = ownFiles(tree);
   const git = ignoreRules(tree, '.gitignore');
   const isData = (file: string): boolean =>
-    OUTPUT_DIRECTORY.test(relative(tree, file)) || git.of(file, false) === 'ignored';
+    (OUTPUT_DIRECTORY.test(relative(tree, file)) || git.of(file, false) === 'ignored') && !isCode(file);
   const modules = dependencies.filter((directory) => basename(directory) === 'node_modules');
   const sites = dependencies.flatMap(sitePackages);
   const distributions = sites.flatMap((site) =>
     entriesOf(site).flatMap(({ name }) => (name.endsWith('-info') ? join(site, name) : [])),
   );
   return {
-    files: files.filter((file) => !isOutput(file) && (!isData(file) || isCode(file))),
+    files: files.filter((file) => !isOutput(file) && !isData(file)),
+    isData,
     directories: [...directories, ...modules, ...sites],
     installed: [...modules, ...distributions],
   };

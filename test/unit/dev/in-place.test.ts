@@ -80,3 +80,16 @@ it('a file that each start writes causes no endless restarts', async () => {
     expect.stringMatching(/words\.txt is written by the program, so its changes cause no restart$/),
   ]);
 });
+
+it('a build in the command causes no endless restarts, and a later edit of its output still counts', async () => {
+  let starts = 0;
+  do await files.whileStarting(() => Promise.resolve(edit('dist/a.js')));
+  while (restarts() && ++starts < 10);
+  expect(starts).toBe(3);
+  const editRestarts = (): boolean => {
+    edit('dist/a.js');
+    return restarts();
+  };
+  await expect.poll(editRestarts, { interval: 10 }).toBe(true);
+  expect(files.notices).toEqual([]);
+});

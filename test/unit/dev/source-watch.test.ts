@@ -73,6 +73,14 @@ describe('the sources of a function', () => {
     await expect.poll(() => told, TOLD).toEqual([['lib/helper.ts']]);
   });
 
+  it('are not the data that a program writes there', async () => {
+    mkdirSync(file('uploads'));
+    watch.follow({ files: [], trees: [folder] });
+    write('uploads/a.png');
+    write('lib/helper.ts');
+    await expect.poll(() => told, TOLD).toEqual([['lib/helper.ts']]);
+  });
+
   it('are told of once they are as they should be: a save of many writes is one change', async () => {
     watch.follow({ files: [file('entry.ts')], trees: [] });
     for (let n = 0; n < 20; n++) write('entry.ts');
