@@ -22,6 +22,8 @@ export interface Described {
   readonly base: string | undefined;
   /** Absolute paths of the files that its key `envFile` names. The document has their variables. */
   readonly envFiles?: readonly string[];
+  /** All files that it was read from. They are not packaged unasked. */
+  readonly settingFiles?: readonly string[];
   /** Prefix that names the place in errors. */
   readonly where: string;
 }
@@ -61,7 +63,8 @@ export async function functionsIn(file: string): Promise<readonly Described[]> {
     ),
   );
   if (described.length === 0) throw usage(source, 'no documents', 'see docs/reference/function-keys.md');
-  return described;
+  const own = file === '-' || PIPES.test(file) ? [] : [resolve(file)];
+  return described.map((one) => ({ ...one, settingFiles: [...own, ...(one.envFiles ?? [])] }));
 }
 
 interface Entry {

@@ -5,7 +5,7 @@ import { platformOf, type Platform } from '../packaging/images/platform.ts';
 import { originOf } from './origin.ts';
 import type { PackageOptions } from '../packaging/package-function.ts';
 import { packagedCode, type Packaged } from '../packaging/packaged.ts';
-import { variableFiles } from '../packaging/variable-files.ts';
+import { variableFiles, variableValues } from '../packaging/variable-files.ts';
 import { wsgiDefaults, type WsgiDefaults } from '../packaging/wsgi.ts';
 
 export interface Prepared extends Described {
@@ -35,7 +35,7 @@ export async function prepare(
 }
 
 async function packagedOf(
-  { document, path, base }: Described,
+  { document, path, base, settingFiles = [] }: Described,
   platform: Platform,
   options: PackageOptions,
 ): Promise<Packaged | undefined> {
@@ -48,5 +48,9 @@ async function packagedOf(
   if (path === undefined) return undefined;
   const { packageFunction } = await import('../packaging/package-function.ts');
   const named = variableFiles(document['env']);
-  return packagedCode(await packageFunction(path, command, named, options), originOf(path));
+  const variables = variableValues(document['env']);
+  return packagedCode(
+    await packageFunction(path, command, named, { ...options, settingFiles, variables }),
+    originOf(path),
+  );
 }

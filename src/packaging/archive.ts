@@ -18,6 +18,8 @@ const BLOCK_BYTES = 512;
 const PIECE_BYTES = 262_144;
 /** The byte of a gzip header that names the operating system, and its value for "unknown" (RFC 1952, 2.3.1). */
 const [SYSTEM_AT, ANY_SYSTEM] = [9, 255];
+const WEB_FILE =
+  /\.(?:html?|css|[cm]?js|json|map|svg|png|jpe?g|gif|webp|avif|ico|webmanifest|xml|md|csv|pdf|wasm)$/i;
 
 export type Content =
   | { readonly kind: 'directory' }
@@ -41,6 +43,11 @@ export interface Archive {
 
 /** Called with the bytes of files that are done, and their total. */
 export type OnProgress = (done: number, total: number) => void;
+
+/** Whether servers commonly send such a file as it is. */
+export function isWebFile(name: string): boolean {
+  return WEB_FILE.test(name);
+}
 
 export function bytesOf(content: Content): number {
   return content.kind === 'file' ? content.bytes : content.kind === 'text' ? content.text.length : 0;
@@ -109,7 +116,7 @@ function* headerOf(entry: Entry): Generator<Buffer> {
   const { kind } = entry;
   const fields = {
     size: bytesOf(entry),
-    ...(kind === 'directory' ? { path: `${entry.path}/` } : { path: entry.path, mtime: new Date(0) }),
+    ...(kind === 'directory' ? { path: `${entry.path}/` } : { path: entry.path, mtime: timeOf(entry) }),
     ...(kind === 'link' && { linkpath: entry.target }),
   };
   const isPlain = kind === 'text' || (kind === 'file' && !entry.isExecutable);
@@ -118,6 +125,20 @@ function* headerOf(entry: Entry): Generator<Buffer> {
   const needsPax = new Header({ ...fields, type, mode: isPlain ? 0o644 : 0o755 }).encode(block);
   if (needsPax) yield new Pax(fields).encode();
   yield block;
+}
+
+/**
+ * Express, Flask and nginx make an ETag of a file's size and time, so the time of a file that they may serve follows its content. Others
+ * have the time 0: tools such as Python compare it with that of a compiled file.
+ */
+function timeOf(entry: Entry): Date {
+  const isServed = isWebFile(entry.path) || entry.path.endsWith('.txt');
+  if (entry.kind !== 'file' || !isServed || /(?:^|\/)(?:node_modules|site-packages)\//.test(entry.path))
+    return new Date(0);
+  const hash = createHash('sha256');
+  for (const piece of piecesOf(entry)) hash.update(piece);
+  // 30 bits of seconds end in 2004, so the time is never in the future.
+  return new Date((hash.digest().readUInt32BE() >>> 2) * 1_000);
 }
 
 function* piecesOf({ source, bytes, bytecodeOf }: Entry & { kind: 'file' }): Generator<Buffer> {

@@ -1,6 +1,6 @@
 /**
  * Python uses a .pyc file only while its header has the time and size of the module (https://peps.python.org/pep-0552/). In an artifact all
- * files have the time 0, so each cold start would compile every imported module again.
+ * modules have the time 0, so each cold start would compile every imported module again.
  */
 import { statSync } from 'node:fs';
 

@@ -31,10 +31,12 @@ export function pythonNeeds(home: string): Needs | undefined {
   const texts = new Map<string, string>();
   for (const file of sitePackages(environment).flatMap(installFiles)) {
     const text = relocated(file, (path) => {
-      if (!existsSync(path)) return void (PATH_FILE.test(file) && missing.set(path, file));
-      const target = contains(environment, path) ? path : realpathSync(path);
+      const suffix = PATH_FILE.test(file) || existsSync(path) ? '' : moduleSuffix(path);
+      if (!existsSync(path + suffix)) return void missing.set(path, file);
+      const real = suffix === '' ? realpathSync(path) : join(realpathSync(dirname(path)), basename(path));
+      const target = contains(environment, path) ? path : real;
       if (SYSTEM.test(target) && !contains(root, target)) return undefined;
-      if (!contains(home, target) && !contains(environment, target)) targets.add(target);
+      if (!contains(home, target) && !contains(environment, target)) targets.add(target + suffix);
       return relative(dirname(file), target) || '.';
     });
     if (text !== undefined) texts.set(file, text);
@@ -55,6 +57,15 @@ export function pythonNeeds(home: string): Needs | undefined {
       return [...lost, ...interpreterNotices(environment, name)];
     },
   };
+}
+
+/** The finder of setuptools names a single module without its suffix. Empty if there is no such module. */
+function moduleSuffix(path: string): string {
+  const stem = basename(path);
+  const module = entriesOf(dirname(path)).find(
+    ({ name }) => name.startsWith(`${stem}.`) && /\.(?:py|so)$/.test(name),
+  );
+  return module?.name.slice(stem.length) ?? '';
 }
 
 export function sitePackages(environment: string): readonly string[] {

@@ -29,12 +29,17 @@ export class FileChoice {
   readonly #tree: Tree;
   readonly #own: Rules;
   readonly #projectRoot: string;
-  /** By directory. */
-  readonly #gitRules = new Map<string, Rules>();
+  readonly #settingFiles: readonly string[];
+  /** By the path of their file. */
+  readonly #rules = new Map<string, Rules>();
+  /** Paths that are packaged although Git ignores them, and their names in a notice. */
+  readonly #untracked = new Map<string, string>();
   /** The reason for each path. */
   readonly #leftOut = new Map<string, { readonly reason: string; readonly isDirectory: boolean }>();
 
-  constructor(tree: Tree) {
+  /** @param settingFiles files that the function's settings were read from, without links */
+  constructor(tree: Tree, settingFiles: readonly string[]) {
+    this.#settingFiles = settingFiles;
     this.#tree = tree;
     this.#own = ignoreRules(tree.home, IGNORE_FILE);
     this.#projectRoot = projectRoot(tree.home);
@@ -56,10 +61,40 @@ export class FileChoice {
     );
   }
 
+  /** Adds a path that was found in the code's text. What Git ignores may be a build, but also local data. */
+  addFound(path: string, isGuess: boolean): void {
+    this.#add(path, (place, stat, source) =>
+      this.#admits(place, stat, source, () => {
+        if (!this.#isNewlyUntracked(place, stat)) return undefined;
+        if (isGuess) return 'in .gitignore';
+        if (isLarge(source)) return LARGE;
+        this.#noteUntracked(place, stat);
+        return undefined;
+      }),
+    );
+  }
+
   /** The same for a path that is no part of the function's project, unless it is large. */
-  addNamedOutside(path: string): void {
+  addFoundOutside(path: string, isGuess: boolean): void {
     if (isLarge(path)) this.#leaveOut(path, statSync(path), LARGE);
-    else this.addNamed(path);
+    else this.addFound(path, isGuess);
+  }
+
+  /**
+   * Adds a directory that the code reads for certain, whatever its size.
+   * @param literal files that the code names, which are packaged whatever they hold
+   */
+  addRead(directory: string, literal: readonly string[]): void {
+    const isWanted: Filter = (place, stat) => this.#own.of(place, stat.isDirectory()) !== 'ignored';
+    this.#add(directory, (place, stat, source) =>
+      /\/node_modules(?:\/|$)/.test(place)
+        ? isWanted(place, stat, source)
+        : this.#admits(place, stat, source, () => {
+            if (this.#isNewlyUntracked(place, stat)) this.#noteUntracked(place, stat);
+            return undefined;
+          }),
+    );
+    for (const file of literal) this.#add(file, isWanted);
   }
 
   /** Adds the content of a directory, also without hidden, generated and large entries. */
@@ -97,13 +132,18 @@ export class FileChoice {
   }
 
   get notices(): readonly string[] {
+    const untracked = [...this.#untracked.values()].sort();
+    const taken = `packaged although in .gitignore: ${listed(untracked)}; to leave one out, add it to ${IGNORE_FILE}`;
+    return [...this.#leftOutNotices(), ...(untracked.length > 0 ? [taken] : [])];
+  }
+
+  #leftOutNotices(): readonly string[] {
     const byReason = new Map<string, string[]>();
     for (const [path, { reason, isDirectory }] of [...this.#leftOut].sort(([one], [other]) =>
       one < other ? -1 : 1,
     )) {
       if (this.#tree.has(path)) continue;
-      const name = `${relative(this.#tree.home, path)}${isDirectory ? '/' : ''}`;
-      byReason.set(reason, [...(byReason.get(reason) ?? []), name]);
+      byReason.set(reason, [...(byReason.get(reason) ?? []), this.#nameOf(path, isDirectory)]);
     }
     if (byReason.size === 0) return [];
     const groups = [...byReason].map(([reason, names]) => `${listed(names)} (${reason})`);
@@ -123,22 +163,45 @@ export class FileChoice {
     if (own !== undefined) return own === 'included';
     const name = basename(place);
     if (name !== '__pycache__' && ROUTINE.test(name)) return false;
-    const isSecret = (): boolean =>
-      mayHoldSecrets(source, stat) ||
-      (name !== basename(source) && mayHoldSecrets(place, stat)) ||
-      this.#isInSecretDirectory(place);
-    const reason = !isReadable(source) ? 'unreadable' : isSecret() ? 'may hold secrets' : objection();
+    const { home } = this.#tree;
+    const parents = ancestorsOf(dirname(place)).filter((at) => !contains(at, home));
+    const theirs = (contains(home, place) ? [] : parents)
+      .map((at) => this.#rulesIn(at, IGNORE_FILE).of(place, stat.isDirectory()))
+      .find((verdict) => verdict !== undefined);
+    const isSecret = (): boolean => {
+      const unasked = parents.filter((at) => this.#own.of(at, true) !== 'included');
+      return (
+        this.#settingFiles.includes(source) ||
+        mayHoldSecrets(source, stat, unasked) ||
+        (name !== basename(source) && mayHoldSecrets(place, stat, []))
+      );
+    };
+    let reason: string | undefined;
+    if (theirs === 'ignored') reason = `in its own ${IGNORE_FILE}`;
+    else reason = !isReadable(source) ? 'unreadable' : isSecret() ? 'may hold secrets' : objection();
     if (reason !== undefined && !ROUTINE.test(name)) this.#leaveOut(place, stat, reason);
     return reason === undefined;
   }
 
-  #isInSecretDirectory(place: string): boolean {
-    const parent = dirname(place);
-    return (
-      !this.#tree.has(parent) &&
-      !contains(parent, this.#tree.home) &&
-      mayHoldSecrets(parent, statSync(parent))
-    );
+  #rulesIn(directory: string, name: string): Rules {
+    const rules = this.#rules.get(join(directory, name)) ?? ignoreRules(directory, name);
+    this.#rules.set(join(directory, name), rules);
+    return rules;
+  }
+
+  #nameOf(path: string, isDirectory: boolean): string {
+    return `${relative(this.#tree.home, path)}${isDirectory ? '/' : ''}`;
+  }
+
+  /** Whether Git ignores it, and neither it nor a directory above it was taken before. Installed packages are no local data. */
+  #isNewlyUntracked(place: string, stat: Stats): boolean {
+    if (/\/(?:node_modules|__pycache__)(?:\/|$)/.test(place)) return false;
+    const isTaken = (at: string): boolean => this.#untracked.has(at) || this.#own.of(at, true) === 'included';
+    return !ancestorsOf(place).some(isTaken) && this.#isIgnoredByGit(place, stat);
+  }
+
+  #noteUntracked(place: string, stat: Stats): void {
+    this.#untracked.set(place, this.#nameOf(place, stat.isDirectory()));
   }
 
   #leaveOut(path: string, stat: Stats, reason: string): void {
@@ -148,8 +211,7 @@ export class FileChoice {
   #isIgnoredByGit(place: string, stat: Stats): boolean {
     for (const directory of ancestorsOf(dirname(place))) {
       if (!contains(this.#projectRoot, directory)) break;
-      const rules = this.#gitRules.get(directory) ?? ignoreRules(directory, '.gitignore');
-      this.#gitRules.set(directory, rules);
+      const rules = this.#rulesIn(directory, '.gitignore');
       // Rules that ignore the deployed directory itself, such as dist/, say nothing about its files.
       if (rules.of(this.#tree.home, true) === 'ignored') break;
       const verdict = rules.of(place, stat.isDirectory());

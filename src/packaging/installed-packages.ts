@@ -4,7 +4,7 @@
  */
 import { existsSync, readFileSync, realpathSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { ancestorsOf } from './left-out.ts';
+import { ancestorsOf, contains } from './left-out.ts';
 import { mayHoldSecrets } from './secrets.ts';
 import type { Filter, Tree } from './tree.ts';
 
@@ -129,10 +129,12 @@ export class InstalledPackages {
     for (const [place, directory] of this.#places) {
       // A package of a workspace is a directory in which people work.
       const isInstalled = packageOf(directory) !== undefined;
+      const parentsOf = (path: string): readonly string[] =>
+        ancestorsOf(dirname(path)).filter((at) => !contains(at, directory));
       const filter: Filter = (path, stat, source) =>
         basename(path) !== 'node_modules' &&
         (stat.isDirectory() || !NOT_LOADED.test(path)) &&
-        (isInstalled || stat.isSymbolicLink() || !mayHoldSecrets(source, stat));
+        (isInstalled || stat.isSymbolicLink() || !mayHoldSecrets(source, stat, parentsOf(source)));
       if (existsSync(directory)) tree.add(directory, { at: join(tree.root, place), filter, isLenient: true });
     }
   }

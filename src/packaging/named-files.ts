@@ -3,9 +3,9 @@ import { isBuiltin } from 'node:module';
 import { dirname, join, relative } from 'node:path';
 import { contains } from './left-out.ts';
 import { findModule } from './manifest.ts';
-import { ownFiles } from './own-files.ts';
+import { entriesOf, ownFiles } from './own-files.ts';
 import { packageDirectory, projectRoot } from './project-root.ts';
-import { isForDevelopment, isPython, isScript, referencesIn } from './references.ts';
+import { isForDevelopment, isPython, isScript, referencesIn, type NamedPath } from './references.ts';
 import { statOf } from './source.ts';
 
 const PACKAGE_NAME = /^(?:@[\w.-]+\/)?\w[\w.-]*(?=\/|$)/;
@@ -32,6 +32,10 @@ export class NamedFiles {
   readonly texts: Set<string> = new Set();
   /** Paths that exist, but outside the project. */
   readonly foreign: Set<string> = new Set();
+  readonly #certain = new Set<string>();
+  #isOutsideNeeded = false;
+  /** Directories in Python's `sys.path`, and the names of the modules that are imported. */
+  readonly #python = { searched: new Set<string>(), names: new Set<string>() };
   readonly #rules: NamingRules;
   readonly #root: string;
   readonly #scanned = new Set<string>();
@@ -56,8 +60,18 @@ export class NamedFiles {
 
   /** For a path in a command. */
   addPath(path: string): void {
-    this.#find([path], this.#rules.home, this.#rules.home);
+    this.#need(path, this.#rules.home, this.#rules.home);
     this.scan([]);
+  }
+
+  /** Whether only a word that may mean something else names it. */
+  isGuess(path: string): boolean {
+    return !this.#certain.has(path);
+  }
+
+  /** Whether an import or the command leads out of the working directory. */
+  get isOutsideNeeded(): boolean {
+    return this.#isOutsideNeeded;
   }
 
   get notices(): readonly string[] {
@@ -74,36 +88,59 @@ export class NamedFiles {
   }
 
   #scan(file: string, isBundled: boolean): void {
-    const { home, alternatives = [], isOutsideOnly = false } = this.#rules;
-    const { paths, imports, resolved, texts } = referencesIn(file);
+    const { home, isOutsideOnly = false } = this.#rules;
+    const { paths, searched = [], imports, resolved, texts } = referencesIn(file);
     const directory = dirname(file);
     const isInside = isOutsideOnly && contains(home, file);
     for (const text of texts) this.texts.add(text);
-    const ownPackage = isInside ? undefined : packageDirectory(directory);
-    for (const parts of paths) {
-      if (isInside && !/^(?:\.\/)?\.\./.test(parts[0] ?? '')) continue;
-      for (const base of new Set([directory, home, ownPackage ?? home])) this.#find(parts, base, directory);
-      for (const base of alternatives) {
-        const found = this.#find(parts, base, directory);
-        const place = found !== undefined && contains(base, found) ? join(home, relative(base, found)) : home;
-        if (found !== undefined && statOf(place) === undefined) this.aliases.set(place, found);
-      }
+    const bases = [directory, home, (isInside ? undefined : packageDirectory(directory)) ?? home];
+    for (const path of paths)
+      if (!isInside || /^(?:\.\/)?\.\./.test(path.parts[0] ?? '')) this.#resolve(path, bases, directory);
+    for (const { parts, isFromModule } of searched) {
+      const base = join(isFromModule ? directory : home, ...parts);
+      if (this.#python.searched.has(base)) continue;
+      this.#python.searched.add(base);
+      for (const name of this.#python.names) this.#importFrom(base, name);
     }
     for (const name of isBundled ? resolved : [...imports, ...resolved]) this.#follow(name, file);
+  }
+
+  #resolve({ parts, isFromModule, isGuess }: NamedPath, bases: readonly string[], reader: string): void {
+    const { home, alternatives = [] } = this.#rules;
+    let first: string | undefined;
+    for (const base of new Set(isFromModule ? [reader] : [...bases, ...alternatives])) {
+      const path = this.#locate(parts, base, reader);
+      first ??= path;
+      // The text does not tell the base. A second match counts only among the function's own files.
+      if (path === undefined || (path !== first && !contains(home, path))) continue;
+      if (!this.#take(path, reader, isGuess) || isFromModule) continue;
+      if (!alternatives.includes(base) || !contains(base, path)) continue;
+      const place = join(home, relative(base, path));
+      if (statOf(place) === undefined) this.aliases.set(place, path);
+    }
+  }
+
+  #importFrom(base: string, name: string): void {
+    const { home } = this.#rules;
+    this.#need(`${name}.py`, base, home);
+    if (entriesOf(join(base, name)).some((entry) => isPython(entry.name))) this.#need(name, base, home);
   }
 
   #follow(name: string, file: string): void {
     const directory = dirname(file);
     if (isPython(file)) {
+      if (this.#python.names.has(name)) return;
+      this.#python.names.add(name);
+      for (const base of this.#python.searched) this.#importFrom(base, name);
       if (this.#rules.isOutsideOnly === true) return;
-      for (const path of [`${name}.py`, name]) this.#find([path], this.#rules.home, directory);
+      for (const path of [`${name}.py`, name]) this.#need(path, this.#rules.home, this.#rules.home);
     } else if (name.startsWith('.')) {
       // TypeScript names a module by its output.
       const path = join(directory, name);
       const found = [path, path.replace(/\.js$/, ''), `${path}.json`]
         .map(findModule)
         .find((one) => one !== undefined);
-      if (found !== undefined) this.#find([relative(directory, found)], directory, directory);
+      if (found !== undefined) this.#need(relative(directory, found), directory, directory);
     } else if (!isBuiltin(name)) {
       const [own] = PACKAGE_NAME.exec(name) ?? [];
       if (own !== undefined)
@@ -111,23 +148,37 @@ export class NamedFiles {
     }
   }
 
-  /** Adds the longest beginning of the path that exists. @param reader the directory of the code that names it */
-  #find(parts: readonly string[], base: string, reader: string): string | undefined {
-    const { home, isLoaded, isOutsideOnly } = this.#rules;
+  #need(name: string, base: string, reader: string): void {
+    const { home } = this.#rules;
+    const path = this.#locate([name], base, reader);
+    if (path !== undefined && this.#take(path, reader, false))
+      this.#isOutsideNeeded ||= contains(home, reader) && !contains(home, path);
+  }
+
+  /** The longest beginning of the path that exists. @param reader the directory of the code that names it */
+  #locate(parts: readonly string[], base: string, reader: string): string | undefined {
     const path = parts
       .map((_part, i) => join(base, ...parts.slice(0, i + 1)).replace(/(?<=.)\/$/, ''))
       .findLast((candidate) => statOf(candidate) !== undefined);
-    if (path === undefined || contains(path, home) || contains(path, reader)) return undefined;
-    if (isOutsideOnly === true && contains(home, path)) return undefined;
-    if (this.paths.has(path)) return path;
+    return path === undefined || contains(path, this.#rules.home) || contains(path, reader)
+      ? undefined
+      : path;
+  }
+
+  /** @returns whether it is among the paths now */
+  #take(path: string, reader: string, isGuess: boolean): boolean {
+    const { home, isLoaded, isOutsideOnly } = this.#rules;
+    if (isOutsideOnly === true && contains(home, path)) return false;
+    if (!isGuess) this.#certain.add(path);
+    if (this.paths.has(path)) return true;
     if (!contains(this.#root, path) && !contains(packageDirectory(reader) ?? reader, path)) {
       this.foreign.add(path);
-      return undefined;
+      return false;
     }
     this.paths.add(path);
     if (isLoaded && !path.includes('/node_modules/'))
       for (const file of statOf(path)?.isDirectory() === true ? codeIn(path) : [path]) this.#enqueue(file);
-    return path;
+    return true;
   }
 }
 

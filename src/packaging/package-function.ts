@@ -1,14 +1,15 @@
 /** Packages a module, a script or a directory as an artifact, and determines how to run it. */
+import { realpathSync } from 'node:fs';
 import { basename, dirname, extname, join } from 'node:path';
 import { archive, type Archive, type OnProgress } from './archive.ts';
 import { directoryStart, fileCommand, isModuleFile, type Start } from './directory-start.ts';
 import { MODULE_EXTENSIONS } from './manifest.ts';
 import { planModule } from './package-module.ts';
 import { planProgram } from './package-program.ts';
-import type { Plan } from './plan.ts';
+import type { Code, Plan } from './plan.ts';
 import { pythonStart } from './python.ts';
 import { inEnvironment } from './start-command.ts';
-import { invalidPath, locate, type Source } from './source.ts';
+import { invalidPath, locate, statOf, type Source } from './source.ts';
 import { findFiles, type VariableFile } from './variable-files.ts';
 
 export interface PackagedFunction extends Archive, Omit<Plan, 'entries'> {}
@@ -17,6 +18,8 @@ export interface PackageOptions {
   readonly onProgress?: OnProgress;
   /** A program is to run in its own directory, so its artifact stays empty. */
   readonly isInPlace?: boolean;
+  readonly settingFiles?: Code['settingFiles'];
+  readonly variables?: Code['variables'];
 }
 
 /**
@@ -29,15 +32,19 @@ export async function packageFunction(
   path: string,
   command: readonly string[] = [],
   named: readonly VariableFile[] = [],
-  { onProgress, isInPlace = false }: PackageOptions = {},
+  { onProgress, isInPlace = false, settingFiles = [], variables = [] }: PackageOptions = {},
 ): Promise<PackagedFunction> {
   const source = locate(path);
   const beside = findFiles(named, source.stat.isDirectory() ? source.path : dirname(source.path));
   const start = startOf(path, source, command);
+  const real = settingFiles
+    .filter((file) => statOf(file)?.isFile() === true)
+    .map((file) => realpathSync(file));
+  const code = { ...source, beside, settingFiles: real, variables };
   const { entries, sources, notices, ...plan } =
     start.kind === 'module'
-      ? await planModule(path, start.entry, { ...source, beside })
-      : planProgram(path, { ...source, beside }, start.command, isInPlace);
+      ? await planModule(path, start.entry, code)
+      : planProgram(path, code, start.command, isInPlace);
   const files = [...sources.files, ...beside.paths.map((file) => join(beside.directory, file))];
   return {
     ...plan,

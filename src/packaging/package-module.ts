@@ -4,12 +4,13 @@
  */
 import { existsSync, realpathSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
+import { isWebFile } from './archive.ts';
 import { filesBeside } from './beside.ts';
 import { bundle, type Bundle } from './bundle.ts';
 import { decoratorNotices } from './decorators.ts';
 import { FileChoice, listed } from './file-choice.ts';
 import { findPackage, manifestOf } from './installed-packages.ts';
-import { contains } from './left-out.ts';
+import { ancestorsOf, contains } from './left-out.ts';
 import { LISTEN_ON_PORT, listeningModule } from './listening-module.ts';
 import { codeIn, NamedFiles } from './named-files.ts';
 import { entriesOf } from './own-files.ts';
@@ -17,6 +18,7 @@ import { sourcesOf, type Code, type Plan } from './plan.ts';
 import { packageDirectory } from './project-root.ts';
 import type { RuntimeNeeds } from './runtime-needs.ts';
 import { sizeNotices } from './sizes.ts';
+import { statOf } from './source.ts';
 import { Tree } from './tree.ts';
 
 const BUNDLE = 'index.mjs';
@@ -40,7 +42,7 @@ export async function planModule(shown: string, entry: string, source: Code): Pr
   const directory = source.stat.isDirectory() ? realpathSync(source.path) : undefined;
   const bundled = await bundle(shown, entry, (needs) => projectOf(needs, start, directory));
   const { code, needs, named: project } = bundled;
-  const files = addFiles(new Tree(shown, project.home), bundled, directory !== undefined);
+  const files = addFiles(new Tree(shown, project.home), bundled, source);
   const hasFiles = files.tree.contents.size > 1;
   const tree = hasFiles ? files.tree : new Tree(shown, start);
   if (hasFiles) for (const place of [start, ...code.modules.map(dirname)]) tree.addDirectory(place);
@@ -76,7 +78,7 @@ export async function planModule(shown: string, entry: string, source: Code): Pr
  * @param deployed the directory that the user named; undefined: a file
  */
 function projectOf(
-  { own, reader, loader }: RuntimeNeeds,
+  { own, reader, loader, loadsUnnamed }: RuntimeNeeds,
   start: string,
   deployed: string | undefined,
 ): Project {
@@ -91,7 +93,7 @@ function projectOf(
     (deployed !== undefined && contains(deployed, file)) || packageDirectory(dirname(file)) !== undefined;
   const directories = new Set(computing.filter(isInProject).map(dirname));
   if (deployed !== undefined && reader !== undefined) directories.add(deployed);
-  if (loader === 'own') named.scan([...directories].flatMap(codeIn));
+  if (loadsUnnamed) named.scan([...directories].flatMap(codeIn));
   const computed = computing
     .filter((file) => !isInProject(file))
     .map(
@@ -120,24 +122,45 @@ function importedPackages({ imports }: NamedFiles): readonly string[] {
 function addFiles(
   tree: Tree,
   { named: project, needs }: Bundle<Project>,
-  isDirectory: boolean,
+  source: Code,
 ): { readonly tree: Tree; readonly watched: readonly string[]; readonly notices: readonly string[] } {
   const { home, read, named, directories } = project;
-  const choice = new FileChoice(tree);
-  for (const path of read) tree.add(path, { isLenient: true });
-  for (const path of named.paths) choice.addNamed(path);
+  const choice = new FileChoice(tree, source.settingFiles);
+  for (const path of read)
+    if (statOf(path)?.isDirectory() === true) choice.addRead(path, literalFilesIn(path, named));
+    else tree.add(path, { isLenient: true });
+  for (const path of [...named.paths].sort())
+    if (!read.includes(path)) choice.addFound(path, named.isGuess(path));
   for (const directory of directories) choice.addUnnamed(directory);
   const included = choice.addIncluded();
-  for (const [place, path] of named.aliases) tree.addLink(place, path);
+  // The link to a directory also leads to its files.
+  for (const [place, path] of [...named.aliases].sort(([one], [other]) => one.length - other.length))
+    if (!ancestorsOf(place).some((at) => tree.contents.get(at)?.kind === 'link')) tree.addLink(place, path);
   // Node takes the type of a module that it loads by path from there.
   if (needs.loader !== undefined && named.paths.size > 0 && existsSync(join(home, 'package.json')))
     choice.addNamed(join(home, 'package.json'));
-  if (!isDirectory && needs.reader === 'own' && existsSync(join(home, 'package.json')))
+  if (!source.stat.isDirectory() && needs.reader === 'own' && existsSync(join(home, 'package.json')))
     choice.noteRest(needs.own);
-  // A file at the top that nothing names may be the output of `baton dev` itself.
+  // Another file at the top that nothing names may be the output of `baton dev` itself.
   const below = directories.flatMap((directory) =>
-    entriesOf(directory).flatMap((entry) => (entry.isDirectory() ? join(directory, entry.name) : [])),
+    entriesOf(directory).flatMap((entry) =>
+      entry.isDirectory() || isWebFile(entry.name) ? join(directory, entry.name) : [],
+    ),
   );
   const watched = [...read, ...named.paths, ...included, ...below].filter((path) => tree.has(path));
-  return { tree, watched, notices: choice.notices };
+  const outside = [...new Set([...read, ...named.paths, ...directories])].filter(
+    (path) => tree.has(path) && !contains(home, path),
+  );
+  const added = outside
+    .filter((path) => !outside.some((other) => other !== path && contains(other, path)))
+    .map((path) => relative(home, path));
+  const taken = added.length > 0 ? [`also packaged: ${listed(added.sort())}`] : [];
+  return { tree, watched, notices: [...taken, ...choice.notices] };
+}
+
+/** As in `join(__dirname, 'tls', 'key.pem')`, or `join(tls, 'key.pem')`. */
+function literalFilesIn(directory: string, { paths, texts }: NamedFiles): readonly string[] {
+  return [...paths, ...[...texts].map((text) => join(directory, text))].filter(
+    (path) => contains(directory, path) && statOf(path)?.isFile() === true,
+  );
 }

@@ -14,6 +14,7 @@ import { sizeNotices } from './sizes.ts';
 import { invalidPath, shellWord, statOf } from './source.ts';
 import { demandInterpreter } from './start-command.ts';
 import { Tree } from './tree.ts';
+import { namesApp } from './variable-files.ts';
 import { packagesOutside } from './workspace.ts';
 
 const RUNS_NODE = /\b(?:node|npm|npx|tsx)\b|\.[cm]?[jt]s\b/;
@@ -23,6 +24,7 @@ const INHERITED = /^(?:package|tsconfig.*)\.json$/;
 interface Program {
   readonly home: string;
   readonly needs: readonly Needs[];
+  readonly named: NamedFiles;
 }
 
 /** @param isInPlace it runs in its own directory, so its files are not listed */
@@ -32,20 +34,22 @@ export function planProgram(
   command: readonly string[],
   isInPlace: boolean,
 ): Plan {
-  const { home, needs } = source.stat.isFile()
+  const { home, needs, named } = source.stat.isFile()
     ? fileProgram(shown, source)
     : directoryProgram(shown, source, command);
   const setup = needs.flatMap((need) => need.setup);
   const plan = {
     runtime: 'program',
     entry: '',
-    sources: sourcesOf(needs.flatMap(({ sources }) => sources)),
+    sources: sourcesOf([...needs.flatMap(({ sources }) => sources), ...named.paths]),
   } as const;
   if (isInPlace)
     return { ...plan, command: after(setup, command), notices: [], entries: [], directory: home };
   const tree = new Tree(shown, home);
-  const choice = new FileChoice(tree);
+  const choice = new FileChoice(tree, source.settingFiles);
   const notices = needs.flatMap((need) => need.addTo(tree, choice));
+  const usesApp = [...command, ...source.variables].some(namesApp);
+  notices.push(...addNamed(tree, choice, named, usesApp));
   const outside = ancestorsOf(dirname(home)).filter((at) => contains(tree.root, at) && at !== home);
   const others = outside.flatMap((at) => entriesOf(at).map(({ name }) => join(at, name)));
   if (existsSync(join(tree.root, 'package.json')))
@@ -54,6 +58,8 @@ export function planProgram(
   const beside = others.filter((path) => tree.has(path) && path !== home && !INHERITED.test(basename(path)));
   const added = beside.filter((path) => !contains(path, home)).map((path) => relative(home, path));
   if (added.length > 0) notices.push(`also packaged, as far as it is used: ${listed(added.sort())}`);
+  if (tree.root !== home)
+    notices.push(`in a jail its directory is /app/${relative(tree.root, home)}, not /app`);
   const enter = tree.root === home ? [] : [`cd ${shellWord(`./${relative(tree.root, home)}`)}`];
   return {
     ...plan,
@@ -61,6 +67,18 @@ export function planProgram(
     notices: [...notices, ...choice.notices, ...sizeNotices(home, tree.contents)],
     entries,
   };
+}
+
+/** A file from outside moves the program below /app. A mere text in the code is no reason to break paths that start with /app. */
+function addNamed(tree: Tree, choice: FileChoice, named: NamedFiles, usesApp: boolean): readonly string[] {
+  const { home } = tree;
+  const stays = usesApp && !named.isOutsideNeeded && tree.root === home;
+  const left: string[] = [];
+  for (const path of [...named.paths].sort())
+    if (stays && !contains(home, path)) left.push(relative(home, path));
+    else choice.addFoundOutside(path, named.isGuess(path));
+  const notice = `not packaged: ${listed(left)} (the program would move out of /app, which its command or a variable names); to include one, write those paths relative to the program’s directory`;
+  return [...(left.length > 0 ? [notice] : []), ...named.notices];
 }
 
 function after(setup: readonly string[], command: readonly string[]): readonly string[] {
@@ -77,17 +95,16 @@ function fileProgram(shown: string, { path, beside }: Code): Program {
   const environment = isPython(file) ? pythonEnvironment(home) : undefined;
   const installed = environment ?? (named.imports.size > 0 ? 'node_modules' : undefined);
   const own: Needs = {
-    sources: [path, realpathSync(path), ...named.paths],
+    sources: [path, realpathSync(path)],
     setup: [],
     addTo(tree, choice) {
       for (const one of [file, ...beside.paths.map((other) => join(home, other))]) tree.add(one);
-      for (const one of named.paths) choice.addNamedOutside(one);
       choice.addIncluded();
       const alone = `not packaged with a single file: ${installed}; to include it, deploy the directory`;
-      return [...(installed === undefined ? [] : [alone]), ...named.notices];
+      return installed === undefined ? [] : [alone];
     },
   };
-  return { home, needs: [own] };
+  return { home, named, needs: [own] };
 }
 
 function directoryProgram(shown: string, { path }: Code, command: readonly string[]): Program {
@@ -110,16 +127,15 @@ function directoryProgram(shown: string, { path }: Code, command: readonly strin
   const packages = isNode ? (plugAndPlay(home) ?? packagesOutside(home, command, named)) : undefined;
   const rules = ignoreRules(home, IGNORE_FILE);
   const own: Needs = {
-    sources: [home, ...named.paths],
+    sources: [home],
     setup: [],
-    addTo(tree, choice) {
+    addTo(tree) {
       tree.add(home, {
         filter: (place, stat) => rules.of(place, stat.isDirectory()) !== 'ignored',
         keepsPackageLinks: packages !== undefined,
       });
-      for (const one of named.paths) choice.addNamedOutside(one);
-      return named.notices;
+      return [];
     },
   };
-  return { home, needs: [own, packages, python].filter((need) => need !== undefined) };
+  return { home, named, needs: [own, packages, python].filter((need) => need !== undefined) };
 }

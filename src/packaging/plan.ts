@@ -8,6 +8,10 @@ import type { FoundFiles } from './variable-files.ts';
 export interface Code extends Source {
   /** Files that come along although the code does not name them. */
   readonly beside: FoundFiles;
+  /** The files that its settings were read from. They may hold secrets. */
+  readonly settingFiles: readonly string[];
+  /** The values of its variables. */
+  readonly variables: readonly string[];
 }
 
 export interface Sources {

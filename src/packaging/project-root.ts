@@ -1,23 +1,29 @@
 /** The directories above a function that belong to its project. */
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, readFileSync, realpathSync } from 'node:fs';
+import { homedir } from 'node:os';
 import { dirname, join, relative } from 'node:path';
 import ignore from 'ignore';
 import { parse } from 'yaml';
 import { manifestOf } from './installed-packages.ts';
-import { ancestorsOf } from './left-out.ts';
+import { ancestorsOf, contains } from './left-out.ts';
+
+/** The directory and those above it. A person's home is no project, even with a stray package.json or a repository of dotfiles. */
+function belowUserHome(directory: string): readonly string[] {
+  const home = existsSync(homedir()) ? realpathSync(homedir()) : '/';
+  return ancestorsOf(directory).filter((at) => !contains(at, home));
+}
 
 /** The nearest directory with a package.json, this one included. */
 export function packageDirectory(directory: string): string | undefined {
-  return ancestorsOf(directory).find((at) => existsSync(join(at, 'package.json')));
+  return belowUserHome(directory).find((at) => existsSync(join(at, 'package.json')));
 }
 
 /** Paths in the code count only within this directory: a repository, a workspace, or else the parent. */
 export function projectRoot(directory: string): string {
-  const marked = ancestorsOf(directory).find(
+  const marked = belowUserHome(directory).find(
     (at) => existsSync(join(at, '.git')) || workspacePatterns(at) !== undefined,
   );
-  const root = marked ?? packageDirectory(dirname(directory)) ?? dirname(directory);
-  return dirname(root) === root ? directory : root;
+  return marked ?? packageDirectory(dirname(directory)) ?? belowUserHome(dirname(directory))[0] ?? directory;
 }
 
 /** @returns the root of the npm, pnpm, Yarn or Bun workspace that has this directory as a member */

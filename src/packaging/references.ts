@@ -1,6 +1,7 @@
 /** Finds the paths and imports in JavaScript and Python code. It reads text, so it finds more than the code uses. */
 import { statSync } from 'node:fs';
 import { readSourceText } from '../config/text.ts';
+import { withOwnPlaces } from './python-places.ts';
 import { codeOf } from './source.ts';
 
 /** A larger file is generated, and has its dependencies inside. */
@@ -13,11 +14,29 @@ const LITERAL = /(['"`])([^'"`\n]{0,200})\1/g;
 const JOINED = /^\s*[,/]\s*$/;
 /** Near one of these, a single word may be a file's name. */
 const ABOUT_FILES = /static|serve|join|resolve|dir|path|root|view|template|folder|read|open|file|load|cwd/i;
+/** The word is an argument or the value of one of these, as in `static('dist')` or `root: 'dist'`. */
+const FOR_FILES = new RegExp(
+  String.raw`(?:${ABOUT_FILES.source})\w*(?:\((?:[^(){}]|\([^()]*\))*|['"]?\s*[:=/][^;,(){}\n]*|['"],\s*)$`,
+  'i',
+);
+/** Matches around a literal, which is replaced by a zero byte. */
+const FROM_MODULE = /(?:__dirname|import\.meta\.dirname)\s*[,+]\s*\0|\0\s*,\s*import\.meta\.url/;
 const CONTEXT_CHARS = 80;
 
+export interface NamedPath {
+  /** `join(here, '..', 'public')` has two. */
+  readonly parts: readonly string[];
+  /** It starts at the module's own directory for certain. */
+  readonly isFromModule: boolean;
+  /** It is a single word that only stands near code about files. */
+  readonly isGuess: boolean;
+}
+
 export interface References {
-  /** Relative paths, each as its parts: `join(here, '..', 'public')` has two. */
-  readonly paths: readonly (readonly string[])[];
+  /** Relative paths. */
+  readonly paths: readonly NamedPath[];
+  /** Directories above the module that it may add to Python's `sys.path`. */
+  readonly searched?: readonly NamedPath[];
   /** As written; for Python, the names of top-level modules. */
   readonly imports: readonly string[];
   /** Arguments of `require.resolve`, which a bundler does not follow. */
@@ -53,8 +72,12 @@ export function referencesIn(file: string): References {
     );
     const imports = names.flatMap((name) => /\w+/.exec(name)?.[0] ?? []);
     // Flask reads these by default.
-    const implied = /\bFlask\(/.test(code) ? [['templates'], ['static']] : [];
-    return { paths: [...pathsIn(code), ...implied], imports, resolved: [], texts: [] };
+    const implied = /\bFlask\(/.test(code) ? ['templates', 'static'] : [];
+    const paths = pathsIn(withOwnPlaces(code));
+    const searched = /\bsys\.path\b/.test(code)
+      ? paths.filter(({ parts }) => /^\.\.[./]*$/.test(parts.join('/')))
+      : [];
+    return { paths: [...paths, ...implied.map(byDefault)], searched, imports, resolved: [], texts: [] };
   }
   const code = codeOf(file);
   const all = (pattern: RegExp): readonly string[] =>
@@ -62,37 +85,50 @@ export function referencesIn(file: string): References {
   const imports = all(IMPORT);
   // Express, and the package "config", read these by default.
   const implied = [
-    ...(/\.(?:render|view)\(/.test(code) ? [['views']] : []),
-    ...(imports.includes('config') ? [['config']] : []),
+    ...(/\.(?:render|view)\(/.test(code) ? ['views'] : []),
+    ...(imports.includes('config') ? ['config'] : []),
   ];
   return {
-    paths: [...pathsIn(code.replaceAll(IMPORT, '')), ...implied],
+    paths: [...pathsIn(code.replaceAll(IMPORT, '')), ...implied.map(byDefault)],
     imports,
     resolved: all(RESOLVE),
     texts: all(LITERAL),
   };
 }
 
-function pathsIn(code: string): readonly (readonly string[])[] {
-  const paths: string[][] = [];
-  let joined: string[] | undefined;
+function byDefault(name: string): NamedPath {
+  return { parts: [name], isFromModule: false, isGuess: false };
+}
+
+function pathsIn(code: string): readonly NamedPath[] {
+  const paths: NamedPath[] = [];
+  let joined: (NamedPath & { parts: string[] }) | undefined;
   let end = 0;
   for (const { 0: whole, 2: text = '', index } of code.matchAll(LITERAL)) {
     const before = code.slice(Math.max(0, index - CONTEXT_CHARS), index);
     if (!JOINED.test(code.slice(end, index))) joined = undefined;
     end = index + whole.length;
     const path = fixedPart(text, before);
-    if (path === '' || !(/[./]/.test(path) || joined !== undefined || ABOUT_FILES.test(before))) {
+    const isWord = !/[./]/.test(path);
+    if (path === '' || (isWord && joined === undefined && !ABOUT_FILES.test(before))) {
       joined = undefined;
       continue;
     }
+    const isFromModule =
+      text.startsWith('${__dirname}') ||
+      FROM_MODULE.test(`${before}\0${code.slice(end, end + CONTEXT_CHARS)}`);
+    const named = {
+      parts: [path],
+      isFromModule,
+      isGuess: isWord && !isFromModule && !FOR_FILES.test(before),
+    };
     // `['../a', '../b']` is a list.
-    if (joined === undefined || (path.startsWith('../') && joined.some((part) => /\w/.test(part))))
-      paths.push((joined = [path]));
+    if (joined === undefined || (path.startsWith('../') && joined.parts.some((part) => /\w/.test(part))))
+      paths.push((joined = named));
     else {
-      joined.push(path);
+      joined.parts.push(path);
       // It may be another argument, or another element of a list.
-      paths.push([path]);
+      if (!joined.isFromModule) paths.push(named);
     }
   }
   return paths;

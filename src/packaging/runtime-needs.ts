@@ -11,6 +11,9 @@ const FILE_MODULES = /^(?:node:)?(?:fs|fs\/promises|child_process|worker_threads
 const READS_FILES =
   /['"](?:node:)?(?:fs|fs\/promises|sqlite)['"]|__dirname|import\.meta\.(?:dirname|resolve)|,\s*import\.meta\.url|require\.resolve|process\.cwd|\.static\(|[sS]erveStatic|\.(?:sendFile|render)\(/;
 const STARTS_MODULES = /['"](?:(?:node:)?(?:child_process|worker_threads)|piscina|workerpool|tinypool)['"]/;
+/** Without one of these, child_process starts other programs than Node. */
+const STARTS_NODE =
+  /\bfork\b|execPath|['"`](?:node|npm|npx|tsx)[ '"`]|worker_threads|piscina|workerpool|tinypool/;
 
 const ZIPPED =
   'packages of Yarn Plug’n’Play are only bundled, so one that is loaded by name or reads its own files fails; if so, set nodeLinker: node-modules in .yarnrc.yml';
@@ -26,6 +29,8 @@ export interface RuntimeNeeds {
   readonly reader: 'own' | 'installed' | undefined;
   /** The same for loading modules by a path that is computed at run time. */
   readonly loader: 'own' | 'installed' | undefined;
+  /** Whether its own code may load a module that it does not name. */
+  readonly loadsUnnamed: boolean;
   readonly notices: readonly string[];
 }
 
@@ -67,6 +72,7 @@ export function runtimeNeeds(output: Output, root: string, packages: InstalledPa
         ? 'installed'
         : undefined,
     loader,
+    loadsUnnamed: named.loader === 'own' || (loader === 'own' && STARTS_NODE.test(code)),
     notices: [
       ...named.notices,
       ...(Object.keys(output.metafile.inputs).some((input) => input.includes('.zip/node_modules/'))

@@ -1,6 +1,7 @@
 /** Recognizes files that may hold secrets, by name and by their first bytes. */
 import type { Stats } from 'node:fs';
 import { basename, extname } from 'node:path';
+import { entriesOf } from './own-files.ts';
 import { headOf } from './source.ts';
 
 const HEAD_BYTES = 8_192;
@@ -19,9 +20,25 @@ const CONTENT = /-----BEGIN [A-Z ]*PRIVATE KEY[A-Z ]*-----(?:\\n|\r?\n)|^baton b
 const PUBLIC_PEM = /-----BEGIN (?:CERTIFICATE|(?:RSA )?PUBLIC KEY)-----/;
 const VARIABLE = /^(?:export )?[A-Z_][A-Z\d_]*=/;
 
-export function mayHoldSecrets(path: string, stat: Stats): boolean {
+/** A directory with one of these is a module or a package. */
+const CODE_MARK = /^(?:__init__\.py|index\.[cm]?[jt]sx?|package\.json|pyproject\.toml)$/;
+const CODE = /\.(?:pyc?|so|[cm]?[jt]sx?)$|^package\.json$/;
+
+function hasSecretName(path: string): boolean {
   const name = basename(path).toLowerCase();
-  if (NAMES.some((pattern) => pattern.test(name))) return true;
+  return NAMES.some((pattern) => pattern.test(name));
+}
+
+function isCodeDirectory(path: string): boolean {
+  return !basename(path).startsWith('.') && entriesOf(path).some(({ name }) => CODE_MARK.test(name));
+}
+
+/** @param parents the directories above it that count. Of a package with a name such as `credentials`, only the code is no secret. */
+export function mayHoldSecrets(path: string, stat: Stats, parents: readonly string[]): boolean {
+  const name = basename(path).toLowerCase();
+  const isCode = stat.isDirectory() || CODE.test(name);
+  if (parents.some((parent) => hasSecretName(parent) && !(isCode && isCodeDirectory(parent)))) return true;
+  if (hasSecretName(path)) return !isCodeDirectory(path);
   if (!stat.isFile()) return false;
   const head = headOf(path, HEAD_BYTES);
   if (CONTENT.test(head) || (extname(name) === '.pem' && !PUBLIC_PEM.test(head))) return true;

@@ -31,6 +31,16 @@ export function variableFiles(env: unknown): readonly VariableFile[] {
   });
 }
 
+/** @param env as for `variableFiles` */
+export function variableValues(env: unknown): readonly string[] {
+  return Object.values(env ?? {}).map(String);
+}
+
+/** Whether the text has a path in /app, where a jail has the artifact. */
+export function namesApp(text: string): boolean {
+  return /(?<![\w./-])\/app(?![\w.-])/.test(text);
+}
+
 export interface FoundFiles {
   readonly directory: string;
   /** Relative to the directory, and to the artifact. */

@@ -12,7 +12,7 @@ import { entriesOf } from './own-files.ts';
 import type { Needs } from './plan.ts';
 import { workspaceOf } from './project-root.ts';
 import { shellWord } from './source.ts';
-import type { Tree } from './tree.ts';
+import type { Filter, Tree } from './tree.ts';
 
 /** @returns undefined if the directory has all that it needs, once its links are replaced by their targets */
 export function packagesOutside(
@@ -31,13 +31,16 @@ export function packagesOutside(
     .map((link) => relative(own, link))
     .filter((name) => !name.startsWith('.'));
   const shared = manifestOf(workspace ?? home);
+  const ofRoot = workspace === undefined ? [] : Object.keys(shared.dependencies ?? {});
   const tools = Object.keys({ ...shared.dependencies, ...shared.devDependencies, ...devDependencies });
   const rules = ignoreRules(home, IGNORE_FILE);
   const names = [
     ...(looksAbove ? Object.keys({ ...dependencies, ...optionalDependencies }) : []),
     ...linked.filter((name) => name in dependencies || !(name in devDependencies)),
     ...(looksAbove ? tools : linked).filter(
-      (name) => (name in devDependencies && named.texts.has(name)) || isRun(name, home, words),
+      (name) =>
+        ((name in devDependencies || ofRoot.includes(name)) && named.texts.has(name)) ||
+        isRun(name, home, words),
     ),
   ];
   const isWanted = (name: string): boolean => rules.of(join(own, name), true) !== 'ignored';
@@ -57,10 +60,16 @@ export function packagesOutside(
       // pnpm writes scripts there, the others links.
       for (const entry of entriesOf(programs))
         if (entry.isFile() && words.has(entry.name)) tree.add(join(programs, entry.name));
-      const unused = Object.keys(devDependencies).filter((name) => !search.has(name));
-      return unused.length === 0
-        ? []
-        : [`not packaged: ${listed(unused)} (devDependencies that neither the code nor the command names)`];
+      const unused = (all: readonly string[], kind: string): readonly string[] => {
+        const left = all.filter((name) => !search.has(name));
+        return left.length === 0
+          ? []
+          : [`not packaged: ${listed(left)} (${kind} that neither the code nor the command names)`];
+      };
+      return [
+        ...unused(Object.keys(devDependencies), 'devDependencies'),
+        ...unused(ofRoot, 'dependencies of the workspace’s root'),
+      ];
     },
   };
 }
@@ -119,7 +128,9 @@ class PackageSearch {
       [...this.#links].flatMap(([path, found]) => (contains(this.#home, path) ? found : [])),
     );
     for (const directory of this.outside) {
-      const filter = (place: string): boolean => place !== join(directory, 'node_modules');
+      const rules = ignoreRules(directory, IGNORE_FILE);
+      const filter: Filter = (place, stat) =>
+        place !== join(directory, 'node_modules') && rules.of(place, stat.isDirectory()) !== 'ignored';
       if (packageOf(directory) !== undefined)
         tree.add(directory, { isLenient: true, keepsPackageLinks: true });
       // As with any link in the program's directory, all of its target is packaged.

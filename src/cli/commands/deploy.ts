@@ -134,7 +134,10 @@ async function deployTarget(
   const name = overrides.name ?? defaultName(target.path);
   const { packageFunction } = await import('../../packaging/package-function.ts');
   const onProgress = byteProgress(context, `${name}: packaging`);
-  const code = await packageFunction(target.path, overrides.command, [], { onProgress });
+  const code = await packageFunction(target.path, overrides.command, [], {
+    onProgress,
+    settingFiles: flags.envFile ?? [],
+  });
   const packaged = packagedCode(code, originOf(target.path));
   return [await deployPackaged(context, packaged, name, resolve(target.path), overrides, flags)];
 }
@@ -148,7 +151,10 @@ async function deployProject(
   if (dirname(file) !== '.') context.progress(`using ${file}`);
   const prepared = await prepareAll(
     context,
-    await projectFunctions(file, overrides),
+    (await projectFunctions(file, overrides)).map((one) => ({
+      ...one,
+      settingFiles: [...(one.settingFiles ?? []), ...(flags.envFile ?? [])],
+    })),
     platformOf(flags.platform),
   );
   return context.withClient(async (client) => {

@@ -13,9 +13,10 @@ import { localPortWarnings } from '../local-ports.ts';
 import { noticesOf } from '../notices.ts';
 import { confirmReplacement } from '../origin.ts';
 import { packagedCode, type Packaged } from '../../packaging/packaged.ts';
-import { variableFiles } from '../../packaging/variable-files.ts';
+import { namesApp, variableFiles, variableValues } from '../../packaging/variable-files.ts';
 import { hasWsgiDefault, wsgiDefaults } from '../../packaging/wsgi.ts';
 import { byteProgress, upload } from '../progress.ts';
+import type { SettingFlags } from '../setting-flags.ts';
 import { changedSettings, type Change } from '../settings.ts';
 import { tellNotices } from './answers.ts';
 import { currentFunction, demandRevisions } from './current.ts';
@@ -33,7 +34,7 @@ interface Wanted {
   /** What was packaged; undefined: an image. */
   readonly path: string | undefined;
   readonly command: readonly string[];
-  readonly flags: PutFlags;
+  readonly flags: PutFlags & Pick<SettingFlags, 'envFile'>;
 }
 
 interface Put {
@@ -81,14 +82,19 @@ export async function putCode(context: Context, client: ApiClient, wanted: Wante
 /** Packages the code again if its variables name files: those of an earlier deployment are known only now. */
 async function withVariableFiles(
   context: Context,
-  { name, packaged, path, command }: Wanted,
+  { name, packaged, path, command, flags }: Wanted,
   env: unknown,
 ): Promise<Packaged> {
   const named = variableFiles(env);
-  if (path === undefined || named.length === 0) return packaged;
+  const variables = variableValues(env);
+  const mayMove = packaged.keys.runtime === 'program' && variables.some(namesApp);
+  if (path === undefined || (named.length === 0 && !mayMove)) return packaged;
   const { packageFunction } = await import('../../packaging/package-function.ts');
   const onProgress = byteProgress(context, `${name}: packaging`);
-  return packagedCode(await packageFunction(path, command, named, { onProgress }), packaged.origin);
+  return packagedCode(
+    await packageFunction(path, command, named, { onProgress, variables, settingFiles: flags.envFile ?? [] }),
+    packaged.origin,
+  );
 }
 
 /** @throws BatonError `invalid-argument` that names the key */

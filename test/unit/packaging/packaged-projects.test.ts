@@ -172,6 +172,7 @@ describe('a program in a workspace', () => {
     expect(notices).toEqual([
       'not packaged: linter (devDependencies that neither the code nor the command names)',
       'also packaged, as far as it is used: ../../node_modules, ../../packages, ../../version.json',
+      'in a jail its directory is /app/apps/api, not /app',
     ]);
     expect(run()).toBe('hello world world 1');
   });
@@ -191,6 +192,19 @@ describe('a program in a workspace', () => {
     const { files, run } = await deploy('apps/api');
     expect(files.filter((path) => path.endsWith('.env'))).toEqual([]);
     expect(run()).toBe('hello world world 1');
+  });
+
+  it('gets a dependency of the root that it names, and the others are named', async () => {
+    folder.write({
+      'package.json': '{"workspaces": ["api"], "dependencies": {"driver": "1", "other": "1"}}',
+      'node_modules/driver/index.js': 'module.exports = "driven";',
+      'node_modules/other/index.js': '',
+      'api/package.json': '{}',
+      'api/serve.js': 'const client = "driver"; console.log(require(client));',
+    });
+    const { notices, run } = await deploy('api', ['node', 'serve.js']);
+    expect(notices[0]).toMatch(/^not packaged: other \(dependencies of the workspace’s root/);
+    expect(run()).toBe('driven');
   });
 
   it('that is a complete build gets nothing from above', async () => {
@@ -234,6 +248,17 @@ describe.skipIf(spawnSync('python3', ['-m', 'venv', '-h']).status !== 0)(
         'easy-install.pth in .venv points to /gone, which does not exist; install that package again',
       );
       expect(run()).toBe('shop prices mail');
+    });
+
+    it('finds a single module that the finder of setuptools names without its suffix', async () => {
+      const site = environment();
+      folder.write({
+        'api/main.py': 'import mail; print(mail.WORD)',
+        'libs/mail.py': 'WORD = "mail"',
+        [`${site}/__editable__.mail-1.0.pth`]: 'import __editable___mail_finder',
+        [`${site}/__editable___mail_finder.py`]: `import os, sys\nMAPPING = {'mail': '${folder.at('libs/mail')}'}\nsys.path.append(os.path.dirname(MAPPING['mail']))`,
+      });
+      expect((await deploy('api')).run()).toBe('mail');
     });
 
     it('keeps its valid bytecode valid', async () => {
