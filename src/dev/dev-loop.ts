@@ -131,7 +131,8 @@ export class DevLoop {
     this.#terminal.err(`${name}: stopping the previous version, which may hold a lock\n`);
     await client.deleteFunction(name);
     watched.generation = 0;
-    const isRunning = async (): Promise<boolean> => (await client.call('listSandboxes', {})).rows.some((row) => row.function === name);
+    const isRunning = async (): Promise<boolean> =>
+      (await client.call('listSandboxes', {})).rows.some((row) => row.function === name);
     while (!this.#signal.aborted && (await isRunning())) await delay(STOP_POLL_MS);
   }
 
