@@ -42,7 +42,11 @@ export interface PlayOptions {
   readonly takesMs?: number;
   readonly ratePerSecond: number;
   /** Steady cold starts: one of these functions, which have no sandbox, is called at this interval. */
-  readonly cold?: { readonly functions: number; readonly everyMs: number };
+  readonly cold?: {
+    readonly functions: number;
+    readonly everyMs: number;
+    readonly settings?: Readonly<Record<string, unknown>>;
+  };
   /** Clients that register, update, delete and read meanwhile. */
   readonly clients?: number;
 }
@@ -97,7 +101,7 @@ export class Play {
         ...(timeoutMs === undefined ? {} : { timeoutMs }),
         ...(takesMs === undefined ? {} : { env: { TAKES_MS: String(takesMs) } }),
       });
-      if (cold !== undefined) await play.#prepareCold(cold.functions, cold.everyMs);
+      if (cold !== undefined) await play.#prepareCold(cold);
       if (clients !== undefined) play.clients = await RegistryClients.prepare(stage, observer, chronicle);
       await play.untilSettled(SETTLE_TIMEOUT_MS);
       await play.#untilAtRest();
@@ -116,10 +120,14 @@ export class Play {
     }
   }
 
-  async #prepareCold(count: number, everyMs: number): Promise<void> {
+  async #prepareCold({
+    functions: count,
+    everyMs,
+    settings,
+  }: NonNullable<PlayOptions['cold']>): Promise<void> {
     const names = Array.from({ length: count }, (_, i) => `cold-${i + 1}`);
     // It has no sandbox any more when it is called the next time.
-    await this.deploy(names, { stableWindowMs: 2_000, scaleToZeroGraceMs: 0 });
+    await this.deploy(names, { stableWindowMs: 2_000, scaleToZeroGraceMs: 0, ...settings });
     this.trickle = new ColdTrickle(this.cold, names, everyMs);
   }
 

@@ -16,6 +16,8 @@ export class WorkerRecord {
   readonly starts: Map<string, number> = new Map();
   /** Sandboxes that ended although their worker lives. */
   readonly ends: { readonly id: string; readonly reason: string }[] = [];
+  pauses = 0;
+  resumes = 0;
   readonly #sandboxes = new Map<string, RecordedSandbox>();
 
   /** Sandboxes end with the worker's process. */
@@ -41,6 +43,19 @@ export class WorkerRecord {
       case 'command accepted':
         if (known === undefined || !['drain', 'kill'].includes(textOf(line, 'command'))) return;
         this.#sandboxes.set(id, { ...known, state: 'draining' });
+        return;
+      case 'sandbox paused':
+        this.pauses++;
+        this.#sandboxes.delete(id);
+        return;
+      case 'sandbox resumed':
+        this.resumes++;
+        this.#sandboxes.set(id, {
+          id,
+          function: textOf(line, 'function'),
+          state: 'ready',
+          pid: Number(line.fields['pid']),
+        });
         return;
       case 'sandbox exited':
         if (this.#sandboxes.delete(id)) this.ends.push({ id, reason: textOf(line, 'reason') });

@@ -9,6 +9,7 @@ import { leaderPause } from './leader-pause.ts';
 import { followerFlap } from './follower-flap.ts';
 import { leaderPartition } from './leader-partition.ts';
 import { partialPartition } from './partial-partition.ts';
+import { pausedSandboxes } from './paused-sandboxes.ts';
 import { sandboxLink } from './sandbox-link.ts';
 import { slowLink } from './slow-link.ts';
 import { workerPartitionHeal } from './worker-partition-heal.ts';
@@ -41,6 +42,7 @@ export const scenarios: readonly Scenario[] = [
   dataPlaneKill,
   workerKill,
   sandboxCrash,
+  pausedSandboxes,
   rollingRestart,
   mixedVersions,
   fdExhaustion,

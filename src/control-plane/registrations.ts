@@ -37,6 +37,8 @@ interface Prepared {
   readonly leadership: Leadership;
   /** The trial's sandbox, if there was a trial. */
   readonly sandbox: SandboxId | undefined;
+  /** How long that took to start. */
+  readonly bootMs?: number;
   /** Why there was no trial although the caller wanted one. */
   readonly skipped: string;
 }
@@ -100,7 +102,7 @@ export class Registrations {
     // The revision is not kept any more: this is a retry of a request that was answered before.
     const gone = { id: revisionId(0), number, generation, createdMs: 0, origin, spec };
     const revision = record.revisions.find((one) => one.number === number) ?? gone;
-    return { ...result, revision, trialSkipped: skipped };
+    return { ...result, revision, trialSkipped: skipped, trialStartMs: prepared.bootMs };
   }
 
   /** What serves is not pruned, however many deployments wait to take over. */
@@ -218,7 +220,7 @@ export class Registrations {
     if (!schedulable)
       return { leadership, sandbox: undefined, skipped: 'no worker is available for a trial start' };
     const result = await leadership.trial(plan);
-    if (result.ok) return { leadership, sandbox: result.sandbox, skipped: '' };
+    if (result.ok) return { leadership, sandbox: result.sandbox, bootMs: result.bootMs, skipped: '' };
     if (result.isPermanent)
       throw new BatonError('trial-failed', `${plan.name} cannot run in this cluster: ${result.message}`, {
         hint: 'nothing was changed; change the function or the workers, or register it for a future worker with --no-trial',

@@ -1,6 +1,7 @@
 /** The metrics of a data plane. */
 import { collectDefaultMetrics, Counter, Gauge, Histogram, type Registry } from 'prom-client';
 import type { ColdStart } from '../core/model/timing.ts';
+import { stagesOf } from '../core/timing/cold-start.ts';
 
 const LATENCY_SECONDS = [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30];
 
@@ -90,7 +91,7 @@ export class DataPlaneMetrics {
   }
 
   coldStart(coldStart: ColdStart): void {
-    for (const [stage, micros] of Object.entries(coldStart))
+    for (const [stage, micros] of stagesOf(coldStart))
       this.#coldStartSeconds.observe({ stage }, micros / 1e6);
   }
 

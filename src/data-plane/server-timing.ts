@@ -1,5 +1,6 @@
 /** The answer's `Server-Timing` (W3C), for callers that ask for it. The data plane that dispatches the request writes it. */
 import type { ColdStart } from '../core/model/timing.ts';
+import { stagesOf } from '../core/timing/cold-start.ts';
 import type { HeaderList } from '../ports/http-front.ts';
 import { headerOf } from './headers.ts';
 
@@ -24,7 +25,7 @@ export function serverTiming(waitMs: number, functionMs: number, coldStart: Cold
   const stages: readonly (readonly [string, number])[] =
     coldStart === undefined
       ? [['queue', waitMs]]
-      : Object.entries(coldStart).map(([stage, micros]) => [stage, micros / 1_000]);
+      : stagesOf(coldStart).map(([stage, micros]) => [stage, micros / 1_000]);
   return [...stages, ['function', functionMs] as const]
     .map(([name, ms]) => `${name};dur=${Number(ms.toFixed(3))}`)
     .join(', ');

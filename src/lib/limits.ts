@@ -75,6 +75,12 @@ export const limits = {
   jailEtcFileBytes: 16_777_216,
   /** Space for writes to /tmp and to the function's directory. */
   jailWritableMiB: 512,
+  /** Before a sandbox is paused, its last connections may take this long to close. */
+  pauseIdleMs: 1_000,
+  /** A resumed sandbox must pass its readiness check within this time. */
+  resumeMs: 2_000,
+  /** Time for the shutdown of a paused sandbox that is evicted. */
+  evictionGraceMs: 10_000,
   /** Longest pause after failed starts. */
   startBackoffMs: 30_000,
   workerTlsConnections: 30_000,

@@ -1,5 +1,5 @@
 /**
- * A driver that runs sandboxes. The worker decides; a driver prepares, starts, drains and kills, and says what became
+ * A driver that runs sandboxes. The worker decides; a driver prepares, starts, pauses, drains and kills, and says what became
  * of what it started. Drivers: process, with or without jails, and simulated.
  */
 import type { SandboxId } from '../lib/ids.ts';
@@ -15,6 +15,8 @@ export interface StartRequest extends Pick<
   /** Called when the driver queues the start behind others, every few seconds while it waits, and when it begins. */
   readonly onQueued?: (() => void) | undefined;
 }
+
+export type ResumeRequest = Pick<StartRequest, 'sandbox' | 'name' | 'spec'>;
 
 export interface StartedSandbox {
   /** Accepts connections now. */
@@ -61,10 +63,22 @@ export interface SandboxDriver {
    * is streams, which are to end
    */
   drain(sandbox: SandboxId, graceMs: number, isInUse?: boolean): void;
+  /**
+   * Freezes a withdrawn sandbox once it is idle. If it is not within `graceMs`, or cannot be frozen, it is drained instead. `drain` thaws it.
+   * @returns why it was not paused; undefined: it is
+   */
+  pause(sandbox: SandboxId, graceMs: number): Promise<string | undefined>;
+  /**
+   * Thaws a paused sandbox. Once it is ready it has the request's id: its output and its exit are reported under that.
+   * @throws BatonError if it is not ready in time. It is killed then and exits under its old id, and the new id is still unused
+   */
+  resume(paused: SandboxId, request: ResumeRequest): Promise<StartedSandbox>;
   kill(sandbox: SandboxId): void;
   /** Every sandbox that was started, or was starting, ends in exactly one exit. */
   onExit(handler: (exit: SandboxExit) => void): void;
   onLog(handler: (line: LogLine) => void): void;
+  /** Called about once a second for each sandbox, if the driver measures memory. */
+  onMemory(handler: (sandbox: SandboxId, usedMiB: number) => void): void;
   /** Ends everything that this driver started, children of arbitrary programs included. */
   close(): Promise<void>;
 }

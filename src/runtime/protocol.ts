@@ -30,10 +30,19 @@ export interface Drain {
   readonly graceMs: number;
 }
 
-export type ToShim = StartModule | Drain;
+/** The response to `inspect`. The worker asks before it pauses a sandbox, and after it has resumed one. */
+export interface Activity {
+  readonly kind: 'activity';
+  readonly hasConnections: boolean;
+  /** A handler or a promise of `waitUntil` has not settled. */
+  readonly hasWork: boolean;
+}
+
+export type ToShim = StartModule | Drain | { readonly kind: 'inspect' };
 
 export type FromShim =
   | { readonly kind: 'booted' }
+  | Activity
   | { readonly kind: 'ready'; readonly loadMicros: number; readonly listenMicros: number }
   /** The error itself, with its stack, is on stderr. */
   | { readonly kind: 'failed'; readonly message: string };
@@ -57,8 +66,13 @@ export function decodeFromShim(line: string): FromShim | undefined {
     return undefined;
   }
   if (typeof value !== 'object' || value === null) return undefined;
-  const { kind, loadMicros, listenMicros, message } = value as Record<string, unknown>;
+  const { kind, loadMicros, listenMicros, message, hasConnections, hasWork } = value as Record<
+    string,
+    unknown
+  >;
   if (kind === 'booted') return { kind };
+  if (kind === 'activity')
+    return { kind, hasConnections: hasConnections === true, hasWork: hasWork === true };
   if (kind === 'ready' && isMicros(loadMicros) && isMicros(listenMicros))
     return { kind, loadMicros, listenMicros };
   if (kind === 'failed' && typeof message === 'string') return { kind, message };

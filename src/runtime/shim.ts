@@ -38,6 +38,8 @@ const NO_HANDLER =
 
 const channel = new Socket({ fd: CHANNEL, readable: true, writable: true });
 const pending = new Set<Promise<unknown>>();
+/** Handlers that have not returned. Their callers may have left. */
+let handling = 0;
 let server: DrainingServer | undefined;
 /** The module's own server, if it exports one. */
 let exported: Server | undefined;
@@ -130,6 +132,7 @@ function answerer(handler: Handler, command: StartModule): Answerer {
     response: ServerResponse,
     head?: Buffer,
   ): Promise<void> => {
+    handling++;
     try {
       const upgrade = head === undefined ? undefined : await webSocketFor(incoming, head);
       const context = contextOf(incoming, upgrade);
@@ -141,9 +144,17 @@ function answerer(handler: Handler, command: StartModule): Answerer {
       if (!response.destroyed && !incoming.socket.readableEnded) complain(error);
       if (advice !== undefined && error instanceof TypeError) complain(advice);
       sendFailure(error, response);
+    } finally {
+      handling--;
     }
   };
   return (incoming, response, head) => void answer(incoming, response, head);
+}
+
+function reportActivity(): void {
+  server?.http.getConnections((_error, count) =>
+    tell({ kind: 'activity', hasConnections: count > 0, hasWork: handling + pending.size > 0 }),
+  );
 }
 
 async function drain({ isInUse, withinMs, graceMs }: Drain): Promise<void> {
@@ -195,6 +206,7 @@ eachLine(
   (line) => {
     const message = JSON.parse(line) as ToShim;
     if (message.kind === 'drain') void drain(message);
+    else if (message.kind === 'inspect') reportActivity();
     else start(message).catch(fail);
   },
   COMMAND_BYTES,

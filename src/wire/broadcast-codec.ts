@@ -52,8 +52,8 @@ function changeTo(change: EndpointChange): wire.EndpointChange {
 
 function timesFrom(times: wire.StartTimes | undefined): StartTimes | undefined {
   if (times === undefined) return undefined;
-  const { placement, delivery, start } = times;
-  return { placement, delivery, start };
+  const { placement, delivery, start, isResumed } = times;
+  return { placement, delivery, start, ...(isResumed === true && { isResumed }) };
 }
 
 function changeFrom(message: wire.EndpointChange): EndpointChange {

@@ -11,7 +11,12 @@ import type {
 import type * as wire from './gen/baton/v1/common.ts';
 import { enumeration, required } from './wire-error.ts';
 
-const states = enumeration<SandboxState>('state', { starting: 1, ready: 2, draining: 3, gone: 4 });
+const states = enumeration<Exclude<SandboxState, 'paused'>>('state', {
+  starting: 1,
+  ready: 2,
+  draining: 3,
+  gone: 4,
+});
 
 export function fenceFrom(fence: wire.Fence | undefined): Fence {
   const { epoch, term } = required(fence, 'fence');
@@ -24,6 +29,8 @@ export function incarnationFrom(incarnation: wire.Incarnation | undefined): Inca
 }
 
 export function statusTo(status: SandboxStatus): wire.SandboxStatus {
+  if (status.state === 'paused')
+    return { ...status, state: states.to('gone') as wire.SandboxState, paused: true };
   return { ...status, state: states.to(status.state) as wire.SandboxState };
 }
 
@@ -31,7 +38,7 @@ export function statusFrom(status: wire.SandboxStatus): SandboxStatus {
   return {
     id: sandboxId(status.id),
     revision: revisionId(status.revision),
-    state: states.from(status.state),
+    state: status.paused === true ? 'paused' : states.from(status.state),
     version: status.version,
     address: status.address,
     pid: status.pid,
@@ -40,6 +47,7 @@ export function statusFrom(status: wire.SandboxStatus): SandboxStatus {
     reason: status.reason,
     log: status.log,
     startStages: status.startStages.map(({ name, micros }) => ({ name, micros })),
+    ...(status.resumes !== undefined && { resumes: sandboxId(status.resumes) }),
   };
 }
 

@@ -100,8 +100,9 @@ function reportFrom(report: wire.DataPlaneReport): Extract<DataPlaneMessage, { k
   };
 }
 
-function coldStartFrom({ queue, placement, command, start, travel, dispatch }: wire.ColdStart): ColdStart {
-  return { queue, placement, command, start, travel, dispatch };
+function coldStartFrom(message: wire.ColdStart): ColdStart {
+  const { queue, placement, command, start, travel, dispatch, isResumed } = message;
+  return { queue, placement, command, start, travel, dispatch, ...(isResumed === true && { isResumed }) };
 }
 
 /** Upper bounds for the encoded size of an endpoint and of a worker's name. */

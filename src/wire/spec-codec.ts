@@ -66,6 +66,7 @@ export function sandboxSpecFrom(message: wire.SandboxSpec | undefined): SandboxS
     hostPorts,
     noHostPorts,
     user,
+    keepPausedMs,
     ...spec
   } = fieldsOf(required(message, 'sandbox'));
   if (spec.env.length > limits.envVars) throw new WireError('malformed', 'sandbox.env');
@@ -86,6 +87,7 @@ export function sandboxSpecFrom(message: wire.SandboxSpec | undefined): SandboxS
     ...(scratchMib === undefined ? {} : { scratchMiB: scratchMib }),
     ...(hostPorts.length === 0 && noHostPorts !== true ? {} : { hostPorts }),
     ...(user === undefined ? {} : { user }),
+    ...(keepPausedMs === undefined ? {} : { keepPausedMs }),
   };
 }
 

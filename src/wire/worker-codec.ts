@@ -64,8 +64,10 @@ function commandFrom(command: Command): WorkerCommand {
         owner: sandboxOwnerFrom(owner),
       };
     }
-    case 'drain':
-      return { kind: 'drain', sandbox: sandboxId(command.value.sandbox), graceMs: command.value.graceMs };
+    case 'drain': {
+      const { sandbox, graceMs, pause } = command.value;
+      return { kind: 'drain', sandbox: sandboxId(sandbox), graceMs, ...(pause === true && { pause }) };
+    }
     case 'kill':
       return { kind: 'kill', sandbox: sandboxId(command.value.sandbox) };
     case 'cordon':
@@ -242,6 +244,7 @@ export function splitStatuses(sandboxes: readonly SandboxStatus[]): SandboxStatu
       160 +
       (status.owner === undefined ? 0 : 96) +
       status.address.length +
+      (status.resumes === undefined ? 0 : 72) +
       4 * (status.reason.length + status.log.length) +
       32 * status.startStages.length;
     if (part.length > 0 && bytes + size > limits.chunkBytes) {

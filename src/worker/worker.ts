@@ -5,6 +5,7 @@
 import { BatonError, explain } from '../lib/errors.ts';
 import type { SandboxId } from '../lib/ids.ts';
 import { unreachable } from '../lib/assert.ts';
+import { limits } from '../lib/limits.ts';
 import { LogBuffer } from '../core/worker/log-buffer.ts';
 import type { Refusal, WorkerEffect } from '../core/worker/types.ts';
 import { WorkerCore } from '../core/worker/worker-core.ts';
@@ -114,6 +115,7 @@ export class Worker {
       splitStatuses,
     );
     driver.onExit(({ sandbox, reason, log }) => this.#gone(sandbox, reason, log));
+    driver.onMemory((sandbox, usedMiB) => this.#core?.onMemory(sandbox, usedMiB));
     driver.onLog(({ sandbox, stream, text, wallMs }) => {
       this.#logs.add(sandbox, stream, text, wallMs);
       this.#keeper?.soon();
@@ -285,6 +287,12 @@ export class Worker {
       case 'start':
         this.#start(effect.create).catch((error: unknown) => onFatal(asError(error)));
         return;
+      case 'resume':
+        this.#resume(effect.create, effect.paused).catch((error: unknown) => onFatal(asError(error)));
+        return;
+      case 'pause':
+        this.#pause(effect.sandbox, effect.graceMs).catch((error: unknown) => onFatal(asError(error)));
+        return;
       case 'drain':
         return driver.drain(effect.sandbox, effect.graceMs);
       case 'kill':
@@ -348,6 +356,39 @@ export class Worker {
     this.#flushSoon();
   }
 
+  async #pause(sandbox: SandboxId, graceMs: number): Promise<void> {
+    const { clock, driver, logger } = this.#ports;
+    const obstacle = await driver.pause(sandbox, graceMs);
+    if (obstacle !== undefined)
+      return logger.info({ sandbox, reason: obstacle }, 'sandbox stops instead of pausing');
+    logger.debug({ sandbox }, 'sandbox paused');
+    this.#running().onPaused(sandbox, clock.now());
+    this.#flushSoon();
+  }
+
+  async #resume(create: CreateSandbox, paused: SandboxId): Promise<void> {
+    const { driver, logger } = this.#ports;
+    const { sandbox, uid, name } = create;
+    const core = this.#running();
+    try {
+      const started = await driver.resume(paused, create);
+      this.#logs.end(paused);
+      this.#logs.belongsTo(sandbox, uid);
+      const directory = this.#directories.get(paused);
+      if (directory !== undefined) this.#directories.set(sandbox, directory);
+      this.#directories.delete(paused);
+      // Until now the driver did not know this id, and has ignored its end.
+      if (!core.isWanted(sandbox)) return driver.drain(sandbox, limits.evictionGraceMs);
+      core.onStarted(sandbox, started);
+      logger.debug({ sandbox, paused, function: name, pid: started.pid }, 'sandbox resumed');
+    } catch (error) {
+      logger.info({ sandbox, paused, error: explain(error) }, 'cannot resume sandbox; starting a new one');
+      core.onResumeFailed(create);
+      if (this.#stopping && core.isEmpty) this.#onEmpty();
+    }
+    this.#flushSoon();
+  }
+
   #wantedBy({ sandbox, spec }: CreateSandbox): WantedArtifact | WantedImage {
     const onProgress = (text: string): void => this.#progress(sandbox, text);
     const files = spec.runtime === 'image' ? { name: spec.image } : { bytes: spec.artifactBytes };
@@ -370,7 +411,7 @@ export class Worker {
       this.#ports.artifacts.onSandbox(directory, 'gone');
     }
     this.#flushSoon();
-    if (this.#stopping && this.#core?.sandboxes.size === 0) this.#onEmpty();
+    if (this.#stopping && this.#core?.isEmpty === true) this.#onEmpty();
   }
 
   /** Lets sandboxes finish their requests for up to drainGraceMs. No sandbox survives its worker. */
@@ -378,7 +419,7 @@ export class Worker {
     if (this.#stopping) return;
     this.#stopping = true;
     for (const subscription of this.#subscriptions) subscription.unsubscribe();
-    if (this.#config.drainGraceMs > 0 && this.sandboxes.length > 0) await this.#leave();
+    if (this.#config.drainGraceMs > 0 && this.#core?.isEmpty === false) await this.#leave();
     this.#stopped = true;
     this.#timer?.cancel();
     await this.#ports.driver.close();
@@ -395,7 +436,7 @@ export class Worker {
     // Without a bus, data planes cannot learn that it is leaving, and keep their connections open.
     const { up } = this.#ports.bus.status();
     for (const { id } of this.sandboxes) driver.drain(id, endMs - clock.now(), up);
-    if (this.sandboxes.length === 0) return;
+    if (this.#running().isEmpty) return;
     await new Promise<void>((resolve) => {
       const limit = clock.after(endMs - clock.now(), resolve);
       this.#onEmpty = () => {

@@ -5,7 +5,7 @@ import { concurrently } from '../../bench/lib/concurrently.ts';
 import { pidsWhere, textOf } from '../../src/sandbox/process/proc.ts';
 import { until } from '../e2e/harness.ts';
 import { SERVER } from '../fixtures/container-image.ts';
-import { call, program, type Bench, type Started } from '../integration/drivers/harness.ts';
+import { callOnce, program, type Bench, type Started } from '../integration/drivers/harness.ts';
 
 const MODULE = { 'main.mjs': `export default () => 'here';` };
 const PROGRAM = { 'server.pl': SERVER.replace('/srv/', ''), says: 'here' };
@@ -73,10 +73,24 @@ export async function startMany(bench: Bench, count: number): Promise<readonly S
       ? bench.start(MODULE)
       : bench.start(PROGRAM, program('perl', 'server.pl')));
     all[i] = started;
-    const { status } = await call(started.address);
+    const { status } = await callOnce(started.address);
     if (status !== 200) throw new Error(`${started.id} answered ${status}`);
   });
   return all;
+}
+
+/** Pauses all, and resumes and calls every second one. @returns them under their present ids */
+export async function pauseAll(bench: Bench, all: readonly Started[]): Promise<readonly Started[]> {
+  const pause = async (started: Started, i: number): Promise<Started> => {
+    const obstacle = await bench.driver.pause(started.id, TIMEOUT_MS);
+    if (obstacle !== undefined) throw new Error(`${started.id} was not paused: ${obstacle}`);
+    if (i % 2 === 0) return started;
+    const resumed = await bench.resume(started.id);
+    const { status } = await callOnce(resumed.address);
+    if (status !== 200) throw new Error(`${resumed.id} answered ${status}`);
+    return resumed;
+  };
+  return Promise.all(all.map(pause));
 }
 
 /** All at once: a third is drained, a third is killed, and a third loses its OCI runtime. */

@@ -1,13 +1,14 @@
 /**
  * `npm run test:leaks [-- --sandboxes 200 --rounds 10 --oci-runtime crun --json FILE]`: one worker's driver starts so many jails and ends them,
- * again and again. Exit code 1: after a round it holds more than after its first two sandboxes, or anything after its own end.
+ * again and again. In every second round it pauses them first, and resumes half; at its own end it has paused ones too.
+ * Exit code 1: after a round it holds more than after its first two sandboxes, or anything after its own end.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { count, flagsOf, resultFiles, runBench, writeJson } from '../../bench/lib/program.ts';
 import { table } from '../../bench/lib/table.ts';
 import { examineHost, notIsolated } from '../../src/sandbox/jail/host.ts';
 import { makeBench } from '../integration/drivers/harness.ts';
-import { atRest, endAll, holdingsOf, NOTHING, startMany } from './holdings.ts';
+import { atRest, endAll, holdingsOf, NOTHING, pauseAll, startMany } from './holdings.ts';
 
 /** A jail's port is in a network of its own, and only has to differ from those of other workers of this host. */
 const PORTS = { from: 40_000, to: 49_999 };
@@ -28,7 +29,7 @@ await runBench('test:leaks', async ({ say, atEnd }) => {
   atEnd(() => bench.remove());
   const first = await startMany(bench, 2);
   const look = holdingsOf(first[0]?.address ?? '');
-  await endAll(bench, first);
+  await endAll(bench, await pauseAll(bench, first));
   const before = await atRest(look);
   const rows: object[] = [{ when: 'before', ...before }];
   let ok = true;
@@ -36,11 +37,12 @@ await runBench('test:leaks', async ({ say, atEnd }) => {
     say(`round ${round} of ${rounds}`);
     const all = await startMany(bench, sandboxes);
     if (round === 1) rows.push({ when: `with ${sandboxes} sandboxes`, ...(await atRest(look)) });
-    await endAll(bench, all);
+    await endAll(bench, round % 2 === 0 ? await pauseAll(bench, all) : all);
     const after = await atRest(look);
     rows.push({ when: `after round ${round}`, ...after });
     ok &&= isDeepStrictEqual(after, before);
   }
+  await pauseAll(bench, await startMany(bench, 4));
   await bench.driver.close();
   await atRest(look);
   rows.push({ when: 'after the worker', ...look() });

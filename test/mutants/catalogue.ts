@@ -18,6 +18,7 @@ import { draining } from './recovery/draining.ts';
 import { followers } from './recovery/followers.ts';
 import { greatFleet } from './recovery/great-fleet.ts';
 import { leader } from './recovery/leader.ts';
+import { pausing } from './recovery/pausing.ts';
 import { replacedHistory } from './recovery/replaced-history.ts';
 import { rollouts } from './recovery/rollouts.ts';
 import { elections } from './raft/elections.ts';
@@ -42,6 +43,7 @@ export const mutants: readonly Mutant[] = [
   ...draining,
   ...rollouts,
   ...replacedHistory,
+  ...pausing,
   ...placement,
   ...autoscaler,
 ];

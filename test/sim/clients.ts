@@ -118,6 +118,7 @@ export class Clients {
       entry: 'index.mjs',
       env: { VERSION: String(number) },
       stableWindowMs: 2_000,
+      keepPausedMs: 60_000,
       min: 1,
       traffic: update.percent,
     });

@@ -6,7 +6,7 @@ import type { StartRequest } from '../../src/ports/sandbox-driver.ts';
 import type { SimProcess } from './process.ts';
 import type { Served } from './sim-http.ts';
 
-export const addressOf = (sandbox: string): string => `unix:/sim/${sandbox}`;
+const addressOf = (sandbox: string): string => `unix:/sim/${sandbox}`;
 
 /** What a sandbox answers: what it has been told of itself. */
 export interface SimReply {
@@ -22,6 +22,8 @@ export interface SimReply {
 export class SimSandboxes {
   /** Those that run, by address. */
   readonly served: Map<string, Served & { readonly process: SimProcess }> = new Map();
+  /** Addresses of those that are paused. */
+  readonly paused: Set<string> = new Set();
   /** All that ever were: a create command starts one sandbox, once (R3). */
   readonly started: Set<string> = new Set();
   /** How long they take to answer: each its own time. */
@@ -39,6 +41,7 @@ export class SimSandboxes {
     const own = new Set<string>();
     const remove = (address: string): void => {
       this.served.delete(address);
+      this.paused.delete(address);
       own.delete(address);
     };
     process.onExit(() => {
@@ -61,6 +64,7 @@ export class SimSandboxes {
           return Promise.resolve(address);
         },
         isBusy: () => false,
+        setPaused: (sandbox, isPaused) => void this.paused[isPaused ? 'add' : 'delete'](addressOf(sandbox)),
         close: (sandbox) => remove(addressOf(sandbox)),
         closeAll: () => Promise.resolve(),
       },

@@ -351,7 +351,8 @@ export class World {
     const peer = this.planes.find(({ id }) => address === `tcp:${id}:80`);
     const process = served?.process ?? peer?.process;
     if (process === undefined) return { kind: 'nobody' };
-    if (!this.#connects(from, process.id)) return { kind: 'unreachable' };
+    if (!this.#connects(from, process.id) || this.sandboxes.paused.has(address))
+      return { kind: 'unreachable' };
     if (!process.alive) return { kind: 'nobody' };
     if (served !== undefined) return { kind: 'sandbox', served };
     return peer === undefined ? { kind: 'nobody' } : { kind: 'peer', front: peer.peerFront, process };

@@ -123,7 +123,7 @@ export const putFunction: Call<'putFunction'> = {
       'function.',
     );
     if (by.prefix !== '') demandOwn(context, name, spec.sandbox.artifact);
-    const { record, revision, isUnchanged, laggards, trialSkipped } = await backend.put(
+    const { record, revision, isUnchanged, laggards, trialSkipped, trialStartMs } = await backend.put(
       {
         ...mutationOf(request, by),
         name,
@@ -143,6 +143,7 @@ export const putFunction: Call<'putFunction'> = {
       urls: urlsOf(name, callersOf(backend.leading())),
       laggards,
       trialSkipped,
+      trialStartMs: trialStartMs && Math.round(trialStartMs),
       revision: revision.number,
       unchanged: isUnchanged,
       changes: changesOf(record, revision),

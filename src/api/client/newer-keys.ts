@@ -6,7 +6,16 @@ import { documentFromWire } from '../resources/document.ts';
 
 /** The releases f1505d3 and 8021aab both report it. */
 const OLD_VERSION = '0.1.0';
-const NEWER_KEYS = ['port', 'args', 'startTimeoutMs', 'scratchMiB', 'hostPorts', 'user', 'bufferBodyMiB'];
+const NEWER_KEYS = [
+  'port',
+  'args',
+  'startTimeoutMs',
+  'scratchMiB',
+  'hostPorts',
+  'user',
+  'bufferBodyMiB',
+  'keepPausedMs',
+];
 
 /**
  * Any replica may lead when the deployment arrives, so all must know its keys.

@@ -1,7 +1,7 @@
 /** Converts functions and their revisions to API messages. */
 import type { RevisionRow, ScaleView, TimesView } from '../../core/leader/types.ts';
 import { mainRevision, type FunctionRecord, type Revision } from '../../core/model/function.ts';
-import { totalOf } from '../../core/timing/cold-start.ts';
+import { stagesOf, totalOf } from '../../core/timing/cold-start.ts';
 import type { RevisionId } from '../../lib/ids.ts';
 import type * as api from '../../wire/gen/baton/api/v1/api.ts';
 import type { LeaderState } from '../server/backend.ts';
@@ -54,15 +54,16 @@ export function functionView(
 export function sumOf(
   { routes }: FunctionRecord,
   scaleOf: ScaleOf,
-): Pick<api.FunctionMessage, 'ready' | 'starting' | 'desired' | 'concurrency'> {
+): Pick<api.FunctionMessage, 'ready' | 'starting' | 'desired' | 'concurrency' | 'paused'> {
   const scales = routes.map(({ revision }) => scaleOf(revision));
-  const sum = (key: 'ready' | 'starting' | 'desired' | 'load'): number =>
+  const sum = (key: 'ready' | 'starting' | 'desired' | 'load' | 'paused'): number =>
     scales.reduce((total, scale) => total + (scale?.[key] ?? 0), 0);
   return {
     ready: sum('ready'),
     starting: sum('starting'),
     desired: sum('desired'),
     concurrency: sum('load'),
+    ...(sum('paused') > 0 && { paused: sum('paused') }),
   };
 }
 
@@ -135,6 +136,6 @@ export function timesOf({ warm, cold, lastColdStart }: TimesView): api.RequestTi
 }
 
 function coldStartOf({ coldStart, msAgo }: NonNullable<TimesView['lastColdStart']>): api.ColdStart {
-  const stages = Object.entries(coldStart).map(([stage, micros]) => [stage, micros / 1_000]);
+  const stages = stagesOf(coldStart).map(([stage, micros]) => [stage, micros / 1_000]);
   return { msAgo, totalMs: totalOf(coldStart) / 1_000, stagesMs: Object.fromEntries(stages) };
 }

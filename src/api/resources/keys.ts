@@ -8,6 +8,7 @@ export const SHORT_KEYS: Readonly<Record<string, readonly string[]>> = {
   scaleDownDelay: ['scaleDownDelayMs'],
   scaleToZeroGrace: ['scaleToZeroGraceMs'],
   startTimeout: ['startTimeoutMs'],
+  keepPaused: ['keepPausedMs'],
   scratch: ['scratchMiB'],
   bufferBody: ['bufferBodyMiB'],
   memory: ['resources', 'memoryMiB'],

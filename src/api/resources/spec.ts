@@ -84,6 +84,7 @@ const sandbox = {
     .string()
     .regex(/^[\w.$-]{1,32}(:[\w.$-]{1,32})?$/, 'write USER or USER:GROUP, by name or number')
     .optional(),
+  keepPausedMs: whole(0, 604_800_000).optional(),
 };
 
 /** The part for the leader. */

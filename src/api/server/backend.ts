@@ -34,6 +34,8 @@ export interface RouteResult {
 export interface PutResult extends RouteResult {
   readonly revision: Revision;
   readonly trialSkipped: string;
+  /** Undefined: there was no trial. */
+  readonly trialStartMs?: number | undefined;
 }
 
 export interface EventCursor {

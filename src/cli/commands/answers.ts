@@ -5,6 +5,7 @@ import type { Context } from '../context.ts';
 import { printable } from '../terminal.ts';
 
 const MAX_KEYS = 8;
+const SLOW_START_MS = 300;
 
 /** `hello, generation 4` or `hello, unchanged`, then a line about the revision. */
 export function versionText(reply: PutFunctionReply): string {
@@ -47,6 +48,18 @@ export function tellNotices(context: Context, name: string, notices: readonly st
 
 export function tellTrial(context: Context, { name, trialSkipped }: PutFunctionReply): void {
   if (trialSkipped !== '') context.progress(`${name}: registered without a trial start: ${trialSkipped}`);
+}
+
+/** Any value of the key, 0 included, shows that the user has decided. */
+export function suggestPausing(
+  context: Context,
+  { name, trialStartMs = 0 }: PutFunctionReply,
+  document: Readonly<Record<string, unknown>>,
+): void {
+  if (trialStartMs <= SLOW_START_MS || document['keepPausedMs'] !== undefined) return;
+  context.progress(
+    `${name}: a cold start takes ${trialStartMs} ms; keepPaused pauses idle sandboxes, which then resume in milliseconds: --set keepPaused=1h (docs/functions/scaling.md)`,
+  );
 }
 
 export function warnLaggards(context: Context, name: string, laggards: readonly string[]): void {

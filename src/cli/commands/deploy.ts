@@ -17,7 +17,7 @@ import { pathAndCommand, projectFunctions, targetOf, undescribed, type Overrides
 import { addSettingOptions, type SettingFlags } from '../setting-flags.ts';
 import { changesOf } from '../settings.ts';
 import type { Terminal } from '../terminal.ts';
-import { keysText, tellTrial, versionText, warnLaggards } from './answers.ts';
+import { keysText, suggestPausing, tellTrial, versionText, warnLaggards } from './answers.ts';
 import { putCode } from './put-code.ts';
 import { prepareAll, putFunctions, type Deployed, type PutFlags } from './put-functions.ts';
 
@@ -189,12 +189,13 @@ function tell(context: Context, reply: PutFunctionReply, { document }: Described
   const { name, revision, traffic, laggards } = reply;
   if (!trial) context.progress(`${name}: registered without a trial start`);
   tellTrial(context, reply);
+  suggestPausing(context, reply, document);
   warnLaggards(context, name, laggards);
   if (Number(document['traffic'] ?? 100) < (traffic[revision] ?? 0))
     context.progress(`${name}: this revision gets all traffic, because it is the only one`);
 }
 
-type Answer = Omit<PutFunctionReply, 'specIndex' | 'trialSkipped'> & {
+type Answer = Omit<PutFunctionReply, 'specIndex' | 'trialSkipped' | 'trialStartMs'> & {
   readonly tagUrls: readonly string[];
   readonly hostUrls: readonly string[];
 };

@@ -94,7 +94,10 @@ const functionColumns: readonly Column<FunctionRow>[] = [
   { title: 'NAME', value: ({ name }) => name },
   { title: 'GENERATION', value: ({ generation }) => generation },
   { title: 'REVISION', value: revisionText },
-  { title: 'READY', value: ({ ready, desired }) => `${ready}/${desired}` },
+  {
+    title: 'READY',
+    value: ({ ready, desired, paused }) => `${ready}/${desired}${paused ? ` (${paused} paused)` : ''}`,
+  },
   { title: 'RUNTIME', value: ({ spec }) => String(spec['runtime']) },
   { title: 'IN FLIGHT', value: ({ concurrency }) => concurrency },
   { title: 'UID', value: ({ uid }) => uid, wide: true },

@@ -48,6 +48,7 @@ export interface FunctionRow {
   readonly specIndex: number;
   readonly ready: number;
   readonly starting: number;
+  readonly paused?: number | undefined;
   readonly desired: number;
   readonly concurrency: number;
   readonly reason: string;

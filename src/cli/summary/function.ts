@@ -60,14 +60,15 @@ export function functionSummary(
 }
 
 function stateOf(fn: FunctionMessage, recent: Recent): [tone: Tone, state: string, detail: string] {
-  const { ready, starting, desired, concurrency } = fn;
-  if (ready + starting + desired === 0)
-    return ['good', 'idle', 'scaled to zero; the next request starts a sandbox'];
+  const { ready, starting, desired, concurrency, paused = 0 } = fn;
+  const next = paused === 0 ? 'starts a sandbox' : 'resumes a paused sandbox';
+  if (ready + starting + desired === 0) return ['good', 'idle', `scaled to zero; the next request ${next}`];
   const detail = [
     ready > desired
       ? `${counted(ready, 'sandbox', 'sandboxes')} ready, scaling down to ${desired}`
       : `${ready}/${desired} sandboxes ready`,
     ...(starting === 0 ? [] : [`${starting} starting`]),
+    ...(paused === 0 ? [] : [`${paused} paused`]),
     ...(concurrency === 0 ? [] : [`${counted(concurrency, 'request')} in flight`]),
   ].join(', ');
   if (isShort(fn, recent)) return ready === 0 ? ['bad', 'failing', detail] : ['warning', 'degraded', detail];

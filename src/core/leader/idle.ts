@@ -46,6 +46,7 @@ function evict(s: LeaderState, placed: Placed, waiting: RevisionNode): void {
     placed,
     node.spec.routing.timeoutMs,
     'it is idle, and a request to another function waits for capacity',
+    'pause',
   );
 }
 

@@ -11,6 +11,7 @@ import { unreachable } from '../../lib/assert.ts';
 import { limits } from '../../lib/limits.ts';
 import { advanceWaits, checkDataPlanes, onDemand, onSync, onReport } from './data-planes.ts';
 import { drainOf, tellDraining } from './draining.ts';
+import { evictUnused } from './pausing.ts';
 import { reasonOf, scaleView } from './reason.ts';
 import { close, mayClose } from './reconstruction.ts';
 import { deleteFunction, putFunction, revisionsInUse } from './rollout.ts';
@@ -52,6 +53,7 @@ export class Leader {
   applied(change: FunctionChange, nowMs: number, token?: string): void {
     const s = this.#at(nowMs);
     const { record } = change;
+    s.paused.recheck(s.revisions.function(change.uid)?.revisions ?? []);
     if (record === undefined) return deleteFunction(s, change.uid, token);
     s.functionEvent('registered', record.name, `generation ${record.generation}`, token);
     putFunction(s, record);
@@ -112,6 +114,7 @@ export class Leader {
         }
       }
       if (mayClose(s)) close(s);
+      evictUnused(s);
       tellDraining(s);
     }
     s.startsLeft = limits.startsPerTick;
@@ -238,7 +241,8 @@ export class Leader {
 
   sandboxes(): SandboxRow[] {
     const s = this.#s;
-    return [...s.placed.values()].map(({ id, revision, worker, pid, state, address }) => {
+    const paused = s.paused.all().map((one) => ({ ...one, state: 'paused', address: '' }) as const);
+    return [...s.placed.values(), ...paused].map(({ id, revision, worker, pid, state, address }) => {
       const node = s.revisions.get(revision);
       const { number = 0, generation = 0 } = node?.revision ?? {};
       return {
@@ -288,6 +292,7 @@ export class Leader {
         revision: node.id,
         ready,
         starting,
+        paused: s.paused.of(node.id).size,
         desired: node.desired,
         load: node.load,
         reason: reasonOf(s, node, starting),

@@ -42,6 +42,8 @@ export interface Placed {
   owner: SandboxOwner | undefined;
   /** withdrawing: the seq that data planes must have applied. */
   withdrawSeq: number;
+  /** withdrawing: it was scaled away, so it is paused if its function wants that (pausing.ts). */
+  mayPause: boolean;
   graceMs: number;
   /** When it became ready; undefined: it is not. -Infinity: it was ready before this leader heard of it. */
   readySinceMs: number | undefined;
@@ -52,7 +54,15 @@ export interface Placed {
 type Known = 'id' | 'revision' | 'worker' | 'state' | 'resources' | 'owner' | 'graceMs';
 
 export function newPlaced(known: Pick<Placed, Known> & Partial<Placed>): Placed {
-  return { address: '', pid: 0, withdrawSeq: 0, readySinceMs: undefined, roomFor: undefined, ...known };
+  return {
+    address: '',
+    pid: 0,
+    withdrawSeq: 0,
+    mayPause: false,
+    readySinceMs: undefined,
+    roomFor: undefined,
+    ...known,
+  };
 }
 
 export type Room = { -readonly [Resource in keyof WorkerCapacity]: number };

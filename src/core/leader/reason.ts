@@ -49,6 +49,7 @@ export function scaleView(
   return {
     ready,
     starting,
+    paused: s.paused.of(node.id).size,
     desired,
     load: node.scaler.latest,
     reason: reasonOf(s, node, starting),

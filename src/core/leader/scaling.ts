@@ -13,6 +13,7 @@ import { assert } from '../../lib/assert.ts';
 import type { RevisionId } from '../../lib/ids.ts';
 import { withdrawUseless, isToMove, leavingOf, movesLeft, release, withoutMoves } from './draining.ts';
 import { ensureOwner, foreign, isOrphaned, ownerOfNew } from './ownership.ts';
+import { workerToResume } from './pausing.ts';
 import { noRoomToMove, whyOf } from './reason.ts';
 import { newPlaced, type Placed, type RevisionNode } from './nodes.ts';
 import { avoidedBy } from './failures.ts';
@@ -168,7 +169,8 @@ function start(s: LeaderState, node: RevisionNode): Placed | string | undefined 
 function commandStart(s: LeaderState, node: RevisionNode): Placed | string {
   const { id: revision, name, spec } = node;
   const { number, generation } = node.revision;
-  const worker = s.place(spec, node.turn, avoidedBy(s, node));
+  const avoided = avoidedBy(s, node);
+  const worker = workerToResume(s, node, avoided) ?? s.place(spec, node.turn, avoided);
   if (typeof worker === 'string') return worker;
   const sandbox = s.nextSandboxId(name);
   const owner = ownerOfNew(s, node);
@@ -208,7 +210,8 @@ function shrink(s: LeaderState, node: RevisionNode, surplus: number): void {
   candidates.sort((a, b) => rank(b) - rank(a));
   const why = whyOf(s, node);
   node.surplus = Math.max(0, node.surplus - surplus);
-  for (const placed of candidates.slice(0, surplus)) withdraw(s, placed, node.spec.routing.timeoutMs, why);
+  for (const placed of candidates.slice(0, surplus))
+    withdraw(s, placed, node.spec.routing.timeoutMs, why, 'pause');
 }
 
 /** Replaces sandboxes whose owner is no longer the revision's: they get no requests. */

@@ -25,7 +25,7 @@ export class Starts {
   }
 
   /** @param stages none: the report about them was lost, and nothing is known */
-  ready(sandbox: SandboxId, stages: readonly StartStage[], nowMs: number): void {
+  ready(sandbox: SandboxId, stages: readonly StartStage[], nowMs: number, isResumed = false): void {
     const start = this.#starts.get(sandbox);
     if (start?.commandedMs === undefined || start.times !== undefined || stages.length === 0) return;
     const { wantedMs, commandedMs } = start;
@@ -34,6 +34,7 @@ export class Starts {
       placement: micros(commandedMs - wantedMs),
       delivery: Math.max(0, micros(nowMs - commandedMs) - startMicros),
       start: startMicros,
+      ...(isResumed && { isResumed }),
     };
   }
 

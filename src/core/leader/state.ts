@@ -33,6 +33,7 @@ import {
   type Placed,
   type Trial,
 } from './nodes.ts';
+import { PausedIndex } from './paused-index.ts';
 import { Progress } from './progress.ts';
 import { Revisions } from './revisions.ts';
 import { Starts } from './starts.ts';
@@ -61,6 +62,7 @@ export class LeaderState {
   readonly revisions: Revisions<RevisionNode>;
   readonly placed: Map<SandboxId, Placed> = new Map();
   readonly withdrawing: Set<Placed> = new Set();
+  readonly paused: PausedIndex = new PausedIndex();
   /** Workers that report a drain. */
   readonly draining: Set<WorkerNode> = new Set();
   /** Replacements for sandboxes there. Those that have started are removed when the next one is to begin. */

@@ -4,7 +4,7 @@
  */
 import { revisionId, type SandboxId } from '../../lib/ids.ts';
 import { canonicalSpec } from '../metadata/canonical.ts';
-import { QUEUED, type SandboxStatus } from '../model/sandbox.ts';
+import { bootMsOf, QUEUED, type SandboxStatus } from '../model/sandbox.ts';
 import { couldFit } from '../placement/filter.ts';
 import { ensureOwner, ownerOfNew } from './ownership.ts';
 import {
@@ -103,7 +103,8 @@ export function settleTrial(s: LeaderState, sandbox: SandboxId, status: SandboxS
   if (trial.done) return;
   trial.done = true;
   if (isReady) {
-    const result = { ok: true, sandbox, worker: trial.placed.worker.id } as const;
+    const bootMs = bootMsOf(status.startStages);
+    const result = { ok: true, sandbox, worker: trial.placed.worker.id, bootMs } as const;
     return s.effect({ kind: 'trial', trial: trial.trial, result });
   }
   trial.failure = status ?? trial.failure;

@@ -35,7 +35,7 @@ export interface LeaderOptions {
 }
 
 export type TrialResult =
-  | { readonly ok: true; readonly sandbox: SandboxId; readonly worker: WorkerId }
+  | { readonly ok: true; readonly sandbox: SandboxId; readonly worker: WorkerId; readonly bootMs: number }
   | {
       readonly ok: false;
       readonly reason: 'failed' | 'no-capacity' | 'timeout';
@@ -106,7 +106,7 @@ export interface SandboxRow {
   readonly generation: number;
   readonly worker: WorkerId;
   readonly pid: number;
-  readonly state: PlacedState;
+  readonly state: PlacedState | 'paused';
   readonly address: string;
 }
 
@@ -126,6 +126,7 @@ export interface RevisionRow {
   readonly revision: RevisionId;
   readonly ready: number;
   readonly starting: number;
+  readonly paused: number;
   readonly desired: number;
   /** Requests in flight and queued, over all data planes. */
   readonly load: number;
@@ -151,6 +152,7 @@ export interface DrainRow {
 export interface ScaleView {
   readonly ready: number;
   readonly starting: number;
+  readonly paused: number;
   readonly desired: number;
   /** Requests in flight and queued, over all data planes. */
   readonly load: number;

@@ -3,11 +3,20 @@
  * there but streams whose grace is over (dispatch/withdrawn.ts), or its lease lapsed; send the drain command.
  */
 import type { Placed } from './nodes.ts';
+import { isToPause } from './pausing.ts';
 import type { LeaderState } from './state.ts';
 
 const MIN_GRACE_MS = 1_000;
 
-export function withdraw(s: LeaderState, placed: Placed, graceMs: number, why: string): void {
+/** @param end `pause`: it is only surplus, and is paused if its function has `keepPausedMs`. A later `stop` overrides that */
+export function withdraw(
+  s: LeaderState,
+  placed: Placed,
+  graceMs: number,
+  why: string,
+  end: 'stop' | 'pause' = 'stop',
+): void {
+  if (end === 'stop') placed.mayPause = false;
   if (placed.state === 'withdrawing' || placed.state === 'draining') return;
   placed.graceMs = Math.max(MIN_GRACE_MS, graceMs);
   s.sandboxEvent('withdrawn', placed, why);
@@ -20,6 +29,7 @@ export function withdraw(s: LeaderState, placed: Placed, graceMs: number, why: s
   s.writer.withdraw(placed.id, placed.revision);
   placed.withdrawSeq = s.writer.pendingSeq;
   placed.state = 'withdrawing';
+  placed.mayPause = end === 'pause';
   s.withdrawing.add(placed);
 }
 
@@ -46,8 +56,8 @@ export function advanceWithdrawals(s: LeaderState): void {
         (dataPlane.withdrawing.get(placed.id) ?? 0) === 0,
     );
     if (!isFree) continue;
-    if (s.command(placed.worker, { kind: 'drain', sandbox: placed.id, graceMs: placed.graceMs }) === 0)
-      continue;
+    const drain = { kind: 'drain', sandbox: placed.id, graceMs: placed.graceMs } as const;
+    if (s.command(placed.worker, isToPause(s, placed) ? { ...drain, pause: true } : drain) === 0) continue;
     placed.state = 'draining';
     s.withdrawing.delete(placed);
   }

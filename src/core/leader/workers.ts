@@ -24,6 +24,7 @@ import { confirm } from './refusals.ts';
 import { publish } from './handover.ts';
 import { endedByItself, startFailed, withNextTry } from './failures.ts';
 import { newPlaced, type Placed, type WorkerNode } from './nodes.ts';
+import { notePaused, notePauseEnded, noteResumed } from './pausing.ts';
 import { NO_RESOURCES, type LeaderState } from './state.ts';
 import { proceed, settleTrial } from './trials.ts';
 import { checkTerm } from './used-terms.ts';
@@ -187,13 +188,19 @@ export function recheck(s: LeaderState, placed: Placed): void {
 }
 
 function applyChange(s: LeaderState, node: WorkerNode, change: SandboxChange): void {
-  const { after } = change;
-  const id = (after ?? change.before)?.id;
+  const { before, after } = change;
+  const id = (after ?? before)?.id;
   if (id === undefined) return;
+  if (before?.state === 'paused') notePauseEnded(s, before, after?.reason ?? '');
   const placed = s.placed.get(id);
   if (after === undefined || after.state === 'gone') {
     if (s.trials.has(id)) settleTrial(s, id, after);
     if (placed !== undefined) gone(s, placed, after);
+    return;
+  }
+  if (after.state === 'paused') {
+    notePaused(s, node, after);
+    if (placed !== undefined) vanish(s, placed, 'it is paused');
     return;
   }
   adoptStatus(s, node, placed ?? discover(s, node, after), after);
@@ -239,7 +246,8 @@ function adoptStatus(s: LeaderState, node: WorkerNode, placed: Placed, status: S
     case 'ready': {
       placed.state = 'ready';
       placed.readySinceMs ??= s.nowMs;
-      s.starts.ready(placed.id, status.startStages, s.nowMs);
+      s.starts.ready(placed.id, status.startStages, s.nowMs, status.resumes !== undefined);
+      noteResumed(s, status);
       placed.address = status.address;
       if (s.trials.has(placed.id)) return settleTrial(s, placed.id, status);
       const revision = s.revisions.get(placed.revision);
@@ -252,6 +260,7 @@ function adoptStatus(s: LeaderState, node: WorkerNode, placed: Placed, status: S
       if (s.draining.size + s.refusing.size > 0) s.arrived.add(placed.revision);
       return;
     }
+    case 'paused':
     case 'gone':
       return;
     default:
@@ -393,6 +402,7 @@ function markDead(s: LeaderState, node: WorkerNode, why: string): void {
     if (placed.state === 'withdrawing') s.removePlaced(placed);
     else vanish(s, placed, `worker ${node.id} is dead`);
   }
+  for (const status of node.view.sandboxes.values()) s.paused.delete(status);
   node.session?.giveUp();
   // If it comes back, in this incarnation or another, it is asked for its inventory.
   node.view = new WorkerView(node.id);

@@ -46,8 +46,11 @@ export type WorkerCommand =
       readonly sandbox: SandboxId;
       readonly owner: SandboxOwner | undefined;
     })
-  /** The sandbox accepts no new requests, finishes those in flight, then exits. It is killed after `graceMs`. */
-  | { readonly kind: 'drain'; readonly sandbox: SandboxId; readonly graceMs: number }
+  /**
+   * The sandbox accepts no new requests, finishes those in flight, then exits. It is killed after `graceMs`. With `pause`, an idle one is
+   * paused instead. A paused one is evicted.
+   */
+  | { readonly kind: 'drain'; readonly sandbox: SandboxId; readonly graceMs: number; readonly pause?: true }
   | { readonly kind: 'kill'; readonly sandbox: SandboxId }
   | ({ readonly kind: 'cordon' } & Cordon)
   /** Deletes artifacts that no function uses any more. */

@@ -82,6 +82,8 @@ export interface SandboxSpec {
   readonly hostPorts?: readonly number[] | undefined;
   /** `image`: USER or USER:GROUP, by name or number. Undefined: the image's. */
   readonly user?: string | undefined;
+  /** A sandbox that is scaled away stays paused for up to this long. Undefined or 0: it is stopped. */
+  readonly keepPausedMs?: number | undefined;
 }
 
 /** Workers announce this. Rises with each release that adds keys to {@link SandboxSpec}: an older worker would ignore them. */
@@ -89,8 +91,8 @@ export const SPEC_VERSION = 2;
 
 /** The lowest {@link SPEC_VERSION} of a worker that can run it. */
 export function specVersionOf(spec: SandboxSpec): number {
-  const { port, args, startTimeoutMs, scratchMiB, hostPorts, user } = spec;
-  if (hostPorts !== undefined || user !== undefined) return 2;
+  const { port, args, startTimeoutMs, scratchMiB, hostPorts, user, keepPausedMs } = spec;
+  if ([hostPorts, user, keepPausedMs].some((value) => value !== undefined)) return 2;
   return [port, args, startTimeoutMs, scratchMiB].some((value) => value !== undefined) ? 1 : 0;
 }
 

@@ -3,10 +3,10 @@ import type { DataPlaneId, RevisionId, SandboxId, WorkerId } from '../../lib/ids
 import { orderIncarnation, type Incarnation } from './fence.ts';
 
 /**
- * starting → ready → draining → gone; any state may go to `gone`. A `gone` sandbox is reported once as a change and does not appear
- * in inventories.
+ * starting → ready → draining → paused → gone; any state may go to `gone`. A `gone` sandbox is reported once as a change and does not
+ * appear in inventories. A paused sandbox is resumed under a new id, so no id returns to an earlier state.
  */
-export type SandboxState = 'starting' | 'ready' | 'draining' | 'gone';
+export type SandboxState = 'starting' | 'ready' | 'draining' | 'paused' | 'gone';
 
 /** `unix:/absolute/path`, `tcp:host:port`, or behind its worker's entry `tls:host:port/sandbox`. */
 export type SandboxAddress = string;
@@ -20,6 +20,14 @@ export const QUEUED = 'waiting for other starts on the worker';
 export interface StartStage {
   readonly name: string;
   readonly micros: number;
+}
+
+/** Stages that precede the function's own boot. */
+const PREPARING: ReadonlySet<string> = new Set(['artifact', QUEUE_STAGE]);
+
+/** The part of a start that a paused sandbox saves. */
+export function bootMsOf(stages: readonly StartStage[]): number {
+  return stages.reduce((sum, { name, micros }) => sum + (PREPARING.has(name) ? 0 : micros), 0) / 1_000;
 }
 
 export interface SandboxStatus {
@@ -40,6 +48,8 @@ export interface SandboxStatus {
   /** Last lines of a failed start (the function's own error and stack), bounded; empty otherwise. */
   readonly log: string;
   readonly startStages: readonly StartStage[];
+  /** The paused sandbox whose processes it continues. Undefined: it has its own. */
+  readonly resumes?: SandboxId | undefined;
 }
 
 export interface Endpoint {

@@ -9,6 +9,8 @@ export interface StartTimes {
   readonly delivery: number;
   /** Measured by the worker. */
   readonly start: number;
+  /** The start resumed a paused sandbox. */
+  readonly isResumed?: true;
 }
 
 /** The stages add up to the time from the request's arrival to its dispatch. docs/operate/monitoring.md explains them. */
@@ -22,6 +24,8 @@ export interface ColdStart {
   readonly travel: number;
   /** From the endpoint's arrival to the request's dispatch. */
   readonly dispatch: number;
+  /** The start resumed a paused sandbox. */
+  readonly isResumed?: true;
 }
 
 /** Of one revision, since the last report that named it. */

@@ -27,7 +27,16 @@ export function coldStartOf(wait: Wait, times: StartTimes): ColdStart | undefine
     start,
     travel: Math.max(0, travel),
     dispatch: Math.max(0, micros(dispatchedMs - endpointMs)),
+    ...(times.isResumed && { isResumed: true }),
   };
+}
+
+/** By the names that users see, in order. */
+export function stagesOf({ isResumed, ...stages }: ColdStart): (readonly [stage: string, micros: number])[] {
+  return Object.entries(stages).map(([stage, time]) => [
+    isResumed && stage === 'start' ? 'resume' : stage,
+    time,
+  ]);
 }
 
 export function totalOf({ queue, placement, command, start, travel, dispatch }: ColdStart): number {

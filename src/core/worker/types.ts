@@ -42,6 +42,10 @@ export type WorkerEffect =
     }
   | { readonly kind: 'start'; readonly create: CreateSandbox }
   | { readonly kind: 'drain'; readonly sandbox: SandboxId; readonly graceMs: number }
+  /** Instead of a start. Answered by `onStarted` or `onResumeFailed`. */
+  | { readonly kind: 'resume'; readonly create: CreateSandbox; readonly paused: SandboxId }
+  /** Answered by `onPaused`, or by `onGone` if it had to be drained instead. */
+  | { readonly kind: 'pause'; readonly sandbox: SandboxId; readonly graceMs: number }
   | { readonly kind: 'kill'; readonly sandbox: SandboxId }
   | { readonly kind: 'forget-artifacts'; readonly digests: readonly Digest[] }
   /** For seconds, all beacons have had this fence, which is below the worker's. */

@@ -4,18 +4,20 @@
  *   WC1  a fence that is higher than any before is persisted before anything is done under it; a lower one is refused (R4);
  *   WC2  commands are applied in the order of their numbers, each once, for this incarnation only (R3);
  *   WC3  every change of a sandbox has a version of its own, so that reports merge in any order (model/worker-report.ts);
- *   WC4  a sandbox ends only by a command, by itself, or when a trial's lifetime is over, never because there is no leader (R2).
+ *   WC4  a running sandbox ends only by a command, by itself, or when a trial's lifetime is over, never because there is no leader (R2).
  */
 import type { Digest, SandboxId } from '../../lib/ids.ts';
 import { unreachable } from '../../lib/assert.ts';
+import { limits } from '../../lib/limits.ts';
 import type { CommandEnvelope, CreateSandbox, WorkerCommand, WorkerNotice } from '../model/command.ts';
 import { compareFence, orderIncarnation, type Fence } from '../model/fence.ts';
 import { SPEC_VERSION } from '../model/function.ts';
 import { LowerBeacons } from '../model/lower-beacons.ts';
-import type { SandboxStatus } from '../model/sandbox.ts';
+import { bootMsOf, type SandboxStatus } from '../model/sandbox.ts';
 import type { WorkerHeartbeat } from '../model/worker-report.ts';
 import { countByRevision } from './counts.ts';
 import { HeldArtifacts, NO_ARTIFACT_CHANGES, type ArtifactChanges } from './held-artifacts.ts';
+import { PauseCache, type Eviction } from './pause-cache.ts';
 import type { Refusal, SandboxStarted, WorkerCoreOptions, WorkerEffect } from './types.ts';
 
 export type SplitStatuses = (statuses: readonly SandboxStatus[]) => readonly (readonly SandboxStatus[])[];
@@ -31,8 +33,9 @@ export class WorkerCore {
   readonly #trialDeadlines = new Map<SandboxId, number>();
   readonly #trialLifetimes = new Map<SandboxId, number>();
   readonly #artifacts: HeldArtifacts;
+  readonly #cache: PauseCache;
   readonly #lowerBeacons = new LowerBeacons();
-  /** The artifact of each sandbox. */
+  /** The artifact of each sandbox, also of evicted ones until they have exited. */
   readonly #sources = new Map<SandboxId, Digest>();
   /** Changed since the last heartbeat was built. */
   #unsent = new Map<SandboxId, SandboxStatus>();
@@ -40,6 +43,7 @@ export class WorkerCore {
   #fence: Fence;
   #cordoned: boolean;
   #draining: boolean;
+  #isLeaving = false;
   #lastCommand = 0;
   /** The last command that a complete report acknowledged. */
   #sentCommand = 0;
@@ -61,6 +65,7 @@ export class WorkerCore {
     this.#cordoned = options.cordoned;
     this.#draining = options.draining;
     this.#artifacts = new HeldArtifacts(options.artifacts);
+    this.#cache = new PauseCache(options.capacity);
     // There is something to report already: a leader that misses the hello sees it by the version, and asks.
     if (options.artifacts.length > 0) this.#version = 1;
     this.#forgetArtifacts();
@@ -82,6 +87,11 @@ export class WorkerCore {
     return this.#sandboxes;
   }
 
+  /** No sandbox is left, and the evicted ones have exited. */
+  get isEmpty(): boolean {
+    return this.#sources.size === 0;
+  }
+
   /** In the order in which they must be carried out. */
   takeEffects(): readonly WorkerEffect[] {
     const effects = this.#effects;
@@ -100,6 +110,7 @@ export class WorkerCore {
    * planes stop using them. Ready sandboxes serve until the role ends them.
    */
   leave(): void {
+    this.#isLeaving = true;
     this.#cordoned = true;
     this.#dirty = true;
     for (const status of [...this.#sandboxes.values()]) {
@@ -176,7 +187,27 @@ export class WorkerCore {
     const status = this.#sandboxes.get(id);
     if (status?.state !== 'starting') return;
     const { address, pid, stages } = started;
+    if (status.resumes === undefined) this.#cache.booted(id, bootMsOf(stages));
     this.#change({ ...status, state: 'ready', address, pid, reason: '', startStages: stages });
+  }
+
+  /** The paused sandbox is being killed. The leader sees only a slower start. */
+  onResumeFailed(create: CreateSandbox): void {
+    const status = this.#sandboxes.get(create.sandbox);
+    if (status?.state !== 'starting') return this.onGone(create.sandbox, 'killed before it started', '');
+    this.#note({ ...status, resumes: undefined });
+    this.#effects.push({ kind: 'start', create });
+  }
+
+  onPaused(id: SandboxId, nowMs: number): void {
+    const status = this.#sandboxes.get(id);
+    if (status?.state !== 'draining') return;
+    this.#cache.pause(id, status.revision, nowMs);
+    this.#change({ ...status, state: 'paused', startStages: [] });
+  }
+
+  onMemory(id: SandboxId, usedMiB: number): void {
+    this.#cache.measured(id, usedMiB);
   }
 
   /** What a start waits for: a trial has its whole lifetime again. */
@@ -191,9 +222,10 @@ export class WorkerCore {
   /** A start failed, or the sandbox ended; a second report about the same sandbox is ignored. */
   onGone(id: SandboxId, reason: string, log: string): void {
     const status = this.#sandboxes.get(id);
+    this.#sources.delete(id);
     if (status === undefined) return;
     this.#trialLifetimes.delete(id);
-    this.#sources.delete(id);
+    this.#cache.delete(id);
     this.#trialDeadlines.delete(id);
     this.#sandboxes.delete(id);
     this.#forgetArtifacts();
@@ -217,7 +249,7 @@ export class WorkerCore {
   get nextDueMs(): number {
     let dueMs = this.#announced ? Math.min(this.#nextHeartbeatMs, this.#ackDueMs) : Number.POSITIVE_INFINITY;
     for (const deadlineMs of this.#trialDeadlines.values()) dueMs = Math.min(dueMs, deadlineMs);
-    return dueMs;
+    return Math.min(dueMs, this.#cache.nextDueMs);
   }
 
   /** Called after each input, and when it is due. */
@@ -227,6 +259,10 @@ export class WorkerCore {
       this.#trialDeadlines.delete(id);
       this.#end(id, 'kill', 0);
     }
+    if (this.#isLeaving) this.#evict(this.#cache.takeAll('its worker is stopping'));
+    else if (this.#draining) this.#evict(this.#cache.takeAll('its worker is draining'));
+    this.#evict(this.#cache.takeExpired(nowMs));
+    this.#evict(this.#cache.takeSurplus(nowMs));
     if (!this.#announced) return;
     if (this.#dirty || nowMs >= Math.min(this.#nextHeartbeatMs, this.#ackDueMs)) this.#heartbeats(nowMs);
   }
@@ -258,7 +294,7 @@ export class WorkerCore {
         return this.#change({ ...status, revision, owner, trial: false });
       }
       case 'drain':
-        return this.#end(command.sandbox, 'drain', command.graceMs);
+        return this.#end(command.sandbox, command.pause ? 'pause' : 'drain', command.graceMs);
       case 'kill':
         return this.#end(command.sandbox, 'kill', 0);
       case 'cordon':
@@ -296,25 +332,52 @@ export class WorkerCore {
       log: '',
       startStages: [],
     };
-    if (this.#sandboxes.size >= this.#options.capacity.sandboxes) {
+    const paused = this.#cache.create(create);
+    if (paused !== undefined) this.#forgetPaused(paused, '');
+    this.#evict(this.#cache.takeSurplus(nowMs));
+    if (paused === undefined && this.#sandboxes.size >= this.#options.capacity.sandboxes) {
+      this.#cache.delete(sandbox);
       this.#change({ ...status, state: 'gone', reason: 'the worker is at its sandbox limit' });
       return;
     }
-    this.#note(status);
+    this.#note(paused === undefined ? status : { ...status, resumes: paused });
     this.#sources.set(sandbox, create.spec.artifact);
+    if (paused !== undefined) {
+      this.#sources.delete(paused);
+      return void this.#effects.push({ kind: 'resume', create, paused });
+    }
     const lifetimeMs = this.#options.trialLifetimeMs + (create.spec.startTimeoutMs ?? 0);
     if (trial) this.#trialDeadlines.set(sandbox, nowMs + lifetimeMs);
     if (trial) this.#trialLifetimes.set(sandbox, lifetimeMs);
     this.#effects.push({ kind: 'start', create });
   }
 
-  #end(id: SandboxId, how: 'drain' | 'kill', graceMs: number): void {
+  /** They are reported as gone at once, so that their shutdown takes no room from the sandbox that needs it. */
+  #evict(evictions: readonly Eviction[]): void {
+    for (const { sandbox, reason } of evictions) {
+      this.#forgetPaused(sandbox, reason);
+      this.#dirty = true;
+      this.#effects.push({ kind: 'drain', sandbox, graceMs: limits.evictionGraceMs });
+    }
+  }
+
+  /** @param reason empty: it is resumed */
+  #forgetPaused(id: SandboxId, reason: string): void {
+    const status = this.#sandboxes.get(id);
+    this.#cache.delete(id);
+    this.#sandboxes.delete(id);
+    if (status !== undefined) this.#note({ ...status, state: 'gone', reason });
+  }
+
+  #end(id: SandboxId, how: 'pause' | 'drain' | 'kill', graceMs: number): void {
     const status = this.#sandboxes.get(id);
     if (status === undefined) return;
+    if (status.state === 'paused')
+      return this.#evict([{ sandbox: id, reason: 'its revision is not in use' }]);
     const wasReady = status.state === 'ready';
     if (status.state !== 'draining') this.#change({ ...status, state: 'draining' });
     // A sandbox that is not ready has no request to finish.
-    if (how === 'drain' && wasReady) this.#effects.push({ kind: 'drain', sandbox: id, graceMs });
+    if (how !== 'kill' && wasReady) this.#effects.push({ kind: how, sandbox: id, graceMs });
     else if (how === 'kill' || status.state === 'starting') this.#effects.push({ kind: 'kill', sandbox: id });
   }
 

@@ -11,6 +11,7 @@ import { dirname, join } from 'node:path';
 import { limits } from '../../lib/limits.ts';
 import { textOf } from '../process/proc.ts';
 import { CGROUPS, CONTROLLERS, delegate, hierarchies, mountCgroups } from './cgroup-home.ts';
+import { Freezer } from './freezer.ts';
 import { quoted, type Keeper } from './keeper.ts';
 
 const PREFIX = 'baton-jails-';
@@ -108,6 +109,10 @@ export class JailCgroups {
     );
   }
 
+  freezerOf(jail: string): Freezer {
+    return new Freezer(this.#folder('freezer', jail), this.#folder('pids', jail));
+  }
+
   /** Commands by which a shell among the keeper's mounts moves itself there, or ends. */
   entry(jail: string): string {
     const folders = (this.#isUnified ? [''] : CONTROLLERS).map((name) =>
@@ -116,10 +121,12 @@ export class JailCgroups {
     return folders.map((folder) => `echo $$ >${quoted(join(folder, 'cgroup.procs'))} || exit\n`).join('');
   }
 
-  /** Commands for the keeper that kill its processes, and remove it when they have ended. */
+  /** Commands for the keeper that thaw and kill its processes, and remove it when they have ended. */
   removal(jail: string): string {
     const folders = `${CGROUPS}${this.#isUnified ? '' : '/*'}${quoted(this.pathOf(jail))}`;
-    return `for group in ${folders}/*/ ${folders}; do
+    const frozen = quoted(join(CGROUPS, 'freezer', this.pathOf(jail)));
+    return `for state in ${frozen}/freezer.state ${frozen}/*/freezer.state; do [ ! -f "$state" ] || echo THAWED >"$state"; done
+for group in ${folders}/*/ ${folders}; do
   tries=0
   while [ -d "$group" ] && ! rmdir "$group" && [ $((tries += 1)) -lt 250 ]; do
     kill -9 $(cat "$group/cgroup.procs"); sleep 0.02

@@ -9,13 +9,14 @@ import { limits } from '../../lib/limits.ts';
 import { MEMORY_LIMIT_MIB } from '../../core/model/function.ts';
 import type { StartRequest } from '../../ports/sandbox-driver.ts';
 import { ROOTFS, type ImageProgram } from '../images/image-program.ts';
-import { connectedPorts } from '../process/connected-ports.ts';
+import { connectedPorts, type PortUse } from '../process/connected-ports.ts';
 import { accepts } from '../process/connecting.ts';
 import type { Command, Hints, Place } from '../process/place.ts';
 import type { PortChoice } from '../process/port-choice.ts';
 import { textOf } from '../process/proc.ts';
 import { bundleOf, type Surroundings } from './bundle.ts';
 import type { JailCgroups } from './cgroups.ts';
+import type { Freezer } from './freezer.ts';
 import { FILES, openShell } from './jail-shell.ts';
 import { quoted, type Keeper } from './keeper.ts';
 import type { SandboxNetwork, SandboxNetworks } from './network.ts';
@@ -70,6 +71,7 @@ export class Jail implements Place {
   #hasRun = false;
   #memoryLimitMiB = MEMORY_LIMIT_MIB;
   #ports: PortChoice | undefined;
+  #freezer: Freezer | undefined;
   /** The port on which it listens instead of its network's own. */
   #redirectedTo: number | undefined;
   #stopSignal: NodeJS.Signals = 'SIGTERM';
@@ -240,11 +242,21 @@ export class Jail implements Place {
     return undefined;
   }
 
-  async isConnected(port: number): Promise<boolean> {
-    return (await connectedPorts(`/proc/${this.#first ?? 0}`)).has(this.#redirectedTo ?? port);
+  async useOf(port: number): Promise<PortUse | undefined> {
+    return (await connectedPorts(`/proc/${this.#first ?? 0}`)).get(this.#redirectedTo ?? port);
+  }
+
+  freeze(): Promise<void> {
+    this.#freezer ??= this.#site.cgroups.freezerOf(this.#id);
+    return this.#freezer.freeze(this.#runtime?.pid);
+  }
+
+  thaw(): void {
+    this.#freezer?.thaw();
   }
 
   signal(wanted: NodeJS.Signals): void {
+    this.thaw();
     const signal = wanted === 'SIGTERM' ? this.#stopSignal : wanted;
     if (signal === 'SIGKILL') this.#wasKilled = true;
     if (this.#isOver) return;
@@ -291,6 +303,7 @@ export class Jail implements Place {
   }
 
   async close(): Promise<void> {
+    this.thaw();
     this.#isOver = true;
     const { keeper, cgroups, networks, runtime } = this.#site;
     const folder = quoted(this.#folder);

@@ -12,10 +12,15 @@ export interface Watched {
   /** The kernel's count of its MiB. Undefined: its processes are searched among all of the host. */
   readonly count: (() => number) | undefined;
   readonly onOver: (usedMiB: number) => void;
+  readonly onMeasured: (usedMiB: number) => void;
+  /** Its memory cannot grow, so it is measured once more and then left out. */
+  readonly isPaused: () => boolean;
 }
 
 export class MemoryWatch {
   readonly #watched = new Set<Watched>();
+  /** Those that were paused at the last look. */
+  readonly #paused = new WeakSet<Watched>();
   #isPlanned = false;
 
   /** @returns ends the watch */
@@ -32,14 +37,21 @@ export class MemoryWatch {
   }
 
   async #look(): Promise<void> {
-    const uncounted = [...this.#watched].filter(({ count }) => count === undefined);
+    const due = [...this.#watched].filter((watched) => !(this.#paused.has(watched) && watched.isPaused()));
+    const uncounted = due.filter(({ count }) => count === undefined);
     // It fails while the worker has no descriptor left, and is tried again.
     const usage = await usageOf(new Set(uncounted.map(({ pid }) => pid))).catch(() => undefined);
     let looked = 0;
-    for (const { pid, limitMiB, count, onOver } of this.#watched) {
+    for (const watched of due) {
+      if (!this.#watched.has(watched)) continue;
+      const { pid, limitMiB, count, onOver, onMeasured, isPaused } = watched;
+      if (isPaused()) this.#paused.add(watched);
+      else this.#paused.delete(watched);
       const found = usage?.get(pid);
-      const usedMiB = count?.() ?? (found && found.residentMiB > limitMiB ? sharedOnce(found) : 0);
+      const usedMiB =
+        count?.() ?? (found && found.residentMiB > limitMiB ? sharedOnce(found) : (found?.residentMiB ?? 0));
       if (usedMiB > limitMiB) onOver(usedMiB);
+      else if (usedMiB > 0) onMeasured(usedMiB);
       if (++looked % SLICE === 0) await new Promise<void>((next) => setImmediate(next));
     }
     this.#isPlanned = false;

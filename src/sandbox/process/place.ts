@@ -4,6 +4,7 @@ import type { SandboxId } from '../../lib/ids.ts';
 import type { StartRequest } from '../../ports/sandbox-driver.ts';
 import type { Clock, Logger, Random } from '../../ports/system.ts';
 import type { ImageProgram } from '../images/image-program.ts';
+import type { PortUse } from './connected-ports.ts';
 import type { PortChoice } from './port-choice.ts';
 import type { PortRange } from './ports.ts';
 
@@ -86,7 +87,12 @@ export interface Place {
    * @throws BatonError `trial-failed` if it listens where data planes do not reach it
    */
   findListener(port: number): Promise<string | undefined>;
-  isConnected(port: number): Promise<boolean>;
+  /** Undefined: it has no connection. */
+  useOf(port: number): Promise<PortUse | undefined>;
+  /** Stops all its processes until {@link thaw}. SIGKILL still ends them. @param sandbox the id under which it was started */
+  freeze(sandbox: SandboxId): Promise<void>;
+  /** Also cancels a freeze that has not finished. */
+  thaw(): void;
   /** Signals the process and its children. */
   signal(signal: NodeJS.Signals): void;
   /** Reports connections that the place has refused, for the function's log. */

@@ -2,15 +2,17 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { setImmediate as turn } from 'node:timers/promises';
 import { assert } from '../../lib/assert.ts';
 import { BatonError } from '../../lib/errors.ts';
 import type { SandboxId } from '../../lib/ids.ts';
-import { connectedPorts } from './connected-ports.ts';
+import { connectedPorts, type PortUse } from './connected-ports.ts';
 import { accepts } from './connecting.ts';
 import { Guardian, MARK } from './guardian.ts';
 import { isLoopback, listensOnLoopbackAlone } from './listeners.ts';
 import type { Command, Place, PlaceOptions, Places } from './place.ts';
 import { PortCursor } from './ports.ts';
+import { pidsBy } from './proc.ts';
 
 const EVERYWHERE = '0.0.0.0';
 
@@ -26,7 +28,8 @@ export class PlainPlaces implements Places {
   readonly portHost: string;
   readonly guardian: Guardian;
   readonly ports: PortCursor;
-  #connected: Promise<ReadonlySet<number>> | undefined;
+  #connected: Promise<ReadonlyMap<number, PortUse>> | undefined;
+  #processes: Promise<ReadonlyMap<string, readonly number[]>> | undefined;
 
   constructor(options: PlaceOptions) {
     const { directory, ports, host, listenHost, callerUrl, clock, random, logger } = options;
@@ -57,10 +60,24 @@ export class PlainPlaces implements Places {
     return artifactDir;
   }
 
-  /** Sandboxes that are drained together share one look. */
-  connected(): Promise<ReadonlySet<number>> {
-    this.#connected ??= connectedPorts('/proc').finally(() => (this.#connected = undefined));
+  /** Sandboxes that ask in the same turn share one look. One that has begun may miss their latest connections. */
+  connected(): Promise<ReadonlyMap<number, PortUse>> {
+    this.#connected ??= turn().then(() => {
+      this.#connected = undefined;
+      return connectedPorts('/proc');
+    });
     return this.#connected;
+  }
+
+  /** By sandbox. Those that are paused in the same turn share one search. */
+  processes(): Promise<ReadonlyMap<string, readonly number[]>> {
+    this.#processes ??= turn().then(() => {
+      this.#processes = undefined;
+      return pidsBy((variable) =>
+        variable(MARK) === this.guardian.mark ? variable('BATON_SANDBOX') : undefined,
+      );
+    });
+    return this.#processes;
   }
 
   close(): Promise<void> {
@@ -72,6 +89,8 @@ class PlainPlace implements Place {
   readonly #places: PlainPlaces;
   #child: ChildProcess | undefined;
   #port: number | undefined;
+  /** The processes that were stopped besides its process group. Undefined: it is not frozen. */
+  #stopped: readonly number[] | undefined;
 
   constructor(places: PlainPlaces) {
     this.#places = places;
@@ -118,18 +137,30 @@ class PlainPlace implements Place {
     return host === undefined && (await accepts('::1', port)) ? '[::1]' : undefined;
   }
 
-  async isConnected(port: number): Promise<boolean> {
-    return (await this.#places.connected()).has(port);
+  async useOf(port: number): Promise<PortUse | undefined> {
+    return (await this.#places.connected()).get(port);
+  }
+
+  /** Children that left the process group are found by their variables. */
+  async freeze(sandbox: SandboxId): Promise<void> {
+    this.#stopped = [];
+    this.signal('SIGSTOP');
+    const processes = await this.#places.processes();
+    if (this.#stopped === undefined) return;
+    this.#stopped = processes.get(sandbox) ?? [];
+    for (const pid of this.#stopped) send(pid, 'SIGSTOP');
+  }
+
+  thaw(): void {
+    if (this.#stopped === undefined) return;
+    this.signal('SIGCONT');
+    for (const pid of this.#stopped) send(pid, 'SIGCONT');
+    this.#stopped = undefined;
   }
 
   signal(signal: NodeJS.Signals): void {
     const pid = this.#child?.pid;
-    if (pid === undefined) return;
-    try {
-      process.kill(-pid, signal);
-    } catch {
-      // The group is empty.
-    }
+    if (pid !== undefined) send(-pid, signal);
   }
 
   explain(code: number | null, signal: NodeJS.Signals | null): string {
@@ -143,5 +174,13 @@ class PlainPlace implements Place {
       rmSync(this.socket(sandbox).outside, { force: true });
     }
     if (this.#port !== undefined) this.#places.ports.release(this.#port);
+  }
+}
+
+function send(target: number, signal: NodeJS.Signals): void {
+  try {
+    process.kill(target, signal);
+  } catch {
+    // The process has ended, or the group is empty.
   }
 }

@@ -34,6 +34,19 @@ export function pidsWhere(isWanted: (variable: (name: string) => string | undefi
   });
 }
 
+/** Processes by a key from their variables; those without a key are left out. */
+export function pidsBy(
+  keyOf: (variable: (name: string) => string | undefined) => string | undefined,
+): ReadonlyMap<string, readonly number[]> {
+  const found = new Map<string, number[]>();
+  for (const pid of listProcesses()) {
+    const environment = environmentOf(pid);
+    const key = keyOf((name) => valueIn(environment, name));
+    if (key !== undefined) found.set(key, [...(found.get(key) ?? []), pid]);
+  }
+  return found;
+}
+
 /** argv of every process that this user may read. */
 export function commandLines(): (readonly string[])[] {
   return listProcesses().flatMap((pid) => {

@@ -2,7 +2,7 @@
  * Sandboxes as processes: JavaScript modules in pre-booted shims on a unix socket each, and programs that listen on $PORT. What is around
  * the processes is up to their place (place.ts).
  *
- *   PD1  an address belongs to one sandbox alone: a socket named by its id, or a port that was unused for ten minutes (R7);
+ *   PD1  an address belongs to one sandbox alone, and to those that resume it: a socket named by its id, or a port that was unused for ten minutes (R7);
  *   PD2  each start ends in exactly one exit, whatever happens in between;
  *   PD3  nothing of a sandbox survives it, and no sandbox survives the worker (guardian.ts).
  */
@@ -16,6 +16,7 @@ import { MEMORY_LIMIT_MIB, type SandboxSpec } from '../../core/model/function.ts
 import { QUEUE_STAGE, type SandboxAddress, type StartStage } from '../../core/model/sandbox.ts';
 import type {
   LogLine,
+  ResumeRequest,
   SandboxExit,
   SandboxDriver,
   StartedSandbox,
@@ -24,6 +25,7 @@ import type {
 import { commonEnvironment, needsFreshProcess, ownEnvironment } from './environment.ts';
 import { MemoryWatch } from './memory-watch.ts';
 import { listenersOf } from './listeners.ts';
+import { freezeWhenIdle, thawAndCheck } from './pausing.ts';
 import type { Place, PlaceOptions, Places } from './place.ts';
 import { PlainPlaces } from './plain-places.ts';
 import { callerVariable, environmentOf, programOf, tmpVariable } from './program-command.ts';
@@ -62,6 +64,11 @@ interface Running {
   port: number | undefined;
   /** The last answer of a program at the path that its function names as `ready`. */
   status?: number;
+  /** Where a program listens. */
+  host?: string;
+  /** Undefined: it is starting. */
+  started?: StartedSandbox;
+  isPaused?: boolean;
 }
 
 export function processDriver(options: ProcessDriverOptions): SandboxDriver {
@@ -83,6 +90,7 @@ export class ProcessDriver implements SandboxDriver {
   #isClosed = false;
   #onExit: (exit: SandboxExit) => void = () => undefined;
   #onLog: (line: LogLine) => void = () => undefined;
+  #onMemory: (sandbox: SandboxId, usedMiB: number) => void = () => undefined;
 
   constructor(options: ProcessDriverOptions, places: Places) {
     this.#options = options;
@@ -119,6 +127,10 @@ export class ProcessDriver implements SandboxDriver {
     this.#onLog = handler;
   }
 
+  onMemory(handler: (sandbox: SandboxId, usedMiB: number) => void): void {
+    this.#onMemory = handler;
+  }
+
   /** If the start fails, its exit is reported before the rejection, with the same reason. */
   async start(request: StartRequest): Promise<StartedSandbox> {
     const running = this.#begin(request.sandbox);
@@ -126,6 +138,7 @@ export class ProcessDriver implements SandboxDriver {
     try {
       const queuedMs = await Promise.race([this.#gate.enter(request, () => lifecycle.pid), ended]);
       const started = await this.#startInTime(request, running);
+      running.started = started;
       if (queuedMs === 0) return started;
       const queue: StartStage = { name: QUEUE_STAGE, micros: Math.round(queuedMs * 1_000) };
       return { ...started, stages: [queue, ...started.stages] };
@@ -249,6 +262,7 @@ export class ProcessDriver implements SandboxDriver {
     if (host !== undefined) await this.#untilReady(running, host, request);
     isStarting = false;
     if (host === undefined || running.lifecycle.isEnding) return running.ended;
+    running.host = host;
     const stages: StartStage[] = [
       { name: 'spawn', micros: Math.round((spawnedMs - beganMs) * 1_000) },
       { name: 'listen', micros: Math.round((clock.now() - spawnedMs) * 1_000) },
@@ -299,14 +313,18 @@ export class ProcessDriver implements SandboxDriver {
     return new Promise((resolve) => setTimeout(resolve, ms));
   }
 
-  #limitMemory({ lifecycle, place }: Running, { pid }: ChildProcess, spec: SandboxSpec): void {
+  #limitMemory(running: Running, { pid }: ChildProcess, spec: SandboxSpec): void {
+    const { lifecycle, place } = running;
     if (pid === undefined) return;
     const limitMiB = spec.memoryLimitMiB ?? MEMORY_LIMIT_MIB;
     const onOver = (usedMiB: number): void => {
       const amount = Number.isFinite(usedMiB) ? `${Math.ceil(usedMiB)} MiB of` : 'too much';
       lifecycle.punish(`it used ${amount} memory; memoryLimitMiB is ${limitMiB}`);
     };
-    void lifecycle.over.then(this.#memory.add({ pid, limitMiB, count: place?.usedMiB?.bind(place), onOver }));
+    const count = place?.usedMiB?.bind(place);
+    const onMeasured = (usedMiB: number): void => this.#onMemory(lifecycle.id, usedMiB);
+    const isPaused = (): boolean => running.isPaused === true;
+    void lifecycle.over.then(this.#memory.add({ pid, limitMiB, count, onOver, onMeasured, isPaused }));
   }
 
   /** For a program that is late. */
@@ -327,6 +345,8 @@ export class ProcessDriver implements SandboxDriver {
     const running = this.#running.get(sandbox);
     if (running === undefined) return;
     const withinMs = graceMs - Math.min(LAST_WORD_MS, graceMs / 2);
+    running.isPaused = false;
+    running.place?.thaw();
     running.lifecycle.endAfter(graceMs);
     if (running.cell !== undefined) running.cell.send({ kind: 'drain', isInUse, withinMs, graceMs });
     else if (isInUse) void this.#endUnused(running, withinMs);
@@ -341,10 +361,41 @@ export class ProcessDriver implements SandboxDriver {
     const { clock } = this.#options;
     const endMs = clock.now() + withinMs;
     while (place !== undefined && port !== undefined && !lifecycle.isEnding && clock.now() < endMs) {
-      if (!(await place.isConnected(port))) break;
+      if ((await place.useOf(port)) !== 'connected') break;
       await new Promise((resolve) => setTimeout(resolve, IN_USE_POLL_MS));
     }
     if (!lifecycle.isEnding) lifecycle.signal('SIGTERM');
+  }
+
+  async pause(sandbox: SandboxId, graceMs: number): Promise<string | undefined> {
+    const { clock } = this.#options;
+    const running = this.#running.get(sandbox);
+    if (running === undefined) return 'it has exited';
+    const endMs = clock.now() + graceMs;
+    const obstacle = await freezeWhenIdle(running, graceMs, clock);
+    running.isPaused = obstacle === undefined;
+    if (!running.isPaused && running.lifecycle.isStaying)
+      this.drain(sandbox, Math.max(0, endMs - clock.now()));
+    return obstacle;
+  }
+
+  async resume(paused: SandboxId, request: ResumeRequest): Promise<StartedSandbox> {
+    const { clock } = this.#options;
+    const running = this.#running.get(paused);
+    if (running?.started === undefined) throw new BatonError('canceled', 'it has exited');
+    const beganMs = clock.now();
+    running.isPaused = false;
+    await thawAndCheck(running, request).catch((error: unknown) => {
+      running.lifecycle.end(explain(error));
+      throw error;
+    });
+    this.#running.delete(paused);
+    this.#running.set(request.sandbox, running);
+    running.lifecycle.id = request.sandbox;
+    return {
+      ...running.started,
+      stages: [{ name: 'resume', micros: Math.round((clock.now() - beganMs) * 1_000) }],
+    };
   }
 
   kill(sandbox: SandboxId): void {

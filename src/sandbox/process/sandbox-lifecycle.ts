@@ -17,7 +17,10 @@ export interface LifecycleOptions {
 }
 
 export class SandboxLifecycle {
-  readonly id: SandboxId;
+  /** A resume gives it another one. */
+  id: SandboxId;
+  /** Its processes have this one in their variables. */
+  readonly firstId: SandboxId;
   /** Resolves once, when nothing of the sandbox is left. */
   readonly over: Promise<SandboxExit>;
   readonly #options: LifecycleOptions;
@@ -35,6 +38,7 @@ export class SandboxLifecycle {
 
   constructor(id: SandboxId, options: LifecycleOptions) {
     this.id = id;
+    this.firstId = id;
     this.#options = options;
     this.over = new Promise((resolve) => (this.#report = resolve));
   }
@@ -47,6 +51,11 @@ export class SandboxLifecycle {
   /** No process may be given to it any more. */
   get isEnding(): boolean {
     return this.#isEnding;
+  }
+
+  /** It has not ended, and is neither drained nor killed. */
+  get isStaying(): boolean {
+    return this.#why === '' && !this.#isEnding;
   }
 
   /** This driver ended it, and not for what it did. */
@@ -131,7 +140,7 @@ export class SandboxLifecycle {
     clearTimeout(this.#killTimer);
     const child = this.#child;
     this.#hints?.stop();
-    await this.#place?.close(this.id);
+    await this.#place?.close(this.firstId);
     if (child !== undefined) {
       let timer: NodeJS.Timeout | undefined;
       const late = new Promise<void>((resolve) => (timer = setTimeout(resolve, LAST_WORDS_MS)));

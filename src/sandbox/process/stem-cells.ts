@@ -15,6 +15,7 @@ import {
   decodeFromShim,
   encodeMessage,
   NO_WARM_UP,
+  type Activity,
   type FromShim,
   type ToShim,
 } from '../../runtime/protocol.ts';
@@ -28,7 +29,7 @@ export const SHIM: string =
 const REST_MS = 1_000;
 const BOOTS_AT_ONCE = Math.ceil(availableParallelism() / 2);
 
-type Answer = Exclude<FromShim, { kind: 'booted' }>;
+type Answer = Exclude<FromShim, { kind: 'booted' | 'activity' }>;
 
 export class Cell {
   readonly place: Place;
@@ -41,6 +42,9 @@ export class Cell {
   readonly #channel: Socket | undefined;
   #boot: () => void = () => undefined;
   #answer: (answer: Answer) => void = () => undefined;
+  #onActivity: ((activity: Activity) => void) | undefined;
+  /** Reads the channel's lines. It listens only while a response is due. */
+  readonly #reader: ((chunk: Buffer) => void) | undefined;
 
   constructor(place: Place, child: ChildProcess) {
     this.place = place;
@@ -59,6 +63,7 @@ export class Cell {
     this.ended = new Promise((resolve) => child.once('exit', resolve).once('error', resolve));
     this.answered = new Promise((resolve) => (this.#answer = resolve));
     if (this.#channel !== undefined) eachLine(this.#channel, (line) => this.#receive(line));
+    this.#reader = this.#channel?.listeners('data')[0] as ((chunk: Buffer) => void) | undefined;
     child.once('exit', () => this.#channel?.destroy());
   }
 
@@ -66,9 +71,18 @@ export class Cell {
     const message = decodeFromShim(line);
     if (message === undefined) return;
     if (message.kind === 'booted') return this.#boot();
-    this.#answer(message);
+    if (message.kind === 'activity') this.#onActivity?.(message);
+    else this.#answer(message);
     // SP1: further output of the function to this pipe is not read.
     this.#channel?.removeAllListeners('data').pause();
+  }
+
+  /** Stays pending if the process hangs or ends. */
+  inspect(): Promise<Activity> {
+    if (this.#reader !== undefined)
+      this.#channel?.removeAllListeners('data').on('data', this.#reader).resume();
+    this.send({ kind: 'inspect' });
+    return new Promise((resolve) => (this.#onActivity = resolve));
   }
 
   /** For one that has no function. */

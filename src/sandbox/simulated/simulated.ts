@@ -3,7 +3,13 @@ import { assert } from '../../lib/assert.ts';
 import { BatonError, explain } from '../../lib/errors.ts';
 import type { SandboxId } from '../../lib/ids.ts';
 import type { SandboxAddress } from '../../core/model/sandbox.ts';
-import type { SandboxExit, SandboxDriver, StartedSandbox, StartRequest } from '../../ports/sandbox-driver.ts';
+import type {
+  ResumeRequest,
+  SandboxExit,
+  SandboxDriver,
+  StartedSandbox,
+  StartRequest,
+} from '../../ports/sandbox-driver.ts';
 import type { Clock, Random, Timer } from '../../ports/system.ts';
 
 export interface SimulatedOptions {
@@ -20,8 +26,16 @@ export interface SimulatedOptions {
 export interface SimulatedServer {
   open(request: StartRequest): Promise<SandboxAddress>;
   isBusy(sandbox: SandboxId): boolean;
+  /** The sandbox keeps its address while it is paused. It is always named by the id under which it was opened. */
+  setPaused?(sandbox: SandboxId, isPaused: boolean): void;
   close(sandbox: SandboxId): void;
   closeAll(): Promise<void>;
+}
+
+/** A sandbox that has started, as its server knows it. A resume changes neither field. */
+interface Opened {
+  readonly id: SandboxId;
+  readonly address: SandboxAddress;
 }
 
 export class SimulatedDriver implements SandboxDriver {
@@ -32,6 +46,7 @@ export class SimulatedDriver implements SandboxDriver {
   readonly #options: SimulatedOptions;
   /** Present from the start's beginning to the exit. */
   readonly #sandboxes = new Map<SandboxId, Timer | undefined>();
+  readonly #opened = new Map<SandboxId, Opened>();
   #onExit: (exit: SandboxExit) => void = () => undefined;
 
   constructor(options: SimulatedOptions) {
@@ -53,6 +68,7 @@ export class SimulatedDriver implements SandboxDriver {
     this.#refuseEnded(sandbox);
     const address = server === undefined ? `unix:/simulated/${sandbox}` : await this.#open(server, request);
     this.#refuseEnded(sandbox);
+    this.#opened.set(sandbox, { id: sandbox, address });
     return { address, pid: 0, stages: [{ name: 'start', micros: Math.round(takesMs * 1_000) }] };
   }
 
@@ -74,11 +90,38 @@ export class SimulatedDriver implements SandboxDriver {
     if (!this.#sandboxes.has(sandbox)) return;
     const { clock, drainMs, server } = this.#options;
     this.#sandboxes.get(sandbox)?.cancel();
+    const { id } = this.#opened.get(sandbox) ?? { id: sandbox };
+    server?.setPaused?.(id, false);
     const end = (): void => {
-      if (graceMs > drainMs && server?.isBusy(sandbox) === true) this.drain(sandbox, graceMs - drainMs);
+      if (graceMs > drainMs && server?.isBusy(id) === true) this.drain(sandbox, graceMs - drainMs);
       else this.crash(sandbox, 'drained');
     };
     this.#sandboxes.set(sandbox, clock.after(Math.min(graceMs, drainMs), end));
+  }
+
+  async pause(sandbox: SandboxId, graceMs: number): Promise<string | undefined> {
+    const { clock, drainMs, server } = this.#options;
+    await new Promise<void>((resolve) => void clock.after(drainMs, resolve));
+    const opened = this.#opened.get(sandbox);
+    if (opened === undefined || this.#sandboxes.get(sandbox) !== undefined) return 'it is stopping';
+    if (server?.isBusy(opened.id) === true) {
+      this.drain(sandbox, graceMs);
+      return 'it has open connections';
+    }
+    server?.setPaused?.(opened.id, true);
+    return undefined;
+  }
+
+  resume(paused: SandboxId, { sandbox }: ResumeRequest): Promise<StartedSandbox> {
+    const opened = this.#opened.get(paused);
+    if (opened === undefined) return Promise.reject(new BatonError('canceled', 'it has exited'));
+    assert(!this.#sandboxes.has(sandbox), 'a sandbox is started once');
+    this.#opened.delete(paused);
+    this.#sandboxes.delete(paused);
+    this.#opened.set(sandbox, opened);
+    this.#sandboxes.set(sandbox, undefined);
+    this.#options.server?.setPaused?.(opened.id, false);
+    return Promise.resolve({ address: opened.address, pid: 0, stages: [{ name: 'resume', micros: 0 }] });
   }
 
   kill(sandbox: SandboxId): void {
@@ -90,7 +133,8 @@ export class SimulatedDriver implements SandboxDriver {
     if (!this.#sandboxes.has(sandbox)) return;
     this.#sandboxes.get(sandbox)?.cancel();
     this.#sandboxes.delete(sandbox);
-    this.#options.server?.close(sandbox);
+    this.#options.server?.close(this.#opened.get(sandbox)?.id ?? sandbox);
+    this.#opened.delete(sandbox);
     this.#onExit({ sandbox, reason, log: '' });
   }
 
@@ -100,6 +144,10 @@ export class SimulatedDriver implements SandboxDriver {
 
   onLog(): void {
     // Nothing runs, so there is nothing to report.
+  }
+
+  onMemory(): void {
+    // Sandboxes count with their reservations.
   }
 
   async close(): Promise<void> {

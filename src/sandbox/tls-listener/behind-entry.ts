@@ -23,6 +23,16 @@ export function behindEntry(driver: SandboxDriver, entry: Entry): SandboxDriver 
       return { ...started, address };
     },
     drain: (...given) => driver.drain(...given),
+    async pause(sandbox, graceMs) {
+      const obstacle = await driver.pause(sandbox, graceMs);
+      if (obstacle === undefined) entry.remove(sandbox);
+      return obstacle;
+    },
+    async resume(paused, request) {
+      const started = await driver.resume(paused, request);
+      running.delete(paused);
+      return { ...started, address: entry.add(request.sandbox, started.address) };
+    },
     kill: (sandbox) => driver.kill(sandbox),
     onExit: (handler) =>
       driver.onExit((exit) => {
@@ -31,6 +41,7 @@ export function behindEntry(driver: SandboxDriver, entry: Entry): SandboxDriver 
         handler(exit);
       }),
     onLog: (handler) => driver.onLog(handler),
+    onMemory: (handler) => driver.onMemory(handler),
     async close() {
       await driver.close();
       await entry.close();

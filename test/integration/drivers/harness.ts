@@ -45,6 +45,8 @@ export interface Bench {
   start(files: Readonly<Record<string, string>>, spec?: Partial<SandboxSpec>): Promise<Started>;
   /** The same, for what goes on meanwhile. */
   begin(files: Readonly<Record<string, string>>, spec?: Partial<SandboxSpec>): Beginning;
+  /** Resumes a paused sandbox under a new id. */
+  resume(paused: SandboxId, spec?: Partial<SandboxSpec>): Promise<Started>;
   exitsOf(sandbox: SandboxId): readonly SandboxExit[];
   textOf(sandbox: SandboxId): readonly string[];
   remove(): Promise<void>;
@@ -110,6 +112,10 @@ export async function makeBench(options: BenchOptions): Promise<Bench> {
     logs,
     begin,
     start: (files, spec) => begin(files, spec).started,
+    async resume(paused, spec) {
+      const id = sandboxId(`s${++count}`);
+      return { ...(await driver.resume(paused, startRequest(id, spec))), id };
+    },
     exitsOf: (sandbox) => exits.filter((exit) => exit.sandbox === sandbox),
     textOf: (sandbox) => logs.filter((line) => line.sandbox === sandbox).map(({ text }) => text),
     async remove() {
@@ -152,6 +158,16 @@ export async function call(address: string, options?: RequestOptions, body?: str
   const chunks: Buffer[] = [];
   for await (const chunk of answer) chunks.push(chunk as Buffer);
   return { status: answer.statusCode ?? 0, headers: answer.headers, body: Buffer.concat(chunks).toString() };
+}
+
+/** Closes its connection afterwards, as a data plane does when the sandbox is withdrawn. */
+export async function callOnce(address: string, path = '/'): Promise<Answer> {
+  const agent = new Agent({ keepAlive: true });
+  try {
+    return await call(address, { agent, path });
+  } finally {
+    agent.destroy();
+  }
 }
 
 /** A process that has ended and that nobody has asked about yet is as dead as one that is gone. */

@@ -12,7 +12,8 @@ import { heartbeat, inventory, status } from '../../unit/fleet/fixtures.ts';
 const NEXT: Readonly<Record<SandboxState, SandboxState>> = {
   starting: 'ready',
   ready: 'draining',
-  draining: 'gone',
+  draining: 'paused',
+  paused: 'gone',
   gone: 'gone',
 };
 

@@ -37,6 +37,9 @@ export interface Running {
   /** What it was started by, and has been told. */
   readonly create: CreateSandbox;
   accepts: boolean;
+  isPaused: boolean;
+  /** The ids that it had before its resumes. Their endpoints have the same address. */
+  readonly formerIds: SandboxId[];
   inFlight: number;
   /** Called when its process ends. */
   readonly onEnd: Set<() => void>;
@@ -112,6 +115,9 @@ export interface LeaderMember {
 export interface Witness {
   onApplied(replica: ReplicaId, index: number, command: MetadataCommand): void;
   onStart(sandbox: SandboxId): void;
+  onResume(create: CreateSandbox, running: Running): void;
+  /** A request arrived at a paused sandbox, or by the endpoint of an earlier id. */
+  onStale(dataPlane: DataPlaneMember, endpoint: Endpoint, running: Running): void;
   onWorkerSees(worker: WorkerId, fence: Fence): void;
   onCommandApplied(worker: WorkerMember, envelope: CommandEnvelope): void;
   onCommandSent(leader: LeaderMember, worker: WorkerId, envelope: CommandEnvelope): void;

@@ -373,9 +373,11 @@ export class Cluster implements World, Stage<void> {
   }
 
   running(sandbox: SandboxId): Running | undefined {
-    return this.liveWorkers()
-      .find(({ running }) => running.has(sandbox))
-      ?.running.get(sandbox);
+    const all = this.liveWorkers().map(({ running }) => running);
+    return (
+      all.find((running) => running.has(sandbox))?.get(sandbox) ??
+      all.flatMap((running) => [...running.values()]).find(({ formerIds }) => formerIds.includes(sandbox))
+    );
   }
 }
 

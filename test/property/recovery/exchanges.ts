@@ -48,6 +48,9 @@ export class Exchanges {
       const running = this.#world.running(endpoint.sandbox);
       if (!this.#self.isAlive) return;
       if (running === undefined || !running.accepts) return this.#refused(ticket);
+      if (running.isPaused || running.formerIds.includes(endpoint.sandbox))
+        this.#world.promises.onStale(this.#self, endpoint, running);
+      if (running.isPaused) return this.#unanswered(ticket);
       ticket.payload.reachedMs ??= this.#world.nowMs;
       this.#world.promises.onServed(this.#self, ticket.payload, endpoint, running);
       this.#exchange(ticket, endpoint, running);
@@ -59,6 +62,16 @@ export class Exchanges {
     this.#dispatcher.refused(ticket, this.#world.nowMs);
     this.#self.reportSoon();
     this.#self.carryOut();
+  }
+
+  /** The kernel accepts a connection for a paused sandbox. */
+  #unanswered(ticket: Ticket<Request>): void {
+    this.#world.queue.after(ticket.payload.chosen?.routing.timeoutMs ?? 0, () => {
+      if (!this.#self.isAlive) return;
+      this.#self.end(ticket.payload, 'function timeout');
+      this.#dispatcher.done(ticket, this.#world.nowMs);
+      this.#self.carryOut();
+    });
   }
 
   #exchange(ticket: Ticket<Request>, endpoint: Endpoint, running: Running): void {

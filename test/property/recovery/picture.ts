@@ -1,5 +1,5 @@
 /** Everybody's view of everything at one moment, and what keeps a cluster from being at rest and of one mind (R1, R5, R6). */
-import type { FunctionRecord } from '../../../src/core/model/function.ts';
+import { isInUse, type FunctionRecord } from '../../../src/core/model/function.ts';
 import type { SandboxStatus } from '../../../src/core/model/sandbox.ts';
 import type { RevisionId } from '../../../src/lib/ids.ts';
 
@@ -52,7 +52,14 @@ export function unsettled(picture: Picture): string | undefined {
   );
 }
 
-function isScaled({ truth, functions }: Picture): string | undefined {
+const isPaused = ({ state }: { readonly state: string }): boolean => state === 'paused';
+
+function isScaled({ truth: all, functions }: Picture): string | undefined {
+  const unused = all
+    .filter(isPaused)
+    .find(({ revision: id }) => !functions.some((fn) => isInUse(fn, { id })));
+  if (unused !== undefined) return `PA3: ${unused.id} stays paused, and its revision is not in use`;
+  const truth = all.filter((status) => !isPaused(status));
   const unready = truth.filter(({ state }) => state !== 'ready');
   if (unready.length > 0)
     return `R6: workers have ${unready.map(({ id, state }) => `${id} ${state}`).join(', ')}`;
@@ -85,13 +92,14 @@ function isSeenByLeader(
   { truth }: Picture,
   rows: NonNullable<Picture['leader']>['sandboxes'],
 ): string | undefined {
-  const ids = names(truth.map(({ id }) => id));
-  const table = names(rows.map(({ id, state }) => `${id}${state === 'ready' ? '' : ` ${state}`}`));
+  const [ids, table] = [truth, rows].map((list) =>
+    names(list.map(({ id, state }) => `${id}${state === 'ready' ? '' : ` ${state}`}`)),
+  );
   return ids === table ? undefined : `R1: the workers have [${ids}], the leader has [${table}]`;
 }
 
 function isSeenByDataPlanes({ truth, dataPlanes, registered }: Picture): string | undefined {
-  const ids = names(truth.map(({ id }) => id));
+  const ids = names(truth.filter((status) => !isPaused(status)).map(({ id }) => id));
   for (const { id, endpoints, unconfirmed, registered: known, unfollowed } of dataPlanes) {
     const held = names(endpoints);
     if (held !== ids) return `R1: the workers have [${ids}], ${id} has [${held}]`;

@@ -1,6 +1,6 @@
 /** R2–R5, R7, R8, owners and the concurrency limit, checked where each could break. A broken promise throws at once. */
 import type { EndpointBatch, EndpointChange, EndpointSnapshot } from '../../../src/core/model/broadcast.ts';
-import type { CommandEnvelope } from '../../../src/core/model/command.ts';
+import type { CommandEnvelope, CreateSandbox } from '../../../src/core/model/command.ts';
 import { compareFence, NO_FENCE, type Fence } from '../../../src/core/model/fence.ts';
 import type { DataPlaneReport } from '../../../src/core/model/data-plane-report.ts';
 import type { MetadataCommand } from '../../../src/core/model/metadata.ts';
@@ -28,6 +28,7 @@ export class Promises implements Witness {
   readonly #seen = new Map<WorkerId, Fence>();
   readonly #shown = new WeakMap<DataPlaneMember, Fence>();
   readonly started: Set<SandboxId> = new Set();
+  resumes = 0;
   /** Whose requests each sandbox with a concurrency limit has had. */
   readonly #owners = new Map<SandboxId, SandboxOwner>();
   /** Left out of a complete snapshot by a leader to whom their worker was dead by then, however late it comes. */
@@ -49,6 +50,20 @@ export class Promises implements Witness {
   onStart(sandbox: SandboxId): void {
     if (this.started.has(sandbox)) this.broken(`R3: ${sandbox} is started twice`);
     this.started.add(sandbox);
+  }
+
+  // ---- paused sandboxes ---------------------------------------------------------------------------------------------
+
+  onResume({ sandbox, spec }: CreateSandbox, { create }: Running): void {
+    this.onStart(sandbox);
+    this.resumes++;
+    if (versionOf(spec) !== versionOf(create.spec))
+      this.broken(`R7: ${sandbox} resumes ${create.sandbox}, which is of another revision`);
+  }
+
+  /** Only a data plane that the leader could not hear has such an endpoint, and with a concurrency limit none has. */
+  onStale({ id }: DataPlaneMember, { sandbox }: Endpoint, { create }: Running): void {
+    if (create.isLimited) this.broken(`PA2: ${id} dispatches to ${sandbox}, which was paused`);
   }
 
   // ---- R4 -----------------------------------------------------------------------------------------------------------

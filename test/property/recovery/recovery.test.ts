@@ -27,7 +27,12 @@ const TIMEOUT_MS = 120_000;
 
 describe('a leader that knows nothing', { timeout: TIMEOUT_MS }, () => {
   test('keeps what there is and comes to rest, whatever happens', () => {
-    assertHistories(anyHistory, (history) => void runToRest(history), { seed: 1, runs: 130 });
+    let resumes = 0;
+    assertHistories(anyHistory, (history) => void (resumes += runToRest(history).promises.resumes), {
+      seed: 1,
+      runs: 130,
+    });
+    expect(resumes).toBeGreaterThan(20);
   });
 
   test('ends nothing, fails nothing and starts no second fleet while only the control plane suffers', () => {

@@ -13,6 +13,9 @@ export interface SpecKnobs {
   readonly again?: boolean;
 }
 
+/** By version, in turn. The short time passes before a cluster counts as at rest, and the long one never. */
+const KEEP_PAUSED_MS = [0, 3_600_000, 3_600_000, 500];
+
 export class Specs {
   readonly #last = new Map<string, FunctionSpec>();
   readonly #limits = new Map<string, number>();
@@ -28,6 +31,7 @@ export class Specs {
         entry: 'index.mjs',
         env: [{ name: 'VERSION', value: String(++this.#versions) }],
         resources: { cpuMillis: 100, memoryMiB: 64 },
+        keepPausedMs: KEEP_PAUSED_MS[this.#versions % KEEP_PAUSED_MS.length],
       },
       scaling: {
         target,

@@ -141,10 +141,15 @@ export class WorkerProcess implements WorkerMember {
       }
       case 'start':
         return this.#start(effect.create);
+      case 'resume':
+        return this.#later(1 + this.#random.below(3), () => this.#resume(effect.create, effect.paused));
+      case 'pause':
+        return this.#later(2, () => this.#pause(effect.sandbox, effect.graceMs));
       case 'drain': {
         const running = this.running.get(effect.sandbox);
         if (running === undefined) return;
         running.accepts = false;
+        running.isPaused = false;
         this.#afterLast(effect.sandbox, running);
         return this.#later(effect.graceMs, () => this.#gone(effect.sandbox, 'killed after its grace'));
       }
@@ -169,10 +174,42 @@ export class WorkerProcess implements WorkerMember {
       this.#turn(() => {
         if (fails || !this.core.isWanted(sandbox))
           return this.core.onGone(sandbox, fails ? 'boom' : 'killed before it started', '');
-        this.running.set(sandbox, { create, accepts: true, inFlight: 0, onEnd: new Set() });
+        this.running.set(sandbox, {
+          create,
+          accepts: true,
+          isPaused: false,
+          formerIds: [],
+          inFlight: 0,
+          onEnd: new Set(),
+        });
         this.core.onStarted(sandbox, { address: `unix:/${sandbox}`, pid: 0, stages: [] });
       });
     });
+  }
+
+  #pause(sandbox: SandboxId, graceMs: number): void {
+    const running = this.running.get(sandbox);
+    if (running?.accepts !== true) return;
+    if (running.inFlight > 0) return this.#carryOut({ kind: 'drain', sandbox, graceMs });
+    running.isPaused = true;
+    this.#turn(() => this.core.onPaused(sandbox, this.#world.nowMs));
+  }
+
+  #resume(create: CreateSandbox, paused: SandboxId): void {
+    const { sandbox } = create;
+    const running = this.running.get(paused);
+    if (running === undefined || this.failingStarts > 0) {
+      this.#end(paused);
+      return this.#turn(() => this.core.onResumeFailed(create));
+    }
+    this.#world.promises.onResume(create, running);
+    this.running.delete(paused);
+    this.running.set(sandbox, running);
+    running.formerIds.push(paused);
+    running.isPaused = false;
+    if (!this.core.isWanted(sandbox)) return this.#carryOut({ kind: 'drain', sandbox, graceMs: 1_000 });
+    const address = `unix:/${running.create.sandbox}`;
+    this.#turn(() => this.core.onStarted(sandbox, { address, pid: 0, stages: [] }));
   }
 
   #afterLast(sandbox: SandboxId, running: Running): void {

@@ -37,6 +37,7 @@ const everything: FunctionDocument = {
   hostPorts: [5_432],
   user: 'app:app',
   bufferBodyMiB: 2,
+  keepPausedMs: 3_600_000,
   timeoutMs: 1,
   queueTimeoutMs: 2,
   concurrency: 3,

@@ -158,6 +158,13 @@ export const LIMIT_ENTRIES: Readonly<Record<keyof typeof limits, LimitEntry>> = 
     'Files written in a jail, including `/tmp`, unless `scratchMiB` or a higher `memoryLimitMiB` is set',
     'Writes fail with `ENOSPC`.',
   ],
+  pauseIdleMs: [
+    SANDBOXES,
+    'Time for the last connections to close before a pause',
+    'The sandbox stops instead.',
+  ],
+  resumeMs: [SANDBOXES, 'Time for a resumed sandbox to become ready', 'It is killed, and a new one starts.'],
+  evictionGraceMs: [SANDBOXES, 'Shutdown of a paused sandbox', 'It is killed.'],
   startBackoffMs: [
     SANDBOXES,
     'Longest backoff after failed starts',

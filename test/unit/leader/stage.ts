@@ -269,7 +269,7 @@ export class Stage {
       if (effect.kind === 'command') {
         const { command } = effect.envelope;
         this.commands.push(
-          `${effect.worker} ${command.kind}${'sandbox' in command ? ` ${command.sandbox}` : ''}`,
+          `${effect.worker} ${'pause' in command ? 'pause' : command.kind}${'sandbox' in command ? ` ${command.sandbox}` : ''}`,
         );
         this.workers.get(effect.worker)?.core.onCommand(effect.envelope, this.nowMs);
       } else if (effect.kind === 'notice') this.workers.get(effect.worker)?.core.onNotice(effect.notice, 0);
@@ -289,6 +289,12 @@ export class Stage {
         if (starts === 'at once') becomeReady(core, effect.create.sandbox);
         else if (starts === 'in vain') core.onGone(effect.create.sandbox, 'boom', '');
         return;
+      case 'pause':
+        return core.onPaused(effect.sandbox, this.nowMs);
+      case 'resume': {
+        const stages = [{ name: 'resume', micros: 1_500 }];
+        return core.onStarted(effect.create.sandbox, { address: `unix:/${effect.paused}`, pid: 1, stages });
+      }
       case 'drain':
       case 'kill':
         return core.onGone(effect.sandbox, effect.kind, '');

@@ -36,6 +36,9 @@ const driver: SandboxDriver = {
     void story.push(`drain ${sandbox}${isInUse === true ? ' once it is left' : ''}`),
   kill: (sandbox) => void story.push(`kill ${sandbox}`),
   onExit: (handler) => (exit = handler),
+  pause: () => Promise.resolve('it cannot pause'),
+  resume: () => Promise.reject(new Error('nothing is paused')),
+  onMemory: () => undefined,
   onLog: () => undefined,
   close: () => Promise.resolve(void story.push('close')),
 };

@@ -44,6 +44,9 @@ const driver: SandboxDriver = {
   drain: () => undefined,
   kill: () => undefined,
   onExit: (handler) => (exit = handler),
+  pause: () => Promise.resolve('it cannot pause'),
+  resume: () => Promise.reject(new Error('nothing is paused')),
+  onMemory: () => undefined,
   onLog: () => undefined,
   close: () => Promise.resolve(),
 };

@@ -293,7 +293,7 @@ export class RoleCluster implements Stage<Promise<void>> {
       .alive(this.world.workers)
       .flatMap(({ worker, driver }) =>
         (worker?.sandboxes ?? [])
-          .filter(({ state }) => state === 'ready' || state === 'draining')
+          .filter(({ state }) => state !== 'starting')
           .map(({ id }) => ({ driver, id })),
       );
     const struck = all[which % all.length];

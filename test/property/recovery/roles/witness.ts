@@ -12,7 +12,6 @@ import { decodeBeacon, decodeEndpointBatch } from '../../../../src/wire/broadcas
 import { decodeDataPlaneMessage } from '../../../../src/wire/data-plane-codec.ts';
 import { kindOf } from '../../../../src/wire/subjects.ts';
 import { decodeCommand } from '../../../../src/wire/worker-codec.ts';
-import { addressOf } from '../../../sim/sim-sandboxes.ts';
 import type { SimWorker } from '../../../sim/members.ts';
 import type { World } from '../../../sim/world.ts';
 import { SUSPICION_MS } from '../timing.ts';
@@ -129,7 +128,7 @@ export class Witness {
   mayGo(dataPlane: string, sandbox: string): boolean {
     return (
       this.#withdrawn.has(sandbox) ||
-      this.#refused.has(`${addressOf(sandbox)} from ${dataPlane}`) ||
+      this.#refused.has(`${this.#holderOf(sandbox)?.status.address} from ${dataPlane}`) ||
       !this.#isWanted(sandbox)
     );
   }

@@ -79,7 +79,7 @@ const owner: Arbitrary<RevisionOwner> = fc.record({ dataPlane, incarnation, peer
 export const status: Arbitrary<SandboxStatus> = fc.record({
   id: sandbox,
   revision,
-  state: fc.constantFrom('starting', 'ready', 'draining', 'gone'),
+  state: fc.constantFrom('starting', 'ready', 'draining', 'paused', 'gone'),
   version: uint64,
   address: text,
   pid: uint32,
@@ -123,7 +123,13 @@ const change: Arbitrary<EndpointChange> = fc.oneof(
   fc.record({
     kind: fc.constant('put' as const),
     endpoint,
-    times: fc.option(fc.record({ placement: uint64, delivery: uint64, start: uint64 }), { nil: undefined }),
+    times: fc.option(
+      fc.record(
+        { placement: uint64, delivery: uint64, start: uint64, isResumed: fc.constant(true as const) },
+        { requiredKeys: ['placement', 'delivery', 'start'] },
+      ),
+      { nil: undefined },
+    ),
   }),
   fc.record({ kind: fc.constant('withdraw' as const), sandbox, revision }),
   fc.record({ kind: fc.constant('owner' as const), revision, owner: fc.option(owner, { nil: undefined }) }),
@@ -242,6 +248,12 @@ const command: Arbitrary<WorkerCommand> = fc.oneof(
     owner: sandboxOwner,
   }),
   fc.record({ kind: fc.constant('drain' as const), sandbox, graceMs: uint32 }),
+  fc.record({
+    kind: fc.constant('drain' as const),
+    sandbox,
+    graceMs: uint32,
+    pause: fc.constant(true as const),
+  }),
   fc.record({ kind: fc.constant('kill' as const), sandbox }),
   fc.record({ kind: fc.constant('cordon' as const), on: bool, drain: bool }),
   fc.record({ kind: fc.constant('forget-artifacts' as const), digests: few(anyDigest) }),

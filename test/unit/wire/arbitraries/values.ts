@@ -110,6 +110,7 @@ const laterKeys = fc.record(
     scratchMiB: fc.nat(),
     hostPorts: fc.array(fc.nat(65_535), { maxLength: 3 }),
     user: text,
+    keepPausedMs: fc.nat(),
   },
   { requiredKeys: [] },
 );

@@ -71,6 +71,8 @@ export interface AdoptSandbox {
 export interface DrainSandbox {
   readonly sandbox: string;
   readonly graceMs: number;
+  /** Pause it instead, if it is idle. */
+  readonly pause?: boolean | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -212,6 +214,8 @@ export interface ColdStart {
   readonly start: number;
   readonly travel: number;
   readonly dispatch: number;
+  /** The start resumed a paused sandbox. */
+  readonly isResumed?: boolean | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -357,6 +361,8 @@ export interface StartTimes {
   /** From the command to the worker's report, without the start itself. */
   readonly delivery: number;
   readonly start: number;
+  /** The start resumed a paused sandbox. */
+  readonly isResumed?: boolean | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -717,7 +723,7 @@ export const AdoptSandbox: MessageFns<AdoptSandbox> = {
 };
 
 function createBaseDrainSandbox(): DrainSandbox {
-  return { sandbox: "", graceMs: 0, _unknownFields: {} };
+  return { sandbox: "", graceMs: 0, pause: undefined, _unknownFields: {} };
 }
 
 export const DrainSandbox: MessageFns<DrainSandbox> = {
@@ -727,6 +733,9 @@ export const DrainSandbox: MessageFns<DrainSandbox> = {
     }
     if (message.graceMs !== 0) {
       writer.uint32(16).uint32(message.graceMs);
+    }
+    if (message.pause !== undefined) {
+      writer.uint32(24).bool(message.pause);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -766,6 +775,14 @@ export const DrainSandbox: MessageFns<DrainSandbox> = {
             }
 
             message.graceMs = reader.uint32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.pause = reader.bool();
             continue;
           }
         }
@@ -2180,7 +2197,16 @@ export const RevisionLoad: MessageFns<RevisionLoad> = {
 };
 
 function createBaseColdStart(): ColdStart {
-  return { queue: 0, placement: 0, command: 0, start: 0, travel: 0, dispatch: 0, _unknownFields: {} };
+  return {
+    queue: 0,
+    placement: 0,
+    command: 0,
+    start: 0,
+    travel: 0,
+    dispatch: 0,
+    isResumed: undefined,
+    _unknownFields: {},
+  };
 }
 
 export const ColdStart: MessageFns<ColdStart> = {
@@ -2202,6 +2228,9 @@ export const ColdStart: MessageFns<ColdStart> = {
     }
     if (message.dispatch !== 0) {
       writer.uint32(48).uint64(message.dispatch);
+    }
+    if (message.isResumed !== undefined) {
+      writer.uint32(80).bool(message.isResumed);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -2273,6 +2302,14 @@ export const ColdStart: MessageFns<ColdStart> = {
             }
 
             message.dispatch = longToNumber(reader.uint64());
+            continue;
+          }
+          case 10: {
+            if (tag !== 80) {
+              break;
+            }
+
+            message.isResumed = reader.bool();
             continue;
           }
         }
@@ -3837,7 +3874,7 @@ export const SetOwner: MessageFns<SetOwner> = {
 };
 
 function createBaseStartTimes(): StartTimes {
-  return { placement: 0, delivery: 0, start: 0, _unknownFields: {} };
+  return { placement: 0, delivery: 0, start: 0, isResumed: undefined, _unknownFields: {} };
 }
 
 export const StartTimes: MessageFns<StartTimes> = {
@@ -3850,6 +3887,9 @@ export const StartTimes: MessageFns<StartTimes> = {
     }
     if (message.start !== 0) {
       writer.uint32(24).uint64(message.start);
+    }
+    if (message.isResumed !== undefined) {
+      writer.uint32(80).bool(message.isResumed);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -3897,6 +3937,14 @@ export const StartTimes: MessageFns<StartTimes> = {
             }
 
             message.start = longToNumber(reader.uint64());
+            continue;
+          }
+          case 10: {
+            if (tag !== 80) {
+              break;
+            }
+
+            message.isResumed = reader.bool();
             continue;
           }
         }

@@ -156,6 +156,7 @@ export interface SandboxSpec {
     | undefined;
   /** True: host_ports is an empty list, not absent. */
   readonly noHostPorts?: boolean | undefined;
+  readonly keepPausedMs?: number | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -246,7 +247,15 @@ export interface SandboxStatus {
   readonly log: string;
   readonly startStages: readonly StartStage[];
   /** Only for revisions with a concurrency limit. */
-  readonly owner: SandboxOwner | undefined;
+  readonly owner:
+    | SandboxOwner
+    | undefined;
+  /** With the state GONE: it is paused. Earlier leaders reject an unknown state, and have no use for a paused sandbox. */
+  readonly paused?:
+    | boolean
+    | undefined;
+  /** The paused sandbox that it continues. */
+  readonly resumes?: string | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -944,6 +953,7 @@ function createBaseSandboxSpec(): SandboxSpec {
     hostPorts: [],
     user: undefined,
     noHostPorts: undefined,
+    keepPausedMs: undefined,
     _unknownFields: {},
   };
 }
@@ -1007,6 +1017,9 @@ export const SandboxSpec: MessageFns<SandboxSpec> = {
     }
     if (message.noHostPorts !== undefined) {
       writer.uint32(208).bool(message.noHostPorts);
+    }
+    if (message.keepPausedMs !== undefined) {
+      writer.uint32(216).uint32(message.keepPausedMs);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -1184,6 +1197,14 @@ export const SandboxSpec: MessageFns<SandboxSpec> = {
             }
 
             message.noHostPorts = reader.bool();
+            continue;
+          }
+          case 27: {
+            if (tag !== 216) {
+              break;
+            }
+
+            message.keepPausedMs = reader.uint32();
             continue;
           }
         }
@@ -2063,6 +2084,8 @@ function createBaseSandboxStatus(): SandboxStatus {
     log: "",
     startStages: [],
     owner: undefined,
+    paused: undefined,
+    resumes: undefined,
     _unknownFields: {},
   };
 }
@@ -2101,6 +2124,12 @@ export const SandboxStatus: MessageFns<SandboxStatus> = {
     }
     if (message.owner !== undefined) {
       SandboxOwner.encode(message.owner, writer.uint32(106).fork()).join();
+    }
+    if (message.paused !== undefined) {
+      writer.uint32(160).bool(message.paused);
+    }
+    if (message.resumes !== undefined) {
+      writer.uint32(170).string(message.resumes);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -2212,6 +2241,22 @@ export const SandboxStatus: MessageFns<SandboxStatus> = {
             }
 
             message.owner = SandboxOwner.decode(reader, reader.uint32());
+            continue;
+          }
+          case 20: {
+            if (tag !== 160) {
+              break;
+            }
+
+            message.paused = reader.bool();
+            continue;
+          }
+          case 21: {
+            if (tag !== 170) {
+              break;
+            }
+
+            message.resumes = reader.string();
             continue;
           }
         }

@@ -187,7 +187,11 @@ export interface FunctionDocument {
     | string
     | undefined;
   /** Request bodies without a length are buffered up to this size, and get a Content-Length. 0: none are. */
-  readonly bufferBodyMib?: number | undefined;
+  readonly bufferBodyMib?:
+    | number
+    | undefined;
+  /** A sandbox that is scaled away stays paused for up to this long, and the next start resumes it. 0: it is stopped. */
+  readonly keepPausedMs?: number | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -243,6 +247,8 @@ export interface PutFunctionReply {
   readonly changed: readonly string[];
   /** Keys that only the earlier revision has. */
   readonly removed: readonly string[];
+  /** How long the trial's sandbox took to start, without fetching its code. Absent without a trial. */
+  readonly trialStartMs?: number | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -373,6 +379,8 @@ export interface FunctionMessage {
     | undefined;
   /** Where the revision with the most traffic was deployed from. */
   readonly origin: string;
+  /** Paused sandboxes of the revisions with traffic. Absent if there are none. */
+  readonly paused?: number | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -411,7 +419,7 @@ export interface Percentiles {
 export interface ColdStart {
   readonly msAgo: number;
   readonly totalMs: number;
-  /** By stage: queue, placement, command, start, travel, dispatch (docs/operate/monitoring.md). They add up to the total. */
+  /** By stage: queue, placement, command, start or resume, travel, dispatch (docs/operate/monitoring.md). They add up to the total. */
   readonly stagesMs: { [key: string]: number };
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
@@ -1714,6 +1722,7 @@ function createBaseFunctionDocument(): FunctionDocument {
     noHostPorts: undefined,
     user: undefined,
     bufferBodyMib: undefined,
+    keepPausedMs: undefined,
     _unknownFields: {},
   };
 }
@@ -1849,6 +1858,9 @@ export const FunctionDocument: MessageFns<FunctionDocument> = {
     }
     if (message.bufferBodyMib !== undefined) {
       writer.uint32(368).uint32(message.bufferBodyMib);
+    }
+    if (message.keepPausedMs !== undefined) {
+      writer.uint32(384).uint32(message.keepPausedMs);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -2226,6 +2238,14 @@ export const FunctionDocument: MessageFns<FunctionDocument> = {
             message.bufferBodyMib = reader.uint32();
             continue;
           }
+          case 48: {
+            if (tag !== 384) {
+              break;
+            }
+
+            message.keepPausedMs = reader.uint32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2522,6 +2542,7 @@ function createBasePutFunctionReply(): PutFunctionReply {
     added: [],
     changed: [],
     removed: [],
+    trialStartMs: undefined,
     _unknownFields: {},
   };
 }
@@ -2569,6 +2590,9 @@ export const PutFunctionReply: MessageFns<PutFunctionReply> = {
     }
     for (const v of message.removed) {
       writer.uint32(178).string(v!);
+    }
+    if (message.trialStartMs !== undefined) {
+      writer.uint32(184).uint32(message.trialStartMs);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -2707,6 +2731,14 @@ export const PutFunctionReply: MessageFns<PutFunctionReply> = {
             }
 
             message.removed.push(reader.string());
+            continue;
+          }
+          case 23: {
+            if (tag !== 184) {
+              break;
+            }
+
+            message.trialStartMs = reader.uint32();
             continue;
           }
         }
@@ -3707,6 +3739,7 @@ function createBaseFunctionMessage(): FunctionMessage {
     revisions: [],
     times: undefined,
     origin: "",
+    paused: undefined,
     _unknownFields: {},
   };
 }
@@ -3766,6 +3799,9 @@ export const FunctionMessage: MessageFns<FunctionMessage> = {
     }
     if (message.origin !== "") {
       writer.uint32(146).string(message.origin);
+    }
+    if (message.paused !== undefined) {
+      writer.uint32(160).uint32(message.paused);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -3939,6 +3975,14 @@ export const FunctionMessage: MessageFns<FunctionMessage> = {
             }
 
             message.origin = reader.string();
+            continue;
+          }
+          case 20: {
+            if (tag !== 160) {
+              break;
+            }
+
+            message.paused = reader.uint32();
             continue;
           }
         }

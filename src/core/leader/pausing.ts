@@ -1,0 +1,81 @@
+/**
+ * The leader's part of pausing (docs/internals/adr/0033-paused-sandboxes.md). Workers choose which sandbox is resumed or evicted.
+ *
+ *   PA1  only a healthy sandbox that was scaled away is paused, and only while its revision has traffic or a tag;
+ *   PA2  a paused sandbox keeps its address. So it is paused only if every data plane that may know the address has acknowledged the
+ *        withdrawal: its owner above all, or two data planes would dispatch to it after a resume (OW1);
+ *   PA3  paused sandboxes of a revision without traffic or tag are evicted, but not before reconciliation closes (SC1).
+ */
+import { limits } from '../../lib/limits.ts';
+import { isInUse } from '../model/function.ts';
+import { bootMsOf, isSameOwner, type SandboxStatus } from '../model/sandbox.ts';
+import { fits, type Candidate } from '../placement/filter.ts';
+import { fitRequestOf, type Placed, type RevisionNode, type WorkerNode } from './nodes.ts';
+import type { LeaderState } from './state.ts';
+
+/** PA1, PA2. Call this when every live data plane has acknowledged the withdrawal. */
+export function isToPause(s: LeaderState, placed: Placed): boolean {
+  const node = placed.mayPause ? s.revisions.get(placed.revision) : undefined;
+  if (!node?.spec.sandbox.keepPausedMs || !isInUse(node.record, node)) return false;
+  const { id, worker, owner, readySinceMs = Number.NEGATIVE_INFINITY } = placed;
+  const hasRefused = s.confirmed.has(placed) || worker.rechecked.has(id);
+  if (hasRefused || worker.view.draining) return false;
+  for (const { live, heardMs } of s.dataPlanes.values())
+    if (!live && heardMs + s.options.leaseMs >= readySinceMs) return false;
+  if (owner === undefined) return true;
+  const dataPlane = s.dataPlanes.get(owner.dataPlane);
+  return dataPlane?.live === true && isSameOwner(owner, { ...owner, incarnation: dataPlane.incarnation });
+}
+
+export function notePaused(s: LeaderState, worker: WorkerNode, { id, revision, pid }: SandboxStatus): void {
+  // A new leader finds those of its predecessors too, which are no news.
+  if (s.placed.get(id)?.mayPause === true) s.sandboxEvent('paused', { id, revision }, `on ${worker.id}`);
+  s.paused.add({ id, revision, worker, pid, isEnding: false });
+}
+
+/** @param reason empty: it was resumed, or the report was lost */
+export function notePauseEnded(s: LeaderState, paused: SandboxStatus, reason: string): void {
+  s.paused.delete(paused);
+  if (reason !== '') s.sandboxEvent('evicted', paused, reason);
+}
+
+export function noteResumed(s: LeaderState, { id, revision, resumes, startStages }: SandboxStatus): void {
+  if (resumes === undefined || startStages.length === 0) return;
+  s.sandboxEvent('resumed', { id, revision }, `from ${resumes} in ${bootMsOf(startStages).toFixed(1)} ms`);
+}
+
+/** A worker with room where a create would resume a sandbox. Each create that a worker has not reported yet takes one of its paused ones. */
+export function workerToResume(
+  s: LeaderState,
+  node: RevisionNode,
+  avoided: { has(worker: Candidate): boolean } | undefined,
+): WorkerNode | undefined {
+  const paused = s.paused.of(node.id);
+  if (paused.size === 0) return undefined;
+  const taken = new Map<WorkerNode, number>();
+  for (const { state, worker } of node.placed)
+    if (state === 'pending') taken.set(worker, (taken.get(worker) ?? 0) + 1);
+  const request = { ...fitRequestOf(node.spec), avoided };
+  for (const { worker, isEnding } of paused.values()) {
+    if (isEnding) continue;
+    const pending = taken.get(worker) ?? 0;
+    if (pending > 0) taken.set(worker, pending - 1);
+    else if (fits(worker, request)) return worker;
+  }
+  return undefined;
+}
+
+/** PA3. */
+export function evictUnused(s: LeaderState): void {
+  if (!s.closed) return;
+  for (const revision of s.paused.unchecked) {
+    const node = s.revisions.get(revision);
+    const unused =
+      node !== undefined && isInUse(node.record, node) ? [] : [...s.paused.of(revision).values()];
+    for (const paused of unused) {
+      const command = { kind: 'drain', sandbox: paused.id, graceMs: limits.evictionGraceMs } as const;
+      paused.isEnding ||= s.command(paused.worker, command) > 0;
+    }
+    if (unused.every(({ isEnding }) => isEnding)) s.paused.unchecked.delete(revision);
+  }
+}

@@ -1,0 +1,155 @@
+/**
+ * A worker's paused sandboxes: which one a create resumes, and which ones are evicted (docs/internals/adr/0033-paused-sandboxes.md).
+ *
+ *   PC1  a create resumes only a sandbox that was started for the same revision, with the same specification (R7);
+ *   PC2  paused sandboxes use only the memory and the sandbox slots that running ones leave;
+ *   PC3  the least valuable one is evicted first: boot time saved, times uses, per MiB and per time since the last use.
+ */
+import type { RevisionId, SandboxId } from '../../lib/ids.ts';
+import { canonicalSpec } from '../metadata/canonical.ts';
+import type { CreateSandbox } from '../model/command.ts';
+import type { WorkerCapacity } from '../model/worker-report.ts';
+
+/** PC3: after this long a paused sandbox has half its value. */
+const HALF_VALUE_MS = 60_000;
+
+/** The processes of a sandbox, which a resume passes on to a new id. */
+interface Processes {
+  readonly create: CreateSandbox;
+  bootMs: number;
+  /** The start, and each resume. */
+  uses: number;
+  /** Undefined: not measured yet. */
+  usedMiB: number | undefined;
+}
+
+interface Paused extends Processes {
+  readonly revision: RevisionId;
+  readonly sinceMs: number;
+}
+
+export interface Eviction {
+  readonly sandbox: SandboxId;
+  readonly reason: string;
+}
+
+const NONE: readonly Eviction[] = [];
+
+export class PauseCache {
+  readonly #capacity: WorkerCapacity;
+  readonly #running = new Map<SandboxId, Processes>();
+  /** In the order of their pauses. */
+  readonly #paused = new Map<SandboxId, Paused>();
+  /** No paused sandbox expires before this. */
+  #nextExpiryMs = Number.POSITIVE_INFINITY;
+  #mayBeOverfull = false;
+
+  constructor(capacity: WorkerCapacity) {
+    this.#capacity = capacity;
+  }
+
+  get nextDueMs(): number {
+    return this.#nextExpiryMs;
+  }
+
+  /** @returns the paused sandbox that it resumes: the latest, so that surplus ones expire. Undefined: there is none */
+  create(create: CreateSandbox): SandboxId | undefined {
+    let found: SandboxId | undefined;
+    for (const [id, paused] of this.#paused) if (isSameRevision(paused, create)) found = id;
+    const { bootMs = 0, uses = 0, usedMiB } = (found && this.#paused.get(found)) ?? {};
+    if (found !== undefined) this.#paused.delete(found);
+    this.#running.set(create.sandbox, { create, bootMs, uses: uses + 1, usedMiB });
+    this.#mayBeOverfull = true;
+    return found;
+  }
+
+  booted(id: SandboxId, bootMs: number): void {
+    const running = this.#running.get(id);
+    if (running !== undefined) running.bootMs = bootMs;
+  }
+
+  measured(id: SandboxId, usedMiB: number): void {
+    const processes = this.#running.get(id) ?? this.#paused.get(id);
+    if (processes === undefined) return;
+    processes.usedMiB = usedMiB;
+    this.#mayBeOverfull = true;
+  }
+
+  /** @param revision an adopted trial's create command has none */
+  pause(id: SandboxId, revision: RevisionId, nowMs: number): void {
+    const running = this.#running.get(id);
+    if (running === undefined) return;
+    const paused = { ...running, revision, sinceMs: nowMs };
+    this.#running.delete(id);
+    this.#paused.set(id, paused);
+    this.#nextExpiryMs = Math.min(this.#nextExpiryMs, expiryOf(paused));
+  }
+
+  delete(id: SandboxId): void {
+    this.#running.delete(id);
+    this.#paused.delete(id);
+  }
+
+  takeAll(reason: string): readonly Eviction[] {
+    return Array.from(this.#paused.keys(), (id) => this.#take(id, reason));
+  }
+
+  takeExpired(nowMs: number): readonly Eviction[] {
+    if (nowMs < this.#nextExpiryMs) return NONE;
+    const expired: Eviction[] = [];
+    this.#nextExpiryMs = Number.POSITIVE_INFINITY;
+    for (const [id, paused] of this.#paused) {
+      if (nowMs >= expiryOf(paused)) expired.push(this.#take(id, 'keepPausedMs has passed'));
+      else this.#nextExpiryMs = Math.min(this.#nextExpiryMs, expiryOf(paused));
+    }
+    return expired;
+  }
+
+  /** PC2. A running sandbox counts with its reservation, or with its use if that is higher. */
+  takeSurplus(nowMs: number): readonly Eviction[] {
+    if (!this.#mayBeOverfull || this.#paused.size === 0) return NONE;
+    this.#mayBeOverfull = false;
+    let freeSlots = this.#capacity.sandboxes - this.#running.size - this.#paused.size;
+    let freeMiB = this.#capacity.memoryMiB;
+    for (const { create, usedMiB = 0 } of this.#running.values())
+      freeMiB -= Math.max(create.spec.resources.memoryMiB, usedMiB);
+    for (const paused of this.#paused.values()) freeMiB -= sizeMiBOf(paused);
+    if (freeSlots >= 0 && freeMiB >= 0) return NONE;
+    const surplus: Eviction[] = [];
+    const byValue = [...this.#paused].sort(([, a], [, b]) => valueOf(a, nowMs) - valueOf(b, nowMs));
+    for (const [id, paused] of byValue) {
+      if (freeSlots >= 0 && freeMiB >= 0) break;
+      surplus.push(this.#take(id, freeMiB < 0 ? 'its memory is needed' : 'its sandbox slot is needed'));
+      freeSlots++;
+      freeMiB += sizeMiBOf(paused);
+    }
+    return surplus;
+  }
+
+  #take(sandbox: SandboxId, reason: string): Eviction {
+    this.#paused.delete(sandbox);
+    return { sandbox, reason };
+  }
+}
+
+/** PC1. Earlier releases could assign a revision's id twice, so the id alone is not enough. */
+function isSameRevision({ revision, create: first }: Paused, create: CreateSandbox): boolean {
+  return (
+    revision === create.revision &&
+    first.name === create.name &&
+    first.number === create.number &&
+    first.isLimited === create.isLimited &&
+    canonicalSpec(first.spec) === canonicalSpec(create.spec)
+  );
+}
+
+const expiryOf = ({ sinceMs, create }: Paused): number => sinceMs + (create.spec.keepPausedMs ?? 0);
+
+const sizeMiBOf = ({ usedMiB, create }: Paused): number =>
+  Math.max(1, usedMiB ?? create.spec.resources.memoryMiB);
+
+/** PC3. */
+function valueOf(paused: Paused, nowMs: number): number {
+  const { bootMs, uses, sinceMs } = paused;
+  return (Math.max(1, bootMs) * uses) / (sizeMiBOf(paused) * (nowMs - sinceMs + HALF_VALUE_MS));
+}

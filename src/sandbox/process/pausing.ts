@@ -1,0 +1,100 @@
+/** Freezes a sandbox once it is idle, and checks it after it was thawed. */
+import { setTimeout as delay } from 'node:timers/promises';
+import { BatonError, explain } from '../../lib/errors.ts';
+import { limits } from '../../lib/limits.ts';
+import type { ResumeRequest } from '../../ports/sandbox-driver.ts';
+import type { Clock } from '../../ports/system.ts';
+import type { Activity } from '../../runtime/protocol.ts';
+import type { Place } from './place.ts';
+import { isReady, statusAt } from './readiness.ts';
+import type { SandboxLifecycle } from './sandbox-lifecycle.ts';
+import type { Cell } from './stem-cells.ts';
+
+const POLL_MS = 25;
+const STOPPING = 'it is stopping';
+
+/** A sandbox that has started. */
+export interface Pausable {
+  readonly lifecycle: SandboxLifecycle;
+  readonly place: Place | undefined;
+  /** Undefined: it is a program. */
+  readonly cell: Cell | undefined;
+  readonly port: number | undefined;
+  /** Where a program listens, as in a URL. */
+  readonly host?: string;
+}
+
+/** @returns why it is not frozen; undefined: it is */
+export async function freezeWhenIdle(
+  sandbox: Pausable,
+  graceMs: number,
+  clock: Clock,
+): Promise<string | undefined> {
+  const { lifecycle, place } = sandbox;
+  const obstacle = await untilIdle(sandbox, graceMs, clock);
+  if (!lifecycle.isStaying || place === undefined) return STOPPING;
+  if (obstacle !== undefined) return obstacle;
+  try {
+    await place.freeze(lifecycle.firstId);
+  } catch (error) {
+    return explain(error);
+  }
+  return lifecycle.isStaying ? undefined : STOPPING;
+}
+
+/** Data planes have closed their idle connections. Those that stay open are streams, which only a drain ends in good order. */
+async function untilIdle(sandbox: Pausable, graceMs: number, clock: Clock): Promise<string | undefined> {
+  const beganMs = clock.now();
+  while (sandbox.lifecycle.isStaying) {
+    const activity = await within(beganMs + graceMs - clock.now() + POLL_MS, sandbox, activityOf(sandbox));
+    if (activity === undefined) return 'it does not respond';
+    if (!activity.hasConnections && !activity.hasWork) return undefined;
+    const waitedMs = clock.now() - beganMs;
+    if (activity.hasConnections && waitedMs >= Math.min(limits.pauseIdleMs, graceMs / 2))
+      return 'it has open connections';
+    if (waitedMs >= graceMs - Math.min(limits.pauseIdleMs, graceMs / 2)) return 'it has pending work';
+    await delay(POLL_MS);
+  }
+  return STOPPING;
+}
+
+async function activityOf({ cell, place, port }: Pausable): Promise<Omit<Activity, 'kind'>> {
+  if (cell !== undefined) return cell.inspect();
+  return { hasConnections: port !== undefined && (await place?.useOf(port)) !== undefined, hasWork: false };
+}
+
+/**
+ * A handler's runtime must respond, and a program must pass the check at its `ready` path. A program without one still listens.
+ * @throws BatonError `timeout`
+ */
+export async function thawAndCheck(sandbox: Pausable, request: ResumeRequest): Promise<void> {
+  sandbox.place?.thaw();
+  const answer = await within<unknown>(
+    limits.resumeMs,
+    sandbox,
+    sandbox.cell?.inspect() ?? untilReady(sandbox, request),
+  );
+  if (answer === undefined || !sandbox.lifecycle.isStaying)
+    throw new BatonError('timeout', `it exited, or was not ready within ${limits.resumeMs} ms of its resume`);
+}
+
+async function untilReady({ lifecycle, host, port }: Pausable, { name, spec }: ResumeRequest): Promise<true> {
+  if (spec.ready === undefined || host === undefined || port === undefined) return true;
+  while (lifecycle.isStaying && !isReady(await statusAt(host, port, spec.ready, name))) await delay(POLL_MS);
+  return true;
+}
+
+/** Undefined: the time has passed, or the sandbox has ended. */
+function within<T>(ms: number, { lifecycle }: Pausable, work: Promise<T>): Promise<T | undefined> {
+  return new Promise((resolve, reject) => {
+    const beganMs = performance.now();
+    // A race with the sandbox's end would keep a reaction for each call, as long as the sandbox lives.
+    const watch = setInterval(() => {
+      if (lifecycle.isStaying && performance.now() - beganMs < ms) return;
+      clearInterval(watch);
+      // Timers run before pipes are read: a busy worker must not miss a response that has arrived.
+      setImmediate(resolve, undefined);
+    }, POLL_MS);
+    void work.then(resolve, reject).finally(() => clearInterval(watch));
+  });
+}

@@ -1,0 +1,69 @@
+/** Bugs of pausing and resuming sandboxes. */
+import type { Edit, Mutant } from '../mutant.ts';
+
+const LEADER = 'src/core/leader/pausing.ts';
+const UNIT = ['test/unit/leader/pausing.test.ts', 'test/unit/worker/pausing.test.ts'];
+const HISTORIES = ['test/property/recovery/recovery.test.ts'];
+
+const mutant = (id: string, title: string, edit: Edit, tests: readonly string[]): Mutant => ({
+  id,
+  group: 'recovery',
+  title,
+  source: 'own',
+  edits: [edit],
+  checks: ['tests'],
+  tests,
+});
+
+export const pausing: readonly Mutant[] = [
+  mutant(
+    'resumes-any-revision',
+    'a create resumes a sandbox of another revision of its function',
+    {
+      file: 'src/core/worker/pause-cache.ts',
+      find: 'if (isSameRevision(paused, create))',
+      replace: 'if (isSameRevision(paused, create) || paused.create.name === create.name)',
+    },
+    HISTORIES,
+  ),
+  mutant(
+    'paused-for-ever',
+    'paused sandboxes outlive their revision',
+    {
+      file: 'src/core/leader/paused-index.ts',
+      find: 'if (this.#byRevision.has(id)) this.unchecked.add(id);',
+      replace: 'if (!this.#byRevision.has(id)) this.unchecked.add(id);',
+    },
+    HISTORIES,
+  ),
+  mutant(
+    'paused-unacknowledged',
+    'a sandbox is paused although a data plane that is cut off still uses it',
+    {
+      file: LEADER,
+      find: 'if (!live && heardMs + s.options.leaseMs >= readySinceMs) return false;',
+      replace: 'if (!live && heardMs < 0 && readySinceMs < 0) return false;',
+    },
+    UNIT,
+  ),
+  mutant(
+    'evicted-before-closed',
+    'a new leader evicts paused sandboxes before it has reconciled',
+    {
+      file: LEADER,
+      find: '  if (!s.closed) return;\n',
+      replace: '',
+    },
+    UNIT,
+  ),
+  mutant(
+    'paused-takes-room',
+    'a worker refuses a create for a slot that a paused sandbox has',
+    {
+      file: 'src/core/worker/worker-core.ts',
+      find: "this.#forgetPaused(paused, '');\n    this.#evict(this.#cache.takeSurplus(nowMs));",
+      replace: "this.#forgetPaused(paused, '');",
+    },
+    UNIT,
+  ),
+];

@@ -1,0 +1,166 @@
+/** A worker's cache of paused sandboxes (PC1 to PC3). */
+import { describe, expect, it } from 'vitest';
+import type { CreateSandbox, WorkerCommand } from '../../../src/core/model/command.ts';
+import type { SandboxSpec } from '../../../src/core/model/function.ts';
+import { WorkerCore } from '../../../src/core/worker/worker-core.ts';
+import { functionName, functionUid, revisionId, sandboxId } from '../../../src/lib/ids.ts';
+import { statusFrom, statusTo } from '../../../src/wire/common-codec.ts';
+import { SandboxState } from '../../../src/wire/gen/baton/v1/common.ts';
+import { functionSpec } from '../../fixtures/functions.ts';
+
+const FENCE = { epoch: 1, term: 1 };
+const INCARNATION = { ms: 1, nonce: 1 };
+const KEPT_MS = 3_600_000;
+
+class Holder {
+  nowMs = 0;
+  #seq = 0;
+  readonly core = new WorkerCore(
+    {
+      incarnation: INCARNATION,
+      capacity: { cpuMillis: 1_000, memoryMiB: 300, sandboxes: 10 },
+      driver: '',
+      isolation: '',
+      isolates: false,
+      labels: [],
+      heartbeatMs: 1_000,
+      trialLifetimeMs: 1_000,
+      fence: FENCE,
+      cordoned: false,
+      draining: false,
+      artifacts: [],
+    },
+    (statuses) => [statuses],
+  );
+
+  #command(command: WorkerCommand): void {
+    this.core.onCommand({ fence: FENCE, incarnation: INCARNATION, seq: ++this.#seq, command }, this.nowMs);
+  }
+
+  /** Each reserves a third of the worker's memory. */
+  create(id: string, revision: number, spec: Partial<SandboxSpec> = {}): CreateSandbox {
+    const resources = { cpuMillis: 1, memoryMiB: 100 };
+    const create: CreateSandbox = {
+      kind: 'create',
+      sandbox: sandboxId(id),
+      revision: revisionId(revision),
+      uid: functionUid(1),
+      name: functionName('hello'),
+      number: 1,
+      generation: 1,
+      spec: functionSpec({ sandbox: { keepPausedMs: KEPT_MS, resources, ...spec } }).sandbox,
+      isLimited: false,
+      trial: false,
+      owner: undefined,
+      artifactSources: [],
+    };
+    this.#command(create);
+    return create;
+  }
+
+  /** Starts or resumes it, and pauses it. */
+  use(id: string, revision: number, bootMs = 1_000): this {
+    const { sandbox } = this.create(id, revision);
+    this.core.onStarted(sandbox, { address: id, pid: 1, stages: [{ name: 'boot', micros: bootMs * 1_000 }] });
+    this.#command({ kind: 'drain', sandbox, graceMs: 1_000, pause: true });
+    this.core.onPaused(sandbox, this.nowMs);
+    this.effects();
+    return this;
+  }
+
+  effects(): string[] {
+    this.core.tick(this.nowMs);
+    return this.core.takeEffects().flatMap((effect) => {
+      if (effect.kind === 'resume') return `resume ${effect.paused} as ${effect.create.sandbox}`;
+      if (effect.kind === 'start') return `start ${effect.create.sandbox}`;
+      return 'sandbox' in effect ? `${effect.kind} ${effect.sandbox}` : [];
+    });
+  }
+}
+
+describe('a create', () => {
+  it('resumes a paused sandbox of its revision once', () => {
+    const holder = new Holder().use('a', 1);
+    holder.create('b', 1);
+    holder.create('c', 1);
+    expect(holder.effects()).toEqual(['resume a as b', 'start c']);
+  });
+
+  it.each([
+    ['of another revision', 2, {}],
+    ['with another specification under the same revision id', 1, { entry: 'other.mjs' }],
+  ])('does not resume one %s', (_, revision, spec) => {
+    const holder = new Holder().use('a', 1);
+    holder.create('b', revision, spec);
+    expect(holder.effects()).toEqual(['start b']);
+  });
+
+  it('starts a new sandbox under the same id if the resume fails', () => {
+    const holder = new Holder().use('a', 1);
+    holder.core.onResumeFailed(holder.create('b', 1));
+    expect(holder.effects()).toEqual(['resume a as b', 'start b']);
+    expect([...holder.core.sandboxes.values()]).toMatchObject([
+      { id: 'b', state: 'starting', resumes: undefined },
+    ]);
+  });
+});
+
+describe('when a start needs memory, the paused sandbox that is drained is', () => {
+  const evicted = (holder: Holder): string[] => {
+    holder.create('new', 9);
+    return holder.effects().filter((effect) => effect !== 'start new');
+  };
+
+  it('the one that boots fastest', () => {
+    expect(evicted(new Holder().use('a', 1).use('b', 2, 100).use('c', 3))).toEqual(['drain b']);
+  });
+
+  it('the one that was used least often', () => {
+    const holder = new Holder().use('a', 1).use('a2', 1).use('b', 2).use('c', 3).use('c2', 3);
+    expect(evicted(holder)).toEqual(['drain b']);
+  });
+
+  it('the one that was used longest ago, even if it boots more slowly', () => {
+    const holder = new Holder().use('a', 1, 2_000);
+    holder.nowMs = 600_000;
+    expect(evicted(holder.use('b', 2).use('c', 3))).toEqual(['drain a']);
+  });
+
+  it('the largest, by measured use', () => {
+    const holder = new Holder().use('a', 1).use('b', 2).use('c', 3);
+    for (const [id, usedMiB] of Object.entries({ a: 30, b: 30, c: 200 }))
+      holder.core.onMemory(sandboxId(id), usedMiB);
+    expect(evicted(holder)).toEqual(['drain c']);
+  });
+});
+
+describe('a paused sandbox is drained', () => {
+  it('when a running one grows beyond its reservation', () => {
+    const holder = new Holder().use('a', 1);
+    const { sandbox } = holder.create('b', 2);
+    expect(holder.effects()).toEqual(['start b']);
+    holder.core.onMemory(sandbox, 250);
+    expect(holder.effects()).toEqual(['drain a']);
+  });
+
+  it('after keepPausedMs, without a leader', () => {
+    const holder = new Holder().use('a', 1);
+    expect(holder.core.nextDueMs).toBe(KEPT_MS);
+    holder.nowMs = KEPT_MS;
+    expect(holder.effects()).toEqual(['drain a']);
+  });
+
+  it('when its worker stops, which waits for its exit', () => {
+    const holder = new Holder().use('a', 1);
+    holder.core.leave();
+    expect([holder.effects(), holder.core.isEmpty]).toEqual([['drain a'], false]);
+    holder.core.onGone(sandboxId('a'), 'drained', '');
+    expect(holder.core.isEmpty).toBe(true);
+  });
+});
+
+it('a leader of an earlier release reads a paused sandbox as gone', () => {
+  const statuses = [...new Holder().use('a', 1).core.sandboxes.values()].map(statusTo);
+  expect(statuses).toMatchObject([{ state: SandboxState.GONE, paused: true }]);
+  expect(statuses.map(statusFrom)).toMatchObject([{ state: 'paused' }]);
+});
