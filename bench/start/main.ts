@@ -1,19 +1,24 @@
 /**
- * `npm run bench:start [-- --rounds 30 --warm-up 20 --json FILE --svg FILE]`: from zero to the first byte through a data plane, one start at
- * a time, beside the same programs started by hand. A round has one start of each kind.
+ * `npm run bench:start [-- --rounds 30 --warm-up 20 --paused 200 --only starts|resumes --json FILE --svg FILE]`: from zero to the first byte
+ * through a data plane. `starts`: one start at a time, beside the same programs started by hand; a round has one start of each kind.
+ * `resumes`: JavaScript, FastAPI and a Go image, booted, resumed and warm; then `--paused` functions that are resumed at once.
  *
- * Exit code 1: a JavaScript function or an image starts later than wanted; or this host has no jails.
+ * Exit code 1: a start or a resume is later than wanted; or this host has no jails.
  *
  * Not measured: fetching code, pulling images, several starts at once.
  */
 import { writeFileSync } from 'node:fs';
+import { BatonError } from '../../src/lib/errors.ts';
 import { examineHost, notIsolated } from '../../src/sandbox/jail/host.ts';
+import { barsSvg } from '../lib/bars.ts';
 import { describeMachine, loadAverage } from '../lib/machine.ts';
-import { count, flagsOf, resultFiles, runBench, whole, writeJson } from '../lib/program.ts';
+import { count, flagsOf, resultFiles, runBench, whole, writeJson, type Bench } from '../lib/program.ts';
 import { demandPrograms } from '../lib/programs.ts';
-import { resultOf, startSvg, startTable, type Round } from './result.ts';
+import { resultOf, startPanels, startTable, type Round, type StartResult } from './result.ts';
+import { resumePanels, resumeResultOf, resumeTable } from './resume-result.ts';
+import { measureBurst, measureResumes } from './resumes.ts';
 import { startByHand, StartCluster } from './starts.ts';
-import { imageIn, javascriptIn } from './subjects.ts';
+import { fastApiIn, goImageIn, imageIn, javascriptIn, type Subject } from './subjects.ts';
 
 /** Before each start, so that the worker has removed the last sandbox and prepared the next jail. */
 const REST_MS = 400;
@@ -22,21 +27,12 @@ const POOL_RESTS = 4;
 /** Node reads it when it boots, so no stem cell can take the function. */
 const FRESH_PROCESS = { UV_THREADPOOL_SIZE: '4' };
 
-await runBench('bench:start', async (bench) => {
-  const flags = flagsOf({
-    rounds: { type: 'string', default: '30' },
-    'warm-up': { type: 'string', default: '20' },
-    json: { type: 'string' },
-    svg: { type: 'string' },
-  });
-  const times = count('rounds', flags.rounds);
-  const warmUp = whole('warm-up', flags['warm-up']);
-  const { json, svg } = resultFiles(flags);
-  const host = await examineHost({ runtime: 'crun' });
-  if (!host.canIsolate) throw notIsolated(host);
-  demandPrograms('busybox', 'skopeo', 'umoci');
-  const [javascript, image] = [await javascriptIn(bench.directory), await imageIn(bench.directory)];
-  const cluster = await StartCluster.open(bench, [javascript, image]);
+async function measureStarts(
+  { say }: Bench,
+  cluster: StartCluster,
+  { javascript, image }: Readonly<Record<'javascript' | 'image', Subject>>,
+  { times, warmUp }: Readonly<Record<'times' | 'warmUp', number>>,
+): Promise<StartResult> {
   const play = async (restMs: number): Promise<Round> => ({
     node: await startByHand(javascript, restMs * POOL_RESTS),
     program: await startByHand(image, restMs),
@@ -44,18 +40,63 @@ await runBench('bench:start', async (bench) => {
     'javascript-no-pool': await cluster.start(javascript, restMs, FRESH_PROCESS),
     javascript: await cluster.start(javascript, restMs),
   });
-  bench.say(`warming up for ${warmUp} rounds`);
+  say(`warming up for ${warmUp} rounds`);
   for (let i = 0; i < warmUp; i++) await play(0);
   const rounds: Round[] = [];
   while (rounds.length < times) {
-    if (rounds.length % 5 === 0) bench.say(`round ${rounds.length + 1} of ${times}`);
+    if (rounds.length % 5 === 0) say(`round ${rounds.length + 1} of ${times}`);
     rounds.push(await play(REST_MS));
   }
-  const result = resultOf(rounds);
-  const machine = describeMachine(bench.directory);
+  return resultOf(rounds);
+}
+
+await runBench('bench:start', async (bench) => {
+  const flags = flagsOf({
+    rounds: { type: 'string', default: '30' },
+    'warm-up': { type: 'string', default: '20' },
+    paused: { type: 'string', default: '200' },
+    only: { type: 'string' },
+    json: { type: 'string' },
+    svg: { type: 'string' },
+  });
+  const [times, paused] = [count('rounds', flags.rounds), count('paused', flags.paused)];
+  const warmUp = whole('warm-up', flags['warm-up']);
+  const { only } = flags;
+  if (only !== undefined && only !== 'starts' && only !== 'resumes')
+    throw new BatonError('invalid-argument', `--only: ${JSON.stringify(only)} is not a part`, {
+      hint: 'use starts or resumes',
+    });
+  const { json, svg } = resultFiles(flags);
+  const host = await examineHost({ runtime: 'crun' });
+  if (!host.canIsolate) throw notIsolated(host);
+  demandPrograms('busybox', 'skopeo', 'umoci', ...(only === 'starts' ? [] : ['python3', 'go']));
+  const { directory } = bench;
+  const [javascript, image] = [await javascriptIn(directory), await imageIn(directory)];
+  const pausing =
+    only === 'starts'
+      ? undefined
+      : {
+          javascript,
+          fastapi: { packaged: await fastApiIn(directory) },
+          'go-image': { packaged: await goImageIn(directory) },
+        };
+  const cluster = await StartCluster.open(bench, [image, ...Object.values(pausing ?? { javascript })]);
+  const starts =
+    only === 'resumes'
+      ? undefined
+      : await measureStarts(bench, cluster, { javascript, image }, { times, warmUp });
+  // The burst also warms up the cluster for the single resumes.
+  const burst = pausing && (await measureBurst(bench, cluster, javascript, paused));
+  if (burst !== undefined) bench.say(`${times} rounds of resumes`);
+  const resumes = pausing && burst && resumeResultOf(await measureResumes(cluster, pausing, times), burst);
+  const machine = describeMachine(directory);
   const footnote = `${machine.cores} cores ${machine.cpu}, Node ${machine.node}; everything on one machine`;
-  process.stdout.write(`${startTable(result)}\n  ${footnote}\n`);
-  writeJson(json, { ...result, rounds: times, loadAverage: loadAverage(), machine });
-  if (svg !== undefined) writeFileSync(svg, startSvg(result, footnote));
-  return result.ok;
+  const tables = [...(starts ? [startTable(starts)] : []), ...(resumes ? [resumeTable(resumes)] : [])];
+  process.stdout.write(`${tables.join('\n')}\n  ${footnote}\n`);
+  const ok = starts?.ok !== false && resumes?.ok !== false;
+  const rows = [...(starts?.rows ?? []), ...(resumes?.rows ?? [])];
+  writeJson(json, { ...starts, ...resumes, ok, rows, rounds: times, loadAverage: loadAverage(), machine });
+  const panels = [...(starts ? startPanels(starts) : []), ...(resumes ? resumePanels(resumes) : [])];
+  if (svg !== undefined) writeFileSync(svg, barsSvg('Starts of real sandboxes', panels, footnote));
+  return ok;
 });

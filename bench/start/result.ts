@@ -1,5 +1,5 @@
 /** What is reported of starts: figures, a table for the terminal, a picture for the page. */
-import { barsSvg } from '../lib/bars.ts';
+import type { Panel } from '../lib/bars.ts';
 import { distribution, median, round, type Distribution } from '../lib/figures.ts';
 import { table } from '../lib/table.ts';
 import type { Sample } from './starts.ts';
@@ -16,8 +16,8 @@ const WANTED = { ratioToNode: 0.4, imageOverProgramMs: 40 } as const;
 export type Target = keyof typeof LABELS;
 export type Round = Readonly<Record<Target, Sample>>;
 
-interface StartRow {
-  readonly target: Target;
+export interface StartRow<Name extends string = string> {
+  readonly target: Name;
   readonly firstByteMs: Distribution;
   /** Medians. */
   readonly stagesMs: Sample['stages'];
@@ -28,20 +28,25 @@ export interface StartResult {
   readonly ratioToNode: number;
   readonly imageOverProgramMs: number;
   readonly ok: boolean;
-  readonly rows: readonly StartRow[];
+  readonly rows: readonly StartRow<Target>[];
+}
+
+export function startRow<Name extends string>(target: Name, samples: readonly Sample[]): StartRow<Name> {
+  const names = new Set(samples.flatMap(({ stages }) => Object.keys(stages)));
+  const medianOf = (name: string): number => median(samples.flatMap(({ stages }) => stages[name] ?? []));
+  return {
+    target,
+    firstByteMs: distribution(samples.map(({ ms }) => ms)),
+    stagesMs: Object.fromEntries(Array.from(names, (name) => [name, medianOf(name)])),
+  };
 }
 
 export function resultOf(rounds: readonly Round[]): StartResult {
-  const rowOf = (target: Target): StartRow => {
-    const samples = rounds.map((each) => each[target]);
-    const names = new Set(samples.flatMap(({ stages }) => Object.keys(stages)));
-    const medianOf = (name: string): number => median(samples.flatMap(({ stages }) => stages[name] ?? []));
-    return {
+  const rowOf = (target: Target): StartRow<Target> =>
+    startRow(
       target,
-      firstByteMs: distribution(samples.map(({ ms }) => ms)),
-      stagesMs: Object.fromEntries(Array.from(names, (name) => [name, medianOf(name)])),
-    };
-  };
+      rounds.map((each) => each[target]),
+    );
   const p50 = (target: Target): number => rowOf(target).firstByteMs.p50;
   const ratioToNode = round(p50('javascript') / p50('node'));
   const imageOverProgramMs = round(p50('image') - p50('program'));
@@ -49,14 +54,23 @@ export function resultOf(rounds: readonly Round[]): StartResult {
   return { ratioToNode, imageOverProgramMs, ok, rows: (Object.keys(LABELS) as Target[]).map(rowOf) };
 }
 
-export function startTable({ rows, ratioToNode, imageOverProgramMs }: StartResult): string {
+export function stageTable<Row extends StartRow>(
+  rows: readonly Row[],
+  labelOf: (row: Row) => string,
+): string {
   const stages = [...new Set(rows.flatMap(({ stagesMs }) => Object.keys(stagesMs)))];
-  const lines = rows.map(({ target, firstByteMs: { p50, p99 }, stagesMs }) => [
-    LABELS[target],
-    ...[p50, p99, ...stages.map((stage) => stagesMs[stage])].map((ms) => ms?.toFixed(1) ?? ''),
+  const lines = rows.map((row) => [
+    labelOf(row),
+    ...[row.firstByteMs.p50, row.firstByteMs.p99, ...stages.map((stage) => row.stagesMs[stage])].map(
+      (ms) => ms?.toFixed(1) ?? '',
+    ),
   ]);
+  return table([['to the first byte, ms', 'p50', 'p99', ...stages], ...lines]);
+}
+
+export function startTable({ rows, ratioToNode, imageOverProgramMs }: StartResult): string {
   return [
-    table([['to the first byte, ms', 'p50', 'p99', ...stages], ...lines]),
+    stageTable(rows, ({ target }) => LABELS[target]),
     table([
       ['compared with a start by hand', 'p50', 'target'],
       ['JavaScript, ratio', `${ratioToNode}`, `≤ ${WANTED.ratioToNode}`],
@@ -65,16 +79,12 @@ export function startTable({ rows, ratioToNode, imageOverProgramMs }: StartResul
   ].join('\n');
 }
 
-export function startSvg({ rows }: StartResult, footnote: string): string {
+export function startPanels({ rows }: StartResult): readonly Panel[] {
   const bars = rows.map(({ target, firstByteMs: { p50 } }) => ({
     label: LABELS[target],
     value: p50,
     text: `${p50.toFixed(1)} ms`,
     colour: target === 'node' || target === 'program' ? '#999999' : '#4477aa',
   }));
-  return barsSvg(
-    'Starts of real sandboxes',
-    [{ title: 'from zero to the first byte, median', bars }],
-    footnote,
-  );
+  return [{ title: 'from zero to the first byte, median', bars }];
 }

@@ -8,10 +8,12 @@ import { ApiClient } from '../../src/api/client/client.ts';
 import { BatonError } from '../../src/lib/errors.ts';
 import type { Bench } from '../lib/program.ts';
 import { ReplicaSet } from '../lib/replica-set.ts';
+import { until } from '../lib/until.ts';
 import { firstBytes } from './first-bytes.ts';
 import type { Subject } from './subjects.ts';
 
 const TIMEOUT_MS = 30_000;
+const PAUSE_POLL_MS = 200;
 
 export interface Sample {
   readonly ms: number;
@@ -54,7 +56,7 @@ export class StartCluster {
     this.#port = port;
   }
 
-  static async open(bench: Bench, subjects: readonly Subject[]): Promise<StartCluster> {
+  static async open(bench: Bench, subjects: readonly Pick<Subject, 'packaged'>[]): Promise<StartCluster> {
     const topology = { workers: 1, isolation: 'jail', keepAll: true } as const;
     const { view } = await ReplicaSet.open(bench, join(bench.directory, 'cluster'), topology);
     const servers = view.replicas.map(({ grpc }) => grpc);
@@ -67,25 +69,45 @@ export class StartCluster {
 
   /** Of a function that has never had a sandbox. @param restMs between its registration and the call */
   async start(
-    { packaged }: Subject,
+    subject: Pick<Subject, 'packaged'>,
     restMs: number,
     env: Readonly<Record<string, string>> = {},
   ): Promise<Sample> {
+    const name = await this.register(subject, { env });
+    await delay(restMs);
+    const sample = await this.call(name);
+    await this.#client.deleteFunction(name);
+    return sample;
+  }
+
+  /** @returns the new function's name */
+  async register({ packaged }: Pick<Subject, 'packaged'>, keys: object): Promise<string> {
     const name = `start-${++this.#count}`;
     await this.#client.putFunction(
-      { ...packaged.keys, name, env },
+      { ...packaged.keys, name, ...keys },
       { ifGeneration: undefined, trial: false },
     );
-    await delay(restMs);
-    const beganMs = performance.now();
+    return name;
+  }
+
+  async call(name: string, beganMs: number = performance.now()): Promise<Sample> {
     const answer = await firstBytes(this.#port, `/function/${name}/`);
     if (answer?.text.startsWith('HTTP/1.1 200') !== true)
       throw new BatonError('unavailable', `a start failed: ${answer?.text ?? 'no response'}`);
-    await this.#client.deleteFunction(name);
     const stages = Array.from(
       answer.text.matchAll(/(\w+);dur=([\d.]+)/g),
       ([, stage = '', ms]) => [stage, Number(ms)] as const,
     );
     return { ms: answer.atMs - beganMs, stages: Object.fromEntries(stages) };
+  }
+
+  /** Resolves when each of these functions has a paused sandbox, and no other. */
+  async untilPaused(names: readonly string[]): Promise<void> {
+    await until('paused sandboxes', TIMEOUT_MS, async () => {
+      await delay(PAUSE_POLL_MS);
+      const { rows } = await this.#client.call('listSandboxes', {});
+      const own = rows.filter((row) => names.includes(row.function));
+      return (own.length === names.length && own.every(({ state }) => state === 'paused')) || undefined;
+    });
   }
 }

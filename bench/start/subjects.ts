@@ -36,11 +36,7 @@ export async function imageIn(directory: string): Promise<Subject> {
   const libraries = spawnSync('ldd', [busybox], { encoding: 'utf8' }).stdout.match(/\/\S+/g) ?? [];
   for (const file of [busybox, ...libraries])
     cpSync(file, join(directory, 'root', file), { dereference: true });
-  const umoci = (...words: readonly string[]): unknown => execFileSync('umoci', words, { cwd: directory });
-  umoci('init', '--layout', 'image');
-  umoci('new', '--image', 'image');
-  execFileSync('tar', ['-cf', 'layer.tar', '-C', 'root', '.'], { cwd: directory });
-  umoci('raw', 'add-layer', '--image', 'image', 'layer.tar');
+  const image = layoutOf(directory);
   const serve = (address: string, home: string): string[] => [
     busybox,
     'httpd',
@@ -51,7 +47,61 @@ export async function imageIn(directory: string): Promise<Subject> {
     home,
   ];
   return {
-    packaged: await packageImage(`oci:${directory}/image`, serve('$PORT', '/srv'), platformOf(undefined)),
+    packaged: await packageImage(image, serve('$PORT', '/srv'), platformOf(undefined)),
     byHand: (port) => serve(`127.0.0.1:${port}`, pages),
   };
+}
+
+/** Makes an image of the folder `root` in the directory. @returns its name */
+function layoutOf(directory: string): string {
+  const umoci = (...words: readonly string[]): unknown => execFileSync('umoci', words, { cwd: directory });
+  umoci('init', '--layout', 'image');
+  umoci('new', '--image', 'image');
+  execFileSync('tar', ['-cf', 'layer.tar', '-C', 'root', '.'], { cwd: directory });
+  umoci('raw', 'add-layer', '--image', 'image', 'layer.tar');
+  return `oci:${directory}/image`;
+}
+
+const FASTAPI = `from fastapi import FastAPI
+
+app = FastAPI()
+
+
+@app.get("/")
+async def root():
+    return "hello"
+`;
+
+/** Needs PyPI. */
+export async function fastApiIn(parent: string): Promise<Packaged> {
+  const directory = join(parent, 'fastapi');
+  mkdirSync(directory);
+  writeFileSync(join(directory, 'main.py'), FASTAPI);
+  const install =
+    'python3 -m venv .venv && .venv/bin/pip install --quiet --disable-pip-version-check fastapi uvicorn';
+  execFileSync('sh', ['-c', install], { cwd: directory });
+  return packagedCode(await packageFunction(directory), directory);
+}
+
+const GO_SERVER = `package main
+
+import (
+	"io"
+	"net/http"
+	"os"
+)
+
+func main() {
+	http.HandleFunc("/", func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "hello") })
+	panic(http.ListenAndServe(":"+os.Getenv("PORT"), nil))
+}
+`;
+
+export async function goImageIn(parent: string): Promise<Packaged> {
+  const directory = join(parent, 'go');
+  mkdirSync(directory);
+  writeFileSync(join(directory, 'main.go'), GO_SERVER);
+  const env = { ...process.env, CGO_ENABLED: '0' };
+  execFileSync('go', ['build', '-o', 'root/server', 'main.go'], { cwd: directory, env });
+  return packageImage(layoutOf(directory), ['/server'], platformOf(undefined));
 }

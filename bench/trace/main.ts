@@ -9,15 +9,20 @@
  *   --from 600                                            begins at this minute
  *   --functions 500 --rate 200                            samples at most so many functions, and invocations a second
  *
- * Exit code 1: an invocation failed, or, from 50 invocations a second on, a median is above its target.
+ * `--real [--boot-ms 1000 --memory-mib 2048]` replays it with real sandboxes in jails, on two clusters at once: one stops idle sandboxes, and
+ * one pauses them. The defaults are then 100 functions, 20 invocations a second, and no concurrency limit.
  *
- * Not measured: starts of real programs (the workers are simulated and start in 0 ms), functions that use CPU, other hosts, TLS.
+ * Exit code 1: an invocation failed, or, from 50 invocations a second on, a median is above its target. With `--real`: pausing does not cut
+ * the p99 to a tenth.
+ *
+ * Not measured: functions that use CPU, other hosts, TLS.
  */
 import { writeFileSync } from 'node:fs';
 import { prng } from '../../src/lib/prng.ts';
 import { describeMachine, loadAverage } from '../lib/machine.ts';
-import { flagsOf, resultFiles, runBench, whole, writeJson } from '../lib/program.ts';
+import { count, flagsOf, resultFiles, runBench, whole, writeJson } from '../lib/program.ts';
 import { MEMORY_MIB, TraceCluster } from './cluster.ts';
+import { comparePausing } from './pausing.ts';
 import { replay } from './replay.ts';
 import { traceSvg, traceTable } from './report.ts';
 import { holds, INVOCATIONS, samplesOf, totalsOf, traceRow } from './result.ts';
@@ -29,6 +34,7 @@ import { endingBy, functionsOf, needsOf } from './trace.ts';
 const WARM_UP = { functions: 500, perSecond: 200, lastsMs: 10_000 };
 /** Executions that would go on for longer after the last minute are cut. */
 const OVERTIME_MS = 60_000;
+const REAL_OVERTIME_MS = 5_000;
 
 await runBench('bench:trace', async (bench) => {
   const flags = flagsOf({
@@ -39,7 +45,10 @@ await runBench('bench:trace', async (bench) => {
     memory: { type: 'string', multiple: true },
     functions: { type: 'string' },
     rate: { type: 'string' },
-    concurrency: { type: 'string', default: '1' },
+    concurrency: { type: 'string' },
+    real: { type: 'boolean', default: false },
+    'boot-ms': { type: 'string', default: '1000' },
+    'memory-mib': { type: 'string', default: '2048' },
     from: { type: 'string', default: '0' },
     minutes: { type: 'string', default: '5' },
     seed: { type: 'string', default: '1' },
@@ -47,8 +56,18 @@ await runBench('bench:trace', async (bench) => {
     svg: { type: 'string' },
   });
   const { json, svg } = resultFiles(flags);
-  const concurrency = whole('concurrency', flags.concurrency);
+  const concurrency = whole('concurrency', flags.concurrency ?? (flags.real ? '0' : '1'));
   const lastsMs = Number(flags.minutes) * 60_000;
+  if (flags.real) {
+    const [bootMs, memoryMiB] = [
+      whole('boot-ms', flags['boot-ms']),
+      count('memory-mib', flags['memory-mib']),
+    ];
+    const isSynthetic = flags.trace === undefined && flags.invocations === undefined;
+    const source = { ...(isSynthetic ? { synthetic: '100' } : { functions: '100' }), rate: '20', ...flags };
+    const real = endingBy(await traceOf(source, bench.say), lastsMs + REAL_OVERTIME_MS);
+    return comparePausing(bench, real, { bootMs, memoryMiB, concurrency, json, svg });
+  }
   const trace = endingBy(await traceOf(flags, bench.say), lastsMs + OVERTIME_MS);
   const warmUp = endingBy(synthesize(WARM_UP, prng('warm-up')), WARM_UP.lastsMs);
   const needs = needsOf([...warmUp, ...trace], MEMORY_MIB);

@@ -23,6 +23,8 @@ export interface Replay {
   readonly calls: readonly Call[];
   /** From the due time to the sending: the load generator's own delay, which no latency includes. */
   readonly lateMs: readonly number[];
+  /** Of each function, the call that was sent first. */
+  readonly firsts: ReadonlySet<Call>;
 }
 
 const TELL_EVERY_MS = 10_000;
@@ -34,11 +36,26 @@ export async function replay(
   trace: Trace,
   bench: Bench,
 ): Promise<Replay> {
-  const names = new Map(functionsOf(trace).map((fn, i) => [fn, `${series}-${i + 1}`]));
+  const names = namesOf(trace, series);
   await cluster.register(names);
   await cluster.connect();
+  return send(cluster, names, trace, bench);
+}
+
+export function namesOf(trace: Trace, series: string): ReadonlyMap<TracedFunction, string> {
+  return new Map(functionsOf(trace).map((fn, i) => [fn, `${series}-${i + 1}`]));
+}
+
+/** The functions are registered. */
+export async function send(
+  cluster: Pick<TraceCluster, 'leader' | 'call'>,
+  names: ReadonlyMap<TracedFunction, string>,
+  trace: Trace,
+  bench: Bench,
+): Promise<Replay> {
   const leader = await cluster.leader();
   const calls: Call[] = [];
+  const [called, firsts] = [new Set<TracedFunction>(), new Set<Call>()];
   let sent = 0;
   const teller = setInterval(
     () => bench.say(`${sent} of ${trace.length} invocations sent, ${sent - calls.length} running`),
@@ -49,10 +66,13 @@ export async function replay(
     (n, onEnd) => {
       const { function: fn, busyMs } = trace[n] as Trace[number];
       const sentMs = systemClock.now();
+      const isFirst = !called.has(fn);
+      called.add(fn);
       sent++;
       cluster.call(n, names.get(fn) ?? '', busyMs, (answer) => {
         const call = callOf(fn, sentMs, answer);
         calls.push(call);
+        if (isFirst) firsts.add(call);
         onEnd(call.failure);
       });
     },
@@ -60,7 +80,7 @@ export async function replay(
   if (bench.isEnding()) throw new BatonError('canceled', 'interrupted');
   if ((await cluster.leader()) !== leader) bench.say(`${leader} lost its leadership during the run`);
   for (const [reason, { length }] of load.failures) bench.say(`${length} invocations failed: ${reason}`);
-  return { calls, lateMs: load.lateMs };
+  return { calls, lateMs: load.lateMs, firsts };
 }
 
 function callOf(fn: TracedFunction, sentMs: number, { status, reason, error, body }: Answer): Call {

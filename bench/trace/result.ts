@@ -64,7 +64,7 @@ export function traceRow(invocations: TraceRow['invocations'], samples: Samples)
   };
 }
 
-export function totalsOf({ calls, lateMs }: Replay, lastsMs: number): TraceTotals {
+export function totalsOf({ calls, lateMs }: Pick<Replay, 'calls' | 'lateMs'>, lastsMs: number): TraceTotals {
   return {
     functions: new Set(calls.map((call) => call.function)).size,
     sent: calls.length,
