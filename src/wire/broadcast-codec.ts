@@ -42,7 +42,7 @@ function changeTo(change: EndpointChange): wire.EndpointChange {
     case 'put':
       return { change: { $case: 'put', value: change.endpoint }, times: change.times };
     case 'withdraw':
-      return { change: { $case: 'withdraw', value: { ...change, why: change.why } }, times: undefined };
+      return { change: { $case: 'withdraw', value: { why: undefined, ...change } }, times: undefined };
     case 'owner':
       return { change: { $case: 'owner', value: change }, times: undefined };
     default:

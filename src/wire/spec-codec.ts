@@ -26,7 +26,7 @@ export const digestTo = (value: Digest): Uint8Array => fromHex(value);
 export const digestFrom = (bytes: Uint8Array): Digest => digest(toHex(bytes));
 
 export function routingTo({ bufferBodyMiB, ...routing }: RoutingSpec): wire.RoutingSpec {
-  return { ...routing, bufferBodyMib: bufferBodyMiB };
+  return { bufferBodyMib: bufferBodyMiB, ...routing };
 }
 
 export function routingFrom(message: wire.RoutingSpec | undefined): RoutingSpec {
@@ -39,12 +39,12 @@ export function routingFrom(message: wire.RoutingSpec | undefined): RoutingSpec 
 }
 
 export function sandboxSpecTo(spec: SandboxSpec): wire.SandboxSpec {
-  const { resources, memoryLimitMiB: memoryLimitMib, scratchMiB: scratchMib, ...rest } = spec;
-  const { cpuMillis, memoryMiB } = resources;
+  const { cpuMillis, memoryMiB } = spec.resources;
+  // New keys precede the spread (CONTRIBUTING.md, "Hot paths").
   return {
-    ...rest,
-    memoryLimitMib,
-    scratchMib,
+    memoryLimitMib: spec.memoryLimitMiB,
+    scratchMib: spec.scratchMiB,
+    ...spec,
     args: spec.args ?? [],
     hostPorts: spec.hostPorts ?? [],
     ...(spec.hostPorts?.length === 0 && { noHostPorts: true }),

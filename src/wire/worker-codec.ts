@@ -153,7 +153,6 @@ function heartbeatFrom(message: wire.WorkerHeartbeat): WorkerHeartbeat {
     isolation: message.isolation,
     isolates: message.isolates,
     ...(message.hostPorts === undefined ? {} : { hostPorts: message.hostPorts }),
-    ...(message.specVersion === undefined ? {} : { specVersion: message.specVersion }),
     fence: fenceFrom(message.fence),
     lastCommand: message.lastCommand,
     sinceVersion: message.sinceVersion,
@@ -162,6 +161,7 @@ function heartbeatFrom(message: wire.WorkerHeartbeat): WorkerHeartbeat {
     labels: labelsFrom(message.labels, 'labels'),
     artifactsAdded: artifactsFrom(message.artifactsAdded),
     artifactsRemoved: artifactsFrom(message.artifactsRemoved),
+    ...(message.specVersion === undefined ? {} : { specVersion: message.specVersion }),
   };
 }
 

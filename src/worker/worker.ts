@@ -342,7 +342,7 @@ export class Worker {
       };
       // Only a trial has a deadline in the leader.
       const onQueued = create.trial ? (): void => this.#progress(sandbox, QUEUED) : undefined;
-      const started = await driver.start({ ...create, artifactDir, onQueued });
+      const started = await driver.start({ artifactDir, onQueued, ...create });
       artifacts.onSandbox(artifactDir, 'started');
       core.onStarted(sandbox, { ...started, stages: [artifactStage, ...started.stages] });
       if (core.isWanted(sandbox)) logger.debug({ sandbox, pid: started.pid }, 'sandbox ready');

@@ -36,7 +36,7 @@ export class SandboxSocket extends Socket {
     this.#isTcp = address.startsWith('tcp:');
     this.setNoDelay(true);
     this.setKeepAlive(true, PROBE_MS);
-    this.connect({ ...socketAddress(address), lookup: names.lookup });
+    this.connect({ lookup: names.lookup, ...socketAddress(address) });
   }
 
   /** Unlike an end, a reset says that something is missing. Unix sockets have none. */
