@@ -14,6 +14,8 @@ export interface Login {
   readonly name: string;
   /** With it, a server without TLS is refused before it hears the password. */
   readonly identity?: Identity | undefined;
+  /** Between two pings; three without a response end the connection. */
+  readonly pingMs?: number;
 }
 
 const TIMEOUT_MS = 2_000;
@@ -35,7 +37,7 @@ export async function dial(server: string, login: Login): Promise<NatsConnection
     inboxPrefix: inboxOf(login),
     reconnect: false,
     ignoreClusterUpdates: true,
-    pingInterval: PING_INTERVAL_MS,
+    pingInterval: login.pingMs ?? PING_INTERVAL_MS,
     maxPingOut: 2,
     timeout: TIMEOUT_MS,
     // By itself the client ignores the scheme.

@@ -12,6 +12,9 @@ import type { Clock, Logger } from '../../ports/system.ts';
 import { versionedBus } from '../versioned-bus/versioned-bus.ts';
 import { NatsLink, type LinkOptions } from './link.ts';
 
+/** Advisories are only hints, and probes replace them while their server hangs. */
+const ADVISORY_PING_MS = 2_000;
+
 export interface NatsBusOptions extends LinkOptions {
   /** Grants disconnect advisories. */
   readonly system: { readonly user: string; readonly password: string } | undefined;
@@ -39,7 +42,8 @@ class NatsBus implements Bus {
     this.#link = new NatsLink(options, clock, logger, () => this.#onChange());
     const { system, name } = options;
     if (system === undefined) return;
-    this.#advisories = new NatsLink({ ...options, ...system, name: `${name} advisories` }, clock, logger);
+    const login = { ...system, name: `${name} advisories`, pingMs: ADVISORY_PING_MS };
+    this.#advisories = new NatsLink({ ...options, ...login }, clock, logger);
     this.#advisories.subscribe('$SYS.ACCOUNT.*.DISCONNECT', (message) => {
       const advisory: unknown = message.json();
       const user = (advisory as { client?: { user?: string } } | undefined)?.client?.user;

@@ -1,5 +1,6 @@
 /** One data plane as a process. */
 import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
 import { Registry } from 'prom-client';
 import { SocketFront } from '../../proxy/server/front.ts';
 import { Certificates } from '../../proxy/server/tls.ts';
@@ -17,6 +18,23 @@ import { limits } from '../../lib/limits.ts';
 import { beginProcess } from './lifecycle.ts';
 import { identityOf, warnOfPlain } from './tls.ts';
 
+/** Long enough for the first sample of the event loop's lag. */
+const FIRST_SAMPLE_MS = 30;
+
+/** Collects the metrics of the process from the first scrape on: sampling the event loop wakes it a hundred times a second. */
+class ProcessRegistry extends Registry {
+  #sampled: Promise<void> | undefined;
+
+  override async metrics(): Promise<string> {
+    if (this.#sampled === undefined) {
+      collectProcessMetrics(this);
+      this.#sampled = delay(FIRST_SAMPLE_MS);
+    }
+    await this.#sampled;
+    return super.metrics();
+  }
+}
+
 export async function runDataPlane(path: string): Promise<void> {
   const file = loadDataPlaneFile(path);
   const { logger, untilStopped } = beginProcess(file.log.level, {
@@ -33,8 +51,7 @@ export async function runDataPlane(path: string): Promise<void> {
   const { tls } = file.caller;
   const certificates = tls.length === 0 ? undefined : new Certificates(tls, logger);
   if (certificates === undefined) warnOfPlain({ caller: file.caller.host }, 'caller.tls', logger);
-  const registry = new Registry();
-  collectProcessMetrics(registry);
+  const registry = new ProcessRegistry();
   const dataPlane = new DataPlane(
     {
       ...DATA_PLANE_DEFAULTS,

@@ -1,6 +1,6 @@
 /** A worker's table in the host's packet filter. It follows the host's forwarding, default routes and IPv6 listeners while the worker runs. */
 import { randomInt } from 'node:crypto';
-import { readFile } from 'node:fs/promises';
+import { readFileSync } from 'node:fs';
 import { BatonError, explain } from '../../lib/errors.ts';
 import { opensAnyPort } from '../../lib/host-ports.ts';
 import type { Logger } from '../../ports/system.ts';
@@ -47,7 +47,7 @@ export class Firewall {
     const [table, open, shut] = [this.#table, this.group, this.group + 1];
     try {
       this.#forwards = await keeper.run(HOST_FORWARDS);
-      this.#routes = await this.#defaultRoutes();
+      this.#routes = this.#defaultRoutes();
       const [uplinks, exits] = [await this.#lines(FIND_UPLINKS), await this.#lines(DEFAULT_ROUTES)];
       await keeper.run(startForwarding(uplinks));
       const rules = rulesOf({ ...this.#options, table, open, shut, uplinks, exits });
@@ -109,7 +109,7 @@ export class Firewall {
   }
 
   async #followRoutes(): Promise<void> {
-    const routes = await this.#defaultRoutes();
+    const routes = this.#defaultRoutes();
     if (routes === this.#routes) return;
     await this.#replace('set', 'exits', names(await this.#lines(DEFAULT_ROUTES)));
     this.#routes = routes;
@@ -131,9 +131,9 @@ export class Firewall {
     await this.#keeper.run(changeRules(quoted(`flush ${kind} ${target}${add}`)));
   }
 
-  /** Those of the main table, read without starting a process. */
-  async #defaultRoutes(): Promise<string> {
-    const table = await readFile(this.#keeper.networkFile('route'), 'latin1');
+  /** Those of the main table, read without starting a process or waking a thread. */
+  #defaultRoutes(): string {
+    const table = readFileSync(this.#keeper.networkFile('route'), 'latin1');
     return table.match(/^\S+\t0{8}\t/gm)?.join() ?? '';
   }
 
