@@ -72,7 +72,7 @@ export interface ControlPlaneFile {
     /** Base election timeout: longer than a process may pause, and as short as possible otherwise. */
     readonly electionTimeoutMs: number;
     readonly heartbeatMs: number;
-    /** How often a follower asks NATS whether anybody subscribes to the leader's subjects; a quarter as often beside advisories. */
+    /** How often a follower asks NATS whether anybody subscribes to the leader's subjects (control-plane/leader-detector.ts). */
     readonly probeMs: number;
     readonly hints: readonly LeaderHint[];
   };
@@ -94,6 +94,11 @@ export interface ControlPlaneFile {
   /** For the bus, both APIs and artifacts. */
   readonly tls: TlsFiles | undefined;
   readonly log: LogSettings;
+}
+
+/** For intervals whose defaults follow a timeout, so that a file may shorten only the timeout. */
+function within(ms: number, least: number, most: number): number {
+  return Math.min(most, Math.max(least, Math.floor(ms)));
 }
 
 const memberField = z.strictObject({ id: replicaField, grpc: addressField, http: addressField });
@@ -118,25 +123,33 @@ export function controlPlaneSchema(context: ParseContext): z.ZodType<ControlPlan
       raft: z
         .strictObject({
           electionTimeoutMs: milliseconds(500, 50, 60_000),
-          heartbeatMs: milliseconds(50, 5, 10_000),
+          heartbeatMs: z.int().min(5).max(10_000).optional(),
           probeMs: milliseconds(25, 5, 10_000),
           hints: z
             .array(z.enum(['advisory', 'probe']))
             .max(2)
             .default(['advisory', 'probe']),
         })
+        .transform((raft) => ({
+          ...raft,
+          heartbeatMs: raft.heartbeatMs ?? within(raft.electionTimeoutMs / 5, 50, 100),
+        }))
         .prefault({}),
       leader: z
         .strictObject({
           suspicionMs: milliseconds(3_000, 100, 300_000),
           leaseMs: milliseconds(3_000, 100, 300_000),
-          beaconMs: milliseconds(100, 10, 10_000),
+          beaconMs: z.int().min(10).max(10_000).optional(),
           workerHeartbeatMs: milliseconds(1_000, 50, 60_000),
           // Callers give up after a minute, and so does the worker that runs it.
           trialTimeoutMs: milliseconds(20_000, 1_000, 50_000),
           // The previous revision serves until the next one is ready.
           keptRevisions: z.int().min(2).max(100).default(10),
         })
+        .transform((leader) => ({
+          ...leader,
+          beaconMs: leader.beaconMs ?? within(leader.leaseMs / 5, 100, 200),
+        }))
         .prefault({}),
       placement: z.enum(PLACEMENT_STRATEGIES).default('least-allocated'),
       tls: tlsField(context),

@@ -21,8 +21,9 @@ export interface ControlPlaneConfig {
   readonly members: readonly MemberAddress[];
   readonly electionTimeoutMs: number;
   readonly heartbeatMs: number;
+  /** Least time between two ticks of Raft. */
   readonly tickMs: number;
-  /** How often a follower asks whether the leader's subjects have a subscriber; 0 never. A quarter as often beside advisories. */
+  /** How often a follower asks whether the leader's subjects have a subscriber; 0 never. Beside advisories a quarter as often, and only while a heartbeat is late. */
   readonly probeMs: number;
   /** Use the server's disconnect advisories. */
   readonly advisories: boolean;
@@ -59,11 +60,11 @@ export interface ControlPlanePorts {
 
 export const controlPlaneDefaults: Omit<ControlPlaneConfig, 'cluster' | 'replica' | 'members'> = {
   electionTimeoutMs: 500,
-  heartbeatMs: 50,
+  heartbeatMs: 100,
   tickMs: 10,
   probeMs: 25,
   advisories: true,
-  beaconMs: 100,
+  beaconMs: 200,
   suspicionMs: 3_000,
   leaseMs: 3_000,
   workerHeartbeatMs: 1_000,

@@ -16,7 +16,7 @@ import type { HintSource } from './failover-timeline.ts';
 
 const TRUSTED_AFTER_MS = 1_000;
 const PROBE_TIMEOUT_MS = 200;
-/** With disconnect advisories, probes are a fallback and this many times rarer. */
+/** With disconnect advisories, probes are a fallback: this many times rarer, and only while a heartbeat is late. */
 const RARER = 4;
 const PROBES_IN_A_ROW = 2;
 const NO_PAYLOAD: Uint8Array = new Uint8Array(0);
@@ -24,7 +24,7 @@ const NO_PAYLOAD: Uint8Array = new Uint8Array(0);
 /** The NATS user of a replica's Raft connection (deploy/nats.conf). */
 export const raftUser = (replica: string): string => `replica-${replica}`;
 
-type DetectorConfig = Pick<ControlPlaneConfig, 'replica' | 'probeMs' | 'advisories'>;
+type DetectorConfig = Pick<ControlPlaneConfig, 'replica' | 'heartbeatMs' | 'probeMs' | 'advisories'>;
 type DetectorPorts = Pick<ControlPlanePorts, 'clock' | 'raftBus'>;
 
 export class LeaderDetector {
@@ -34,6 +34,7 @@ export class LeaderDetector {
   readonly #onGone: (leader: ReplicaId, source: HintSource) => void;
   #leader: ReplicaId | '' = '';
   #heardSinceUp = false;
+  #heardMs = Number.NEGATIVE_INFINITY;
   #timer: Timer | undefined;
   #advisories: BusSubscription | undefined;
   #status: BusSubscription | undefined;
@@ -61,19 +62,22 @@ export class LeaderDetector {
         if (this.#leader !== '' && user === raftUser(this.#leader)) this.#probe(this.#leader, 'advisory');
       });
     }
-    if (this.#config.probeMs > 0) this.#schedule();
+    if (this.#config.probeMs > 0) this.#schedule(this.#config.probeMs);
   }
 
   /**
    * Each probe is sent when it is due, even if the one before is still open: a killed process that the kernel has not cleaned up yet never
    * answers. PROBE_TIMEOUT_MS bounds how many are open.
    */
-  #schedule(): void {
-    const { probeMs, advisories } = this.#config;
-    this.#timer = this.#ports.clock.after(advisories ? RARER * probeMs : probeMs, () => {
+  #schedule(afterMs: number): void {
+    const { heartbeatMs, probeMs, advisories } = this.#config;
+    const { clock } = this.#ports;
+    this.#timer = clock.after(afterMs, () => {
       if (this.#stopped) return;
+      const untilLateMs = this.#heardMs + heartbeatMs + probeMs - clock.now();
+      if (advisories && untilLateMs > 0) return this.#schedule(Math.ceil(untilLateMs));
       if (this.#leader !== '') this.#probe(this.#leader, 'probe');
-      this.#schedule();
+      this.#schedule(advisories ? RARER * probeMs : probeMs);
     });
   }
 
@@ -92,7 +96,9 @@ export class LeaderDetector {
   }
 
   heard(from: ReplicaId): void {
-    if (from === this.#leader) this.#heardSinceUp = true;
+    if (from !== this.#leader) return;
+    this.#heardSinceUp = true;
+    this.#heardMs = this.#ports.clock.now();
   }
 
   /** True: nobody subscribes to this leader's subject (LD1). Never rejects. */

@@ -16,7 +16,6 @@ import type { EndpointBatch } from '../core/model/broadcast.ts';
 import type { WorkerCommand } from '../core/model/command.ts';
 import type { Fence } from '../core/model/fence.ts';
 import type { BusMessage, BusSubscription } from '../ports/bus.ts';
-import type { Timer } from '../ports/system.ts';
 import { encodeBeacon, encodeEndpointBatch, encodeEndpointSnapshot } from '../wire/broadcast-codec.ts';
 import {
   decodeDataPlaneMessage,
@@ -29,6 +28,7 @@ import { kindOf, leadKindOf, senderOf, type LeadKind, type Subjects } from '../w
 import { WireError } from '../wire/wire-error.ts';
 import { decodeWorkerReport, encodeCommand, encodeNotice } from '../wire/worker-codec.ts';
 import { unreachable } from '../lib/assert.ts';
+import { Alarm } from './alarm.ts';
 import type { ControlPlaneConfig, ControlPlanePorts } from './config.ts';
 import type { DropCounter } from './drop-counter.ts';
 import type { EventLog } from './event-log.ts';
@@ -41,7 +41,9 @@ import type { RaftDriver } from './raft-driver.ts';
 import { Snapshots } from './snapshots.ts';
 import type { TurnLoop } from './turn-loop.ts';
 
-const TICK_MS = 20;
+const RETRY_MS = 20;
+/** Until reconciliation closes: processes that missed the first beacon, or that count lower ones (ADR 30), need the next soon. */
+const EARLY_BEACON_MS = 100;
 const PROBE_TIMEOUT_MS = 250;
 const NO_PAYLOAD: Uint8Array = new Uint8Array(0);
 
@@ -59,10 +61,10 @@ export class Leadership {
   #firstCreated: SandboxId | undefined;
   readonly leader: Leader;
   readonly #subscriptions: BusSubscription[] = [];
-  readonly #timers: { beacon: Timer | undefined; tick: Timer | undefined } = {
-    beacon: undefined,
-    tick: undefined,
-  };
+  /** For ticks and beacons: at rest, one wake-up does both. */
+  readonly #alarm: Alarm;
+  #tickedMs = 0;
+  #nextBeaconMs = 0;
   readonly #trials = new Pending<TrialResult>();
   readonly #waits = new Pending<readonly string[]>();
   readonly #received = new Map<LeadKind, number>();
@@ -90,6 +92,7 @@ export class Leadership {
     this.#drops = drops;
     this.#events = events;
     this.#timeline = timeline;
+    this.#alarm = new Alarm(ports.clock, () => this.#tick());
     this.fence = { epoch: raft.epoch, term: raft.status().term };
     this.leader = newLeader(this.fence, config, ports, raft);
     this.#functions = new FunctionFeed(this.fence, raft.state);
@@ -139,8 +142,7 @@ export class Leadership {
       this.#config.replica,
       `${role} in term ${term}, ${leader === '' ? 'no leader yet' : `leader is ${leader}`}`,
     );
-    this.#timers.beacon?.cancel();
-    this.#timers.tick?.cancel();
+    this.#alarm.stop();
     for (const subscription of this.#subscriptions) subscription.unsubscribe();
     this.#trials.settleAll({
       ok: false,
@@ -158,13 +160,15 @@ export class Leadership {
     const isTaken = this.#loop.bulk(() => {
       if (!this.#stopped) this.leader.busStatus(bus.status(), clock.now());
     });
-    if (!isTaken) clock.after(TICK_MS, () => this.#tellStatus());
+    if (!isTaken) clock.after(RETRY_MS, () => this.#tellStatus());
   }
 
   #tick(): void {
-    if (this.#stopped) return;
-    this.#loop.bulk(() => this.leader.tick(this.#ports.clock.now()));
-    this.#timers.tick = this.#ports.clock.after(TICK_MS, () => this.#tick());
+    const { clock } = this.#ports;
+    this.#tickedMs = clock.now();
+    if (this.#tickedMs >= this.#nextBeaconMs) this.#beacon();
+    this.#loop.bulk(() => this.leader.tick(clock.now()));
+    this.#alarm.set(this.#nextBeaconMs);
   }
 
   // ---- in ---------------------------------------------------------------------------------------------------------
@@ -251,8 +255,9 @@ export class Leadership {
 
   /** At the end of each turn (LS1). */
   flush(): void {
-    if (this.#stopped || !this.#raft.mayAct()) return;
-    this.#publish();
+    if (this.#stopped) return;
+    this.#alarm.set(this.leader.nextTickMs(this.#tickedMs));
+    if (this.#raft.mayAct()) this.#publish();
   }
 
   #publish(): void {
@@ -321,8 +326,9 @@ export class Leadership {
 
   /** The first one announces the term; later ones show the loss of a last message. */
   #beacon(): void {
-    if (this.#stopped) return;
-    this.#timers.beacon = this.#ports.clock.after(this.#config.beaconMs, () => this.#beacon());
+    const { beaconMs } = this.#config;
+    const intervalMs = this.leader.isReconciled ? beaconMs : Math.min(beaconMs, EARLY_BEACON_MS);
+    this.#nextBeaconMs = this.#ports.clock.now() + intervalMs;
     if (!this.#raft.mayAct()) return;
     this.#publish();
     const self = this.#config.members.find((member) => member.id === this.#config.replica);

@@ -15,7 +15,6 @@ import type { LogEntry, Persist, RaftMessage, RaftStatus, Ready, Snapshot } from
 import type { ReplicaId } from '../lib/ids.ts';
 import type { BusSubscription } from '../ports/bus.ts';
 import type { StoreIdentity } from '../ports/log-store.ts';
-import type { Timer } from '../ports/system.ts';
 import {
   commandVersionOf,
   versionOfKeys,
@@ -25,6 +24,7 @@ import {
 } from '../wire/metadata-codec.ts';
 import { decodeRaftEnvelope, encodeRaftMessage } from '../wire/raft-codec.ts';
 import { senderOf, type Subjects } from '../wire/subjects.ts';
+import { Alarm } from './alarm.ts';
 import { Compaction } from './compaction.ts';
 import type { ControlPlaneConfig, ControlPlanePorts } from './config.ts';
 import type { DropCounter } from './drop-counter.ts';
@@ -87,7 +87,8 @@ export class RaftDriver {
     [];
   #identityChain: Promise<void> = Promise.resolve();
   #subscription: BusSubscription | undefined;
-  #timer: Timer | undefined;
+  readonly #alarm: Alarm;
+  #tickedMs = 0;
   #stopped = false;
 
   private constructor(
@@ -109,6 +110,7 @@ export class RaftDriver {
     this.#events = events;
     this.#identity = identity;
     this.#raft = raft;
+    this.#alarm = new Alarm(ports.clock, () => this.#tick());
     this.#compaction = new Compaction(config, ports, loop, {
       onCompacted: (snapshot, keepFrom) => loop.raft(() => raft.compacted(snapshot, keepFrom)),
       onFailed: (error) => loop.raft(() => this.#storageFailed(error)),
@@ -169,21 +171,18 @@ export class RaftDriver {
   }
 
   #tick(): void {
-    if (this.#stopped) return;
     const { clock } = this.#ports;
+    this.#tickedMs = clock.now();
     // Ticks after the messages that wait in the socket: otherwise a replica that was paused would take its own pause for the leader's silence.
     clock.soon(() => this.#loop.raft(() => this.#raft.tick(clock.now())));
-    this.#timer = clock.after(this.#config.tickMs, () => this.#tick());
   }
 
   /** At the end of each turn: carry out what the core wants, until it wants nothing. */
   pump(): void {
     if (this.#stopped) return;
-    for (;;) {
-      const ready = this.#raft.takeReady();
-      if (ready === undefined) return;
-      this.#carryOut(ready);
-    }
+    this.#raft.heartbeatIfDue(this.#ports.clock.now());
+    for (let ready; (ready = this.#raft.takeReady()) !== undefined;) this.#carryOut(ready);
+    this.#alarm.set(Math.max(this.#raft.nextDueMs, this.#tickedMs + this.#config.tickMs));
   }
 
   #carryOut(ready: Ready): void {
@@ -400,7 +399,7 @@ export class RaftDriver {
 
   async stop(): Promise<void> {
     this.#stopped = true;
-    this.#timer?.cancel();
+    this.#alarm.stop();
     this.#subscription?.unsubscribe();
     this.#detector.stop();
     this.#failProposals();

@@ -7,7 +7,7 @@ import type { Bus } from '../ports/bus.ts';
 import type { Clock } from '../ports/system.ts';
 import type { LeadKind, Subjects } from '../wire/subjects.ts';
 
-/** Ten beacon intervals. */
+/** Five beacon intervals. */
 const SILENCE_MS = 1_000;
 
 export class LeaderLink {

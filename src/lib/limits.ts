@@ -117,6 +117,10 @@ export const limits = {
   /** Starts that a leader commands between two ticks, so that its heartbeats are not delayed. */
   startsPerTick: 256,
   decisionsPerTick: 128,
+  /** Loads that a leader passes to the autoscaler in one step; the rest of a report waits for the next ticks. */
+  loadsPerTick: 256,
+  /** About how many drain commands, or repeats of unacknowledged commands, are sent in one step. */
+  commandsPerTick: 512,
   /** Workers that are probed at the same time. */
   workerProbes: 64,
   /** About how many sandboxes of dead workers are withdrawn per tick, so that heartbeats are not delayed. */

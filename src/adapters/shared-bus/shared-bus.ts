@@ -11,7 +11,7 @@ const DELIVERIES_PER_TURN = 24;
 /** A turn that took less was for messages without consequences, such as the beacon of a known leader. */
 const SHORT_MS = 0.5;
 const LONGEST_REST_MS = 10;
-/** Messages that may wait: there are ten beacons a second. */
+/** Messages that may wait: there are up to ten beacons a second. */
 const MOST_WAITING = 3;
 
 /** Messages that are not urgent wait this long for others, since each packet has a cost. */

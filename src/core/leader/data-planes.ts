@@ -1,5 +1,6 @@
 /** What data planes report: load, acknowledgements, the endpoints they hold, and what they own. */
 import type { DataPlaneId, RevisionId, SandboxId } from '../../lib/ids.ts';
+import { limits } from '../../lib/limits.ts';
 import type { EndpointSync, DataPlaneReport, Demand, RevisionLoad } from '../model/data-plane-report.ts';
 import { NO_INCARNATION, orderIncarnation, type Incarnation } from '../model/fence.ts';
 import { acceptClaims, dropOwner } from './ownership.ts';
@@ -58,10 +59,27 @@ function admit(s: LeaderState, id: DataPlaneId, incarnation: Incarnation): DataP
   return node;
 }
 
-function setLoad(s: LeaderState, node: DataPlaneNode, load: RevisionLoad): void {
-  if (load.inFlight + load.queued === 0) node.loads.delete(load.revision);
-  else node.loads.set(load.revision, load);
-  observe(s, load.revision);
+/**
+ * A message can name thousands of revisions. While V8 marks the heap, every allocation advances the marking, so one long step could take as
+ * long as an election timeout. The rest of a long list waits for the next ticks.
+ */
+function setLoads(s: LeaderState, node: DataPlaneNode, loads: readonly RevisionLoad[]): void {
+  let left: number = limits.loadsPerTick;
+  for (const load of loads) {
+    if (load.inFlight + load.queued === 0) node.loads.delete(load.revision);
+    else node.loads.set(load.revision, load);
+    if (left-- > 0) observe(s, load.revision);
+    else s.unobserved.add(load.revision);
+  }
+}
+
+export function observeMore(s: LeaderState): void {
+  let left: number = limits.loadsPerTick;
+  for (const id of s.unobserved) {
+    if (left-- === 0) return;
+    s.unobserved.delete(id);
+    observe(s, id);
+  }
 }
 
 function observe(s: LeaderState, id: RevisionId): void {
@@ -149,11 +167,13 @@ export function onReport(s: LeaderState, id: DataPlaneId, report: DataPlaneRepor
   node.reportedAt = arrival;
   for (const [id, demandedAt] of node.demanded) if (demandedAt <= arrival) node.demanded.delete(id);
   const reported = new Set(report.loads.map(({ revision }) => revision));
-  for (const revision of [...node.loads.keys()]) {
+  const loads: RevisionLoad[] = [];
+  for (const revision of node.loads.keys()) {
     if (!reported.has(revision) && !node.demanded.has(revision))
-      setLoad(s, node, { revision, inFlight: 0, queued: 0 });
+      loads.push({ revision, inFlight: 0, queued: 0 });
   }
-  for (const load of report.loads) if (!node.demanded.has(load.revision)) setLoad(s, node, load);
+  for (const load of report.loads) if (!node.demanded.has(load.revision)) loads.push(load);
+  setLoads(s, node, loads);
   if (node.lastServed.size > 0) forgetServed(s, node);
   for (const times of report.times) {
     const revision = s.revisions.get(times.revision);
@@ -186,10 +206,8 @@ function replace(s: LeaderState, sandbox: SandboxId): void {
 export function onDemand(s: LeaderState, id: DataPlaneId, demand: Demand, arrival: number): void {
   const node = admit(s, id, demand.incarnation);
   if (node === undefined || arrival < node.reportedAt) return;
-  for (const load of demand.loads) {
-    node.demanded.set(load.revision, arrival);
-    setLoad(s, node, load);
-  }
+  for (const load of demand.loads) node.demanded.set(load.revision, arrival);
+  setLoads(s, node, demand.loads);
 }
 
 /** Endpoints that a data plane still uses count towards the scale, so that a new leader does not start the same sandboxes again. */

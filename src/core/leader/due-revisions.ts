@@ -7,6 +7,10 @@ const REST_MS = 1_000;
 export class DueRevisions {
   readonly #dueMs = new Map<RevisionId, number>();
 
+  get size(): number {
+    return this.#dueMs.size;
+  }
+
   add(id: RevisionId): void {
     this.#dueMs.set(id, 0);
   }

@@ -9,7 +9,7 @@ import type { FunctionChange } from '../metadata/metadata-state.ts';
 import type { WorkerReport } from '../model/worker-report.ts';
 import { unreachable } from '../../lib/assert.ts';
 import { limits } from '../../lib/limits.ts';
-import { advanceWaits, checkDataPlanes, onDemand, onSync, onReport } from './data-planes.ts';
+import { advanceWaits, checkDataPlanes, observeMore, onDemand, onSync, onReport } from './data-planes.ts';
 import { drainOf, tellDraining } from './draining.ts';
 import { evictUnused } from './pausing.ts';
 import { reasonOf, scaleView } from './reason.ts';
@@ -35,6 +35,8 @@ import type {
 import { checkWorkers, onWorkerProbed, onWorkerReport } from './workers.ts';
 
 const LIVENESS_EVERY_MS = 50;
+/** Between two ticks: while callers may wait for postponed work; with other work left; with scales to watch; and otherwise. */
+const TICK_MS = { hurried: 4, busy: 20, watching: 100, resting: 200 } as const;
 
 export class Leader {
   readonly #s: LeaderState;
@@ -99,7 +101,17 @@ export class Leader {
     if (up) s.busUpSinceMs = nowMs;
   }
 
-  /** Call at least every 25 ms. Idle functions cost nothing. */
+  /** When the tick after one at `tickedMs` is due. Every input may change it. */
+  nextTickMs(tickedMs: number): number {
+    const s = this.#s;
+    if (s.postponed.size + s.unobserved.size > 0) return tickedMs + TICK_MS.hurried;
+    const soonMs = tickedMs + TICK_MS.busy;
+    if (!s.closed || s.deciding.size > 0 || s.startsLeft < limits.startsPerTick / 2) return soonMs;
+    if (s.active.size + s.trials.size + s.withdrawing.size === 0) return tickedMs + TICK_MS.resting;
+    return Math.max(soonMs, Math.min(tickedMs + TICK_MS.watching, s.nextDecideMs));
+  }
+
+  /** Call it when it is due, or more often. Idle functions cost nothing. */
   tick(nowMs: number): void {
     const s = this.#at(nowMs);
     if (nowMs >= s.nextLivenessMs) {
@@ -108,16 +120,14 @@ export class Leader {
       checkDataPlanes(s);
       repeatTrials(s);
       expireTrials(s);
-      for (const worker of s.workers.values()) {
-        if (worker.session !== undefined && nowMs >= worker.session.nextDueMs && worker.state !== 'dead') {
-          s.flushSession(worker);
-        }
-      }
+      this.#repeatCommands(s);
       if (mayClose(s)) close(s);
       evictUnused(s);
       tellDraining(s);
     }
     s.startsLeft = limits.startsPerTick;
+    this.#decide(s, s.postponed, limits.startsPerTick);
+    observeMore(s);
     if (nowMs >= s.nextDecideMs && s.deciding.size === 0) {
       s.nextDecideMs = nowMs + (s.closed ? s.options.decideEveryMs : s.options.coldStartPaceMs);
       for (const uid of s.active.due(nowMs)) if (s.closed || isPressing(s, uid)) s.deciding.add(uid);
@@ -125,11 +135,22 @@ export class Leader {
     this.#decide(s, s.deciding);
   }
 
+  #repeatCommands(s: LeaderState): void {
+    let left: number = limits.commandsPerTick;
+    for (const worker of s.workers.values()) {
+      const { session, state } = worker;
+      if (session === undefined || s.nowMs < session.nextDueMs || state === 'dead') continue;
+      s.flushSession(worker);
+      left -= Math.min(session.waiting, limits.commandWindow);
+      if (left <= 0) return;
+    }
+  }
+
   /** Decides in slices; what is left over waits for the next tick. */
-  #decide(s: LeaderState, pending: Set<RevisionId>): void {
+  #decide(s: LeaderState, pending: Set<RevisionId>, most: number = limits.decisionsPerTick): void {
     // Taken from what is pending now: a revision that cannot be satisfied becomes pending again at once.
     const slice: RevisionId[] = [];
-    for (const uid of pending) if (slice.push(uid) === limits.decisionsPerTick) break;
+    for (const uid of pending) if (slice.push(uid) === most) break;
     for (const uid of slice) {
       if (s.startsLeft === 0) return;
       pending.delete(uid);

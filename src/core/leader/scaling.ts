@@ -155,7 +155,7 @@ function move(s: LeaderState, node: RevisionNode, wanted: number): void {
 /** @returns the sandbox, or in one line why none can start; undefined: no more starts before the next tick */
 function start(s: LeaderState, node: RevisionNode): Placed | string | undefined {
   if (s.startsLeft === 0) {
-    s.deciding.add(node.id);
+    s.postponed.add(node.id);
     return undefined;
   }
   s.startsLeft--;

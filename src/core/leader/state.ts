@@ -110,6 +110,10 @@ export class LeaderState {
   readonly unschedulable: Set<RevisionId> = new Set();
   /** Starts that may still be commanded before the next tick. */
   startsLeft: number = limits.startsPerTick;
+  /** Revisions whose starts wait for the next tick, oldest first. They are decided before all others. */
+  readonly postponed: Set<RevisionId> = new Set();
+  /** Revisions whose latest load their scaler has not seen yet, oldest first. */
+  readonly unobserved: Set<RevisionId> = new Set();
   nextLivenessMs = 0;
   #created = 0;
   #effects: LeaderEffect[] = [];
@@ -202,14 +206,14 @@ export class LeaderState {
     const { placement } = spec.scaling;
     const strategy = placement === 'default' ? this.options.placement : placement;
     const request: PlacementRequest = {
-      ...fitRequestOf(spec),
       strategy,
       isSlowToFetch: spec.sandbox.runtime === 'image' || hasLargeArtifact(spec.sandbox),
+      ...fitRequestOf(spec),
     };
     const holders = this.holders.of(spec.sandbox.artifact);
     const place = (wanted: PlacementRequest): WorkerNode | undefined =>
       this.placer.place(this.#roster, wanted, turn, holders);
-    const elsewhere = avoided && place({ ...request, avoided });
+    const elsewhere = avoided && place({ avoided, ...request });
     return elsewhere ?? place(request) ?? explainNoRoom(this.#roster, request);
   }
 

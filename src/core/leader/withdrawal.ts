@@ -2,6 +2,7 @@
  * Withdrawal without a lost request: withdraw the endpoint; wait until every live data plane has applied that seq and has nothing in flight
  * there but streams whose grace is over (dispatch/withdrawn.ts), or its lease lapsed; send the drain command.
  */
+import { limits } from '../../lib/limits.ts';
 import type { Placed } from './nodes.ts';
 import { isToPause } from './pausing.ts';
 import type { LeaderState } from './state.ts';
@@ -47,6 +48,7 @@ export function advanceWithdrawals(s: LeaderState): void {
   if (s.withdrawing.size === 0 || !s.oldLeasesOver) return;
   const live = s.liveDataPlanes();
   const { fence } = s.options;
+  let left: number = limits.commandsPerTick;
   for (const placed of s.withdrawing) {
     const isFree = live.every(
       (dataPlane) =>
@@ -60,5 +62,6 @@ export function advanceWithdrawals(s: LeaderState): void {
     if (s.command(placed.worker, isToPause(s, placed) ? { ...drain, pause: true } : drain) === 0) continue;
     placed.state = 'draining';
     s.withdrawing.delete(placed);
+    if (--left === 0) return;
   }
 }

@@ -5,7 +5,7 @@
 import type { Fence } from './fence.ts';
 
 const REPORT_EVERY = 5;
-/** Three seconds of beacons: long enough for the replicas to elect a leader in a higher term. */
+/** Three seconds of a new leader's beacons, six of later ones: long enough for the replicas to elect a leader in a higher term. */
 const LASTING = 30;
 
 export interface LowerBeacon {

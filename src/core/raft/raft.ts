@@ -55,7 +55,26 @@ export class Raft {
     if (!boot.voter) beginRejoin(this.#s, config.incarnation.nonce);
   }
 
-  /** Monotonic time; call at least every few milliseconds of an election timeout. */
+  /** When `tick` is due next. Every input may change it. */
+  get nextDueMs(): number {
+    const s = this.#s;
+    if (s.failed) return Number.POSITIVE_INFINITY;
+    let dueMs = s.role === 'leader' ? s.nextHeartbeatMs : s.electionDeadlineMs;
+    // Without a leader, no message keeps the time current for `status`.
+    if (s.leader === '') dueMs = Math.min(dueMs, s.nowMs + s.config.heartbeatMs);
+    for (const { untilMs } of s.deferredVotes.values()) dueMs = Math.min(dueMs, untilMs);
+    return Math.min(dueMs, s.transfer?.deadlineMs ?? dueMs, s.rejoin?.nextAskMs ?? dueMs);
+  }
+
+  /** The part of `tick` that checks no timeout, so it need not wait for unread messages. */
+  heartbeatIfDue(nowMs: number): void {
+    const s = this.#s;
+    if (s.role !== 'leader' || nowMs < s.nextHeartbeatMs) return;
+    s.nowMs = nowMs;
+    s.wantHeartbeat = true;
+  }
+
+  /** Monotonic time; call it when it is due, or more often. */
   tick(nowMs: number): void {
     const s = this.#s;
     if (s.failed) return;

@@ -48,12 +48,18 @@ describe('a control plane’s file', () => {
     expect(loaded.dataDir).toBe(join(directory, 'data'));
     expect(loaded.raft).toEqual({
       electionTimeoutMs: 500,
-      heartbeatMs: 50,
+      heartbeatMs: 100,
       probeMs: 25,
       hints: ['advisory', 'probe'],
     });
     expect(loaded.tokens.api).toBeUndefined();
     expect(Object.isFrozen(loaded.members[0])).toBe(true);
+  });
+
+  it('has shorter heartbeats by default if the election timeout is short', () => {
+    const heartbeatMs = (electionTimeoutMs: number): number =>
+      loadControlPlaneFile(file({ ...controlPlane, raft: { electionTimeoutMs } })).raft.heartbeatMs;
+    expect([150, 300, 5_000].map(heartbeatMs)).toEqual([50, 60, 100]);
   });
 
   it('gives a trial as long as its callers wait, and no longer', () => {

@@ -1,5 +1,5 @@
 /** How soon a follower believes that nobody is there any more, by probes alone. */
-import { beforeEach, expect, it } from 'vitest';
+import { expect, it } from 'vitest';
 import { MemoryBroker } from '../../../src/adapters/memory-bus/broker.ts';
 import { LeaderDetector } from '../../../src/control-plane/leader-detector.ts';
 import { clusterId, replicaId } from '../../../src/lib/ids.ts';
@@ -9,6 +9,7 @@ import { subjects as subjectsOf } from '../../../src/wire/subjects.ts';
 import { ManualClock } from '../turn-loop/manual-clock.ts';
 
 const PROBE_MS = 25;
+const HEARTBEAT_MS = 100;
 const leader = replicaId('r1');
 const subjects = subjectsOf(clusterId('c1'));
 
@@ -41,14 +42,14 @@ async function pass(ms: number): Promise<void> {
   }
 }
 
-beforeEach(async () => {
+async function follow(advisories: boolean): Promise<void> {
   clock = new ManualClock();
   const broker = new MemoryBroker(clock, quiet);
   leaderBus = broker.connect('r1');
   inbox = listen(answer);
   goneAtMs = undefined;
   detector = new LeaderDetector(
-    { replica: replicaId('r2'), probeMs: PROBE_MS, advisories: false },
+    { replica: replicaId('r2'), heartbeatMs: HEARTBEAT_MS, probeMs: PROBE_MS, advisories },
     { clock, raftBus: distant(broker.connect('r2')) },
     subjects,
     () => (goneAtMs ??= clock.nowMs),
@@ -58,14 +59,16 @@ beforeEach(async () => {
   detector.follow(leader);
   detector.heard(leader);
   await pass(2_000);
-});
+}
 
 it('believes in a leader that answers', async () => {
+  await follow(false);
   await pass(1_000);
   expect(goneAtMs).toBeUndefined();
 });
 
 it('believes in a leader that is there and silent: a pause is for the election timeout', async () => {
+  await follow(false);
   inbox.unsubscribe();
   listen(() => undefined);
   await pass(1_000);
@@ -73,6 +76,7 @@ it('believes in a leader that is there and silent: a pause is for the election t
 });
 
 it('waits for no probe that a dying leader took with it: the next one is told', async () => {
+  await follow(false);
   inbox.unsubscribe();
   const dying = listen(() => undefined);
   await pass(2 * PROBE_MS);
@@ -80,4 +84,16 @@ it('waits for no probe that a dying leader took with it: the next one is told', 
   const leftAtMs = clock.nowMs;
   await pass(1_000);
   expect((goneAtMs ?? Infinity) - leftAtMs).toBeLessThanOrEqual(PROBE_MS + 2);
+});
+
+it('with advisories, probes only once a heartbeat is late', async () => {
+  await follow(true);
+  inbox.unsubscribe();
+  for (let heartbeats = 0; heartbeats < 5; heartbeats++) {
+    detector.heard(leader);
+    await pass(HEARTBEAT_MS);
+  }
+  expect(goneAtMs).toBeUndefined();
+  await pass(PROBE_MS + 2);
+  expect(goneAtMs).toBeDefined();
 });

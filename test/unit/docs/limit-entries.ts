@@ -293,6 +293,12 @@ export const LIMIT_ENTRIES: Readonly<Record<keyof typeof limits, LimitEntry>> = 
   ],
   startsPerTick: [INTERNAL, 'Sandbox starts per leader tick', NEXT_TICK],
   decisionsPerTick: [INTERNAL, 'Scaling decisions per leader tick', NEXT_TICK],
+  loadsPerTick: [INTERNAL, 'Loads of one report that the leader processes at once', NEXT_TICK],
+  commandsPerTick: [
+    INTERNAL,
+    'Drain commands, or repeated commands, that the leader sends at once',
+    NEXT_TICK,
+  ],
   deadSandboxes: [INTERNAL, 'Sandboxes of dead workers withdrawn per leader tick, approximately', NEXT_TICK],
   workerProbes: [INTERNAL, 'Workers probed at once', 'Further probes wait.'],
   artifactsPerWorker: [
