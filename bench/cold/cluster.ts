@@ -67,6 +67,11 @@ export class ColdCluster {
         { ifGeneration: undefined, trial: false },
       ),
     );
+    await this.atZero();
+  }
+
+  /** Resolves when every data plane knows all functions, and no sandbox is left. */
+  async atZero(): Promise<void> {
     await until('all functions known and at zero', SETTLE_TIMEOUT_MS, async () => {
       const planes = await Promise.all(this.#replicas.view.dataPlanes.map(({ url }) => readMetrics(url)));
       const known = planes.every((plane) => total(plane, 'baton_data_plane_functions') === this.#registered);
@@ -99,6 +104,10 @@ export class ColdCluster {
 
   async leader(): Promise<string> {
     return (await this.#replicas.leader()).id;
+  }
+
+  async term(): Promise<number> {
+    return (await this.#replicas.leader()).term;
   }
 
   /** Of every process, by its id. */

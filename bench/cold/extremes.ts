@@ -4,6 +4,7 @@ import type { Bench } from '../lib/program.ts';
 import type { Machine } from '../lib/machine.ts';
 import { table } from '../lib/table.ts';
 import type { ColdCluster } from './cluster.ts';
+import { electionsTable, measureElections, type ElectionRound } from './elections.ts';
 import { heldRate, SEARCH_SECONDS } from './held.ts';
 import { measureRate } from './measure.ts';
 import type { ColdRow } from './result.ts';
@@ -13,11 +14,14 @@ import { measureStorm, stormHolds, WANTED_STORM, type StormFigures } from './sto
 export interface Extremes {
   readonly ok: boolean;
   readonly overload?: OverloadFigures;
+  readonly elections?: readonly ElectionRound[];
   readonly storm?: StormFigures;
 }
 
 export interface ExtremesOptions {
   readonly overload: boolean;
+  /** Rounds. */
+  readonly elections: number;
   readonly storm: boolean;
   /** Undefined: it is searched for. */
   readonly held: number | undefined;
@@ -26,29 +30,26 @@ export interface ExtremesOptions {
 
 export async function measureExtremes(
   cluster: ColdCluster,
-  { overload, storm, held, most }: ExtremesOptions,
+  { overload, elections, storm, held, most }: ExtremesOptions,
   bench: Bench,
 ): Promise<Extremes> {
   const measure = (rate: number): Promise<ColdRow> =>
     measureRate(cluster, { rate, functions: Math.min(most, rate * SEARCH_SECONDS) }, bench);
+  const rate = overload || elections > 0 ? (held ?? (await heldRate(measure, most / SEARCH_SECONDS))) : 0;
   const figures = {
-    ...(overload && {
-      overload: await measureOverload(
-        cluster,
-        held ?? (await heldRate(measure, most / SEARCH_SECONDS)),
-        bench,
-      ),
-    }),
+    ...(overload && { overload: await measureOverload(cluster, rate, bench) }),
+    ...(elections > 0 && { elections: await measureElections(cluster, rate, elections, bench) }),
     // The last one: its requests still wait when it is over.
     ...(storm && { storm: await measureStorm(cluster, bench) }),
   };
   const ok =
     (figures.overload === undefined || overloadHolds(figures.overload)) &&
+    (figures.elections ?? []).every((round) => round.elections === 0) &&
     (figures.storm === undefined || stormHolds(figures.storm));
   return { ok, ...figures };
 }
 
-export function extremesTable({ overload, storm }: Extremes, machine: Machine): string {
+export function extremesTable({ overload, elections, storm }: Extremes, machine: Machine): string {
   const line = (label: string, { n, p50, p99, max }: Distribution, wanted = ''): string[] => [
     label,
     ...[n, p50, p99, max].map((figure) => figure.toLocaleString('en')),
@@ -71,6 +72,7 @@ export function extremesTable({ overload, storm }: Extremes, machine: Machine): 
         line('refused', overload.refusedMs, `slowest ≤ ${WANTED_OVERLOAD.refusedMs}`),
         line('served 5 s later', overload.afterMs, `p50 ≤ ${WANTED_OVERLOAD.afterRatio} × before`),
       ]) + `  ${overload.lost} lost, ${overload.refusedInCalm} refused before or 5 s later (target: 0)\n`,
+    elections && electionsTable(elections),
     storm &&
       table([
         head(`with ${storm.queued.toLocaleString('en')} queued requests`),

@@ -6,7 +6,7 @@
  * per start is compared with that before.
  *
  * `--overload` and `--storm` measure, instead, what happens beyond that rate (overload.ts), and beside many requests to one function (storm.ts).
- * `--held 450` saves the search for the rate that is held.
+ * `--elections 10` counts elections in ten rounds at twice that rate (elections.ts). `--held 450` saves the search for the rate that is held.
  *
  * Not measured: starts of real programs (the workers are simulated and start in 0 ms), artifacts, other hosts, TLS.
  */
@@ -36,6 +36,7 @@ await runBench('bench:cold', async (bench) => {
     rounds: { type: 'string', default: '3' },
     idle: { type: 'string', default: '20000' },
     overload: { type: 'boolean', default: false },
+    elections: { type: 'string', default: '0' },
     storm: { type: 'boolean', default: false },
     held: { type: 'string' },
     json: { type: 'string' },
@@ -45,6 +46,7 @@ await runBench('bench:cold', async (bench) => {
   const seconds = positive('seconds', flags.seconds);
   const most = count('functions', flags.functions);
   const times = count('rounds', flags.rounds);
+  const elections = whole('elections', flags.elections);
   const idleFunctions = whole('idle', flags.idle);
   if (most + idleFunctions > limits.functions)
     throw new BatonError(
@@ -57,12 +59,12 @@ await runBench('bench:cold', async (bench) => {
   const known = flags.held === undefined ? undefined : positive('held', flags.held);
   const { json, svg } = resultFiles(flags);
   // Around an overload, fifteen times the held rate are called.
-  const room = flags.overload ? Math.ceil(15 * (known ?? most / SEARCH_SECONDS)) : most;
+  const room = flags.overload || elections > 0 ? Math.ceil(15 * (known ?? most / SEARCH_SECONDS)) : most;
   const cluster = await ColdCluster.open(bench, Math.max(WARM_UP.functions, room));
   bench.say(`warming up with ${WARM_UP.functions} cold starts`);
   await measureRate(cluster, WARM_UP, bench);
-  if (flags.overload || flags.storm) {
-    const extremes = await measureExtremes(cluster, { ...flags, held: known, most }, bench);
+  if (flags.overload || elections > 0 || flags.storm) {
+    const extremes = await measureExtremes(cluster, { ...flags, elections, held: known, most }, bench);
     const machine = describeMachine(bench.directory);
     process.stdout.write(extremesTable(extremes, machine));
     writeJson(json, { ...extremes, loadAverage: loadAverage(), machine });
