@@ -35,8 +35,8 @@ export const followers: readonly Mutant[] = [
     edits: [
       {
         file: 'src/worker/worker.ts',
-        find: 'const fence = remembered?.fence ?? NO_FENCE;',
-        replace: 'const fence = NO_FENCE;',
+        find: 'isForeign ? NO_FENCE : remembered.fence;',
+        replace: 'isForeign ? NO_FENCE : NO_FENCE;',
       },
     ],
     checks: ['sim'],
