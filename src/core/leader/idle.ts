@@ -3,8 +3,11 @@
  *
  *   ID1  a revision keeps its minimum, and a sandbox for each request that it has; one in a rollout keeps all;
  *   ID2  the longest-idle sandboxes go first, and only if that lets the waiting revision fit on their worker;
- *   ID3  a revision that gives up a sandbox forgets its past load, so that it does not start the sandbox again.
+ *   ID3  a revision that gives up a sandbox forgets its past load, so that it does not start the sandbox again;
+ *   ID4  a sandbox that was used lately goes only after the request has waited a while. Otherwise functions in light use would evict each
+ *        other at every request.
  */
+import type { SandboxId } from '../../lib/ids.ts';
 import { capacityOf } from '../autoscaler/kpa.ts';
 import { couldFit, fits, type FitRequest } from '../placement/filter.ts';
 import { fitRequestOf, take, type Placed, type RevisionNode, type WorkerNode } from './nodes.ts';
@@ -15,6 +18,9 @@ import { withdraw } from './withdrawal.ts';
 const LIST_MS = 100;
 /** A withdrawn sandbox may be slow to exit. After this time, others make room too. */
 const EXIT_MS = 2_000;
+/** ID4. Data planes round small loads, and report them only every few seconds. */
+const LATELY_MS = 6_000;
+const PATIENCE_MS = 250;
 /** Per decision. A revision that lacks more is decided again. */
 const MAX_STARTS = 16;
 
@@ -25,8 +31,12 @@ export function evictIdle(s: LeaderState, node: RevisionNode, missing: number): 
     ({ atMs, sandboxes }) => s.nowMs - atMs < EXIT_MS && sandboxes.some(({ id }) => s.placed.has(id)),
   );
   const request = fitRequestOf(node.spec);
+  const usedBeforeMs = s.nowMs - (s.nowMs - node.queuedSinceMs < PATIENCE_MS ? LATELY_MS : 0);
+  const paused = new Set(Array.from(s.paused.of(node.id).values(), ({ worker }) => worker));
   while (node.evictions.length < Math.min(missing, MAX_STARTS)) {
-    const sandboxes = choose(s, request);
+    // A worker with a paused sandbox of the revision need not boot one.
+    const sandboxes =
+      choose(s, request, paused, usedBeforeMs) ?? choose(s, request, idleSandboxes(s).keys(), usedBeforeMs);
     if (sandboxes === undefined) return;
     node.evictions.push({ atMs: s.nowMs, sandboxes });
     for (const placed of sandboxes) evict(s, placed, node);
@@ -51,14 +61,19 @@ function evict(s: LeaderState, placed: Placed, waiting: RevisionNode): void {
 }
 
 /** ID2: of each worker's first sandboxes that give enough room, those whose last one has been idle longest. */
-function choose(s: LeaderState, request: FitRequest): readonly Placed[] | undefined {
+function choose(
+  s: LeaderState,
+  request: FitRequest,
+  workers: Iterable<WorkerNode>,
+  usedBeforeMs: number,
+): readonly Placed[] | undefined {
   let best: readonly Placed[] | undefined;
   let bestMs = Number.POSITIVE_INFINITY;
-  for (const [worker, idle] of idleSandboxes(s)) {
+  for (const worker of workers) {
     if (worker.availability !== 'available' || !couldFit(worker, request)) continue;
-    const enough = enoughOf(s, worker, idle, request);
+    const enough = enoughOf(s, worker, idleSandboxes(s).get(worker) ?? [], request);
     const last = enough.at(-1);
-    if (last === undefined || (best !== undefined && idleSinceMs(s, last) >= bestMs)) continue;
+    if (last === undefined || idleSinceMs(s, last) > usedBeforeMs || idleSinceMs(s, last) >= bestMs) continue;
     best = enough;
     bestMs = idleSinceMs(s, last);
   }
@@ -107,11 +122,21 @@ function idleSandboxes(s: LeaderState): ReadonlyMap<WorkerNode, readonly Placed[
 function spareOf(s: LeaderState, node: RevisionNode | undefined): number {
   if (node === undefined || node.queuedSinceMs !== undefined || s.rollouts.has(node.record.uid)) return 0;
   const { load, spec, min, rolloutFloor } = node;
-  const needed = Math.ceil(load / Math.min(1, capacityOf(spec).target));
-  const kept = Math.max(min, rolloutFloor, load > 0 ? Math.max(needed, spec.scaling.activation) : 0);
   let ready = 0;
-  for (const { state } of node.placed) if (state === 'ready') ready++;
+  let finishing = 0;
+  for (const { id, state, roomFor } of node.placed) {
+    if (state === 'ready') ready++;
+    else if (roomFor !== undefined && hasRequests(s, id)) finishing++;
+  }
+  // Load is reported by revision, so the sandbox that was withdrawn first may have been the busy one.
+  const needed =
+    load > 0 ? Math.max(Math.ceil(load / Math.min(1, capacityOf(spec).target)), spec.scaling.activation) : 0;
+  const kept = Math.max(min, rolloutFloor, needed - finishing);
   return Math.max(0, ready - kept);
+}
+
+function hasRequests(s: LeaderState, sandbox: SandboxId): boolean {
+  return s.liveDataPlanes().some(({ withdrawing }) => (withdrawing.get(sandbox) ?? 0) > 0);
 }
 
 /** Data planes report load by revision. The leader knows nothing of the time before its term. */

@@ -24,7 +24,13 @@ function used(stage: Stage, name: string, requests: number, more: SpecParts = {}
   return deployed;
 }
 
+/** Until sandboxes that were used lately may go too. */
 function waitFor(stage: Stage, ...waiting: Deployed[]): void {
+  queue(stage, ...waiting);
+  stage.run(500);
+}
+
+function queue(stage: Stage, ...waiting: Deployed[]): void {
   stage.loads = [...stage.loads, ...waiting.map(({ revision }) => ({ revision, inFlight: 0, queued: 1 }))];
   stage.run(100);
 }
@@ -41,7 +47,8 @@ it('the longest-idle one goes, at once, and is not started again', () => {
   stage.loads = first === undefined ? [] : [{ revision: first.revision, inFlight: 1, queued: 0 }];
   stage.run(100);
   stage.loads = [];
-  waitFor(stage, put(stage, 'new'));
+  stage.run(7_000);
+  queue(stage, put(stage, 'new'));
   expect(running(stage)).toEqual(['a', 'c', 'new']);
   stage.run(3_000);
   expect(stage.commands.filter((command) => command.includes('create'))).toHaveLength(4);
@@ -94,4 +101,25 @@ it('none goes before a new leader has rebuilt its state', () => {
   waitFor(stage, waiting);
   expect(stage.commands.filter((command) => !command.includes('create'))).toEqual([]);
   expect(running(stage.reconciled())).toEqual(['new']);
+});
+
+it('one that was used lately goes only after the request has waited', () => {
+  const stage = stageWith({ sandboxes: 1 });
+  used(stage, 'a', 1);
+  queue(stage, put(stage, 'new'));
+  expect(running(stage)).toEqual(['a']);
+  stage.run(500);
+  expect(running(stage)).toEqual(['new']);
+});
+
+it('the idle one goes too if the one that was withdrawn first still has a request', () => {
+  const stage = stageWith({ sandboxes: 2 });
+  const { revision } = used(stage, 'a', 2);
+  const [busy] = stage.leader.sandboxes();
+  if (busy !== undefined) stage.inFlight.set(busy.id, 1);
+  stage.loads = [{ revision, inFlight: 1, queued: 0 }];
+  waitFor(stage, put(stage, 'new'));
+  expect(running(stage)).toEqual(['a']);
+  stage.run(2_500);
+  expect(running(stage)).toEqual(['new']);
 });
