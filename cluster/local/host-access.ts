@@ -64,7 +64,7 @@ export async function changedHostAccess(
 
 export function writeHostAccess(directory: string, access: HostAccess): void {
   const path = join(directory, FILE);
-  writeFileSync(`${path}.tmp`, `${JSON.stringify(access, null, 2)}\n`);
+  writeFileSync(`${path}.tmp`, `${JSON.stringify(access, null, 2)}\n`, { mode: 0o600 });
   renameSync(`${path}.tmp`, path);
 }
 
