@@ -41,12 +41,17 @@ export function resumeResultOf(all: ReadonlyMap<Resumed, Samples>, burst: Resume
   }));
   const rows = [...all].flatMap(([kind, samples]) =>
     PHASES.map((phase) => ({
-      ...startRow(`${kind}-${phase}`, samples[phase]),
+      ...startRow<string>(`${kind}-${phase}`, samples[phase]),
       label: `${LABELS[kind]}, ${phase}`,
       phase,
     })),
   );
   const { size } = burst;
+  rows.push({
+    ...startRow<string>('javascript-burst', burst.samples),
+    label: `JavaScript, ${size} resumed at once`,
+    phase: 'resumed',
+  });
   const [lastMs, plainLastMs] = [median(burst.lastMs), median(burst.plainLastMs)];
   const ok = lastMs <= plainLastMs && resumes.every(({ resumedMs, allowedMs }) => resumedMs <= allowedMs);
   return {

@@ -17,6 +17,7 @@ export interface ResumeBurst {
   /** To the last first byte, in each round. */
   readonly lastMs: readonly number[];
   readonly plainLastMs: readonly number[];
+  readonly samples: readonly Sample[];
 }
 
 /** With the default of 50 mCPU, a worker with two cores has room for 160 sandboxes. */
@@ -30,7 +31,8 @@ const PAUSING = {
 const REST_MS = 100;
 const BOOTS = 5;
 const BOOTS_AT_ONCE = 4;
-const BURST_ROUNDS = 5;
+/** The first two are slow, while the processes are young. */
+const BURST_ROUNDS = 7;
 /** Plain `node` servers that a burst is compared with: a tenth of its size. */
 export const PLAIN_SHARE = 0.1;
 
@@ -80,13 +82,16 @@ export async function measureBurst(
     await cluster.call(name);
   });
   const [lastMs, plainLastMs]: [number[], number[]] = [[], []];
+  const all: Sample[] = [];
   for (let round = 0; round < BURST_ROUNDS; round++) {
     await cluster.untilPaused(names);
     const beganMs = performance.now();
     const samples = await Promise.all(names.map((name) => cluster.call(name, beganMs)));
-    lastMs.push(Math.max(...samples.map(demandResumed).map(({ ms }) => ms)));
+    all.push(...samples);
+    lastMs.push(Math.max(...samples.map(({ ms }) => ms)));
     await cluster.untilPaused(names);
     plainLastMs.push(Math.max(...(await plainBurst(directory, Math.ceil(size * PLAIN_SHARE))).firstByteMs));
+    say(`burst: ${lastMs.at(-1)?.toFixed(0)} ms; plain node: ${plainLastMs.at(-1)?.toFixed(0)} ms`);
   }
-  return { size, lastMs, plainLastMs };
+  return { size, lastMs, plainLastMs, samples: all };
 }

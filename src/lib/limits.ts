@@ -77,8 +77,8 @@ export const limits = {
   jailWritableMiB: 512,
   /** Before a sandbox is paused, its last connections may take this long to close. */
   pauseIdleMs: 1_000,
-  /** A resumed sandbox must pass its readiness check within this time. */
-  resumeMs: 2_000,
+  /** A resumed sandbox must pass its readiness check within this time. Hundreds that resume at once share the CPU. */
+  resumeMs: 5_000,
   /** Time for the shutdown of a paused sandbox that is evicted. */
   evictionGraceMs: 10_000,
   /** Longest pause after failed starts. */

@@ -69,13 +69,14 @@ async function activityOf({ cell, place, port }: Pausable): Promise<Omit<Activit
  */
 export async function thawAndCheck(sandbox: Pausable, request: ResumeRequest): Promise<void> {
   sandbox.place?.thaw();
+  const withinMs = Math.min(limits.resumeMs, request.spec.startTimeoutMs ?? limits.resumeMs);
   const answer = await within<unknown>(
-    limits.resumeMs,
+    withinMs,
     sandbox,
     sandbox.cell?.inspect() ?? untilReady(sandbox, request),
   );
   if (answer === undefined || !sandbox.lifecycle.isStaying)
-    throw new BatonError('timeout', `it exited, or was not ready within ${limits.resumeMs} ms of its resume`);
+    throw new BatonError('timeout', `it exited, or was not ready within ${withinMs} ms of its resume`);
 }
 
 async function untilReady({ lifecycle, host, port }: Pausable, { name, spec }: ResumeRequest): Promise<true> {

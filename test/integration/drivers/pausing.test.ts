@@ -100,7 +100,9 @@ createServer((_, response) => response.writeHead(checks++ === 0 ? 200 : 503).end
     const spec = { ...RUN_NODE_PROGRAM, ready: '/ready' };
     const { id } = await bench.start({ 'program.mjs': server }, spec);
     expect(await bench.driver.pause(id, GRACE_MS)).toBeUndefined();
-    await expect(bench.resume(id, spec)).rejects.toMatchObject({ code: 'timeout' });
+    await expect(bench.resume(id, { ...spec, startTimeoutMs: 200 })).rejects.toMatchObject({
+      code: 'timeout',
+    });
     await vi.waitUntil(() => bench.exitsOf(id).length === 1, WAIT);
   });
 });

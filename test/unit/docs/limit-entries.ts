@@ -163,7 +163,11 @@ export const LIMIT_ENTRIES: Readonly<Record<keyof typeof limits, LimitEntry>> = 
     'Time for the last connections to close before a pause',
     'The sandbox stops instead.',
   ],
-  resumeMs: [SANDBOXES, 'Time for a resumed sandbox to become ready', 'It is killed, and a new one starts.'],
+  resumeMs: [
+    SANDBOXES,
+    'Time for a resumed sandbox to become ready, unless `startTimeoutMs` is shorter',
+    'It is killed, and a new one starts.',
+  ],
   evictionGraceMs: [SANDBOXES, 'Shutdown of a paused sandbox', 'It is killed.'],
   startBackoffMs: [
     SANDBOXES,
