@@ -81,6 +81,8 @@ export const limits = {
   resumeMs: 5_000,
   /** Time for the shutdown of a paused sandbox that is evicted. */
   evictionGraceMs: 10_000,
+  /** Paused sandboxes leave a tenth of the host's memory available, and at least this. */
+  pauseReserveMiB: 256,
   /** Longest pause after failed starts. */
   startBackoffMs: 30_000,
   workerTlsConnections: 30_000,

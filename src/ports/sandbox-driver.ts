@@ -5,6 +5,7 @@
 import type { SandboxId } from '../lib/ids.ts';
 import type { CreateSandbox } from '../core/model/command.ts';
 import type { SandboxAddress, StartStage } from '../core/model/sandbox.ts';
+import type { HostMemory } from '../core/worker/types.ts';
 
 export interface StartRequest extends Pick<
   CreateSandbox,
@@ -79,6 +80,8 @@ export interface SandboxDriver {
   onLog(handler: (line: LogLine) => void): void;
   /** Called about once a second for each sandbox, if the driver measures memory. */
   onMemory(handler: (sandbox: SandboxId, usedMiB: number) => void): void;
+  /** Called about once a second while a sandbox is paused, if the driver can measure the host's memory. */
+  onHostMemory?(handler: (memory: HostMemory) => void): void;
   /** Ends everything that this driver started, children of arbitrary programs included. */
   close(): Promise<void>;
 }

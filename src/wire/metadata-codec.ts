@@ -63,7 +63,7 @@ export function commandVersionOf(command: ProposedCommand): number {
 /** The lowest command version that knows the keys of the specification. */
 export function versionOfKeys({ sandbox, routing }: FunctionSpec): number {
   if (specVersionOf(sandbox) === 2 || routing.bufferBodyMiB !== undefined) return 5;
-  if (routing.loadBalancing === 'cookie') return 5;
+  if (routing.loadBalancing === 'cookie' || sandbox.keepPausedMs !== undefined) return 5;
   if (specVersionOf(sandbox) === 1) return 4;
   const { memoryLimitMiB, ready, runtime, egress } = sandbox;
   const isOld = memoryLimitMiB === undefined && ready === undefined && egress === undefined;

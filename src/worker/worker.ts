@@ -116,6 +116,10 @@ export class Worker {
     );
     driver.onExit(({ sandbox, reason, log }) => this.#gone(sandbox, reason, log));
     driver.onMemory((sandbox, usedMiB) => this.#core?.onMemory(sandbox, usedMiB));
+    driver.onHostMemory?.((memory) => {
+      this.#core?.onHostMemory(memory, clock.now());
+      this.#flushSoon();
+    });
     driver.onLog(({ sandbox, stream, text, wallMs }) => {
       this.#logs.add(sandbox, stream, text, wallMs);
       this.#keeper?.soon();

@@ -52,8 +52,8 @@ export function tellTrial(context: Context, { name, trialSkipped }: PutFunctionR
 
 /** Any value of the key, 0 included, shows that the user has decided. */
 export function suggestPausing(
-  context: Context,
-  { name, trialStartMs = 0 }: PutFunctionReply,
+  context: Pick<Context, 'progress'>,
+  { name, trialStartMs = 0 }: Pick<PutFunctionReply, 'name' | 'trialStartMs'>,
   document: Readonly<Record<string, unknown>>,
 ): void {
   if (trialStartMs <= SLOW_START_MS || document['keepPausedMs'] !== undefined) return;

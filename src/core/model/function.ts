@@ -91,8 +91,8 @@ export const SPEC_VERSION = 2;
 
 /** The lowest {@link SPEC_VERSION} of a worker that can run it. */
 export function specVersionOf(spec: SandboxSpec): number {
-  const { port, args, startTimeoutMs, scratchMiB, hostPorts, user, keepPausedMs } = spec;
-  if ([hostPorts, user, keepPausedMs].some((value) => value !== undefined)) return 2;
+  const { port, args, startTimeoutMs, scratchMiB, hostPorts, user, keepPausedMs = 0 } = spec;
+  if (hostPorts !== undefined || user !== undefined || keepPausedMs > 0) return 2;
   return [port, args, startTimeoutMs, scratchMiB].some((value) => value !== undefined) ? 1 : 0;
 }
 

@@ -3,15 +3,20 @@
  *
  *   PC1  a create resumes only a sandbox that was started for the same revision, with the same specification (R7);
  *   PC2  paused sandboxes use only the memory and the sandbox slots that running ones leave;
- *   PC3  the least valuable one is evicted first: boot time saved, times uses, per MiB and per time since the last use.
+ *   PC3  the least valuable one is evicted first: boot time saved, times uses, per MiB and per time since the last use;
+ *   PC4  paused sandboxes leave a reserve of the host's memory, which other workers and programs use too.
  */
 import type { RevisionId, SandboxId } from '../../lib/ids.ts';
+import { limits } from '../../lib/limits.ts';
 import { canonicalSpec } from '../metadata/canonical.ts';
 import type { CreateSandbox } from '../model/command.ts';
 import type { WorkerCapacity } from '../model/worker-report.ts';
+import type { HostMemory } from './types.ts';
 
 /** PC3: after this long a paused sandbox has half its value. */
 const HALF_VALUE_MS = 60_000;
+/** PC4. */
+const RESERVE_SHARE = 1 / 10;
 
 /** The processes of a sandbox, which a resume passes on to a new id. */
 interface Processes {
@@ -40,6 +45,8 @@ export class PauseCache {
   readonly #running = new Map<SandboxId, Processes>();
   /** In the order of their pauses. */
   readonly #paused = new Map<SandboxId, Paused>();
+  /** The MiB of evicted sandboxes that have not exited yet. */
+  readonly #evicted = new Map<SandboxId, number>();
   /** No paused sandbox expires before this. */
   #nextExpiryMs = Number.POSITIVE_INFINITY;
   #mayBeOverfull = false;
@@ -90,6 +97,10 @@ export class PauseCache {
     this.#paused.delete(id);
   }
 
+  exited(id: SandboxId): void {
+    this.#evicted.delete(id);
+  }
+
   takeAll(reason: string): readonly Eviction[] {
     return Array.from(this.#paused.keys(), (id) => this.#take(id, reason));
   }
@@ -109,11 +120,22 @@ export class PauseCache {
   takeSurplus(nowMs: number): readonly Eviction[] {
     if (!this.#mayBeOverfull || this.#paused.size === 0) return NONE;
     this.#mayBeOverfull = false;
-    let freeSlots = this.#capacity.sandboxes - this.#running.size - this.#paused.size;
+    const freeSlots = this.#capacity.sandboxes - this.#running.size - this.#paused.size;
     let freeMiB = this.#capacity.memoryMiB;
     for (const { create, usedMiB = 0 } of this.#running.values())
       freeMiB -= Math.max(create.spec.resources.memoryMiB, usedMiB);
     for (const paused of this.#paused.values()) freeMiB -= sizeMiBOf(paused);
+    return this.#takeUntilFree(freeSlots, freeMiB, nowMs);
+  }
+
+  /** PC4. The memory of evicted sandboxes counts as available, so that a slow shutdown does not evict the others too. */
+  takeForHost({ totalMiB, availableMiB }: HostMemory, nowMs: number): readonly Eviction[] {
+    let freeMiB = availableMiB - Math.max(limits.pauseReserveMiB, totalMiB * RESERVE_SHARE);
+    for (const sizeMiB of this.#evicted.values()) freeMiB += sizeMiB;
+    return this.#takeUntilFree(0, freeMiB, nowMs);
+  }
+
+  #takeUntilFree(freeSlots: number, freeMiB: number, nowMs: number): readonly Eviction[] {
     if (freeSlots >= 0 && freeMiB >= 0) return NONE;
     const surplus: Eviction[] = [];
     const byValue = [...this.#paused].sort(([, a], [, b]) => valueOf(a, nowMs) - valueOf(b, nowMs));
@@ -127,6 +149,8 @@ export class PauseCache {
   }
 
   #take(sandbox: SandboxId, reason: string): Eviction {
+    const paused = this.#paused.get(sandbox);
+    if (paused !== undefined) this.#evicted.set(sandbox, sizeMiBOf(paused));
     this.#paused.delete(sandbox);
     return { sandbox, reason };
   }

@@ -2,23 +2,31 @@
  * Which of a worker's starts run now. Starts that share the cores all finish late, and in a large burst they all time out.
  *
  *   SQ1  about one start per core runs at a time;
- *   SQ2  functions take turns, in the order of their arrival, and each function's starts begin oldest first;
- *   SQ3  a start that only waits, as for a database, gives up its slot;
- *   SQ4  a start that computes for long, or for ever, counts for less as it ages, and one function never holds all slots;
+ *   SQ2  revisions take turns, in the order of their arrival, and each revision's starts begin oldest first;
+ *   SQ3  a start that only waits, as for a database, gives up its slot, and counts again when it computes;
+ *   SQ4  a start that computes for long, or for ever, counts for less as it ages, and one revision never holds all slots;
  *   SQ5  work that no request waits for may begin only while no start is queued.
  */
-import type { FunctionName, SandboxId } from '../../lib/ids.ts';
+import type { SandboxId } from '../../lib/ids.ts';
+import type { CreateSandbox } from '../model/command.ts';
 
 /** SQ1: a start also waits briefly for the kernel and for its worker. One more slot keeps the cores busy meanwhile. */
 const SPARE_SLOTS = 1;
 /** SQ3: consecutive samples without a runnable thread. */
 const IDLE_SAMPLES = 2;
+/** SQ3: waiting starts are sampled in turns, this many at a time, because a sample reads two files per thread. */
+const WAITING_SAMPLED = 8;
 /** SQ4: a start counts fully for this long, half at 16 times this age, and a quarter at 256 times. */
 const FULL_WEIGHT_MS = 1_000;
 const AGEING = -1 / 4;
 
+type Start = Pick<CreateSandbox, 'sandbox' | 'name' | 'number'>;
+
+/** A trial has no revision id yet, but it has its number. */
+const revisionOf = ({ name, number }: Start): string => `${name}/${number}`;
+
 interface RunningStart {
-  readonly name: FunctionName;
+  readonly revision: string;
   readonly beganMs: number;
   idleSamples: number;
 }
@@ -26,8 +34,10 @@ interface RunningStart {
 export class StartQueue {
   readonly #slots: number;
   /** In the order of their turns. No set is empty. */
-  readonly #queued = new Map<FunctionName, Set<SandboxId>>();
+  readonly #queued = new Map<string, Set<SandboxId>>();
   readonly #running = new Map<SandboxId, RunningStart>();
+  /** SQ3: begun, but without a slot. In the order of their last samples. */
+  readonly #waiting = new Map<SandboxId, RunningStart>();
 
   constructor(cores: number) {
     this.#slots = cores + SPARE_SLOTS;
@@ -37,42 +47,47 @@ export class StartQueue {
     return this.#queued.size === 0;
   }
 
-  /** The starts that hold a slot. */
-  get running(): readonly SandboxId[] {
-    return [...this.#running.keys()];
+  /** The starts that hold a slot, and the waiting ones that were sampled longest ago. */
+  get toSample(): readonly SandboxId[] {
+    return [...this.#running.keys(), ...[...this.#waiting.keys()].slice(0, WAITING_SAMPLED)];
   }
 
-  add(sandbox: SandboxId, name: FunctionName): void {
-    this.#queued.set(name, (this.#queued.get(name) ?? new Set<SandboxId>()).add(sandbox));
+  add(start: Start): void {
+    const revision = revisionOf(start);
+    this.#queued.set(revision, (this.#queued.get(revision) ?? new Set<SandboxId>()).add(start.sandbox));
   }
 
   /** Its start has ended, or was canceled. */
-  remove(sandbox: SandboxId, name: FunctionName): void {
-    this.#running.delete(sandbox);
-    const queued = this.#queued.get(name);
-    if (queued?.delete(sandbox) === true && queued.size === 0) this.#queued.delete(name);
+  remove(start: Start): void {
+    const revision = revisionOf(start);
+    this.#running.delete(start.sandbox);
+    this.#waiting.delete(start.sandbox);
+    const queued = this.#queued.get(revision);
+    if (queued?.delete(start.sandbox) === true && queued.size === 0) this.#queued.delete(revision);
   }
 
   /** SQ3. @param isRunnable one of its threads uses a core or waits for one */
   onSample(sandbox: SandboxId, isRunnable: boolean): void {
-    const start = this.#running.get(sandbox);
+    const start = this.#running.get(sandbox) ?? this.#waiting.get(sandbox);
     if (start === undefined) return;
     start.idleSamples = isRunnable ? 0 : start.idleSamples + 1;
-    if (start.idleSamples >= IDLE_SAMPLES) this.#running.delete(sandbox);
+    this.#running.delete(sandbox);
+    this.#waiting.delete(sandbox);
+    (start.idleSamples < IDLE_SAMPLES ? this.#running : this.#waiting).set(sandbox, start);
   }
 
   /** @returns the starts that begin now */
   admit(nowMs: number): readonly SandboxId[] {
     const admitted: SandboxId[] = [];
-    // A function that is moved to the end of the map is visited again.
-    for (const [name, queued] of this.#queued) {
+    // A revision that is moved to the end of the map is visited again.
+    for (const [revision, queued] of this.#queued) {
       if (!this.#hasSlot(nowMs)) break;
       const [sandbox] = queued;
-      if (sandbox === undefined || this.#hasItsShare(name)) continue;
+      if (sandbox === undefined || this.#hasItsShare(revision)) continue;
       queued.delete(sandbox);
-      this.#queued.delete(name);
-      if (queued.size > 0) this.#queued.set(name, queued);
-      this.#running.set(sandbox, { name, beganMs: nowMs, idleSamples: 0 });
+      this.#queued.delete(revision);
+      if (queued.size > 0) this.#queued.set(revision, queued);
+      this.#running.set(sandbox, { revision, beganMs: nowMs, idleSamples: 0 });
       admitted.push(sandbox);
     }
     return admitted;
@@ -90,9 +105,9 @@ export class StartQueue {
     return load + 1 <= this.#slots;
   }
 
-  #hasItsShare(name: FunctionName): boolean {
+  #hasItsShare(revision: string): boolean {
     let count = 0;
-    for (const start of this.#running.values()) if (start.name === name) count++;
+    for (const start of this.#running.values()) if (start.revision === revision) count++;
     return count >= this.#slots - SPARE_SLOTS;
   }
 }

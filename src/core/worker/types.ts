@@ -25,6 +25,13 @@ export interface WorkerCoreOptions {
   readonly artifacts: readonly Digest[];
 }
 
+/** Of the worker's host, or of its cgroup if that has less. */
+export interface HostMemory {
+  readonly totalMiB: number;
+  /** Includes caches that the kernel can reclaim. */
+  readonly availableMiB: number;
+}
+
 export type WorkerEffect =
   /** Durable before any later effect. */
   | {

@@ -18,7 +18,7 @@ import type { WorkerHeartbeat } from '../model/worker-report.ts';
 import { countByRevision } from './counts.ts';
 import { HeldArtifacts, NO_ARTIFACT_CHANGES, type ArtifactChanges } from './held-artifacts.ts';
 import { PauseCache, type Eviction } from './pause-cache.ts';
-import type { Refusal, SandboxStarted, WorkerCoreOptions, WorkerEffect } from './types.ts';
+import type { HostMemory, Refusal, SandboxStarted, WorkerCoreOptions, WorkerEffect } from './types.ts';
 
 export type SplitStatuses = (statuses: readonly SandboxStatus[]) => readonly (readonly SandboxStatus[])[];
 
@@ -210,6 +210,10 @@ export class WorkerCore {
     this.#cache.measured(id, usedMiB);
   }
 
+  onHostMemory(memory: HostMemory, nowMs: number): void {
+    this.#evict(this.#cache.takeForHost(memory, nowMs));
+  }
+
   /** What a start waits for: a trial has its whole lifetime again. */
   onProgress(id: SandboxId, reason: string, nowMs: number): void {
     const status = this.#sandboxes.get(id);
@@ -223,6 +227,7 @@ export class WorkerCore {
   onGone(id: SandboxId, reason: string, log: string): void {
     const status = this.#sandboxes.get(id);
     this.#sources.delete(id);
+    this.#cache.exited(id);
     if (status === undefined) return;
     this.#trialLifetimes.delete(id);
     this.#cache.delete(id);

@@ -110,7 +110,7 @@ export class JailCgroups {
   }
 
   freezerOf(jail: string): Freezer {
-    return new Freezer(this.#folder('freezer', jail), this.#folder('pids', jail));
+    return new Freezer(this.#folder('pids', jail), this.#isUnified);
   }
 
   /** Commands by which a shell among the keeper's mounts moves itself there, or ends. */
@@ -121,12 +121,10 @@ export class JailCgroups {
     return folders.map((folder) => `echo $$ >${quoted(join(folder, 'cgroup.procs'))} || exit\n`).join('');
   }
 
-  /** Commands for the keeper that thaw and kill its processes, and remove it when they have ended. */
+  /** Commands for the keeper that kill its processes, and remove it when they have ended. */
   removal(jail: string): string {
     const folders = `${CGROUPS}${this.#isUnified ? '' : '/*'}${quoted(this.pathOf(jail))}`;
-    const frozen = quoted(join(CGROUPS, 'freezer', this.pathOf(jail)));
-    return `for state in ${frozen}/freezer.state ${frozen}/*/freezer.state; do [ ! -f "$state" ] || echo THAWED >"$state"; done
-for group in ${folders}/*/ ${folders}; do
+    return `for group in ${folders}/*/ ${folders}; do
   tries=0
   while [ -d "$group" ] && ! rmdir "$group" && [ $((tries += 1)) -lt 250 ]; do
     kill -9 $(cat "$group/cgroup.procs"); sleep 0.02

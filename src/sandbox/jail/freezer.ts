@@ -1,71 +1,59 @@
 /**
- * Freezes the processes of one jail (https://docs.kernel.org/admin-guide/cgroup-v2.html#core-interface-files, `cgroup.freeze`, and
- * cgroup-v1/freezer-subsystem.html). In version 1 a frozen process does not end at SIGKILL until it is thawed.
+ * Freezes the processes of one jail (https://docs.kernel.org/admin-guide/cgroup-v2.html#core-interface-files, `cgroup.freeze`). With
+ * cgroups of version 1 they get SIGSTOP instead: in that version's freezer they would survive SIGKILL.
  */
-import { mkdirSync, writeFileSync } from 'node:fs';
-import { writeFile } from 'node:fs/promises';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { BatonError } from '../../lib/errors.ts';
 import { cgroupMembers } from '../process/cgroup.ts';
+import { send } from '../process/proc.ts';
 
 /** Each round finds the processes that were forked during the previous one. */
-const JOIN_ROUNDS = 10;
+const STOP_ROUNDS = 10;
 
 export class Freezer {
   readonly #folder: string;
-  readonly #members: string;
-  #state: 'thawed' | 'joining' | 'frozen' = 'thawed';
+  readonly #isUnified: boolean;
+  #isFrozen = false;
 
-  /** @param folder the jail's cgroup for freezing @param members a cgroup that has all its processes; in version 2 the same one */
-  constructor(folder: string, members: string) {
+  /** @param folder a cgroup that has all processes of the jail @param isUnified it is of version 2 */
+  constructor(folder: string, isUnified: boolean) {
     this.#folder = folder;
-    this.#members = members;
-  }
-
-  get #isUnified(): boolean {
-    return this.#folder === this.#members;
+    this.#isUnified = isUnified;
   }
 
   /**
-   * @param monitor the OCI runtime, which only waits. In version 1 it is not frozen, so that the pid that operators see can be killed
-   * @throws if the host has no freezer
+   * @param monitor the OCI runtime, which only waits. It gets no SIGSTOP, so that it still reports the jail's exit
+   * @throws if the processes cannot be frozen; some of them may be until {@link thaw}
    */
-  async freeze(monitor: number | undefined): Promise<void> {
-    this.#state = 'joining';
-    if (!this.#isUnified) await this.#join(monitor);
-    if (this.#state !== 'joining') return;
-    this.#write(true);
-    this.#state = 'frozen';
+  freeze(monitor: number | undefined): void {
+    this.#isFrozen = true;
+    if (this.#isUnified) return this.#write('1');
+    const seen = new Set([monitor]);
+    for (let round = 0; round < STOP_ROUNDS; round++) {
+      const running = cgroupMembers(this.#folder).filter((pid) => !seen.has(pid));
+      if (running.length === 0) return;
+      for (const pid of running) {
+        seen.add(pid);
+        send(pid, 'SIGSTOP');
+      }
+    }
+    throw new BatonError('io', 'it keeps starting new processes');
   }
 
   thaw(): void {
-    const wasFrozen = this.#state === 'frozen';
-    this.#state = 'thawed';
+    if (!this.#isFrozen) return;
+    this.#isFrozen = false;
     try {
-      if (wasFrozen) this.#write(false);
+      if (this.#isUnified) this.#write('0');
+      // Children first, as far as their ids show: a parent should not find them stopped.
+      else for (const pid of cgroupMembers(this.#folder).reverse()) send(pid, 'SIGCONT');
     } catch {
       // Its processes have ended, and the runtime has removed the cgroup.
     }
   }
 
-  /** Version 1: processes enter the freezer's hierarchy at their first pause, so that starts do not pay for the move. */
-  async #join(monitor: number | undefined): Promise<void> {
-    mkdirSync(this.#folder, { recursive: true });
-    const file = join(this.#folder, 'cgroup.procs');
-    for (let round = 0; round < JOIN_ROUNDS; round++) {
-      const joined = new Set([monitor, ...cgroupMembers(this.#folder)]);
-      const missing = cgroupMembers(this.#members).filter((pid) => !joined.has(pid));
-      if (missing.length === 0) return;
-      // A write fails for a process that has ended.
-      for (const pid of missing) await writeFile(file, String(pid), { flag: 'r+' }).catch(() => undefined);
-    }
-    throw new BatonError('io', 'cannot move its processes to the freezer cgroup');
-  }
-
-  #write(isFrozen: boolean): void {
-    const [file, on, off] = this.#isUnified
-      ? ['cgroup.freeze', '1', '0']
-      : ['freezer.state', 'FROZEN', 'THAWED'];
-    writeFileSync(join(this.#folder, file), isFrozen ? on : off, { flag: 'r+' });
+  #write(value: string): void {
+    writeFileSync(join(this.#folder, 'cgroup.freeze'), value, { flag: 'r+' });
   }
 }

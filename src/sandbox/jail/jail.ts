@@ -248,7 +248,8 @@ export class Jail implements Place {
 
   freeze(): Promise<void> {
     this.#freezer ??= this.#site.cgroups.freezerOf(this.#id);
-    return this.#freezer.freeze(this.#runtime?.pid);
+    this.#freezer.freeze(this.#runtime?.pid);
+    return Promise.resolve();
   }
 
   thaw(): void {

@@ -1,4 +1,6 @@
 /** Ends sandboxes that use more memory than they may, before their host runs out of it. Many of them fit on a host because most use little. */
+import type { HostMemory } from '../../core/worker/types.ts';
+import { hostMemory } from './host-memory.ts';
 import { sharedOnce, usageOf } from './memory.ts';
 
 const LOOK_EVERY_MS = 1_000;
@@ -18,6 +20,8 @@ export interface Watched {
 }
 
 export class MemoryWatch {
+  /** Called after each look while a sandbox is paused. */
+  onHostMemory: (memory: HostMemory) => void = () => undefined;
   readonly #watched = new Set<Watched>();
   /** Those that were paused at the last look. */
   readonly #paused = new WeakSet<Watched>();
@@ -54,6 +58,8 @@ export class MemoryWatch {
       else if (usedMiB > 0) onMeasured(usedMiB);
       if (++looked % SLICE === 0) await new Promise<void>((next) => setImmediate(next));
     }
+    const host = [...this.#watched].some(({ isPaused }) => isPaused()) ? hostMemory() : undefined;
+    if (host !== undefined) this.onHostMemory(host);
     this.#isPlanned = false;
     if (this.#watched.size > 0) this.#plan();
   }

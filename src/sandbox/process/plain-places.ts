@@ -12,7 +12,7 @@ import { Guardian, MARK } from './guardian.ts';
 import { isLoopback, listensOnLoopbackAlone } from './listeners.ts';
 import type { Command, Place, PlaceOptions, Places } from './place.ts';
 import { PortCursor } from './ports.ts';
-import { pidsBy } from './proc.ts';
+import { pidsBy, send } from './proc.ts';
 
 const EVERYWHERE = '0.0.0.0';
 
@@ -174,13 +174,5 @@ class PlainPlace implements Place {
       rmSync(this.socket(sandbox).outside, { force: true });
     }
     if (this.#port !== undefined) this.#places.ports.release(this.#port);
-  }
-}
-
-function send(target: number, signal: NodeJS.Signals): void {
-  try {
-    process.kill(target, signal);
-  } catch {
-    // The process has ended, or the group is empty.
   }
 }

@@ -47,6 +47,15 @@ export function pidsBy(
   return found;
 }
 
+/** @param target a process, or a process group as a negative number */
+export function send(target: number, signal: NodeJS.Signals): void {
+  try {
+    process.kill(target, signal);
+  } catch {
+    // The process has ended, or the group is empty.
+  }
+}
+
 /** argv of every process that this user may read. */
 export function commandLines(): (readonly string[])[] {
   return listProcesses().flatMap((pid) => {

@@ -14,6 +14,7 @@ import { BatonError, explain } from '../../lib/errors.ts';
 import type { SandboxId } from '../../lib/ids.ts';
 import { MEMORY_LIMIT_MIB, type SandboxSpec } from '../../core/model/function.ts';
 import { QUEUE_STAGE, type SandboxAddress, type StartStage } from '../../core/model/sandbox.ts';
+import type { HostMemory } from '../../core/worker/types.ts';
 import type {
   LogLine,
   ResumeRequest,
@@ -129,6 +130,10 @@ export class ProcessDriver implements SandboxDriver {
 
   onMemory(handler: (sandbox: SandboxId, usedMiB: number) => void): void {
     this.#onMemory = handler;
+  }
+
+  onHostMemory(handler: (memory: HostMemory) => void): void {
+    this.#memory.onHostMemory = handler;
   }
 
   /** If the start fails, its exit is reported before the rejection, with the same reason. */

@@ -11,7 +11,7 @@ const SAMPLE_EVERY_MS = 50;
 /** Well below the 30 s for which a leader waits for a trial's next report. */
 const REPORT_EVERY_MS = 5_000;
 
-type Request = Pick<StartRequest, 'sandbox' | 'name' | 'onQueued'>;
+type Request = Pick<StartRequest, 'sandbox' | 'name' | 'number' | 'onQueued'>;
 
 interface Start {
   /** Undefined: it has no process yet. */
@@ -38,10 +38,11 @@ export class StartGate {
    * Resolves when the start may begin, and never after {@link leave}.
    * @returns its milliseconds in the queue; 0: it was not queued
    */
-  async enter({ sandbox, name, onQueued }: Request, pid: Start['pid']): Promise<number> {
+  async enter(request: Request, pid: Start['pid']): Promise<number> {
+    const { sandbox, onQueued } = request;
     const queuedMs = this.#clock.now();
     const admitted = new Promise<void>((begin) => this.#starts.set(sandbox, { pid, begin }));
-    this.#queue.add(sandbox, name);
+    this.#queue.add(request);
     if (this.#admit().includes(sandbox)) return 0;
     const start = this.#starts.get(sandbox);
     if (start !== undefined && onQueued !== undefined) start.reports = setInterval(onQueued, REPORT_EVERY_MS);
@@ -53,10 +54,11 @@ export class StartGate {
   }
 
   /** The start is over, whether or not it has begun. */
-  leave({ sandbox, name }: Request): void {
+  leave(request: Request): void {
+    const { sandbox } = request;
     clearInterval(this.#starts.get(sandbox)?.reports);
     this.#starts.delete(sandbox);
-    this.#queue.remove(sandbox, name);
+    this.#queue.remove(request);
     this.#admit();
   }
 
@@ -72,7 +74,7 @@ export class StartGate {
 
   #sample(): void {
     this.#isSamplePlanned = false;
-    for (const sandbox of this.#queue.running) {
+    for (const sandbox of this.#queue.toSample) {
       const pid = this.#starts.get(sandbox)?.pid();
       this.#queue.onSample(sandbox, pid === undefined || isRunnable(pid));
     }

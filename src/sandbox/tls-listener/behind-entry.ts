@@ -42,6 +42,7 @@ export function behindEntry(driver: SandboxDriver, entry: Entry): SandboxDriver 
       }),
     onLog: (handler) => driver.onLog(handler),
     onMemory: (handler) => driver.onMemory(handler),
+    onHostMemory: (handler) => driver.onHostMemory?.(handler),
     async close() {
       await driver.close();
       await entry.close();

@@ -63,6 +63,7 @@ it.each([
   [5, { runtime: 'image', user: 'www-data' }],
   [5, { bufferBodyMiB: 1 }],
   [5, { keepPausedMs: 60_000 }],
+  [5, { keepPausedMs: 0 }],
   [5, { loadBalancing: 'cookie' }],
 ])('a command has version %i with %o', (version, more) => {
   const document = { name: 'a', artifact: 'a'.repeat(64), runtime: 'program', command: ['a'], ...more };

@@ -1,7 +1,7 @@
-/** A worker's cache of paused sandboxes (PC1 to PC3). */
+/** A worker's cache of paused sandboxes (PC1 to PC4). */
 import { describe, expect, it } from 'vitest';
 import type { CreateSandbox, WorkerCommand } from '../../../src/core/model/command.ts';
-import type { SandboxSpec } from '../../../src/core/model/function.ts';
+import { specVersionOf, type SandboxSpec } from '../../../src/core/model/function.ts';
 import { WorkerCore } from '../../../src/core/worker/worker-core.ts';
 import { functionName, functionUid, revisionId, sandboxId } from '../../../src/lib/ids.ts';
 import { statusFrom, statusTo } from '../../../src/wire/common-codec.ts';
@@ -143,6 +143,17 @@ describe('a paused sandbox is drained', () => {
     expect(holder.effects()).toEqual(['drain a']);
   });
 
+  it('when the host has less than a tenth of its memory available, and no other while it shuts down', () => {
+    const holder = new Holder().use('a', 1).use('b', 2, 100);
+    const at = (availableMiB: number): string[] => {
+      holder.core.onHostMemory({ totalMiB: 10_000, availableMiB }, holder.nowMs);
+      return holder.effects();
+    };
+    expect([at(1_000), at(950), at(950)]).toEqual([[], ['drain b'], []]);
+    holder.core.onGone(sandboxId('b'), 'drained', '');
+    expect(at(950)).toEqual(['drain a']);
+  });
+
   it('after keepPausedMs, without a leader', () => {
     const holder = new Holder().use('a', 1);
     expect(holder.core.nextDueMs).toBe(KEPT_MS);
@@ -163,4 +174,9 @@ it('a leader of an earlier release reads a paused sandbox as gone', () => {
   const statuses = [...new Holder().use('a', 1).core.sandboxes.values()].map(statusTo);
   expect(statuses).toMatchObject([{ state: SandboxState.GONE, paused: true }]);
   expect(statuses.map(statusFrom)).toMatchObject([{ state: 'paused' }]);
+});
+
+it('a worker of an earlier release can run a function only if its keepPausedMs is 0', () => {
+  const versions = [0, 1].map((keepPausedMs) => specVersionOf(functionSpec({ sandbox: { keepPausedMs } }).sandbox));
+  expect(versions).toEqual([0, 2]);
 });

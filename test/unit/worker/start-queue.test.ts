@@ -2,18 +2,18 @@ import { describe, expect, test } from 'vitest';
 import { StartQueue } from '../../../src/core/worker/start-queue.ts';
 import { functionName, sandboxId } from '../../../src/lib/ids.ts';
 
-/** A worker with two cores. The letter of a sandbox id is its function. */
+/** A worker with two cores. The letter of a sandbox id is its function, and the suffix `-new` marks its second revision. */
 function queueOf(ids: string) {
   const queue = new StartQueue(2);
-  const nameOf = (id: string) => functionName(id.slice(0, 1));
-  const add = (more: string): void => more.split(' ').forEach((id) => queue.add(sandboxId(id), nameOf(id)));
-  const remove = (id: string): void => queue.remove(sandboxId(id), nameOf(id));
+  const startOf = (id: string) => ({ sandbox: sandboxId(id), name: functionName(id.slice(0, 1)), number: id.endsWith('-new') ? 2 : 1 });
+  const add = (more: string): void => more.split(' ').forEach((id) => queue.add(startOf(id)));
+  const remove = (id: string): void => queue.remove(startOf(id));
   const admit = (nowMs = 0): string => queue.admit(nowMs).join(' ');
   const sample = (id: string, ...samples: boolean[]): void =>
     samples.forEach((isRunnable) => queue.onSample(sandboxId(id), isRunnable));
   /** Ends the oldest running start until none is left. @returns the order of all starts */
   const runAll = (): string => {
-    const order = [...queue.running, ...queue.admit(0)];
+    const order = [...queue.toSample, ...queue.admit(0)];
     for (const id of order) {
       remove(id);
       order.push(...queue.admit(0));
@@ -45,6 +45,13 @@ describe('the queue of starts', () => {
     expect(admit()).toBe('b1');
   });
 
+  test('begins a new revision at once while starts of the previous one are queued', () => {
+    const { add, admit } = queueOf('a1 a2 a3 a4');
+    admit();
+    add('a5-new');
+    expect(admit()).toBe('a5-new');
+  });
+
   test('never begins a canceled start', () => {
     const { queue, admit, remove, runAll } = queueOf('a1 b1 c1 d1 e1 e2');
     admit();
@@ -63,6 +70,27 @@ describe('the queue of starts', () => {
     expect(admit()).toBe('d1');
     remove('a1');
     expect(admit()).toBe('');
+  });
+
+  test('counts a start again when it computes after waiting', () => {
+    const { admit, sample, remove } = queueOf('a1 b1 c1 d1 e1');
+    admit();
+    sample('a1', false, false);
+    expect(admit()).toBe('d1');
+    sample('a1', true);
+    remove('b1');
+    expect(admit()).toBe('');
+    remove('a1');
+    expect(admit()).toBe('e1');
+  });
+
+  test('samples many waiting starts in turns', () => {
+    const ids = Array.from({ length: 16 }, (_, i) => `a${i}`);
+    const { queue, admit, sample } = queueOf(ids.join(' '));
+    while (!queue.isEmpty) for (const id of admit().split(' ')) sample(id, false, false);
+    const first = queue.toSample;
+    for (const id of first) sample(id, false);
+    expect([first, queue.toSample]).toEqual([ids.slice(0, 8), ids.slice(8)]);
   });
 
   test('is not blocked by starts that compute for ever', () => {
