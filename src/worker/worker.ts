@@ -3,16 +3,13 @@
  * its effects in order, each after the writes before it are durable.
  */
 import { BatonError, explain } from '../lib/errors.ts';
-import type { SandboxId } from '../lib/ids.ts';
 import { unreachable } from '../lib/assert.ts';
-import { limits } from '../lib/limits.ts';
 import { LogBuffer } from '../core/worker/log-buffer.ts';
 import type { Refusal, WorkerEffect } from '../core/worker/types.ts';
 import { WorkerCore } from '../core/worker/worker-core.ts';
-import type { CommandEnvelope, CreateSandbox } from '../core/model/command.ts';
+import type { CommandEnvelope } from '../core/model/command.ts';
 import { compareFence, NO_FENCE } from '../core/model/fence.ts';
-import { needsIsolation } from '../core/model/function.ts';
-import { QUEUED, type SandboxStatus, type StartStage } from '../core/model/sandbox.ts';
+import type { SandboxStatus } from '../core/model/sandbox.ts';
 import { LOWER_FENCE_MESSAGE } from '../core/model/lower-beacons.ts';
 import type { BusMessage, BusSubscription } from '../ports/bus.ts';
 import type { Timer } from '../ports/system.ts';
@@ -26,16 +23,15 @@ import {
   encodeWorkerReport,
   splitStatuses,
 } from '../wire/worker-codec.ts';
-import type { WantedArtifact, WantedImage } from '../ports/unpacked-artifacts.ts';
 import type { WorkerConfig, WorkerPorts } from './config.ts';
 import { OutputKeeper } from './output-keeper.ts';
+import { SandboxRunner } from './sandbox-runner.ts';
 
 /**
  * Time between the report that the worker is leaving and the moment its sandboxes stop accepting: the report has to reach every data
  * plane through the leader, also on a busy machine.
  */
 const NOTICE_MS = 100;
-const LOG_TAIL_CHARACTERS = 8_000;
 const NO_PAYLOAD: Uint8Array = new Uint8Array(0);
 
 export class Worker {
@@ -44,12 +40,11 @@ export class Worker {
   readonly #subjects: Subjects;
   #logs = new LogBuffer(0);
   #keeper: OutputKeeper | undefined;
-  /** Directories of sandboxes, for drivers that need artifacts. */
-  readonly #directories = new Map<SandboxId, string>();
   readonly #subscriptions: BusSubscription[] = [];
   /** Malformed or refused messages, by kind. */
   readonly #dropped = new Map<string, number>();
   #core: WorkerCore | undefined;
+  #runner: SandboxRunner | undefined;
   #incarnationMs = 0;
   #queue: WorkerEffect[] = [];
   #carrying = false;
@@ -114,7 +109,14 @@ export class Worker {
       },
       splitStatuses,
     );
-    driver.onExit(({ sandbox, reason, log }) => this.#gone(sandbox, reason, log));
+    this.#runner = new SandboxRunner(this.#core, this.#logs, this.#ports, {
+      isStopped: () => this.#stopped,
+      onChanged: () => {
+        this.#flushSoon();
+        if (this.#stopping && this.#running().isEmpty) this.#onEmpty();
+      },
+    });
+    driver.onExit(({ sandbox, reason, log }) => this.#runner?.gone(sandbox, reason, log));
     driver.onMemory((sandbox, usedMiB) => this.#core?.onMemory(sandbox, usedMiB));
     driver.onHostMemory?.((memory) => {
       this.#core?.onHostMemory(memory, clock.now());
@@ -289,18 +291,20 @@ export class Worker {
         return;
       }
       case 'start':
-        this.#start(effect.create).catch((error: unknown) => onFatal(asError(error)));
+        this.#runner?.start(effect.create).catch((error: unknown) => onFatal(asError(error)));
         return;
       case 'resume':
-        this.#resume(effect.create, effect.paused).catch((error: unknown) => onFatal(asError(error)));
+        this.#runner?.resume(effect.create, effect.paused).catch((error: unknown) => onFatal(asError(error)));
         return;
       case 'pause':
-        this.#pause(effect.sandbox, effect.graceMs).catch((error: unknown) => onFatal(asError(error)));
+        this.#runner
+          ?.pause(effect.sandbox, effect.graceMs)
+          .catch((error: unknown) => onFatal(asError(error)));
         return;
       case 'drain':
         return driver.drain(effect.sandbox, effect.graceMs);
       case 'kill':
-        // One whose artifact is still being fetched has nothing to kill: #start finds that it is not wanted any more.
+        // One whose artifact is still being fetched has nothing to kill: its start finds that it is not wanted any more.
         return driver.kill(effect.sandbox);
       case 'forget-artifacts':
         for (const digest of effect.digests)
@@ -320,102 +324,6 @@ export class Worker {
       default:
         return unreachable(effect, 'effect');
     }
-  }
-
-  async #start(create: CreateSandbox): Promise<void> {
-    const { clock, driver, artifacts, logger } = this.#ports;
-    const { sandbox, uid, name, number, spec } = create;
-    const core = this.#running();
-    logger.debug({ sandbox, function: name, revision: number }, 'starting sandbox');
-    this.#logs.belongsTo(sandbox, uid);
-    const beganMs = clock.now();
-    let artifactDir = '';
-    try {
-      if (needsIsolation(spec) && !driver.isolates)
-        throw new BatonError('unsupported', `this worker does not isolate functions: ${driver.isolation}`);
-      if (driver.needsArtifacts) {
-        artifactDir = await artifacts.ensure(spec.artifact, create.artifactSources, this.#wantedBy(create));
-        this.#directories.set(sandbox, artifactDir);
-        core.onArtifact(spec.artifact);
-      }
-      if (!core.isWanted(sandbox) || this.#stopped)
-        return this.#gone(sandbox, 'killed before it started', '');
-      const artifactStage: StartStage = {
-        name: 'artifact',
-        micros: Math.round((clock.now() - beganMs) * 1_000),
-      };
-      // Only a trial has a deadline in the leader.
-      const onQueued = create.trial ? (): void => this.#progress(sandbox, QUEUED) : undefined;
-      const started = await driver.start({ artifactDir, onQueued, ...create });
-      artifacts.onSandbox(artifactDir, 'started');
-      core.onStarted(sandbox, { ...started, stages: [artifactStage, ...started.stages] });
-      if (core.isWanted(sandbox)) logger.debug({ sandbox, pid: started.pid }, 'sandbox ready');
-    } catch (error) {
-      if (error instanceof BatonError && error.code === 'trial-failed')
-        artifacts.onSandbox(artifactDir, 'failed');
-      const { fields, hint } = error instanceof BatonError ? error : {};
-      const reason = hint === undefined ? explain(error) : `${explain(error)}; ${hint}`;
-      this.#gone(sandbox, reason, typeof fields?.['log'] === 'string' ? fields['log'] : '');
-    }
-    this.#flushSoon();
-  }
-
-  async #pause(sandbox: SandboxId, graceMs: number): Promise<void> {
-    const { clock, driver, logger } = this.#ports;
-    const obstacle = await driver.pause(sandbox, graceMs);
-    if (obstacle !== undefined)
-      return logger.info({ sandbox, reason: obstacle }, 'sandbox stops instead of pausing');
-    logger.debug({ sandbox }, 'sandbox paused');
-    this.#running().onPaused(sandbox, clock.now());
-    this.#flushSoon();
-  }
-
-  async #resume(create: CreateSandbox, paused: SandboxId): Promise<void> {
-    const { driver, logger } = this.#ports;
-    const { sandbox, uid, name } = create;
-    const core = this.#running();
-    try {
-      const started = await driver.resume(paused, create);
-      this.#logs.end(paused);
-      this.#logs.belongsTo(sandbox, uid);
-      const directory = this.#directories.get(paused);
-      if (directory !== undefined) this.#directories.set(sandbox, directory);
-      this.#directories.delete(paused);
-      // Until now the driver did not know this id, and has ignored its end.
-      if (!core.isWanted(sandbox)) return driver.drain(sandbox, limits.evictionGraceMs);
-      core.onStarted(sandbox, started);
-      logger.debug({ sandbox, paused, function: name, pid: started.pid }, 'sandbox resumed');
-    } catch (error) {
-      logger.info({ sandbox, paused, error: explain(error) }, 'cannot resume sandbox; starting a new one');
-      core.onResumeFailed(create);
-      if (this.#stopping && core.isEmpty) this.#onEmpty();
-    }
-    this.#flushSoon();
-  }
-
-  #wantedBy({ sandbox, spec }: CreateSandbox): WantedArtifact | WantedImage {
-    const onProgress = (text: string): void => this.#progress(sandbox, text);
-    const files = spec.runtime === 'image' ? { name: spec.image } : { bytes: spec.artifactBytes };
-    return { ...files, onProgress, onRemoved: (digest) => this.#core?.onArtifactRemoved(digest) };
-  }
-
-  #progress(sandbox: SandboxId, text: string): void {
-    this.#core?.onProgress(sandbox, text, this.#ports.clock.now());
-    this.#flushSoon();
-  }
-
-  #gone(sandbox: SandboxId, reason: string, log: string): void {
-    if (this.#core?.sandboxes.has(sandbox) === true)
-      this.#ports.logger.debug({ sandbox, reason }, 'sandbox exited');
-    this.#core?.onGone(sandbox, reason, log.slice(-LOG_TAIL_CHARACTERS));
-    this.#logs.end(sandbox);
-    const directory = this.#directories.get(sandbox);
-    if (directory !== undefined) {
-      this.#directories.delete(sandbox);
-      this.#ports.artifacts.onSandbox(directory, 'gone');
-    }
-    this.#flushSoon();
-    if (this.#stopping && this.#core?.isEmpty === true) this.#onEmpty();
   }
 
   /** Lets sandboxes finish their requests for up to drainGraceMs. No sandbox survives its worker. */

@@ -1,0 +1,128 @@
+/** Starts, pauses and resumes sandboxes through the driver, with their artifacts and logs, and passes the results to the worker's core. */
+import { BatonError, explain } from '../lib/errors.ts';
+import type { SandboxId } from '../lib/ids.ts';
+import { limits } from '../lib/limits.ts';
+import type { CreateSandbox } from '../core/model/command.ts';
+import { needsIsolation } from '../core/model/function.ts';
+import { QUEUED, type StartStage } from '../core/model/sandbox.ts';
+import type { LogBuffer } from '../core/worker/log-buffer.ts';
+import type { WorkerCore } from '../core/worker/worker-core.ts';
+import type { WantedArtifact, WantedImage } from '../ports/unpacked-artifacts.ts';
+import type { WorkerPorts } from './config.ts';
+
+const LOG_TAIL_CHARACTERS = 8_000;
+
+interface RunnerHost {
+  isStopped(): boolean;
+  /** Called after the core has received a result. */
+  onChanged(): void;
+}
+
+export class SandboxRunner {
+  readonly #core: WorkerCore;
+  readonly #logs: LogBuffer;
+  readonly #ports: WorkerPorts;
+  readonly #host: RunnerHost;
+  /** Directories of sandboxes, for drivers that need artifacts. */
+  readonly #directories = new Map<SandboxId, string>();
+
+  constructor(core: WorkerCore, logs: LogBuffer, ports: WorkerPorts, host: RunnerHost) {
+    this.#core = core;
+    this.#logs = logs;
+    this.#ports = ports;
+    this.#host = host;
+  }
+
+  async start(create: CreateSandbox): Promise<void> {
+    const { clock, driver, artifacts, logger } = this.#ports;
+    const { sandbox, uid, name, number, spec } = create;
+    const core = this.#core;
+    logger.debug({ sandbox, function: name, revision: number }, 'starting sandbox');
+    this.#logs.belongsTo(sandbox, uid);
+    const beganMs = clock.now();
+    let artifactDir = '';
+    try {
+      if (needsIsolation(spec) && !driver.isolates)
+        throw new BatonError('unsupported', `this worker does not isolate functions: ${driver.isolation}`);
+      if (driver.needsArtifacts) {
+        artifactDir = await artifacts.ensure(spec.artifact, create.artifactSources, this.#wantedBy(create));
+        this.#directories.set(sandbox, artifactDir);
+        core.onArtifact(spec.artifact);
+      }
+      if (!core.isWanted(sandbox) || this.#host.isStopped())
+        return this.gone(sandbox, 'killed before it started', '');
+      const artifactStage: StartStage = {
+        name: 'artifact',
+        micros: Math.round((clock.now() - beganMs) * 1_000),
+      };
+      // Only a trial has a deadline in the leader.
+      const onQueued = create.trial ? (): void => this.#progress(sandbox, QUEUED) : undefined;
+      const started = await driver.start({ artifactDir, onQueued, ...create });
+      artifacts.onSandbox(artifactDir, 'started');
+      core.onStarted(sandbox, { ...started, stages: [artifactStage, ...started.stages] });
+      if (core.isWanted(sandbox)) logger.debug({ sandbox, pid: started.pid }, 'sandbox ready');
+    } catch (error) {
+      if (error instanceof BatonError && error.code === 'trial-failed')
+        artifacts.onSandbox(artifactDir, 'failed');
+      const { fields, hint } = error instanceof BatonError ? error : {};
+      const reason = hint === undefined ? explain(error) : `${explain(error)}; ${hint}`;
+      this.gone(sandbox, reason, typeof fields?.['log'] === 'string' ? fields['log'] : '');
+    }
+    this.#host.onChanged();
+  }
+
+  async pause(sandbox: SandboxId, graceMs: number): Promise<void> {
+    const { clock, driver, logger } = this.#ports;
+    const obstacle = await driver.pause(sandbox, graceMs);
+    if (obstacle !== undefined)
+      return logger.info({ sandbox, reason: obstacle }, 'sandbox stops instead of pausing');
+    logger.debug({ sandbox }, 'sandbox paused');
+    this.#core.onPaused(sandbox, clock.now());
+    this.#host.onChanged();
+  }
+
+  async resume(create: CreateSandbox, paused: SandboxId): Promise<void> {
+    const { driver, logger } = this.#ports;
+    const { sandbox, uid, name } = create;
+    const core = this.#core;
+    try {
+      const started = await driver.resume(paused, create);
+      this.#logs.end(paused);
+      this.#logs.belongsTo(sandbox, uid);
+      const directory = this.#directories.get(paused);
+      if (directory !== undefined) this.#directories.set(sandbox, directory);
+      this.#directories.delete(paused);
+      // Until now the driver did not know this id, and has ignored its end.
+      if (!core.isWanted(sandbox)) return driver.drain(sandbox, limits.evictionGraceMs);
+      core.onStarted(sandbox, started);
+      logger.debug({ sandbox, paused, function: name, pid: started.pid }, 'sandbox resumed');
+    } catch (error) {
+      logger.info({ sandbox, paused, error: explain(error) }, 'cannot resume sandbox; starting a new one');
+      core.onResumeFailed(create);
+    }
+    this.#host.onChanged();
+  }
+
+  #wantedBy({ sandbox, spec }: CreateSandbox): WantedArtifact | WantedImage {
+    const onProgress = (text: string): void => this.#progress(sandbox, text);
+    const files = spec.runtime === 'image' ? { name: spec.image } : { bytes: spec.artifactBytes };
+    return { ...files, onProgress, onRemoved: (digest) => this.#core.onArtifactRemoved(digest) };
+  }
+
+  #progress(sandbox: SandboxId, text: string): void {
+    this.#core.onProgress(sandbox, text, this.#ports.clock.now());
+    this.#host.onChanged();
+  }
+
+  gone(sandbox: SandboxId, reason: string, log: string): void {
+    if (this.#core.sandboxes.has(sandbox)) this.#ports.logger.debug({ sandbox, reason }, 'sandbox exited');
+    this.#core.onGone(sandbox, reason, log.slice(-LOG_TAIL_CHARACTERS));
+    this.#logs.end(sandbox);
+    const directory = this.#directories.get(sandbox);
+    if (directory !== undefined) {
+      this.#directories.delete(sandbox);
+      this.#ports.artifacts.onSandbox(directory, 'gone');
+    }
+    this.#host.onChanged();
+  }
+}
