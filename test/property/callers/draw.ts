@@ -21,5 +21,6 @@ export interface Patience {
 export function patience(random: Prng): Patience {
   return random.below(2) === 0
     ? { ms: random.below(pick(random, [1, 20, 100])), bytes: Infinity }
-    : { ms: 300, bytes: pick(random, [1, 200, 15_000, 300_000]) };
+    : // A few wait long enough to be answered on a busy machine too.
+      { ms: random.below(100) === 0 ? 2_000 : 300, bytes: pick(random, [1, 200, 15_000, 300_000]) };
 }
