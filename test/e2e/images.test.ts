@@ -26,7 +26,8 @@ interface Described {
 }
 
 /** Only a slow pull prints its progress. */
-const withoutProgress = (stderr: string): string => stderr.replaceAll(/^\S+: (?:pulling|a cold start takes) .*\n/gm, '');
+const withoutProgress = (stderr: string): string =>
+  stderr.replaceAll(/^\S+: (?:pulling|a cold start takes) .*\n/gm, '');
 
 describe.skipIf(missing !== '')(`an image${missing && `: ${missing}`}`, () => {
   const cluster = new TestCluster();

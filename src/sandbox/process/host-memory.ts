@@ -39,7 +39,8 @@ export function hostMemory(read: (file: string) => string = textOf): HostMemory 
       const limitMiB = Number.parseInt(read(join(mount, path, limit)), 10) / MIB;
       if (Number.isNaN(limitMiB) || limitMiB >= hostMiB) continue;
       let usedBytes = Number(read(join(mount, path, usage)));
-      for (const [, bytes] of read(join(mount, path, 'memory.stat')).matchAll(cache)) usedBytes -= Number(bytes);
+      for (const [, bytes] of read(join(mount, path, 'memory.stat')).matchAll(cache))
+        usedBytes -= Number(bytes);
       totalMiB = Math.min(totalMiB, limitMiB);
       availableMiB = Math.min(availableMiB, limitMiB - usedBytes / MIB);
     }

@@ -31,7 +31,8 @@ export async function freezeWhenIdle(
   clock: Clock,
 ): Promise<string | undefined> {
   const { lifecycle, place } = sandbox;
-  if (sandbox.cell === undefined && process.platform !== 'linux') return 'a program’s connections are visible only on Linux';
+  if (sandbox.cell === undefined && process.platform !== 'linux')
+    return 'a program’s connections are visible only on Linux';
   const obstacle = await untilIdle(sandbox, graceMs, clock);
   if (!lifecycle.isStaying || place === undefined) return STOPPING;
   if (obstacle !== undefined) return obstacle;

@@ -8,7 +8,9 @@ function linesFor(trialStartMs: number | undefined, document = {}): string[] {
 }
 
 test('a deployment suggests keepPaused after a slow trial start', () => {
-  expect(linesFor(301)).toEqual([expect.stringMatching(/^api: a cold start takes 301 ms; .*--set keepPaused=1h/)]);
+  expect(linesFor(301)).toEqual([
+    expect.stringMatching(/^api: a cold start takes 301 ms; .*--set keepPaused=1h/),
+  ]);
 });
 
 test.each([

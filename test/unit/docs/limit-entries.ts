@@ -169,7 +169,11 @@ export const LIMIT_ENTRIES: Readonly<Record<keyof typeof limits, LimitEntry>> = 
     'It is killed, and a new one starts.',
   ],
   evictionGraceMs: [SANDBOXES, 'Shutdown of a paused sandbox', 'It is killed.'],
-  pauseReserveMiB: [SANDBOXES, 'Memory that paused sandboxes leave available, or a tenth of the total if that is more', 'Paused sandboxes are evicted.'],
+  pauseReserveMiB: [
+    SANDBOXES,
+    'Memory that paused sandboxes leave available, or a tenth of the total if that is more',
+    'Paused sandboxes are evicted.',
+  ],
   startBackoffMs: [
     SANDBOXES,
     'Longest backoff after failed starts',

@@ -10,22 +10,25 @@ import { textOf } from '../../../src/sandbox/process/proc.ts';
 import { SandboxLifecycle } from '../../../src/sandbox/process/sandbox-lifecycle.ts';
 import { manualClock, temporaryDirectory } from './fixtures.ts';
 
-test.runIf(process.platform === 'linux')('with cgroup v1, a jail’s processes stop, continue, and end at SIGKILL while stopped', async () => {
-  const child = spawn('sleep', ['600']);
-  onTestFinished(() => void child.kill('SIGKILL'));
-  const folder = temporaryDirectory();
-  writeFileSync(join(folder, 'cgroup.procs'), `${child.pid}\n`);
-  const isStopped = (): boolean => /^State:\tT/m.test(textOf(`/proc/${child.pid}/status`));
-  const freezer = new Freezer(folder, false);
-  freezer.freeze(undefined);
-  await vi.waitUntil(isStopped);
-  freezer.thaw();
-  await vi.waitUntil(() => !isStopped());
-  freezer.freeze(undefined);
-  await vi.waitUntil(isStopped);
-  child.kill('SIGKILL');
-  expect(await once(child, 'exit')).toEqual([null, 'SIGKILL']);
-});
+test.runIf(process.platform === 'linux')(
+  'with cgroup v1, a jail’s processes stop, continue, and end at SIGKILL while stopped',
+  async () => {
+    const child = spawn('sleep', ['600']);
+    onTestFinished(() => void child.kill('SIGKILL'));
+    const folder = temporaryDirectory();
+    writeFileSync(join(folder, 'cgroup.procs'), `${child.pid}\n`);
+    const isStopped = (): boolean => /^State:\tT/m.test(textOf(`/proc/${child.pid}/status`));
+    const freezer = new Freezer(folder, false);
+    freezer.freeze(undefined);
+    await vi.waitUntil(isStopped);
+    freezer.thaw();
+    await vi.waitUntil(() => !isStopped());
+    freezer.freeze(undefined);
+    await vi.waitUntil(isStopped);
+    child.kill('SIGKILL');
+    expect(await once(child, 'exit')).toEqual([null, 'SIGKILL']);
+  },
+);
 
 test('a program is not paused on macOS, where its open streams are not visible', async () => {
   const platform = vi.spyOn(process, 'platform', 'get').mockReturnValue('darwin');

@@ -177,6 +177,8 @@ it('a leader of an earlier release reads a paused sandbox as gone', () => {
 });
 
 it('a worker of an earlier release can run a function only if its keepPausedMs is 0', () => {
-  const versions = [0, 1].map((keepPausedMs) => specVersionOf(functionSpec({ sandbox: { keepPausedMs } }).sandbox));
+  const versions = [0, 1].map((keepPausedMs) =>
+    specVersionOf(functionSpec({ sandbox: { keepPausedMs } }).sandbox),
+  );
   expect(versions).toEqual([0, 2]);
 });

@@ -5,7 +5,11 @@ import { functionName, sandboxId } from '../../../src/lib/ids.ts';
 /** A worker with two cores. The letter of a sandbox id is its function, and the suffix `-new` marks its second revision. */
 function queueOf(ids: string) {
   const queue = new StartQueue(2);
-  const startOf = (id: string) => ({ sandbox: sandboxId(id), name: functionName(id.slice(0, 1)), number: id.endsWith('-new') ? 2 : 1 });
+  const startOf = (id: string) => ({
+    sandbox: sandboxId(id),
+    name: functionName(id.slice(0, 1)),
+    number: id.endsWith('-new') ? 2 : 1,
+  });
   const add = (more: string): void => more.split(' ').forEach((id) => queue.add(startOf(id)));
   const remove = (id: string): void => queue.remove(startOf(id));
   const admit = (nowMs = 0): string => queue.admit(nowMs).join(' ');
