@@ -34,7 +34,7 @@ export const pausing: readonly Mutant[] = [
       find: 'if (this.#byRevision.has(id)) this.unchecked.add(id);',
       replace: 'if (!this.#byRevision.has(id)) this.unchecked.add(id);',
     },
-    HISTORIES,
+    UNIT,
   ),
   mutant(
     'paused-unacknowledged',
