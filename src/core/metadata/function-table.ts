@@ -34,6 +34,7 @@ interface Snapshot {
   readonly lastId?: number;
 }
 
+/** One second of a leader's clock. */
 const MAX_ID_STEP = 1_000_000;
 
 export class FunctionTable implements ReplicatedTable<Command, Snapshot> {
@@ -106,10 +107,14 @@ export class FunctionTable implements ReplicatedTable<Command, Snapshot> {
       : this.#change(command, index, bounds);
   }
 
-  /** Ids rise even if the leader's clock is behind. The step then comes from the proposal, so that two copies of this state choose different ids. */
+  /**
+   * Ids rise, also within one millisecond. If the leader's clock is far behind, the step comes from the proposal, so that two copies of this
+   * state choose different ids.
+   */
   #assignId(proposed: RevisionId | undefined): RevisionId | undefined {
     if (proposed === undefined) return undefined;
-    this.#lastId = proposed > this.#lastId ? proposed : this.#lastId + 1 + (proposed % MAX_ID_STEP);
+    const isFarBehind = this.#lastId - proposed > MAX_ID_STEP;
+    this.#lastId = Math.max(proposed, this.#lastId + 1 + (isFarBehind ? proposed % MAX_ID_STEP : 0));
     return revisionId(this.#lastId);
   }
 

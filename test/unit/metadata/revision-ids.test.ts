@@ -59,3 +59,10 @@ it('come from the clock after a bootstrap or a recovery, even if a replica is mi
   recovered.apply(1, put('a'));
   expect(deploy(recovered, 'b', NOW_MS, { ...ONE_MISSING, epoch: 2 })).toBe(NOW_MS * 1_000 + 7);
 });
+
+it('do not run ahead of the clock in a burst, where a later cluster would meet them', () => {
+  const state = new MetadataState();
+  const ids = Array.from({ length: 100 }, (_, i) => deploy(state, `f${i}`, NOW_MS + 999));
+  expect(new Set(ids).size).toBe(100);
+  expect(Math.max(...ids)).toBeLessThan((NOW_MS + 1_000) * 1_000);
+});
