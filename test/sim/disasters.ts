@@ -63,7 +63,10 @@ export class Run {
     this.#startOthers();
     this.#keepCalling();
     for (const name of ['alpha', 'beta', 'gamma']) await this.deploy(name);
-    const { term, commit, snapshot, entries } = (await this.#leader()).disk.log;
+    const { disk } = await this.#leader();
+    // Followers can commit an entry before the leader's own write is durable.
+    await world.scheduler.runUntil(world.nowMs + PATIENCE_MS, () => disk.unsettled.length === 0);
+    const { term, commit, snapshot, entries } = disk.log;
     this.#copy = {
       log: { hardState: { term, vote: '', commit }, snapshot, entries },
       versions: new Map(this.#versions),

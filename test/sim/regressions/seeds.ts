@@ -21,7 +21,7 @@ const REGRESSIONS: readonly Regression[] = [
       replace: 'this.#changes.splice(Math.max(0, count - 1), Math.min(1, count))',
     },
     length: 'quick',
-    seeds: [20_002],
+    seeds: [20_000],
   },
   {
     // Also scripted in test/unit/raft/incarnation.test.ts.
@@ -32,7 +32,7 @@ const REGRESSIONS: readonly Regression[] = [
       replace: 'if (false)',
     },
     length: 'long',
-    seeds: [134, 208, 262],
+    seeds: [134, 208],
   },
   {
     // Also in test/property/log-file/crashes.test.ts.
@@ -43,7 +43,7 @@ const REGRESSIONS: readonly Regression[] = [
       replace: 'later.length > 0',
     },
     length: 'long',
-    seeds: [19, 24],
+    seeds: [19],
   },
 ];
 

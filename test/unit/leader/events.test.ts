@@ -1,4 +1,4 @@
-/** What a leader tells of itself (docs/reference/events.md): enough to follow it, and never the same over and over. */
+/** A leader's events (docs/reference/events.md): they explain its decisions, and are not repeated. */
 import { describe, expect, it } from 'vitest';
 import { sandboxId, workerId } from '../../../src/lib/ids.ts';
 import { heartbeat } from '../fleet/fixtures.ts';
