@@ -6,6 +6,7 @@ import { fileURLToPath } from 'node:url';
 import { build as bundle, type Plugin } from 'esbuild';
 import { NODE_FLAGS } from '../config/cluster.ts';
 import type * as CommandLine from './command-line.ts';
+import { restoreEsbuildLauncher } from './esbuild-launcher.ts';
 import {
   codeFile,
   COMPILED,
@@ -133,6 +134,7 @@ if (process.argv[2] === 'code') await keepCode();
 else {
   // The commit changes also when no source file does.
   recordCommit(ROOT);
+  restoreEsbuildLauncher(ROOT);
   if (!isFresh()) {
     await writeBundles();
     await writeShim();

@@ -1,8 +1,10 @@
 /** `npm install` of the tarball prints no warning, and works on other platforms. */
+import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { packageRoot } from '../../../cluster/package-root.ts';
+import { restoreEsbuildLauncher } from '../../../src/bin/esbuild-launcher.ts';
 
 interface Locked {
   readonly version: string;
@@ -31,4 +33,11 @@ it('no dependency requires a Node above 20', () => {
 it('the programs for other platforms have the version of the bundled esbuild', () => {
   const versions = new Set(Object.values(packages['']?.optionalDependencies ?? {}));
   expect([...versions]).toEqual([packages['node_modules/esbuild']?.version]);
+});
+
+it('the bundled esbuild has a script as its command, not a hard link that npm would not unpack', () => {
+  restoreEsbuildLauncher(packageRoot());
+  const command = join(packageRoot(), 'node_modules/esbuild/bin/esbuild');
+  const version = execFileSync(process.execPath, [command, '--version'], { encoding: 'utf8' });
+  expect(version.trim()).toBe(packages['node_modules/esbuild']?.version);
 });
