@@ -90,7 +90,7 @@ createServer({ allowHalfOpen: true }, (socket) => socket.on('error', () => {}).o
     const [, host = '', port] = address.split(':');
     const caller = connect(Number(port), host).on('error', () => undefined);
     await once(caller.end('GET /'), 'finish');
-    expect(await bench.driver.pause(id, 400)).toBe('it has open connections');
+    expect(await bench.driver.pause(id, GRACE_MS)).toBe('it has open connections');
   });
 
   test.runIf(!('jail' in place)).concurrent('that is not ready after its resume is killed', async () => {
