@@ -36,7 +36,7 @@ export interface Plan {
   readonly directory?: string;
 }
 
-/** What a program needs beyond its own directory. */
+/** The files that a program needs outside its own directory. */
 export interface Needs {
   /** Absolute paths of the sources among it. */
   readonly sources: readonly string[];

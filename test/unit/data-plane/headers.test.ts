@@ -1,4 +1,4 @@
-/** What a function is told of its caller's request. */
+/** The request headers that a function receives. */
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { Plane } from './plane-fixture.ts';
 

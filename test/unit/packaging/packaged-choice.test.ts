@@ -1,4 +1,4 @@
-/** Which of the files that a function's code names are packaged, and what the user is told. */
+/** The choice among the files that a function's code names, and the notices about it. */
 import { readdirSync, readFileSync, statSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';

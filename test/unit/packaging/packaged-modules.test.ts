@@ -206,7 +206,7 @@ export default () => [read(new URL('./a/one.txt', import.meta.url)), read(join(_
     expect(trees).toEqual([folder.at('a')]);
   });
 
-  it('is told of where its name is made at run time, and the module is in no project', async () => {
+  it('gets a notice if its name is made at run time, and the module is in no project', async () => {
     folder.write({
       'index.js': `import { readFileSync } from 'node:fs'; import { join } from 'node:path';
 export default ({ url }) => readFileSync(join(__dirname, url), 'utf8');`,
@@ -216,7 +216,7 @@ export default ({ url }) => readFileSync(join(__dirname, url), 'utf8');`,
     ]);
   });
 
-  it('is told of where it may be a secret above the module, or is outside the project', async () => {
+  it('gets a notice if it may be a secret above the module, or is outside the project', async () => {
     folder.write({
       'other.txt': '',
       'project/secret.txt': '',
