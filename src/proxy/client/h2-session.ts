@@ -119,10 +119,9 @@ export class H2Session implements Carrier {
   }
 
   reset(stream: ClientHttp2Stream, code: number): void {
-    // If the sandbox has ended it already, what is left of its answer would keep it.
-    if (stream.closed) return void stream.resume();
+    // Node keeps a stream with unread data or an unfinished write for ever, even a closed one. In the next turn the reset has been sent.
+    if (stream.closed) return void setImmediate(() => stream.destroy());
     stream.close(code);
-    // Node may keep a stream with an unfinished write for ever. In the next turn the reset is on its way.
     setImmediate(() => stream.destroy());
     if (++this.#resets < MOST_RESETS) return;
     this.#retire();

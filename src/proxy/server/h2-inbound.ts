@@ -111,6 +111,8 @@ export class H2Inbound implements InboundRequest, ByteSink {
       this.#awaitedMs = undefined;
       if (stream.aborted) pipe.fail(CALLER_LEFT);
       else pipe.end(trailers);
+      // After a reset with NO_ERROR, Node would wait for ever for an unfinished write.
+      if (stream.closed && !stream.writableFinished) setImmediate(() => stream.destroy());
     });
     return pipe;
   }

@@ -6,10 +6,12 @@ import { afterEach, expect, it } from 'vitest';
 import { BodyPipe } from '../../../src/proxy/common/body-pipe.ts';
 import { SocketUpstream, type UpstreamOptions } from '../../../src/proxy/client/upstream.ts';
 import type { SandboxAddress } from '../../../src/core/model/sandbox.ts';
+import type { ByteSource } from '../../../src/ports/byte-stream.ts';
 import type { Exchange, UpstreamRequest } from '../../../src/ports/upstream.ts';
 import { until } from '../../../chaos/until.ts';
 
 const LONG_MS = 10_000;
+const WINDOW_BYTES = 65_535;
 const never = new AbortController().signal;
 /** An empty SETTINGS frame. */
 const SETTINGS = Buffer.from([0, 0, 0, 4, 0, 0, 0, 0, 0]);
@@ -68,6 +70,8 @@ interface Call {
   readonly exchange: Exchange;
   /** Status, body, trailers, failure and end, as they came. */
   readonly heard: readonly string[];
+  /** Resumes a reader that has paused. */
+  readonly readMore: () => void;
 }
 
 function call(
@@ -78,6 +82,7 @@ function call(
   takesMore = true,
 ): Call {
   const heard: string[] = [];
+  let response: ByteSource | undefined;
   const body = new BodyPipe(
     () => undefined,
     () => undefined,
@@ -92,6 +97,7 @@ function call(
     {
       onResponse: (status, _headers, answer) => {
         heard.push(String(status));
+        response = answer;
         answer.start({
           write: (chunk) => heard.push(Buffer.from(chunk).toString()) > 0 && takesMore,
           end: (trailers = []) => heard.push(...trailers.map((trailer) => trailer.join(' '))),
@@ -102,7 +108,7 @@ function call(
       onDone: (finished) => heard.push(finished ? 'done' : 'given up'),
     },
   );
-  return { exchange, heard };
+  return { exchange, heard, readMore: () => response?.resume() };
 }
 
 const isOver = ({ heard }: Call): boolean => ['done', 'given up'].includes(heard.at(-1) ?? '');
@@ -202,6 +208,41 @@ it('a session that nobody uses is closed after a while', async () => {
   await over(call(upstream, sandbox.address, '/'));
   expect(await until('its end', LONG_MS, never, () => upstream.connections === 0)).toBe(true);
 });
+
+it.each(['read to its end', 'cancelled'])(
+  'a call that was answered and reset during its upload leaves no stream when it is %s',
+  async (how) => {
+    // In one read: `:status: 200`, two DATA frames, empty trailers, and RST_STREAM with NO_ERROR.
+    const answerAndReset = Buffer.from([
+      ...[0, 0, 1, 1, 4, 0, 0, 0, 1, 0x88],
+      ...[0, 0, 1, 0, 0, 0, 0, 0, 1, 97],
+      ...[0, 0, 1, 0, 0, 0, 0, 0, 1, 98],
+      ...[0, 0, 0, 1, 5, 0, 0, 0, 1],
+      ...[0, 0, 4, 3, 0, 0, 0, 0, 1, 0, 0, 0, 0],
+    ]);
+    const sandbox = createTcpServer((socket) => {
+      socket.on('error', () => undefined).write(SETTINGS);
+      const answerWhenBlocked = (): void => {
+        if (socket.bytesRead > WINDOW_BYTES) socket.off('data', answerWhenBlocked).write(answerAndReset);
+      };
+      socket.on('data', answerWhenBlocked);
+    });
+    const upstream = open({ idleMs: 20 });
+    const body = new BodyPipe(
+      () => undefined,
+      () => undefined,
+    );
+    body.push(Buffer.alloc(2 * WINDOW_BYTES));
+    const early = call(upstream, await listen(sandbox), '/early', { body }, false);
+    await until('the response', LONG_MS, never, () => early.heard.includes('a'));
+    if (how === 'cancelled') early.exchange.cancel();
+    await until('the end of the idle session', LONG_MS, never, () => {
+      early.readMore();
+      return upstream.connections === 0;
+    });
+    expect(early.heard).toContain(how === 'cancelled' ? 'given up' : 'done');
+  },
+);
 
 it('a cancelled call holds its slot until the sandbox has read that it is cancelled', async () => {
   const sandbox = await sandboxOf();
