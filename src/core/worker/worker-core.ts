@@ -11,24 +11,16 @@ import { unreachable } from '../../lib/assert.ts';
 import { limits } from '../../lib/limits.ts';
 import type { CommandEnvelope, CreateSandbox, WorkerCommand, WorkerNotice } from '../model/command.ts';
 import { compareFence, orderIncarnation, type Fence } from '../model/fence.ts';
-import { SPEC_VERSION } from '../model/function.ts';
 import { LowerBeacons } from '../model/lower-beacons.ts';
 import { bootMsOf, type SandboxStatus } from '../model/sandbox.ts';
-import type { WorkerHeartbeat } from '../model/worker-report.ts';
-import { countByRevision } from './counts.ts';
-import { HeldArtifacts, NO_ARTIFACT_CHANGES, type ArtifactChanges } from './held-artifacts.ts';
+import { HeldArtifacts } from './held-artifacts.ts';
 import { PauseCache, type Eviction } from './pause-cache.ts';
+import { Reporter, type SplitStatuses } from './reporter.ts';
 import type { HostMemory, Refusal, SandboxStarted, WorkerCoreOptions, WorkerEffect } from './types.ts';
-
-export type SplitStatuses = (statuses: readonly SandboxStatus[]) => readonly (readonly SandboxStatus[])[];
-
-/** Most sandboxes are ready sooner: one report then says both. */
-const ACK_DELAY_MS = 10;
 
 export class WorkerCore {
   readonly #options: WorkerCoreOptions;
-  /** Splits lists into parts that fit one message. */
-  readonly #split: SplitStatuses;
+  readonly #reporter: Reporter;
   readonly #sandboxes = new Map<SandboxId, SandboxStatus>();
   readonly #trialDeadlines = new Map<SandboxId, number>();
   readonly #trialLifetimes = new Map<SandboxId, number>();
@@ -37,37 +29,27 @@ export class WorkerCore {
   readonly #lowerBeacons = new LowerBeacons();
   /** The artifact of each sandbox, also of evicted ones until they have exited. */
   readonly #sources = new Map<SandboxId, Digest>();
-  /** Changed since the last heartbeat was built. */
-  #unsent = new Map<SandboxId, SandboxStatus>();
   #effects: WorkerEffect[] = [];
   #fence: Fence;
   #cordoned: boolean;
   #draining: boolean;
   #isLeaving = false;
   #lastCommand = 0;
-  /** The last command that a complete report acknowledged. */
-  #sentCommand = 0;
-  #version = 0;
-  #sentVersion = 0;
-  #seq = 0;
-  /** A leader was heard in this incarnation. Nothing is reported before. */
-  #announced = false;
-  #natsServer = '';
-  #dirty = false;
-  /** When a create is acknowledged, unless its sandbox is ready before. */
-  #ackDueMs = Number.POSITIVE_INFINITY;
-  #nextHeartbeatMs = 0;
 
   constructor(options: WorkerCoreOptions, split: SplitStatuses) {
     this.#options = options;
-    this.#split = split;
     this.#fence = options.fence;
     this.#cordoned = options.cordoned;
     this.#draining = options.draining;
     this.#artifacts = new HeldArtifacts(options.artifacts);
     this.#cache = new PauseCache(options.capacity);
-    // There is something to report already: a leader that misses the hello sees it by the version, and asks.
-    if (options.artifacts.length > 0) this.#version = 1;
+    this.#reporter = new Reporter({
+      options,
+      worker: this,
+      artifacts: this.#artifacts,
+      split,
+      emit: (effect) => this.#effects.push(effect),
+    });
     this.#forgetArtifacts();
   }
 
@@ -81,6 +63,11 @@ export class WorkerCore {
 
   get isDraining(): boolean {
     return this.#draining;
+  }
+
+  /** The number of the last command that was applied under the fence. */
+  get lastCommand(): number {
+    return this.#lastCommand;
   }
 
   get sandboxes(): ReadonlyMap<SandboxId, SandboxStatus> {
@@ -112,7 +99,7 @@ export class WorkerCore {
   leave(): void {
     this.#isLeaving = true;
     this.#cordoned = true;
-    this.#dirty = true;
+    this.#reporter.hurry();
     for (const status of [...this.#sandboxes.values()]) {
       if (status.state === 'ready') this.#change({ ...status, state: 'draining' });
       else if (status.state === 'starting') this.#end(status.id, 'kill', 0);
@@ -126,22 +113,19 @@ export class WorkerCore {
     if (order < 0) return this.#onLowerBeacon(fence);
     this.#lowerBeacons.reset();
     if (order > 0) this.#raise(fence);
-    if (order > 0 || !this.#announced) this.#hello(nowMs);
-    this.#announced = true;
+    if (order > 0 || !this.#reporter.isAnnounced) this.#reporter.hello(nowMs);
   }
 
   #onLowerBeacon(fence: Fence): void {
     const { report, log } = this.#lowerBeacons.add(fence, this.#fence);
     if (log) this.#effects.push({ kind: 'lower-fence', fence });
-    if (!report) return;
-    const heartbeat = this.#heartbeat(this.#sentVersion, this.#sentVersion, [], NO_ARTIFACT_CHANGES);
-    this.#effects.push({ kind: 'report', term: fence.term, report: heartbeat, afterMs: 0 });
+    if (report) this.#reporter.showFence(fence.term);
   }
 
   /** The connection is back. Reports that were sent meanwhile are lost; the leader sees the gap in the versions. */
   onConnected(natsServer: string, nowMs: number): void {
-    this.#natsServer = natsServer;
-    if (this.#announced) this.#hello(nowMs);
+    this.#reporter.natsServer = natsServer;
+    if (this.#reporter.isAnnounced) this.#reporter.hello(nowMs);
   }
 
   onCommand(envelope: CommandEnvelope, nowMs: number): Refusal | undefined {
@@ -151,18 +135,17 @@ export class WorkerCore {
       return 'other-incarnation';
     if (order > 0) {
       this.#raise(envelope.fence);
-      this.#hello(nowMs);
-      this.#announced = true;
+      this.#reporter.hello(nowMs);
     }
     if (envelope.seq <= this.#lastCommand) {
-      this.#dirty = true;
+      this.#reporter.hurry();
       return 'already-applied';
     }
     if (envelope.seq > this.#lastCommand + 1) return 'gap';
     this.#lastCommand = envelope.seq;
     this.#apply(envelope.command, nowMs);
-    if (envelope.command.kind === 'create') this.#ackDueMs = Math.min(this.#ackDueMs, nowMs + ACK_DELAY_MS);
-    else this.#dirty = true;
+    if (envelope.command.kind === 'create') this.#reporter.acknowledgeSoon(nowMs);
+    else this.#reporter.hurry();
     return undefined;
   }
 
@@ -171,7 +154,7 @@ export class WorkerCore {
     if (orderIncarnation(incarnation, this.#options.incarnation) !== 'same') return 'other-incarnation';
     switch (notice.kind) {
       case 'send-inventory':
-        this.#inventory(notice.spreadMs, random);
+        this.#reporter.inventory(notice.spreadMs, random);
         return undefined;
       case 'duplicate-id':
         this.#effects.push({ kind: 'duplicate-id', other: notice.other });
@@ -239,20 +222,20 @@ export class WorkerCore {
 
   /** The artifact is unpacked, and was just used. */
   onArtifact(digest: Digest): void {
-    if (this.#artifacts.use(digest)) this.#artifactsChanged();
+    if (this.#artifacts.use(digest)) this.#reporter.onArtifactsChanged();
     this.#forgetArtifacts();
   }
 
   /** It was removed from the disk, to make room for another. */
   onArtifactRemoved(digest: Digest): void {
-    if (this.#artifacts.drop(digest)) this.#artifactsChanged();
+    if (this.#artifacts.drop(digest)) this.#reporter.onArtifactsChanged();
   }
 
   // ---- time ---------------------------------------------------------------------------------------------------------
 
   /** When `tick` is to be called next, unless an input comes before; infinite: only after an input. */
   get nextDueMs(): number {
-    let dueMs = this.#announced ? Math.min(this.#nextHeartbeatMs, this.#ackDueMs) : Number.POSITIVE_INFINITY;
+    let dueMs = this.#reporter.nextDueMs;
     for (const deadlineMs of this.#trialDeadlines.values()) dueMs = Math.min(dueMs, deadlineMs);
     return Math.min(dueMs, this.#cache.nextDueMs);
   }
@@ -268,8 +251,7 @@ export class WorkerCore {
     else if (this.#draining) this.#evict(this.#cache.takeAll('its worker is draining'));
     this.#evict(this.#cache.takeExpired(nowMs));
     this.#evict(this.#cache.takeSurplus(nowMs));
-    if (!this.#announced) return;
-    if (this.#dirty || nowMs >= Math.min(this.#nextHeartbeatMs, this.#ackDueMs)) this.#heartbeats(nowMs);
+    this.#reporter.tick(nowMs);
   }
 
   // ---- inside -------------------------------------------------------------------------------------------------------
@@ -278,7 +260,6 @@ export class WorkerCore {
   #raise(fence: Fence): void {
     this.#fence = fence;
     this.#lastCommand = 0;
-    this.#sentCommand = 0;
     this.#persist();
   }
 
@@ -307,7 +288,8 @@ export class WorkerCore {
         this.#draining = command.on && command.drain;
         return this.#persist();
       case 'forget-artifacts':
-        for (const digest of command.digests) if (this.#artifacts.drop(digest)) this.#artifactsChanged();
+        for (const digest of command.digests)
+          if (this.#artifacts.drop(digest)) this.#reporter.onArtifactsChanged();
         this.#effects.push({ kind: 'forget-artifacts', digests: command.digests });
         return;
       default:
@@ -361,7 +343,7 @@ export class WorkerCore {
   #evict(evictions: readonly Eviction[]): void {
     for (const { sandbox, reason } of evictions) {
       this.#forgetPaused(sandbox, reason);
-      this.#dirty = true;
+      this.#reporter.hurry();
       this.#effects.push({ kind: 'drain', sandbox, graceMs: limits.evictionGraceMs });
     }
   }
@@ -388,108 +370,12 @@ export class WorkerCore {
 
   #change(status: SandboxStatus): void {
     this.#note(status);
-    this.#dirty = true;
+    this.#reporter.hurry();
   }
 
   /** For the next report, whenever that is. */
   #note(status: SandboxStatus): void {
-    const versioned = { ...status, version: ++this.#version };
-    this.#unsent.set(status.id, versioned);
+    const versioned = this.#reporter.note(status);
     if (status.state !== 'gone') this.#sandboxes.set(status.id, versioned);
-  }
-
-  /** WC3: a leader that misses this change sees a gap in the versions, and asks for the inventory. */
-  #artifactsChanged(): void {
-    this.#version++;
-    this.#dirty = true;
-  }
-
-  #heartbeats(nowMs: number): void {
-    const changes = [...this.#unsent.values()].sort((a, b) => a.version - b.version);
-    const parts = this.#split(changes);
-    for (const [i, part] of parts.entries()) {
-      const isLast = i === parts.length - 1;
-      const version = isLast ? this.#version : (part.at(-1)?.version ?? this.#version);
-      const artifacts = isLast ? this.#artifacts.takeChanges() : NO_ARTIFACT_CHANGES;
-      // An earlier part must not acknowledge commands whose results are in a later one.
-      if (isLast) this.#sentCommand = this.#lastCommand;
-      this.#send(this.#heartbeat(this.#sentVersion, version, part, artifacts));
-      this.#sentVersion = version;
-    }
-    this.#unsent = new Map();
-    this.#dirty = false;
-    this.#ackDueMs = Number.POSITIVE_INFINITY;
-    this.#nextHeartbeatMs = nowMs + this.#options.heartbeatMs;
-  }
-
-  /** The hello has counts only: a leader that is behind asks for the inventory. */
-  #hello(nowMs: number): void {
-    this.#sentCommand = this.#lastCommand;
-    const heartbeat = this.#heartbeat(this.#version, this.#version, [], NO_ARTIFACT_CHANGES);
-    const { list: artifacts } = this.#artifacts;
-    this.#send({ kind: 'hello', heartbeat, counts: countByRevision(this.#sandboxes.values()), artifacts });
-    this.#artifacts.takeChanges();
-    this.#sentVersion = this.#version;
-    this.#unsent = new Map();
-    this.#dirty = false;
-    this.#ackDueMs = Number.POSITIVE_INFINITY;
-    this.#nextHeartbeatMs = nowMs + this.#options.heartbeatMs;
-  }
-
-  #heartbeat(
-    sinceVersion: number,
-    version: number,
-    changes: readonly SandboxStatus[],
-    { added: artifactsAdded, removed: artifactsRemoved }: ArtifactChanges,
-  ): WorkerHeartbeat {
-    const { incarnation, capacity, driver, isolation, isolates, hostPorts, labels } = this.#options;
-    return {
-      kind: 'heartbeat',
-      incarnation,
-      seq: ++this.#seq,
-      natsServer: this.#natsServer,
-      capacity,
-      cordoned: this.#cordoned,
-      draining: this.#draining,
-      driver,
-      isolation,
-      isolates,
-      ...(hostPorts === undefined ? {} : { hostPorts }),
-      specVersion: SPEC_VERSION,
-      labels,
-      fence: this.#fence,
-      lastCommand: this.#sentCommand,
-      sinceVersion,
-      version,
-      changes,
-      artifactsAdded,
-      artifactsRemoved,
-    };
-  }
-
-  #inventory(spreadMs: number, random: number): void {
-    // Start times were reported when each sandbox had started.
-    const statuses = Array.from(this.#sandboxes.values(), (status) => ({ ...status, startStages: [] }));
-    const parts = this.#split(statuses);
-    for (const [part, sandboxes] of parts.entries()) {
-      this.#effects.push({
-        kind: 'report',
-        term: this.#fence.term,
-        afterMs: Math.floor((spreadMs * (part + random)) / parts.length),
-        report: {
-          kind: 'inventory',
-          incarnation: this.#options.incarnation,
-          version: this.#version,
-          part,
-          parts: parts.length,
-          sandboxes,
-          artifacts: part === 0 ? this.#artifacts.list : [],
-        },
-      });
-    }
-  }
-
-  #send(report: Extract<WorkerEffect, { kind: 'report' }>['report']): void {
-    this.#effects.push({ kind: 'report', term: this.#fence.term, report, afterMs: 0 });
   }
 }

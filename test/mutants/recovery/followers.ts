@@ -5,7 +5,7 @@ const WORKER = 'src/core/worker/worker-core.ts';
 const TABLE = 'src/core/endpoints/endpoint-replica.ts';
 
 const ALREADY_APPLIED = `    if (envelope.seq <= this.#lastCommand) {
-      this.#dirty = true;
+      this.#reporter.hurry();
       return 'already-applied';
     }
 `;

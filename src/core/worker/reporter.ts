@@ -1,0 +1,204 @@
+/** A worker's reports to the leader: hellos, heartbeats and inventories with versioned changes (WC3), and when the next heartbeat is due. */
+import type { RevisionId, SandboxId } from '../../lib/ids.ts';
+import type { Fence } from '../model/fence.ts';
+import { SPEC_VERSION } from '../model/function.ts';
+import type { SandboxStatus } from '../model/sandbox.ts';
+import type { RevisionCounts, WorkerHeartbeat, WorkerReport } from '../model/worker-report.ts';
+import { NO_ARTIFACT_CHANGES, type ArtifactChanges, type HeldArtifacts } from './held-artifacts.ts';
+import type { WorkerCoreOptions, WorkerEffect } from './types.ts';
+
+/** Splits a list into parts that fit one message. */
+export type SplitStatuses = (statuses: readonly SandboxStatus[]) => readonly (readonly SandboxStatus[])[];
+
+/** The state of the worker that reports describe. */
+interface Reported {
+  readonly fence: Fence;
+  readonly isCordoned: boolean;
+  readonly isDraining: boolean;
+  readonly lastCommand: number;
+  readonly sandboxes: ReadonlyMap<SandboxId, SandboxStatus>;
+}
+
+interface ReporterOptions {
+  readonly options: WorkerCoreOptions;
+  readonly worker: Reported;
+  readonly artifacts: HeldArtifacts;
+  readonly split: SplitStatuses;
+  readonly emit: (effect: WorkerEffect) => void;
+}
+
+/** Most sandboxes are ready sooner: one report then carries the acknowledgement too. */
+const ACK_DELAY_MS = 10;
+
+export class Reporter {
+  natsServer = '';
+  readonly #options: WorkerCoreOptions;
+  readonly #worker: Reported;
+  readonly #artifacts: HeldArtifacts;
+  readonly #split: SplitStatuses;
+  readonly #emit: (effect: WorkerEffect) => void;
+  /** Changed since the last heartbeat was built. */
+  #unsent = new Map<SandboxId, SandboxStatus>();
+  /** The last command that a complete report acknowledged. */
+  #sentCommand = 0;
+  #version: number;
+  #sentVersion = 0;
+  #seq = 0;
+  #isAnnounced = false;
+  #isDirty = false;
+  #dueMs = 0;
+
+  constructor({ options, worker, artifacts, split, emit }: ReporterOptions) {
+    this.#options = options;
+    this.#worker = worker;
+    this.#artifacts = artifacts;
+    this.#split = split;
+    this.#emit = emit;
+    // With artifacts there is something to report already: a leader that misses the hello sees it by the version, and asks.
+    this.#version = options.artifacts.length > 0 ? 1 : 0;
+  }
+
+  /** This incarnation has sent a hello. No heartbeat is due before. */
+  get isAnnounced(): boolean {
+    return this.#isAnnounced;
+  }
+
+  get nextDueMs(): number {
+    return this.#isAnnounced ? this.#dueMs : Number.POSITIVE_INFINITY;
+  }
+
+  /** Records a change for the next report, whenever that is. @returns the status with its version */
+  note(status: SandboxStatus): SandboxStatus {
+    const versioned = { ...status, version: ++this.#version };
+    this.#unsent.set(status.id, versioned);
+    return versioned;
+  }
+
+  /** The next tick sends a heartbeat. */
+  hurry(): void {
+    this.#isDirty = true;
+  }
+
+  /** A create is acknowledged after a short delay, unless its sandbox is ready before. */
+  acknowledgeSoon(nowMs: number): void {
+    this.#dueMs = Math.min(this.#dueMs, nowMs + ACK_DELAY_MS);
+  }
+
+  /** WC3: a leader that misses this change sees a gap in the versions, and asks for the inventory. */
+  onArtifactsChanged(): void {
+    this.#version++;
+    this.#isDirty = true;
+  }
+
+  tick(nowMs: number): void {
+    if (this.#isAnnounced && (this.#isDirty || nowMs >= this.#dueMs)) this.#heartbeats(nowMs);
+  }
+
+  /** The hello has counts only: a leader that is behind asks for the inventory. */
+  hello(nowMs: number): void {
+    this.#sentCommand = this.#worker.lastCommand;
+    const heartbeat = this.#heartbeat(this.#version, this.#version, [], NO_ARTIFACT_CHANGES);
+    const counts = countByRevision(this.#worker.sandboxes.values());
+    this.#send({ kind: 'hello', heartbeat, counts, artifacts: this.#artifacts.list });
+    this.#artifacts.takeChanges();
+    this.#sentVersion = this.#version;
+    this.#isAnnounced = true;
+    this.#sent(nowMs);
+  }
+
+  /** Sends a heartbeat without changes to a leader whose fence is below the worker's. */
+  showFence(term: number): void {
+    const report = this.#heartbeat(this.#sentVersion, this.#sentVersion, [], NO_ARTIFACT_CHANGES);
+    this.#emit({ kind: 'report', term, report, afterMs: 0 });
+  }
+
+  inventory(spreadMs: number, random: number): void {
+    // Start times were reported when each sandbox had started.
+    const statuses = Array.from(this.#worker.sandboxes.values(), (status) => ({
+      ...status,
+      startStages: [],
+    }));
+    const parts = this.#split(statuses);
+    for (const [part, sandboxes] of parts.entries()) {
+      this.#send(
+        {
+          kind: 'inventory',
+          incarnation: this.#options.incarnation,
+          version: this.#version,
+          part,
+          parts: parts.length,
+          sandboxes,
+          artifacts: part === 0 ? this.#artifacts.list : [],
+        },
+        Math.floor((spreadMs * (part + random)) / parts.length),
+      );
+    }
+  }
+
+  #heartbeats(nowMs: number): void {
+    const changes = [...this.#unsent.values()].sort((a, b) => a.version - b.version);
+    const parts = this.#split(changes);
+    for (const [i, part] of parts.entries()) {
+      const isLast = i === parts.length - 1;
+      const version = isLast ? this.#version : (part.at(-1)?.version ?? this.#version);
+      const artifacts = isLast ? this.#artifacts.takeChanges() : NO_ARTIFACT_CHANGES;
+      // An earlier part must not acknowledge commands whose results are in a later one.
+      if (isLast) this.#sentCommand = this.#worker.lastCommand;
+      this.#send(this.#heartbeat(this.#sentVersion, version, part, artifacts));
+      this.#sentVersion = version;
+    }
+    this.#sent(nowMs);
+  }
+
+  #sent(nowMs: number): void {
+    this.#unsent = new Map();
+    this.#isDirty = false;
+    this.#dueMs = nowMs + this.#options.heartbeatMs;
+  }
+
+  #heartbeat(
+    sinceVersion: number,
+    version: number,
+    changes: readonly SandboxStatus[],
+    { added: artifactsAdded, removed: artifactsRemoved }: ArtifactChanges,
+  ): WorkerHeartbeat {
+    const { incarnation, capacity, driver, isolation, isolates, hostPorts, labels } = this.#options;
+    return {
+      kind: 'heartbeat',
+      incarnation,
+      seq: ++this.#seq,
+      natsServer: this.natsServer,
+      capacity,
+      cordoned: this.#worker.isCordoned,
+      draining: this.#worker.isDraining,
+      driver,
+      isolation,
+      isolates,
+      ...(hostPorts === undefined ? {} : { hostPorts }),
+      specVersion: SPEC_VERSION,
+      labels,
+      fence: this.#worker.fence,
+      lastCommand: this.#sentCommand,
+      sinceVersion,
+      version,
+      changes,
+      artifactsAdded,
+      artifactsRemoved,
+    };
+  }
+
+  #send(report: WorkerReport, afterMs = 0): void {
+    this.#emit({ kind: 'report', term: this.#worker.fence.term, report, afterMs });
+  }
+}
+
+function countByRevision(sandboxes: Iterable<SandboxStatus>): RevisionCounts[] {
+  const counts = new Map<RevisionId, { revision: RevisionId; starting: number; ready: number }>();
+  for (const { revision, state, trial } of sandboxes) {
+    if (trial || (state !== 'starting' && state !== 'ready')) continue;
+    const count = counts.get(revision) ?? { revision, starting: 0, ready: 0 };
+    count[state]++;
+    counts.set(revision, count);
+  }
+  return [...counts.values()];
+}
