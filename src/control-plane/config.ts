@@ -4,6 +4,7 @@ import type { PlacementStrategy } from '../core/model/function.ts';
 import type { ArtifactPeers } from '../ports/artifact-peers.ts';
 import type { ArtifactStore } from '../ports/artifact-store.ts';
 import type { Bus } from '../ports/bus.ts';
+import type { CallStore } from '../ports/call-store.ts';
 import type { LogStore } from '../ports/log-store.ts';
 import type { Clock, Logger, Random } from '../ports/system.ts';
 
@@ -48,6 +49,8 @@ export interface ControlPlanePorts {
   /** Raft's own connection, so that nothing bulky delays an election. */
   readonly raftBus: Bus;
   readonly bus: Bus;
+  /** Without it, asynchronous calls are refused. */
+  readonly callStore?: CallStore | undefined;
   readonly store: LogStore;
   readonly artifacts: ArtifactStore;
   readonly peers: ArtifactPeers;

@@ -2,6 +2,7 @@
 import type { Registry } from 'prom-client';
 import type { ClusterId, DataPlaneId } from '../lib/ids.ts';
 import type { Bus } from '../ports/bus.ts';
+import type { CallStore } from '../ports/call-store.ts';
 import type { HttpFront } from '../ports/http-front.ts';
 import type { Clock, Logger, Random } from '../ports/system.ts';
 import type { TableFile } from '../ports/table-file.ts';
@@ -73,6 +74,8 @@ export interface DataPlanePorts {
   readonly peerFront: HttpFront;
   readonly upstream: Upstream;
   readonly tableFile: TableFile;
+  /** Without it, asynchronous calls are refused. */
+  readonly callStore?: CallStore | undefined;
   readonly logger: Logger;
   /** Created when not given. */
   readonly registry?: Registry;

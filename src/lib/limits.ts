@@ -168,6 +168,9 @@ export const limits = {
   /** Endpoints in one answer about a data plane's table. */
   tableViewRows: 10_000,
 
+  /** One record of the call store. A dead letter holds a request and a response. */
+  callRecordBytes: 3_145_728,
+
   /** Buckets of one function's load window; a longer window has longer buckets. */
   windowBuckets: 600,
   /** Steps that a scale-down delay remembers; steps of a longer delay are further apart. */

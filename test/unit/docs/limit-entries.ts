@@ -4,6 +4,7 @@ import type { limits } from '../../../src/lib/limits.ts';
 export const SECTIONS = [
   'Functions and deployments',
   'Requests',
+  'Asynchronous calls',
   'Sandboxes',
   'Images',
   'Logs and events',
@@ -15,7 +16,7 @@ type Section = (typeof SECTIONS)[number];
 /** `setting` is a key that changes the limit. */
 type LimitEntry = readonly [section: Section, limit: string, beyond: string, setting?: string];
 
-const [FUNCTIONS, REQUESTS, SANDBOXES, IMAGES, LOGS, CLUSTER, INTERNAL] = SECTIONS;
+const [FUNCTIONS, REQUESTS, CALLS, SANDBOXES, IMAGES, LOGS, CLUSTER, INTERNAL] = SECTIONS;
 
 const error = (code: string): string => `Rejected with \`${code}\`.`;
 const INVALID = error('invalid-argument');
@@ -127,6 +128,11 @@ export const LIMIT_ENTRIES: Readonly<Record<keyof typeof limits, LimitEntry>> = 
     REQUESTS,
     'Size of a WebSocket message to a JavaScript handler',
     'The socket is closed with code 1009.',
+  ],
+  callRecordBytes: [
+    CALLS,
+    'Size of a stored record',
+    'The limits on bodies and results keep records smaller.',
   ],
   lookupsPerSecond: [
     REQUESTS,
