@@ -1,11 +1,18 @@
 /** Settings given as flags, for `deploy` and `dev`. Settings of an existing function stay unless a flag changes one or resets it. */
 import { existsSync, statSync } from 'node:fs';
-import { canonicalDocument, SHORT_KEYS } from '../api/client/client.ts';
+import {
+  canonicalDocument,
+  isSettingName,
+  SETTINGS,
+  SHORT_KEYS,
+  type SettingName,
+} from '../api/client/client.ts';
 import { defaultTarget, functionDocumentSchema } from '../api/resources/spec.ts';
 import { readTextFile } from '../config/text.ts';
 import { parseVariables } from './env-file.ts';
 import { usage } from './flags.ts';
 import type { SettingFlags } from './setting-flags.ts';
+import { yamlDocuments } from './yaml.ts';
 
 export interface Change {
   readonly key: string;
@@ -78,6 +85,7 @@ function settingOf(text: string): readonly Change[] {
   const [outer = '', inner = ''] = path.split(/\.(.*)/s);
   const instead = Object.hasOwn(DERIVED, path) ? DERIVED[path] : undefined;
   if (instead !== undefined) throw usage('--set', `${path} cannot be set here`, instead);
+  if (isSettingName(outer)) return [functionSetting(outer, inner, value)];
   if (value === undefined) {
     // Also `resources.memory`, but not a variable of that name.
     const short = outer === 'resources' ? inner : path;
@@ -94,6 +102,14 @@ function settingOf(text: string): readonly Change[] {
       ? Object.entries(canonical).map(([name, leaf]): Change => ({ key, inner: name, value: leaf }))
       : [{ key, inner: undefined, value: canonical }],
   );
+}
+
+/** A list or a map is written as in YAML. An unset setting gets its default, because a sticky one would stay if it were omitted. */
+function functionSetting(key: SettingName, inner: string, text: string | undefined): Change {
+  const isYaml = text !== undefined && /^\s*[[{]/.test(text);
+  const value = isYaml ? yamlDocuments(text, `--set ${key}`)[0]?.content : text;
+  if (inner !== '') return { key, inner, value };
+  return { key, inner: undefined, value: value ?? SETTINGS[key].default };
 }
 
 function hasKeys(key: string): boolean {

@@ -10,6 +10,7 @@ import type { Digest } from '../lib/ids.ts';
 import type { Artifacts } from './artifacts.ts';
 import { refusal } from './registrations.ts';
 import type { Replica } from './replica.ts';
+import { demandEffective } from './setting-checks.ts';
 
 const CATCH_UP_MS = 10_000;
 
@@ -74,6 +75,8 @@ export class Backups implements BackupBackend {
     const { epoch } = this.#replica.leading().fence;
     await this.currentIndex();
     if (this.#isThere(entry)) return;
+    const after = entry.completes?.settings;
+    await demandEffective(this.#replica.leading(), { name, before: undefined, after, prefix: '' });
     const artifact = keptArtifact(entry.revision.spec.sandbox);
     if (artifact !== undefined) await this.#artifacts.secure(artifact);
     const outcome = await this.#replica.commit({ ...entry, epoch, id: undefined }, by);

@@ -10,6 +10,7 @@ import { assert } from '../lib/assert.ts';
 import { BatonError, explain } from '../lib/errors.ts';
 import { MetadataState, type Applied } from '../core/metadata/metadata-state.ts';
 import type { MetadataCommand, MetadataOutcome, ProposedCommand } from '../core/model/metadata.ts';
+import { versionOfSettings } from '../core/model/settings.ts';
 import type { Raft } from '../core/raft/raft.ts';
 import type { LogEntry, Persist, RaftMessage, RaftStatus, Ready, Snapshot } from '../core/raft/types.ts';
 import type { ReplicaId } from '../lib/ids.ts';
@@ -329,7 +330,8 @@ export class RaftDriver {
   #isKnownToAll(command: ProposedCommand): boolean {
     if (command.kind === 'revoke-token') return this.#state.tokens.size > 0;
     if (command.kind !== 'put-function') return false;
-    const revisions = this.#state.get(command.name)?.revisions ?? [];
+    const { revisions = [], settings } = this.#state.get(command.name) ?? {};
+    if (versionOfSettings(settings) >= commandVersionOf(command)) return true;
     return revisions.some(({ spec }) => versionOfKeys(spec) >= commandVersionOf(command));
   }
 

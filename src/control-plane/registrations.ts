@@ -10,7 +10,7 @@ import { unknownFunction } from '../api/errors.ts';
 import type { TrialPlan } from '../core/leader/nodes.ts';
 import { nextNumber, returnsToEarlier, revisionInUse } from '../core/metadata/changes.ts';
 import { splitAddress } from '../core/model/address.ts';
-import { keptArtifact } from '../core/model/function.ts';
+import { keptArtifact, type FunctionRecord } from '../core/model/function.ts';
 import type {
   MetadataOutcome,
   ProposedCommand,
@@ -18,6 +18,7 @@ import type {
   RequestId,
   RouteFunction,
 } from '../core/model/metadata.ts';
+import { settingsAfter, withoutDefaults } from '../core/model/settings.ts';
 import type { ApiToken } from '../core/model/token.ts';
 import type { Clock } from '../ports/system.ts';
 import type { Artifacts } from './artifacts.ts';
@@ -25,6 +26,7 @@ import type { ControlPlaneConfig } from './config.ts';
 import type { Leadership } from './leadership.ts';
 import { isTooNew } from './proposal-errors.ts';
 import type { RaftDriver } from './raft-driver.ts';
+import { demandEffective } from './setting-checks.ts';
 
 /** No function reaches this generation: each put adds one. */
 const GENERATION_OF_NONE = Number.MAX_SAFE_INTEGER;
@@ -68,9 +70,10 @@ export class Registrations {
   }
 
   async put(request: PutRequest, by: ApiToken): Promise<PutResult> {
-    const { trial: _trial, ...asked } = request;
+    const { trial: _trial, settings: _settings, ...asked } = request;
     let prepared: Prepared;
     try {
+      if (request.settings !== undefined) await this.#checkSettings(request, by);
       prepared = await this.#prepare(request);
     } catch (error) {
       // If the state machine has already decided about this request id, that decision is the answer.
@@ -83,10 +86,19 @@ export class Registrations {
       createdMs: this.#clock.wall(),
       keep: this.#revisionsToKeep(leadership, request.name),
     };
+    const before = this.#replica.driver().state.get(request.name);
+    const command = {
+      kind: 'put-function',
+      ...asked,
+      ...settingsToPropose(before, request, by),
+      deployment,
+    } as const;
     let outcome: MetadataOutcome;
     this.#count(request.name, 1);
     try {
-      outcome = await this.#commitReversibly({ kind: 'put-function', ...asked, deployment }, by);
+      outcome = await this.#commitReversibly(command, by);
+    } catch (error) {
+      throw namingSettings(error, command);
     } finally {
       this.#count(request.name, -1);
       // If the command took effect, the leader has adopted the trial already.
@@ -102,7 +114,19 @@ export class Registrations {
     // The revision is not kept any more: this is a retry of a request that was answered before.
     const gone = { id: revisionId(0), number, generation, createdMs: 0, origin, spec };
     const revision = record.revisions.find((one) => one.number === number) ?? gone;
-    return { ...result, revision, trialSkipped: skipped, trialStartMs: prepared.bootMs };
+    return { ...result, before, revision, trialSkipped: skipped, trialStartMs: prepared.bootMs };
+  }
+
+  /** Refuses before a trial is run. The state machine decides about routes again. */
+  async #checkSettings({ name, settings, requestId }: PutRequest, { prefix }: ApiToken): Promise<void> {
+    const leadership = this.#replica.leading();
+    const { state } = this.#replica.driver();
+    const before = state.get(name)?.settings;
+    const after = settingsAfter(before, settings);
+    if (after === undefined || state.hasDecided(requestId)) return;
+    await demandEffective(leadership, { name, before, after, prefix });
+    const refused = state.tables.functions.routeRefusal(name, after, prefix);
+    if (refused !== undefined) throw refusal(refused, name);
   }
 
   /** What serves is not pruned, however many deployments wait to take over. */
@@ -149,7 +173,9 @@ export class Registrations {
     const { uid, generation, specIndex, unchanged } = outcome;
     // A data plane that does not know a new function asks for it, unless it takes the name for an address of another one's revision.
     const isAskedFor = generation === 1 && splitAddress(name) === undefined;
-    const laggards = isAskedFor ? [] : await this.#laggards(leadership, uid, specIndex);
+    // It cannot ask for a new host route if another route matches.
+    const hasHostRoutes = this.#replica.driver().state.byUid(uid)?.settings?.routes !== undefined;
+    const laggards = isAskedFor && !hasHostRoutes ? [] : await this.#laggards(leadership, uid, specIndex);
     // The function was deleted meanwhile and has no routes; the change took effect all the same.
     const record = this.#replica.driver().state.byUid(uid) ?? {
       uid,
@@ -259,11 +285,38 @@ export class Registrations {
   }
 }
 
+/** A function that neither has nor gets settings needs no newer command version. */
+function settingsToPropose(
+  current: FunctionRecord | undefined,
+  { settings }: PutRequest,
+  { prefix }: ApiToken,
+): Pick<PutFunction, 'settings' | 'prefix'> {
+  if (settings === undefined || (current?.settings ?? withoutDefaults(settings)) === undefined) return {};
+  return prefix === '' || (settings.routes ?? []).length === 0 ? { settings } : { settings, prefix };
+}
+
+/** Adds the names of the settings to the error about an older or unreachable replica. */
+function namingSettings(error: unknown, { name, settings = {} }: PutFunction): unknown {
+  const names = Object.keys(settings).join(', ');
+  if (!isTooNew(error) || names === '') return error;
+  return new BatonError('unavailable', `${name}: not every replica has reported support for ${names} yet`, {
+    hint: 'run the newest version on every replica, and start those that are down',
+  });
+}
+
+const REFUSALS = [
+  'conflict',
+  'not-found',
+  'trial-failed',
+  'unsupported',
+  'already-exists',
+  'forbidden',
+  'no-capacity',
+] as const;
+
 /** The error says that the request did not take effect, so it must not take effect later either. */
 function isRefusal(error: unknown): boolean {
-  return (
-    isBatonError(error, 'conflict') || isBatonError(error, 'not-found') || isBatonError(error, 'trial-failed')
-  );
+  return REFUSALS.some((code) => isBatonError(error, code));
 }
 
 /** A retry of a request that was refused before it was proposed. Only the refusal is remembered, not its reason. */
@@ -305,6 +358,33 @@ export function refusal(
         fields: { path: 'tag' },
         hint: 'remove unused tags',
       });
+    case 'route-taken':
+      return new BatonError(
+        'already-exists',
+        `${name}: the route ${outcome.route} belongs to ${outcome.owner}`,
+        {
+          fields: { path: 'routes' },
+          hint: `choose another host or path, or first remove the route from ${outcome.owner}`,
+        },
+      );
+    case 'host-closed':
+      return new BatonError(
+        'forbidden',
+        `${name}: ${outcome.host} is in use by a function outside the token's prefix`,
+        {
+          fields: { path: 'routes' },
+          hint: 'choose another host, or deploy with a token without a prefix',
+        },
+      );
+    case 'too-many-routes':
+      return new BatonError(
+        'no-capacity',
+        `${name}: the cluster would exceed its limit of ${limits.hostRoutes} routes`,
+        {
+          fields: { path: 'routes' },
+          hint: 'remove unused routes, or replace several by a wildcard',
+        },
+      );
     case 'request-expired':
       return new BatonError('request-expired', 'the request id has expired; its outcome is unknown', {
         hint: 'read the state, then send a new request id based on a current commit index',

@@ -203,6 +203,7 @@ export class DataPlane {
       intervalMs: reportIntervalMs,
       caller: `${callerScheme}://${this.#reachable(caller, this.callerPort)}`,
       peer: this.#reachable(peer, this.peerPort),
+      domain: this.#config.domain,
     });
     this.#tables.start();
     this.#reporter.start();

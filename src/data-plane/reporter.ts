@@ -6,6 +6,7 @@ import { indexBefore, type Routes } from '../core/dispatch/routes.ts';
 import type { SpecReplica } from '../core/dispatch/spec-replica.ts';
 import type { DataPlaneReport, RevisionLoad } from '../core/model/data-plane-report.ts';
 import type { Fence } from '../core/model/fence.ts';
+import { SETTINGS_VERSION } from '../core/model/settings.ts';
 import type { RequestTimes } from '../core/timing/request-times.ts';
 import type { RevisionId } from '../lib/ids.ts';
 import type { Bus } from '../ports/bus.ts';
@@ -34,6 +35,7 @@ export interface ReporterOptions {
   readonly intervalMs: number;
   readonly caller: string;
   readonly peer: string;
+  readonly domain: string;
 }
 
 export class Reporter {
@@ -135,7 +137,7 @@ export class Reporter {
   }
 
   #nextReport(loads: readonly RevisionLoad[]): DataPlaneReport {
-    const { clock, bus, dispatcher, endpoints, self, caller, peer } = this.#options;
+    const { clock, bus, dispatcher, endpoints, self, caller, peer, domain } = this.#options;
     const table = endpoints();
     const withdrawing = dispatcher.withdrawing(clock.now()).sort((a, b) => b.inFlight - a.inFlight);
     return {
@@ -145,6 +147,8 @@ export class Reporter {
       natsServer: bus.status().server,
       caller,
       peer,
+      settingsVersion: SETTINGS_VERSION,
+      domain,
       fence: table.fence,
       endpointSeq: table.seq,
       ...this.#followed(),

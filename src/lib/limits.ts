@@ -20,6 +20,12 @@ export const limits = {
   tags: 64,
   /** Revisions, or tags, in one request to change a function's routes. */
   routeChanges: 1_000,
+  /** The settings of one function, such as its routes, as JSON. */
+  settingsBytes: 61_440,
+  routesPerFunction: 100,
+  /** Routes of all functions. */
+  hostRoutes: 100_000,
+  routePathChars: 256,
   requestIds: 100_000,
   tokens: 10_000,
   /** Uploads by tokens with a prefix that a leader remembers: the latest. */
@@ -203,7 +209,7 @@ assert(limits.commandBytes < limits.raftAppendBytes, 'one command must fit an ap
 assert(limits.imageBytes <= limits.artifactBytes, 'replicas store an image as an artifact');
 assert(limits.fleet <= limits.workers, 'a fleet is of workers');
 assert(
-  limits.envBytes + limits.commandLineBytes + 64 * 1024 <= limits.commandBytes,
+  limits.envBytes + limits.commandLineBytes + limits.settingsBytes + 64 * 1024 <= limits.commandBytes,
   'a specification must fit a command, with room for all that is short',
 );
 assert(limits.commandWindow < limits.commandBacklog, 'the backlog is behind the window');

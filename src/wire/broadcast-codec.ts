@@ -16,6 +16,7 @@ import type { StartTimes } from '../core/model/timing.ts';
 import { endpointFrom, fenceFrom, ownerFrom } from './common-codec.ts';
 import { recordOfFormat1 } from './format-1.ts';
 import * as wire from './gen/baton/v1/bus.ts';
+import { settingsTo } from './settings-codec.ts';
 import { routedFrom, routedTo } from './spec-codec.ts';
 import { encode, known, pack, required, unpack } from './wire-error.ts';
 
@@ -119,18 +120,28 @@ export function decodeEndpointSnapshot(bytes: Uint8Array): EndpointSnapshot {
   }));
 }
 
+/** To a data plane that knows no settings, a function with settings is deleted (ADR 34). */
 export function encodeSpecBatch(batch: SpecBatch): Uint8Array {
-  return pack(wire.SpecBatch, { ...batch, put: batch.put.map(routedTo) });
+  const withSettings = batch.put.filter(({ settings }) => settings !== undefined);
+  return pack(wire.SpecBatch, {
+    withSettings: withSettings.map(routedTo),
+    ...batch,
+    put: batch.put.filter(({ settings }) => settings === undefined).map(routedTo),
+    deleted: [...batch.deleted, ...withSettings.map(({ uid }) => uid)],
+  });
 }
 
 export function decodeSpecBatch(bytes: Uint8Array): SpecBatch {
-  return unpack('spec batch', wire.SpecBatch, bytes, (message) => ({
-    fence: fenceFrom(message.fence),
-    prevSpecIndex: message.prevSpecIndex,
-    specIndex: message.specIndex,
-    put: message.put.map(routedFrom),
-    deleted: message.deleted.map(functionUid),
-  }));
+  return unpack('spec batch', wire.SpecBatch, bytes, (message) => {
+    const kept = new Set(message.withSettings.map(({ uid }) => uid));
+    return {
+      fence: fenceFrom(message.fence),
+      prevSpecIndex: message.prevSpecIndex,
+      specIndex: message.specIndex,
+      put: [...message.put, ...message.withSettings].map(routedFrom),
+      deleted: message.deleted.filter((uid) => !kept.has(uid)).map(functionUid),
+    };
+  });
 }
 
 /** A cache of records, each encoded as a snapshot with this one record. Records are immutable and are part of many snapshots. */
@@ -143,7 +154,8 @@ function encodeAlone(record: RoutedFunction): Uint8Array {
     fence: undefined,
     specIndex: 0,
     functions: [],
-    routed: [routedTo(record)],
+    routed: record.settings === undefined ? [routedTo(record)] : [],
+    withSettings: record.settings === undefined ? [] : [routedTo(record)],
   });
   alone.set(record, bytes);
   return bytes;
@@ -151,7 +163,14 @@ function encodeAlone(record: RoutedFunction): Uint8Array {
 
 /** Concatenates encodings: protobuf decodes them as one merged message. */
 export function encodeSpecSnapshot({ fence, specIndex, functions, cluster }: SpecSnapshot): Uint8Array {
-  const head = encode(wire.SpecSnapshot, { fence, specIndex, cluster, functions: [], routed: [] });
+  const head = encode(wire.SpecSnapshot, {
+    fence,
+    specIndex,
+    cluster,
+    functions: [],
+    routed: [],
+    withSettings: [],
+  });
   const parts = [head, ...functions.map(encodeAlone)];
   const whole = new Uint8Array(parts.reduce((length, part) => length + part.length, 0));
   let at = 0;
@@ -169,6 +188,7 @@ export function decodeSpecSnapshot(bytes: Uint8Array): SpecSnapshot {
     functions: [
       ...message.functions.map((record) => routedFunction(recordFromFormat1(recordOfFormat1(record)))),
       ...message.routed.map(routedFrom),
+      ...message.withSettings.map(routedFrom),
     ],
     ...(message.cluster === undefined ? {} : { cluster: message.cluster }),
   }));
@@ -177,7 +197,9 @@ export function decodeSpecSnapshot(bytes: Uint8Array): SpecSnapshot {
 /** Whether these functions fit one batch; otherwise receivers pull a snapshot. */
 export function fitsSpecBatch(functions: readonly RoutedFunction[]): boolean {
   let bytes = 0;
-  for (const { routes, tags, revisions } of functions)
+  for (const { routes, tags, revisions, settings } of functions) {
     bytes += 128 + 16 * routes.length + 80 * tags.length + 64 * revisions.length;
+    bytes += Buffer.byteLength(settingsTo(settings) ?? '');
+  }
   return bytes <= limits.chunkBytes;
 }

@@ -97,6 +97,8 @@ function reportFrom(report: wire.DataPlaneReport): Extract<DataPlaneMessage, { k
       counts,
       coldStart: coldStart && coldStartFrom(coldStart),
     })),
+    settingsVersion: report.settingsVersion,
+    domain: report.domain,
   };
 }
 
@@ -145,15 +147,23 @@ export function decodeLookup(bytes: Uint8Array): Lookup {
 }
 
 export function encodeLookupReply(reply: LookupReply): Uint8Array {
-  return pack(wire.LookupReply, { ...reply, record: reply.record && routedTo(reply.record) });
+  const record = reply.record && routedTo(reply.record);
+  // To a data plane that knows no settings, a function with settings does not exist (ADR 34).
+  const fields = record?.settings === undefined ? { record } : { record: undefined, withSettings: record };
+  return pack(wire.LookupReply, { ...reply, ...fields });
 }
 
 export function decodeLookupReply(bytes: Uint8Array): LookupReply {
-  return unpack('lookup reply', wire.LookupReply, bytes, ({ fence, specIndex, record }) => ({
-    fence: fenceFrom(fence),
-    specIndex,
-    record: record === undefined ? undefined : routedFrom(record),
-  }));
+  return unpack(
+    'lookup reply',
+    wire.LookupReply,
+    bytes,
+    ({ fence, specIndex, withSettings, record = withSettings }) => ({
+      fence: fenceFrom(fence),
+      specIndex,
+      record: record === undefined ? undefined : routedFrom(record),
+    }),
+  );
 }
 
 export function encodePull(pull: Pull): Uint8Array {

@@ -9,6 +9,7 @@ import {
   type FunctionSpec,
   type Revision,
 } from '../core/model/function.ts';
+import { versionOfSettings, type FunctionSettings } from '../core/model/settings.ts';
 import { ROLES, type ApiToken } from '../core/model/token.ts';
 import type {
   MetadataCommand,
@@ -21,6 +22,7 @@ import type {
 import type { MetadataSnapshot } from '../core/metadata/metadata-state.ts';
 import { recordOfFormat1, specOfFormat1 } from './format-1.ts';
 import * as wire from './gen/baton/v1/metadata.ts';
+import { knownSettingsFrom, settingsTo } from './settings-codec.ts';
 import {
   digestFrom,
   digestTo,
@@ -35,7 +37,7 @@ import {
 import { encode, enumeration, known, oneOf, required, unpackWhole } from './wire-error.ts';
 
 /** The newest command version that this build can apply. Replicas announce it to each other. */
-export const COMMAND_VERSION = 5;
+export const COMMAND_VERSION = 6;
 
 /**
  * The lowest version that can apply the command. A command with a new kind or a new field needs the next version, and is only proposed once
@@ -45,7 +47,11 @@ export const COMMAND_VERSION = 5;
 export function commandVersionOf(command: ProposedCommand): number {
   switch (command.kind) {
     case 'put-function':
-      return Math.max(command.isReversible ? 4 : 1, versionOfKeys(command.spec));
+      return Math.max(
+        command.isReversible ? 4 : 1,
+        versionOfKeys(command.spec),
+        versionWith(command.settings),
+      );
     case 'route-function':
       return command.isReversible ? 4 : 1;
     case 'delete-function':
@@ -54,10 +60,15 @@ export function commandVersionOf(command: ProposedCommand): number {
     case 'revoke-token':
       return 3;
     case 'restore-revision':
-      return Math.max(3, versionOfKeys(command.revision.spec));
+      return Math.max(3, versionOfKeys(command.revision.spec), versionWith(command.completes?.settings));
     default:
       return unreachable(command, 'metadata command');
   }
+}
+
+/** The field itself is of version 6, even if it is empty. */
+function versionWith(settings: FunctionSettings | undefined): number {
+  return settings === undefined ? 1 : Math.max(6, versionOfSettings(settings));
 }
 
 /** The lowest command version that knows the keys of the specification. */
@@ -82,7 +93,10 @@ export function encodeMetadataCommand(command: ProposedCommand): Uint8Array {
 function commandTo(command: ProposedCommand): Command {
   switch (command.kind) {
     case 'put-function':
-      return { $case: 'deployFunction', value: { ...command, spec: specTo(command.spec) } };
+      return {
+        $case: 'deployFunction',
+        value: { ...command, spec: specTo(command.spec), settings: settingsTo(command.settings) },
+      };
     case 'route-function': {
       const { routes } = command;
       const change = routes === 'keep' || routes === 'back' ? routes : 'set';
@@ -100,7 +114,11 @@ function commandTo(command: ProposedCommand): Command {
       return { $case: 'revokeToken', value: command };
     case 'restore-revision': {
       const revision = { ...command.revision, id: 0, spec: specTo(command.revision.spec) };
-      return { $case: 'restoreRevision', value: { ...command, revision } };
+      const completes = command.completes && {
+        ...command.completes,
+        settings: settingsTo(command.completes.settings),
+      };
+      return { $case: 'restoreRevision', value: { ...command, revision, completes } };
     }
     default:
       return unreachable(command, 'metadata command');
@@ -126,7 +144,7 @@ export function decodeMetadataCommand(bytes: Uint8Array): MetadataCommand {
       ({ isReversible: true } as const);
     switch (command.$case) {
       case 'deployFunction': {
-        const { name, spec, origin, percent, tag, deployment } = command.value;
+        const { name, spec, origin, percent, tag, deployment, settings, prefix } = command.value;
         const { epoch, createdMs, keep, id } = required(deployment, 'deployment');
         return {
           kind: 'put-function',
@@ -138,6 +156,8 @@ export function decodeMetadataCommand(bytes: Uint8Array): MetadataCommand {
           percent,
           tag,
           deployment: { epoch, createdMs, keep, ...idFrom(id) },
+          ...knownSettingsFrom(settings),
+          ...(prefix !== undefined && { prefix }),
           ...reversible,
         };
       }
@@ -186,6 +206,7 @@ function restoreFrom(message: wire.RestoreRevision, requestId: RequestId): Resto
       routes: completes.routes.map(({ number, percent }) => ({ number, percent })),
       tags: completes.tags.map(({ name, number }) => ({ name, number })),
       previous: completes.previous,
+      ...knownSettingsFrom(completes.settings),
     },
   };
 }
@@ -216,6 +237,7 @@ function specFrom(message: wire.RevisionSpec | undefined): FunctionSpec {
 function recordTo(record: FunctionRecord): wire.FunctionMessage {
   return {
     ...record,
+    settings: settingsTo(record.settings),
     revisions: record.revisions.map((revision) => ({ ...revision, spec: specTo(revision.spec) })),
   };
 }
@@ -231,6 +253,7 @@ function recordFrom(message: wire.FunctionMessage): FunctionRecord {
     tags: tagsFrom(tags),
     revisions: revisions.map(revisionFrom),
     previous: previous.map((id) => revisionId(id)),
+    ...knownSettingsFrom(message.settings),
   };
 }
 
@@ -255,6 +278,12 @@ function outcomeTo(outcome: MetadataOutcome): Outcome {
       return { $case: 'generationMismatch', value: outcome };
     case 'no-revision':
       return { $case: 'noRevision', value: outcome };
+    case 'route-taken':
+      return { $case: 'routeTaken', value: outcome };
+    case 'host-closed':
+      return { $case: 'hostClosed', value: outcome };
+    case 'too-many-routes':
+      return { $case: 'tooManyRoutes', value: {} };
     case 'not-found':
       return { $case: 'notFound', value: {} };
     case 'too-many-functions':
@@ -297,6 +326,12 @@ function outcomeFrom(outcome: Outcome): MetadataOutcome {
       return { kind: 'generation-mismatch', generation: outcome.value.generation };
     case 'noRevision':
       return { kind: 'no-revision', number: outcome.value.number };
+    case 'routeTaken':
+      return { kind: 'route-taken', route: outcome.value.route, owner: functionName(outcome.value.owner) };
+    case 'hostClosed':
+      return { kind: 'host-closed', host: outcome.value.host };
+    case 'tooManyRoutes':
+      return { kind: 'too-many-routes' };
     case 'notFound':
       return { kind: 'not-found' };
     case 'tooManyFunctions':

@@ -15,6 +15,7 @@ import {
 } from '../core/model/function.ts';
 import type { Label, ResourceSpec } from '../core/model/resources.ts';
 import type * as wire from './gen/baton/v1/common.ts';
+import { settingsFrom, settingsTo } from './settings-codec.ts';
 import { fieldsOf, oneOf, required, WireError } from './wire-error.ts';
 
 const runtimeFrom = oneOf('runtime', FUNCTION_RUNTIMES);
@@ -121,6 +122,7 @@ export function tagsFrom(tags: readonly wire.Tag[]): RoutedFunction['tags'] {
 export function routedTo(routed: RoutedFunction): wire.RoutedFunction {
   return {
     ...routed,
+    settings: settingsTo(routed.settings),
     revisions: routed.revisions.map(routedRevisionTo),
   };
 }
@@ -146,5 +148,6 @@ export function routedFrom(message: wire.RoutedFunction): RoutedFunction {
       routing: { ...routingFrom(routing), ...(hasAffinity === true && { loadBalancing: 'cookie' }) },
       isProgram,
     })),
+    ...settingsFrom(message.settings),
   };
 }

@@ -335,7 +335,13 @@ describe('the responses of a cluster with real sandboxes', () => {
       return times?.warm !== undefined && times.lastColdStart !== undefined;
     });
     await until('log lines', async () => (await rows(`GET /v1/logs?function=${role}`)) > 0);
-    await send('PUT /v1/functions/{name}', { ...document, env: { A: '1' }, min: 1, tag: 'next' });
+    await send('PUT /v1/functions/{name}', {
+      ...document,
+      env: { A: '1' },
+      min: 1,
+      tag: 'next',
+      routes: [`${role}.example.com`],
+    });
     await send('PUT /v1/functions/{name}/traffic', { traffic: { 1: 10, 2: 90 }, tags: { old: 1 } });
     await send('GET /v1/functions/{name}');
     await send('POST /v1/tokens', { name: role, role: 'view' });
@@ -347,6 +353,7 @@ describe('the responses of a cluster with real sandboxes', () => {
       'data-planes',
       'events',
       'tokens',
+      'routes',
     ])
       expect(await rows(`GET /v1/${list}`)).toBeGreaterThan(0);
     for (const route of [

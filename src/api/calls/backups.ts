@@ -1,5 +1,7 @@
 /** API calls for backup and restore. */
+import { canonical } from '../../core/metadata/canonical.ts';
 import type { RestoreRevision } from '../../core/model/metadata.ts';
+import { withoutDefaults } from '../../core/model/settings.ts';
 import { limits } from '../../lib/limits.ts';
 import { decodeEntry, encodeBackup } from '../resources/backup-file.ts';
 import { invalidField } from '../resources/invalid.ts';
@@ -55,6 +57,12 @@ export const restore: Call<'restore'> = {
 };
 
 function demandValid({ name, revision, completes }: RestoreRevision): void {
-  parseFunctionDocument(toFunctionDocument({ name, spec: revision.spec }), `${name}.`);
+  const settings = completes?.settings;
+  const parsed = parseFunctionDocument(
+    toFunctionDocument({ name, spec: revision.spec, settings }),
+    `${name}.`,
+  );
+  if (canonical(withoutDefaults(parsed.settings)) !== canonical(settings))
+    throw invalidField(`${name}.settings`, 'not in canonical form', 'send one entry of a backup');
   for (const tag of completes?.tags ?? []) demandTag(name, tag.name, `${name}.tags`);
 }

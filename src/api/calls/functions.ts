@@ -7,7 +7,7 @@ import type { Digest, FunctionName } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
 import * as api from '../../wire/gen/baton/api/v1/api.ts';
 import { unknownFunction } from '../errors.ts';
-import { documentFromWire, writtenToWire } from '../resources/document.ts';
+import { demandOnlySettings, documentFromWire, writtenToWire } from '../resources/document.ts';
 import {
   allScales,
   callersOf,
@@ -15,6 +15,7 @@ import {
   differencesToServed,
   functionView,
   revisionViews,
+  routeUrl,
   scaleReportOf,
   tagsOf,
   timesOf,
@@ -118,12 +119,13 @@ export const putFunction: Call<'putFunction'> = {
     const { origin = '' } = request;
     if (origin.length > limits.originChars)
       throw invalidField('origin', `longer than ${limits.originChars} characters`, 'shorten it, or omit it');
-    const { name, spec, traffic, tag } = parseFunctionDocument(
+    demandOnlySettings(request.function);
+    const { name, spec, settings, traffic, tag } = parseFunctionDocument(
       documentFromWire(request.function),
       'function.',
     );
     if (by.prefix !== '') demandOwn(context, name, spec.sandbox.artifact);
-    const { record, revision, isUnchanged, laggards, trialSkipped, trialStartMs } = await backend.put(
+    const result = await backend.put(
       {
         ...mutationOf(request, by),
         name,
@@ -132,22 +134,29 @@ export const putFunction: Call<'putFunction'> = {
         percent: traffic,
         tag,
         trial: request.trial,
+        ...(request.function.settings && { settings }),
       },
       by,
     );
+    const { record, revision, isUnchanged, laggards, trialSkipped, trialStartMs } = result;
+    const callers = callersOf(backend.leading());
     return {
       name,
       uid: record.uid,
       generation: record.generation,
       specIndex: record.specIndex,
-      urls: urlsOf(name, callersOf(backend.leading())),
+      urls: urlsOf(name, callers),
+      routeUrls: callers
+        .slice(0, 1)
+        .flatMap((caller) => (record.settings?.routes ?? []).map((one) => routeUrl(one, caller))),
+      keptSettings: Object.keys(record.settings ?? {}).filter((key) => !Object.hasOwn(settings, key)),
       laggards,
       trialSkipped,
       trialStartMs: trialStartMs && Math.round(trialStartMs),
       revision: revision.number,
       unchanged: isUnchanged,
       changes: changesOf(record, revision),
-      ...differencesToServed(record, revision, isUnchanged),
+      ...differencesToServed(result),
       traffic: trafficOf(record),
     };
   },

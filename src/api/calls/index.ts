@@ -6,6 +6,7 @@ import type { AnyCall, Call } from './call.ts';
 import * as cluster from './cluster.ts';
 import * as functions from './functions.ts';
 import * as monitoring from './monitoring.ts';
+import * as routes from './routes.ts';
 import * as tokens from './tokens.ts';
 import * as workers from './workers.ts';
 
@@ -13,6 +14,7 @@ import * as workers from './workers.ts';
 const CALLS: { readonly [M in Method]: Call<M> } = {
   ...cluster,
   ...functions,
+  ...routes,
   ...artifacts,
   ...workers,
   ...monitoring,
@@ -24,6 +26,7 @@ const CALLS: { readonly [M in Method]: Call<M> } = {
 export const RESOURCES: Readonly<Record<string, object>> = {
   Cluster: cluster,
   Functions: functions,
+  Routes: routes,
   Artifacts: artifacts,
   Workers: workers,
   Monitoring: monitoring,

@@ -17,6 +17,7 @@ import type { MutationMethod, ReplyOf, RequestOf, StreamMethod, UnaryMethod } fr
 import { allPages } from '../resources/pages.ts';
 
 export type { Uploaded };
+export { isSettingName, SETTINGS, type SettingName } from '../../core/model/settings.ts';
 export { documentFromWire } from '../resources/document.ts';
 export { obstacleToNewerKeys } from './newer-keys.ts';
 export { withoutUnknown } from '../resources/plain.ts';

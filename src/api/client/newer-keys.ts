@@ -1,4 +1,5 @@
 /** A leader of an earlier release drops function keys that it does not know, without an error. So the client refuses them. */
+import { withoutDefaults } from '../../core/model/settings.ts';
 import { BatonError } from '../../lib/errors.ts';
 import { limits } from '../../lib/limits.ts';
 import type * as api from '../../wire/gen/baton/api/v1/api.ts';
@@ -27,7 +28,10 @@ export async function demandKnownKeys(
   readStatus: () => Promise<api.ClusterStatus>,
 ): Promise<void> {
   const document = documentFromWire(message);
-  const keys = NEWER_KEYS.filter((key) => Object.hasOwn(document, key));
+  const keys = [
+    ...NEWER_KEYS.filter((key) => Object.hasOwn(document, key)),
+    ...Object.keys(withoutDefaults(message.settings) ?? {}),
+  ];
   const isLarge = message.runtime !== 'image' && (message.artifactBytes ?? 0) > limits.smallArtifactBytes;
   if (keys.length === 0 && !isLarge) return;
   const { replicas } = await readStatus();

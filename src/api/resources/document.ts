@@ -1,5 +1,7 @@
 /** Converts function documents between the protobuf message and the keys that users write. Only the spelling of some keys differs. */
+import { isSettingName } from '../../core/model/settings.ts';
 import type * as api from '../../wire/gen/baton/api/v1/api.ts';
+import { invalidField } from './invalid.ts';
 import { parseFunctionDocument, type WrittenDocument } from './spec.ts';
 import { canonicalDocument } from './written.ts';
 
@@ -13,6 +15,7 @@ export function documentFromWire(message: api.FunctionDocument): Record<string, 
     args,
     hostPorts,
     noHostPorts,
+    settings,
     _unknownFields: _newer,
     ...rest
   } = message;
@@ -28,14 +31,26 @@ export function documentFromWire(message: api.FunctionDocument): Record<string, 
       ...(memoryMib === undefined ? {} : { memoryMiB: memoryMib }),
     };
   }
-  return document;
+  return { ...document, ...settings };
+}
+
+/** @throws BatonError `invalid-argument` if `settings` has a key that is not a setting */
+export function demandOnlySettings({ settings = {} }: api.FunctionDocument): void {
+  const other = Object.keys(settings).find((key) => !isSettingName(key));
+  if (other !== undefined)
+    throw invalidField(
+      `function.settings.${other.slice(0, 80)}`,
+      'no such setting',
+      'docs/reference/function-keys.md lists the settings of a function',
+    );
 }
 
 /** @throws BatonError as the parser does. The message has only the keys that were written: the leader adds the defaults. */
 export function writtenToWire(written: unknown): api.FunctionDocument {
   const document = canonicalDocument(written);
-  parseFunctionDocument(document);
-  return documentToWire(document as WrittenDocument);
+  const { settings } = parseFunctionDocument(document);
+  // Even if there are none: without the field, the function would keep its settings.
+  return { ...documentToWire(document as WrittenDocument), settings };
 }
 
 export function documentToWire(document: WrittenDocument): api.FunctionDocument {
@@ -51,8 +66,11 @@ export function documentToWire(document: WrittenDocument): api.FunctionDocument 
     selector = {},
     ...rest
   } = document;
+  const entries = Object.entries(rest);
+  const settings = entries.filter(([key]) => isSettingName(key));
   return {
-    ...rest,
+    ...(Object.fromEntries(entries.filter(([key]) => !isSettingName(key))) as typeof rest),
+    ...(settings.length > 0 && { settings: Object.fromEntries(settings) }),
     memoryLimitMib: memoryLimitMiB,
     scratchMib: scratchMiB,
     bufferBodyMib: bufferBodyMiB,

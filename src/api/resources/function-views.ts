@@ -1,10 +1,11 @@
 /** Converts functions and their revisions to API messages. */
 import type { RevisionRow, ScaleView, TimesView } from '../../core/leader/types.ts';
 import { mainRevision, type FunctionRecord, type Revision } from '../../core/model/function.ts';
+import { splitRoute, type HostRoute } from '../../core/model/host-route.ts';
 import { stagesOf, totalOf } from '../../core/timing/cold-start.ts';
 import type { RevisionId } from '../../lib/ids.ts';
 import type * as api from '../../wire/gen/baton/api/v1/api.ts';
-import type { LeaderState } from '../server/backend.ts';
+import type { LeaderState, PutResult } from '../server/backend.ts';
 import { documentToWire } from './document.ts';
 import { changedKeys, differencesOf, type Differences } from './spec-changes.ts';
 import { toFunctionDocument } from './spec.ts';
@@ -36,7 +37,7 @@ export function functionView(
     uid,
     generation,
     specIndex,
-    spec: documentToWire(toFunctionDocument({ name, spec: main.spec })),
+    spec: documentToWire(toFunctionDocument({ name, spec: main.spec, settings: record.settings })),
     ...sumOf(record, scaleOf),
     reason: scaleOf(main.id)?.reason ?? '',
     urls: urlsOf(name, callers),
@@ -69,6 +70,13 @@ export function sumOf(
 
 export function urlsOf(name: string, callers: readonly string[]): string[] {
   return callers.map((caller) => `${caller}/function/${name}`);
+}
+
+/** With the scheme and port of a data plane's base URL. */
+export function routeUrl(route: HostRoute, caller: string): string {
+  const { host, path } = splitRoute(route);
+  const origin = caller.replace(/\/\/.*:/, () => `//${host}:`);
+  return `${origin.replace(/^(http:.*):80$|^(https:.*):443$/, '$1$2')}${path}`;
 }
 
 export function trafficOf({ routes, revisions }: FunctionRecord): Record<number, number> {
@@ -110,20 +118,18 @@ export function changesOf({ name, revisions }: FunctionRecord, { number, spec }:
   return changedKeys(toFunctionDocument({ name, spec: before.spec }), toFunctionDocument({ name, spec }));
 }
 
-/** Compares a deployed revision with the one that had the most traffic before the deployment. */
-export function differencesToServed(
-  record: FunctionRecord,
-  deployed: Revision,
-  isUnchanged: boolean,
-): Differences {
-  const { name, routes, previous, revisions } = record;
+/** Compares a deployment with the revision that had the most traffic before it, and with the earlier settings. */
+export function differencesToServed({ record, before, revision, isUnchanged }: PutResult): Differences {
+  const { name, routes, previous, revisions, settings } = record;
   const main = routes[0]?.revision;
-  const id = main === deployed.id ? previous.at(-1) : main;
-  const served = revisions.find((revision) => revision.id === id);
+  const id = main === revision.id ? previous.at(-1) : main;
+  // If `before` is not older, this is a retry of a deployment that has taken effect.
+  const isFirstTry = before !== undefined && before.generation < record.generation;
+  const served = isFirstTry ? mainRevision(before) : revisions.find((one) => one.id === id);
   if (served === undefined || isUnchanged) return { added: [], changed: [], removed: [] };
   return differencesOf(
-    toFunctionDocument({ name, spec: served.spec }),
-    toFunctionDocument({ name, spec: deployed.spec }),
+    toFunctionDocument({ name, spec: served.spec, settings: before?.settings }),
+    toFunctionDocument({ name, spec: revision.spec, settings }),
   );
 }
 

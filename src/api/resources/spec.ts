@@ -12,12 +12,14 @@ import {
   type EnvVar,
   type FunctionSpec,
 } from '../../core/model/function.ts';
+import type { FunctionSettings } from '../../core/model/settings.ts';
 import { BatonError } from '../../lib/errors.ts';
 import { isLabel, isLabelKey, isLabelValue, LABEL_KEY_HINT, LABEL_VALUE_HINT } from '../../lib/ids.ts';
 import { parseImageName, pinnedImage } from '../../sandbox/images/image-name.ts';
 import type { Digest, FunctionName } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
 import { invalidField, invalidInput } from './invalid.ts';
+import { settingSchemas, settingsIn } from './settings.ts';
 import { demandTag } from './tags.ts';
 
 /** Keys of planned features. They get an error that names the feature. */
@@ -119,6 +121,7 @@ const functionDocument = z.strictObject({
   ...sandbox,
   ...routing,
   ...scaling,
+  ...settingSchemas,
   /** This revision's share of the traffic; the others share the rest. */
   traffic: whole(0, 100).default(100),
   /** Empty: no tag. */
@@ -127,9 +130,9 @@ const functionDocument = z.strictObject({
 
 type Parsed = z.output<typeof functionDocument>;
 
-/** Keys whose value is a map. Only these schemas have a transformation. */
-const MAPS: readonly string[] = Object.entries(functionDocument.shape).flatMap(([key, schema]) =>
-  schema instanceof z.ZodPipe ? [key] : [],
+/** Keys whose value is a map. Only these schemas of a revision have a transformation. */
+const MAPS: readonly string[] = Object.entries({ ...sandbox, ...routing, ...scaling }).flatMap(
+  ([key, schema]) => (schema instanceof z.ZodPipe ? [key] : []),
 );
 
 type Written<Part> = {
@@ -146,6 +149,7 @@ export interface DeploymentKeys {
 
 /** A function document with all defaults filled in. */
 export type FunctionDocument = { readonly name: string } & DeploymentKeys &
+  FunctionSettings &
   Written<FunctionSpec['sandbox']> &
   Written<FunctionSpec['routing']> &
   Written<FunctionSpec['scaling']>;
@@ -160,6 +164,8 @@ export type WrittenDocument = Pick<FunctionDocument, 'name' | 'artifact'> &
 export interface FunctionDeployment extends Required<DeploymentKeys> {
   readonly name: FunctionName;
   readonly spec: FunctionSpec;
+  /** Those that the document has, even at their defaults. */
+  readonly settings: FunctionSettings;
 }
 
 /** JSON Schema of function documents, for the OpenAPI document. */
@@ -192,7 +198,7 @@ export function parseFunctionDocument(document: unknown, where = ''): FunctionDe
     sandbox: { ...part(parsed, sandbox), artifact: parsed.artifact as Digest },
     scaling: { ...part(parsed, scaling), target: parsed.target ?? defaultTarget(parsed.concurrency) },
   };
-  return { name, spec, traffic, tag };
+  return { name, spec, settings: settingsIn(parsed, where), traffic, tag };
 }
 
 /** An image has the digest of its manifest for an artifact. Only the digest says for all time what runs. */
@@ -297,14 +303,16 @@ function startProblemOf(parsed: Parsed): Problem | undefined {
 
 /** The inverse of {@link parseFunctionDocument}: the output of `get -o yaml` can be applied again. */
 export function toFunctionDocument(
-  of: Pick<FunctionDeployment, 'name' | 'spec'> & DeploymentKeys,
+  of: Pick<FunctionDeployment, 'name' | 'spec'> &
+    DeploymentKeys & { readonly settings?: FunctionSettings | undefined },
 ): FunctionDocument {
-  const { name, spec, ...deployment } = of;
+  const { name, spec, settings, ...deployment } = of;
   const document: Record<string, unknown> = {
     name,
     ...spec.sandbox,
     ...spec.routing,
     ...spec.scaling,
+    ...settings,
     ...deployment,
   };
   for (const key of MAPS) {

@@ -2,6 +2,7 @@
  * Converts a function document as people write it into its canonical form: `timeout: 30s` into `timeoutMs: 30000`, `min: "1"` into 1, and
  * `PORT: 8080` among variables into text. What is ambiguous is refused. The parser checks ranges afterwards.
  */
+import { SETTING_NAMES } from '../../core/model/settings.ts';
 import { mebibytesOf, milliCpusOf, millisecondsOf } from '../../lib/quantities.ts';
 import { invalidField } from './invalid.ts';
 import { keyHint, SHORT_KEYS } from './keys.ts';
@@ -32,7 +33,11 @@ export function canonicalDocument(written: unknown, where = '', others: readonly
   if (!isMap(written)) return written;
   refuseLater(written, where);
   schema ??= functionDocumentSchema() as KeySchema;
-  const keys = { ...schema.properties, ...Object.fromEntries(others.map((key) => [key, {}])) };
+  // The schema of a setting converts its value itself.
+  const keys = {
+    ...schema.properties,
+    ...Object.fromEntries([...SETTING_NAMES, ...others].map((key) => [key, {}])),
+  };
   return canonicalMap(written, keys, where);
 }
 

@@ -18,7 +18,7 @@ export interface MemberView {
   readonly http: string;
 }
 
-export type PutRequest = Omit<PutFunction, 'kind' | 'deployment'> & { readonly trial: boolean };
+export type PutRequest = Omit<PutFunction, 'kind' | 'deployment' | 'prefix'> & { readonly trial: boolean };
 export interface RouteRequest extends Omit<RouteFunction, 'kind' | 'isReversible'> {
   readonly isRollback?: true;
 }
@@ -32,6 +32,8 @@ export interface RouteResult {
 }
 
 export interface PutResult extends RouteResult {
+  /** The function just before the deployment. Undefined: it is new. */
+  readonly before?: FunctionRecord | undefined;
   readonly revision: Revision;
   readonly trialSkipped: string;
   /** Undefined: there was no trial. */

@@ -1,5 +1,10 @@
 /** The output about changed functions. */
-import type { FunctionMessage, PutFunctionReply } from '../../api/client/client.ts';
+import {
+  isSettingName,
+  SETTINGS,
+  type FunctionMessage,
+  type PutFunctionReply,
+} from '../../api/client/client.ts';
 import { BatonError, isBatonError } from '../../lib/errors.ts';
 import type { Context } from '../context.ts';
 import { printable } from '../terminal.ts';
@@ -44,6 +49,14 @@ export function pairsText(pairs: FunctionMessage['traffic'] | FunctionMessage['t
 /** @param notices of `PackagedFunction` */
 export function tellNotices(context: Context, name: string, notices: readonly string[]): void {
   for (const notice of notices) context.progress(printable(`${name}: ${notice}`));
+}
+
+export function noteKeptSettings(context: Context, { name, keptSettings }: PutFunctionReply): void {
+  for (const key of keptSettings) {
+    const initial = isSettingName(key) ? SETTINGS[key].default : undefined;
+    const fix = initial === undefined ? '' : `; to remove it, write ${key}: ${JSON.stringify(initial)}`;
+    context.progress(`${name}: ${key} is not in the file, and stays in force${fix}`);
+  }
 }
 
 export function tellTrial(context: Context, { name, trialSkipped }: PutFunctionReply): void {

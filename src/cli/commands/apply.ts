@@ -4,7 +4,7 @@ import { Context } from '../context.ts';
 import { functionsIn, type Described } from '../functions-file.ts';
 import { PLATFORM_HELP, platformOf } from '../../packaging/images/platform.ts';
 import type { Terminal } from '../terminal.ts';
-import { tellTrial, versionText, warnLaggards } from './answers.ts';
+import { noteKeptSettings, tellTrial, versionText, warnLaggards } from './answers.ts';
 import { prepareAll, putFunctions } from './put-functions.ts';
 
 interface ApplyFlags {
@@ -38,6 +38,7 @@ async function apply(context: Context, flags: ApplyFlags): Promise<void> {
   if (!flags.trial) context.progress('registered without trial starts');
   for (const reply of replies) {
     tellTrial(context, reply);
+    noteKeptSettings(context, reply);
     warnLaggards(context, reply.name, reply.laggards);
   }
   context.value(

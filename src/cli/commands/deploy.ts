@@ -17,7 +17,14 @@ import { pathAndCommand, projectFunctions, targetOf, undescribed, type Overrides
 import { addSettingOptions, type SettingFlags } from '../setting-flags.ts';
 import { changesOf } from '../settings.ts';
 import type { Terminal } from '../terminal.ts';
-import { keysText, suggestPausing, tellTrial, versionText, warnLaggards } from './answers.ts';
+import {
+  keysText,
+  noteKeptSettings,
+  suggestPausing,
+  tellTrial,
+  versionText,
+  warnLaggards,
+} from './answers.ts';
 import { putCode } from './put-code.ts';
 import { prepareAll, putFunctions, type Deployed, type PutFlags } from './put-functions.ts';
 
@@ -189,13 +196,14 @@ function tell(context: Context, reply: PutFunctionReply, { document }: Described
   const { name, revision, traffic, laggards } = reply;
   if (!trial) context.progress(`${name}: registered without a trial start`);
   tellTrial(context, reply);
+  noteKeptSettings(context, reply);
   suggestPausing(context, reply, document);
   warnLaggards(context, name, laggards);
   if (Number(document['traffic'] ?? 100) < (traffic[revision] ?? 0))
     context.progress(`${name}: this revision gets all traffic, because it is the only one`);
 }
 
-type Answer = Omit<PutFunctionReply, 'specIndex' | 'trialSkipped' | 'trialStartMs'> & {
+type Answer = Omit<PutFunctionReply, 'specIndex' | 'trialSkipped' | 'trialStartMs' | 'keptSettings'> & {
   readonly tagUrls: readonly string[];
   readonly hostUrls: readonly string[];
 };
@@ -232,12 +240,15 @@ function answerOf({ reply, described }: Deployed): Answer {
     urls,
     tagUrls,
     hostUrls,
+    routeUrls: reply.routeUrls,
     laggards,
   };
 }
 
 function textOf(reply: PutFunctionReply, { urls, tagUrls, hostUrls }: Answer): string {
   const where =
-    urls.length === 0 ? ['no data plane is live yet'] : [...urls, ...tagUrls, ...hostUrls.slice(0, 1)];
+    urls.length === 0
+      ? ['no data plane is live yet']
+      : [...urls, ...tagUrls, ...hostUrls.slice(0, 1), ...reply.routeUrls];
   return `${versionText(reply)}${where.map((line) => `  ${line}\n`).join('')}`;
 }

@@ -1,6 +1,7 @@
 /** `baton describe` at a terminal, for a function. It shows the names of variables, but not their values. */
 import {
   documentFromWire,
+  isSettingName,
   type FunctionMessage,
   type RequestTimes,
   type Sandbox,
@@ -11,6 +12,7 @@ import { keysText } from '../commands/answers.ts';
 import { hostUrl } from '../host-url.ts';
 import { ageText } from '../output.ts';
 import { amount, counted, millis } from '../quantities.ts';
+import { printable } from '../terminal.ts';
 import { isShort, type Recent } from './health.ts';
 import { blocks, type Layout, type Tone } from './layout.ts';
 import { ago, eventTable, sandboxTable } from './objects.ts';
@@ -87,9 +89,11 @@ function settingsOf(document: Readonly<Record<string, unknown>>): readonly strin
   return Object.entries(document)
     .filter(([key]) => !NOT_SETTINGS.has(key))
     .flatMap(([key, value]) =>
-      typeof value === 'object' && value !== null
-        ? Object.entries(value).map(([inner, leaf]) => `${key}.${inner}=${String(leaf)}`)
-        : [`${key}=${String(value)}`],
+      isSettingName(key) && typeof value === 'object'
+        ? [`${key}=${printable(JSON.stringify(value))}`]
+        : typeof value === 'object' && value !== null
+          ? Object.entries(value).map(([inner, leaf]) => `${key}.${inner}=${String(leaf)}`)
+          : [`${key}=${String(value)}`],
     );
 }
 

@@ -155,6 +155,8 @@ export function onReport(s: LeaderState, id: DataPlaneId, report: DataPlaneRepor
   checkTerm(s, id, report.fence, report.endpointSeq > s.writer.seq);
   node.caller = report.caller;
   node.peer = report.peer;
+  node.settingsVersion = report.settingsVersion ?? 0;
+  node.domain = report.domain ?? '';
   node.fence = report.fence;
   node.endpointSeq = report.endpointSeq;
   const follows = report.specIndex !== node.specIndex || report.unfollowed.length !== node.unfollowed.size;

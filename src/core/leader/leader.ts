@@ -11,6 +11,7 @@ import { unreachable } from '../../lib/assert.ts';
 import { limits } from '../../lib/limits.ts';
 import { advanceWaits, checkDataPlanes, observeMore, onDemand, onSync, onReport } from './data-planes.ts';
 import { drainOf, tellDraining } from './draining.ts';
+import { shutOutOutdated } from './outdated-data-planes.ts';
 import { evictUnused } from './pausing.ts';
 import { reasonOf, scaleView } from './reason.ts';
 import { close, mayClose } from './reconstruction.ts';
@@ -55,10 +56,12 @@ export class Leader {
   applied(change: FunctionChange, nowMs: number, token?: string): void {
     const s = this.#at(nowMs);
     const { record } = change;
-    s.paused.recheck(s.revisions.function(change.uid)?.revisions ?? []);
+    const before = s.revisions.function(change.uid);
+    s.paused.recheck(before?.revisions ?? []);
     if (record === undefined) return deleteFunction(s, change.uid, token);
     s.functionEvent('registered', record.name, `generation ${record.generation}`, token);
     putFunction(s, record);
+    shutOutOutdated(s, before, record);
   }
 
   workerReport(from: WorkerId, report: WorkerReport, nowMs: number): void {
@@ -289,12 +292,14 @@ export class Leader {
         inFlight += load.inFlight;
         queued += load.queued;
       }
-      const { id, live, caller, peer, endpointSeq, specIndex } = node;
+      const { id, live, caller, peer, settingsVersion, domain, endpointSeq, specIndex } = node;
       return {
         id,
         live,
         caller,
         peer,
+        settingsVersion,
+        domain,
         endpointSeq,
         specIndex,
         inFlight,

@@ -296,6 +296,8 @@ export class DataPlaneNode {
   live = true;
   caller = '';
   peer = '';
+  settingsVersion = 0;
+  domain = '';
   fence: Fence = NO_FENCE;
   endpointSeq = 0;
   specIndex = 0;

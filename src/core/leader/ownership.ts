@@ -10,6 +10,7 @@
  */
 import { isSameOwner, type SandboxOwner } from '../model/sandbox.ts';
 import type { DataPlaneNode, RevisionNode, Placed } from './nodes.ts';
+import { canServe } from './outdated-data-planes.ts';
 import type { LeaderState } from './state.ts';
 import { withdraw } from './withdrawal.ts';
 
@@ -57,6 +58,7 @@ function chooseOwner(s: LeaderState, node: RevisionNode): DataPlaneNode | undefi
   const live = s
     .liveDataPlanes()
     .filter(({ peer }) => peer !== '')
+    .filter((dataPlane) => canServe(dataPlane, node.record))
     .sort((a, b) => (a.id < b.id ? -1 : 1));
   const { id } = node;
   // The last three digits of an id from the clock are the same for all that one leader assigns.
@@ -87,6 +89,7 @@ export function acceptClaims(s: LeaderState, dataPlane: DataPlaneNode): void {
   for (const id of dataPlane.owned) {
     const node = s.revisions.get(id);
     if (node?.isLimited !== true) continue;
+    if (!canServe(dataPlane, node.record)) continue;
     if (s.writer.owner(id) === undefined) appoint(s, dataPlane, node);
   }
 }

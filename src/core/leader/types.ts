@@ -115,6 +115,10 @@ export interface DataPlaneRow {
   readonly live: boolean;
   readonly caller: string;
   readonly peer: string;
+  /** The newest function settings that it enforces; 0: none. */
+  readonly settingsVersion: number;
+  /** Hosts under it name functions. */
+  readonly domain: string;
   readonly endpointSeq: number;
   readonly specIndex: number;
   readonly inFlight: number;

@@ -11,7 +11,8 @@ export function canonical(value: unknown): string {
   for (const key of sortedKeys(fields)) {
     const field = fields[key];
     if (field === undefined) continue;
-    text += `${text === '' ? '' : ','}"${key}":${key === 'spec' ? canonicalSpec(field as object) : canonical(field)}`;
+    const isSpec = key === 'spec' && typeof field === 'object' && field !== null;
+    text += `${text === '' ? '' : ','}"${key}":${isSpec ? canonicalSpec(field) : canonical(field)}`;
   }
   return `{${text}}`;
 }

@@ -7,6 +7,7 @@
 import { functionUid, revisionId, type RevisionId } from '../../lib/ids.ts';
 import { isInUse, type FunctionRecord, type Revision, type Route, type Tag } from '../model/function.ts';
 import type { PutFunction, RouteFunction } from '../model/metadata.ts';
+import { settingsAfter } from '../model/settings.ts';
 import { canonical, canonicalSpec } from './canonical.ts';
 
 /** @param index the command's Raft index */
@@ -21,6 +22,7 @@ export function deploy(
   const revision = known ?? newRevision(current, command, index, generation);
   const { id, number } = revision;
   const revisions = known === undefined ? [...(current?.revisions ?? []), revision] : current?.revisions;
+  const settings = settingsAfter(current?.settings, command.settings);
   const next: FunctionRecord = {
     uid: current?.uid ?? functionUid(id),
     name,
@@ -30,6 +32,7 @@ export function deploy(
     tags: tag === '' ? (current?.tags ?? []) : withTag(current?.tags ?? [], tag, id),
     revisions: revisions ?? [revision],
     previous: current?.previous ?? [],
+    ...(settings && { settings }),
   };
   const record = pruned(withPrevious(current, next, command), deployment.keep);
   return { record: changed(current, record), revision: number };
@@ -126,11 +129,12 @@ function withPrevious(
   return { ...next, previous: at === -1 ? [...next.previous, before] : next.previous.slice(0, at) };
 }
 
-/** Returns the current record if the next one has the same revisions, routes and tags. */
+/** Returns the current record if the next one has the same revisions, routes, tags and settings. */
 function changed(current: FunctionRecord | undefined, next: FunctionRecord): FunctionRecord {
   if (current === undefined || current.revisions.at(-1) !== next.revisions.at(-1)) return next;
-  const isSame =
-    canonical(current.routes) === canonical(next.routes) && canonical(current.tags) === canonical(next.tags);
+  const isSame = (['routes', 'tags', 'settings'] as const).every(
+    (key) => canonical(current[key]) === canonical(next[key]),
+  );
   return isSame ? current : next;
 }
 

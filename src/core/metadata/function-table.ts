@@ -1,4 +1,4 @@
-/** The functions of the replicated state, with their revisions, routes and tags. */
+/** The functions of the replicated state, with their revisions, routes, tags and settings. */
 import { assert } from '../../lib/assert.ts';
 import {
   functionUid,
@@ -17,10 +17,13 @@ import type {
   FunctionCommand,
   PutFunctionOfFormat1,
   RestoreRevision,
+  RouteRefusal,
 } from '../model/metadata.ts';
+import { withoutDefaults, type FunctionSettings } from '../model/settings.ts';
 import { canonical } from './canonical.ts';
 import { deploy, reroute } from './changes.ts';
 import { backupEntries, withRestored } from './restore.ts';
+import { RouteClaims } from './route-claims.ts';
 import type { Executed, MetadataLimits, ReplicatedTable } from './table.ts';
 
 type Command = FunctionCommand | PutFunctionOfFormat1 | RestoreRevision;
@@ -50,6 +53,7 @@ export class FunctionTable implements ReplicatedTable<Command, Snapshot> {
   readonly #hashes = new Map<FunctionUid, Lanes>();
   readonly #artifacts = new Map<Digest, number>();
   readonly #restoring = new Map<FunctionName, FunctionRecord>();
+  readonly #claims = new RouteClaims();
   #specIndex = 0;
   #lanes: Lanes = [0, 0, 0, 0];
   #digest = 0;
@@ -101,6 +105,18 @@ export class FunctionTable implements ReplicatedTable<Command, Snapshot> {
     return new Set(this.#artifacts.keys());
   }
 
+  /** Why a token with this prefix cannot give a function the host routes in these settings. Undefined: it can. */
+  routeRefusal(
+    name: FunctionName,
+    settings: FunctionSettings | undefined,
+    prefix: string,
+    { hostRoutes = limits.hostRoutes }: MetadataLimits = limits,
+  ): RouteRefusal | undefined {
+    if (settings?.routes === undefined) return undefined;
+    const has = this.#byName.get(name)?.settings?.routes ?? [];
+    return this.#claims.refusal({ name, has, wanted: settings.routes, prefix }, hostRoutes);
+  }
+
   apply(command: Command, index: number, bounds: MetadataLimits): Executed {
     return command.kind === 'restore-revision'
       ? this.#restoreRevision({ ...command, id: this.#assignId(command.id) }, index, bounds)
@@ -121,8 +137,9 @@ export class FunctionTable implements ReplicatedTable<Command, Snapshot> {
   fingerprint(command: Command): number {
     const { requestId: _id, ...content } = command;
     if (content.kind === 'put-function') {
-      const { deployment: _by, isReversible: _added, ...asked } = content;
-      return hashLane(canonical(asked));
+      const { deployment: _by, isReversible: _added, settings, ...asked } = content;
+      // A leader omits settings that are all at their defaults if the function has none.
+      return hashLane(canonical({ settings: withoutDefaults(settings), ...asked }));
     }
     if (content.kind === 'route-function')
       return hashLane(canonical({ ...content, isReversible: undefined }));
@@ -168,6 +185,8 @@ export class FunctionTable implements ReplicatedTable<Command, Snapshot> {
     if (this.#byName.size + others >= bounds.functions) return { outcome: { kind: 'too-many-functions' } };
     const record = withRestored(partial, command, index);
     if (record === undefined) return { outcome: { kind: 'out-of-order' } };
+    const refusal = this.routeRefusal(name, record.settings, '', bounds);
+    if (refusal !== undefined) return { outcome: refusal };
     if (command.completes !== undefined) return this.#replace(undefined, record, {});
     this.#setRestoring(name, record);
     return { outcome: { kind: 'done' } };
@@ -213,6 +232,8 @@ export class FunctionTable implements ReplicatedTable<Command, Snapshot> {
       const record = recordFromFormat1({ uid, generation: generation + 1, specIndex: index, spec });
       return this.#replace(current, record, {});
     }
+    const refusal = this.routeRefusal(name, command.settings, command.prefix ?? '', bounds);
+    if (refusal !== undefined) return { outcome: refusal };
     const deployment = { ...command.deployment, id: this.#assignId(command.deployment.id) };
     const { record, revision } = deploy(current, { ...command, deployment }, index);
     return this.#replace(current, record, { revision });
@@ -237,6 +258,7 @@ export class FunctionTable implements ReplicatedTable<Command, Snapshot> {
   #put(record: FunctionRecord): void {
     this.#byName.set(record.name, record);
     this.#byUid.set(record.uid, record);
+    this.#claims.add(record.name, record.settings?.routes ?? []);
     for (const { spec } of record.revisions) {
       const artifact = keptArtifact(spec.sandbox);
       if (artifact !== undefined) this.#artifacts.set(artifact, (this.#artifacts.get(artifact) ?? 0) + 1);
@@ -250,6 +272,7 @@ export class FunctionTable implements ReplicatedTable<Command, Snapshot> {
   #remove(record: FunctionRecord): void {
     this.#byName.delete(record.name);
     this.#byUid.delete(record.uid);
+    this.#claims.remove(record.name, record.settings?.routes ?? []);
     for (const { spec } of record.revisions) {
       const artifact = keptArtifact(spec.sandbox);
       if (artifact === undefined) continue;

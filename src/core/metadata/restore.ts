@@ -25,13 +25,21 @@ function entriesOf(record: FunctionRecord): RestoreRevision[] {
   }));
 }
 
-function numbered({ generation, routes, tags, previous, revisions }: FunctionRecord): RestoredFunction {
+function numbered({
+  generation,
+  routes,
+  tags,
+  previous,
+  revisions,
+  settings,
+}: FunctionRecord): RestoredFunction {
   const numberOf = (wanted: RevisionId): number => revisions.find(({ id }) => id === wanted)?.number ?? 0;
   return {
     generation,
     routes: routes.map(({ revision, percent }) => ({ number: numberOf(revision), percent })),
     tags: tags.map(({ name, revision }) => ({ name, number: numberOf(revision) })),
     previous: previous.map(numberOf),
+    ...(settings && { settings }),
   };
 }
 
@@ -71,7 +79,7 @@ export function withRestored(
 
 function completed(
   record: FunctionRecord,
-  { generation, routes, tags, previous }: RestoredFunction,
+  { generation, routes, tags, previous, settings }: RestoredFunction,
 ): FunctionRecord | undefined {
   const ids = new Map(record.revisions.map(({ id, number }) => [number, id]));
   const named = [...[...routes, ...tags].map(({ number }) => number), ...previous];
@@ -84,5 +92,6 @@ function completed(
     routes: routes.map(({ number, percent }) => ({ revision: idOf(number), percent })),
     tags: tags.map(({ name, number }) => ({ name, revision: idOf(number) })),
     previous: previous.map(idOf),
+    ...(settings && { settings }),
   };
 }

@@ -34,6 +34,8 @@ export const NO_REQUEST: RequestId = { base: 0, nonce: '' };
 export interface MetadataLimits {
   readonly functions: number;
   readonly requestIds: number;
+  /** Undefined: `limits.hostRoutes`. */
+  readonly hostRoutes?: number;
 }
 
 /** One function changed at `specIndex`. `record` undefined: it was deleted. */

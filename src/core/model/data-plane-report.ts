@@ -38,6 +38,10 @@ export interface DataPlaneReport {
   readonly unfollowed: readonly FunctionUid[];
   /** Of some revisions that had requests; of the others in later reports. */
   readonly times: readonly RevisionTimes[];
+  /** The newest function settings that it enforces (settings.ts). Undefined: none. */
+  readonly settingsVersion?: number | undefined;
+  /** Hosts under this domain name functions. Earlier releases do not report it. */
+  readonly domain?: string | undefined;
 }
 
 /** The endpoints a data plane holds, in parts. They tell a new leader the current scale, and which workers exist that have not reported yet. */

@@ -9,6 +9,7 @@ import { limits } from '../../lib/limits.ts';
 import { BALANCING } from '../dispatch/balancing.ts';
 import { PLACEMENT } from '../placement/placement.ts';
 import type { Label, ResourceSpec } from './resources.ts';
+import { routedSettings, type FunctionSettings } from './settings.ts';
 
 /**
  * `javascript`: a module with a web-standard handler. `program`: any program that listens on `$PORT`. `image`: a container image whose
@@ -201,12 +202,14 @@ export interface FunctionRecord {
   readonly revisions: readonly Revision[];
   /** Those that had the most traffic before the main one, of which a rollback leads to the last. */
   readonly previous: readonly RevisionId[];
+  /** Absent if there are none. */
+  readonly settings?: FunctionSettings;
 }
 
 /** The part of a function's record that data planes receive. */
 export interface RoutedFunction extends Pick<
   FunctionRecord,
-  'uid' | 'name' | 'specIndex' | 'routes' | 'tags'
+  'uid' | 'name' | 'specIndex' | 'routes' | 'tags' | 'settings'
 > {
   readonly revisions: readonly RoutedRevision[];
 }
@@ -238,7 +241,9 @@ export function routedFunction({
   routes,
   tags,
   revisions,
+  settings: all,
 }: FunctionRecord): RoutedFunction {
+  const settings = routedSettings(all);
   return {
     uid,
     name,
@@ -251,6 +256,7 @@ export function routedFunction({
       routing: spec.routing,
       isProgram: spec.sandbox.runtime !== 'javascript',
     })),
+    ...(settings && { settings }),
   };
 }
 

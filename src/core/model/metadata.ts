@@ -1,6 +1,7 @@
 /** The closed union of replicated commands, and their outcomes. */
 import type { FunctionName, FunctionUid, RevisionId } from '../../lib/ids.ts';
 import type { FunctionSpec, Revision } from './function.ts';
+import type { FunctionSettings } from './settings.ts';
 import type { ApiToken } from './token.ts';
 import type { FunctionSpecOfFormat1 } from './format-1.ts';
 
@@ -46,6 +47,10 @@ export interface PutFunction extends TrafficChange {
   /** The tag is moved to this revision if another one has it. Empty: no tag. */
   readonly tag: string;
   readonly deployment: Deployment;
+  /** Replace the function's settings, except the sticky ones that they omit. Undefined: all stay. */
+  readonly settings?: FunctionSettings;
+  /** Of the token, if it has one and the settings have routes (metadata/route-claims.ts). */
+  readonly prefix?: string;
 }
 
 /** Revisions are given by number. */
@@ -87,6 +92,7 @@ export interface RestoredFunction {
   readonly routes: readonly { readonly number: number; readonly percent: number }[];
   readonly tags: RouteFunction['tags'];
   readonly previous: readonly number[];
+  readonly settings?: FunctionSettings;
 }
 
 /** One revision of a function from a backup (metadata/restore.ts). */
@@ -115,7 +121,14 @@ export type MetadataCommand =
   /** A new leader's first entry. Before it is applied, the leader answers, places, publishes and sweeps nothing. */
   { readonly kind: 'no-op' } | ProposedCommand | PutFunctionOfFormat1;
 
+export type RouteRefusal =
+  | { readonly kind: 'route-taken'; readonly route: string; readonly owner: FunctionName }
+  /** A function outside the token's prefix uses the host. */
+  | { readonly kind: 'host-closed'; readonly host: string }
+  | { readonly kind: 'too-many-routes' };
+
 export type MetadataOutcome =
+  | RouteRefusal
   /** The function was deployed or its routes or tags were changed. */
   | {
       readonly kind: 'put';

@@ -18,6 +18,7 @@ const document = { name: 'hello', artifact: 'a'.repeat(64), entry: 'index.mjs' }
 
 /** Every key, and no default. */
 const everything: FunctionDocument = {
+  routes: ['shop.example.com', { route: 'shop.example.com/api', stripPrefix: true }],
   name: 'hello',
   runtime: 'image',
   artifact: digest('b'.repeat(64)),

@@ -29,6 +29,10 @@ const CLOSED = 'New connections are closed.';
 export const LIMIT_ENTRIES: Readonly<Record<keyof typeof limits, LimitEntry>> = {
   functions: [FUNCTIONS, 'Functions per cluster', NO_CAPACITY],
   tags: [FUNCTIONS, 'Tags per function', NO_CAPACITY],
+  settingsBytes: [FUNCTIONS, 'Settings of one function, such as its routes, as JSON', INVALID],
+  routesPerFunction: [FUNCTIONS, 'Routes of one function', INVALID],
+  hostRoutes: [FUNCTIONS, 'Routes in a cluster', NO_CAPACITY],
+  routePathChars: [FUNCTIONS, 'Path of a route', INVALID],
   routeChanges: [FUNCTIONS, 'Revisions or tags in one traffic change', INVALID],
   artifactBytes: [FUNCTIONS, 'Artifact size, compressed', TOO_LARGE],
   smallArtifactBytes: [

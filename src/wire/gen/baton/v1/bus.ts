@@ -254,6 +254,12 @@ export interface DataPlaneReport {
   readonly unfollowed: readonly number[];
   /** Only revisions that had requests; a report holds a limited number. */
   readonly times: readonly RevisionTimes[];
+  /** The newest function settings that it enforces (SETTINGS_VERSION). Absent: none. */
+  readonly settingsVersion?:
+    | number
+    | undefined;
+  /** Hosts under this domain name functions. */
+  readonly domain?: string | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -298,7 +304,11 @@ export interface LookupReply {
   readonly fence: Fence | undefined;
   readonly specIndex: number;
   /** Absent: there is no such function. */
-  readonly record: RoutedFunction | undefined;
+  readonly record:
+    | RoutedFunction
+    | undefined;
+  /** Instead of `record`, as in SpecBatch. */
+  readonly withSettings?: RoutedFunction | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -401,6 +411,8 @@ export interface SpecBatch {
   readonly specIndex: number;
   readonly put: readonly RoutedFunction[];
   readonly deleted: readonly number[];
+  /** Functions with settings. A data plane that would ignore the settings skips this field, and finds the functions under `deleted`. */
+  readonly withSettings: readonly RoutedFunction[];
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -411,7 +423,11 @@ export interface SpecSnapshot {
   readonly functions: readonly FunctionRecord[];
   readonly routed: readonly RoutedFunction[];
   /** Only in table files: the cluster that the tables are from. */
-  readonly cluster?: string | undefined;
+  readonly cluster?:
+    | string
+    | undefined;
+  /** As in SpecBatch. */
+  readonly withSettings: readonly RoutedFunction[];
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -2546,6 +2562,8 @@ function createBaseDataPlaneReport(): DataPlaneReport {
     quarantined: [],
     unfollowed: [],
     times: [],
+    settingsVersion: undefined,
+    domain: undefined,
     _unknownFields: {},
   };
 }
@@ -2604,6 +2622,12 @@ export const DataPlaneReport: MessageFns<DataPlaneReport> = {
     }
     for (const v of message.times) {
       RevisionTimes.encode(v!, writer.uint32(130).fork()).join();
+    }
+    if (message.settingsVersion !== undefined) {
+      writer.uint32(800).uint32(message.settingsVersion);
+    }
+    if (message.domain !== undefined) {
+      writer.uint32(810).string(message.domain);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -2767,6 +2791,22 @@ export const DataPlaneReport: MessageFns<DataPlaneReport> = {
             }
 
             message.times.push(RevisionTimes.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 100: {
+            if (tag !== 800) {
+              break;
+            }
+
+            message.settingsVersion = reader.uint32();
+            continue;
+          }
+          case 101: {
+            if (tag !== 810) {
+              break;
+            }
+
+            message.domain = reader.string();
             continue;
           }
         }
@@ -3202,7 +3242,7 @@ export const Lookup: MessageFns<Lookup> = {
 };
 
 function createBaseLookupReply(): LookupReply {
-  return { fence: undefined, specIndex: 0, record: undefined, _unknownFields: {} };
+  return { fence: undefined, specIndex: 0, record: undefined, withSettings: undefined, _unknownFields: {} };
 }
 
 export const LookupReply: MessageFns<LookupReply> = {
@@ -3215,6 +3255,9 @@ export const LookupReply: MessageFns<LookupReply> = {
     }
     if (message.record !== undefined) {
       RoutedFunction.encode(message.record, writer.uint32(26).fork()).join();
+    }
+    if (message.withSettings !== undefined) {
+      RoutedFunction.encode(message.withSettings, writer.uint32(802).fork()).join();
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -3262,6 +3305,14 @@ export const LookupReply: MessageFns<LookupReply> = {
             }
 
             message.record = RoutedFunction.decode(reader, reader.uint32());
+            continue;
+          }
+          case 100: {
+            if (tag !== 802) {
+              break;
+            }
+
+            message.withSettings = RoutedFunction.decode(reader, reader.uint32());
             continue;
           }
         }
@@ -4267,7 +4318,15 @@ export const EndpointSnapshot: MessageFns<EndpointSnapshot> = {
 };
 
 function createBaseSpecBatch(): SpecBatch {
-  return { fence: undefined, prevSpecIndex: 0, specIndex: 0, put: [], deleted: [], _unknownFields: {} };
+  return {
+    fence: undefined,
+    prevSpecIndex: 0,
+    specIndex: 0,
+    put: [],
+    deleted: [],
+    withSettings: [],
+    _unknownFields: {},
+  };
 }
 
 export const SpecBatch: MessageFns<SpecBatch> = {
@@ -4290,6 +4349,9 @@ export const SpecBatch: MessageFns<SpecBatch> = {
         writer.uint64(v);
       }
       writer.join();
+    }
+    for (const v of message.withSettings) {
+      RoutedFunction.encode(v!, writer.uint32(802).fork()).join();
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -4365,6 +4427,14 @@ export const SpecBatch: MessageFns<SpecBatch> = {
 
             break;
           }
+          case 100: {
+            if (tag !== 802) {
+              break;
+            }
+
+            message.withSettings.push(RoutedFunction.decode(reader, reader.uint32()));
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4387,7 +4457,15 @@ export const SpecBatch: MessageFns<SpecBatch> = {
 };
 
 function createBaseSpecSnapshot(): SpecSnapshot {
-  return { fence: undefined, specIndex: 0, functions: [], routed: [], cluster: undefined, _unknownFields: {} };
+  return {
+    fence: undefined,
+    specIndex: 0,
+    functions: [],
+    routed: [],
+    cluster: undefined,
+    withSettings: [],
+    _unknownFields: {},
+  };
 }
 
 export const SpecSnapshot: MessageFns<SpecSnapshot> = {
@@ -4406,6 +4484,9 @@ export const SpecSnapshot: MessageFns<SpecSnapshot> = {
     }
     if (message.cluster !== undefined) {
       writer.uint32(42).string(message.cluster);
+    }
+    for (const v of message.withSettings) {
+      RoutedFunction.encode(v!, writer.uint32(802).fork()).join();
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -4469,6 +4550,14 @@ export const SpecSnapshot: MessageFns<SpecSnapshot> = {
             }
 
             message.cluster = reader.string();
+            continue;
+          }
+          case 100: {
+            if (tag !== 802) {
+              break;
+            }
+
+            message.withSettings.push(RoutedFunction.decode(reader, reader.uint32()));
             continue;
           }
         }

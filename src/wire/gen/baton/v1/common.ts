@@ -216,6 +216,8 @@ export interface RoutedFunction {
   readonly routes: readonly Route[];
   readonly tags: readonly Tag[];
   readonly revisions: readonly RoutedRevision[];
+  /** JSON (core/model/settings.ts). */
+  readonly settings?: string | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -1776,7 +1778,16 @@ export const FunctionRecord: MessageFns<FunctionRecord> = {
 };
 
 function createBaseRoutedFunction(): RoutedFunction {
-  return { uid: 0, name: "", specIndex: 0, routes: [], tags: [], revisions: [], _unknownFields: {} };
+  return {
+    uid: 0,
+    name: "",
+    specIndex: 0,
+    routes: [],
+    tags: [],
+    revisions: [],
+    settings: undefined,
+    _unknownFields: {},
+  };
 }
 
 export const RoutedFunction: MessageFns<RoutedFunction> = {
@@ -1798,6 +1809,9 @@ export const RoutedFunction: MessageFns<RoutedFunction> = {
     }
     for (const v of message.revisions) {
       RoutedRevision.encode(v!, writer.uint32(50).fork()).join();
+    }
+    if (message.settings !== undefined) {
+      writer.uint32(802).string(message.settings);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -1869,6 +1883,14 @@ export const RoutedFunction: MessageFns<RoutedFunction> = {
             }
 
             message.revisions.push(RoutedRevision.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 100: {
+            if (tag !== 802) {
+              break;
+            }
+
+            message.settings = reader.string();
             continue;
           }
         }

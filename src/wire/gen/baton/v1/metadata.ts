@@ -56,6 +56,8 @@ export interface FunctionMessage {
   readonly tags: readonly Tag[];
   readonly revisions: readonly Revision[];
   readonly previous: readonly number[];
+  /** JSON (core/model/settings.ts). */
+  readonly settings?: string | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -86,7 +88,15 @@ export interface DeployFunction {
   readonly percent: number;
   readonly tag: string;
   readonly deployment: Deployment | undefined;
-  readonly isReversible?: boolean | undefined;
+  readonly isReversible?:
+    | boolean
+    | undefined;
+  /** JSON. Absent: the function's settings stay. */
+  readonly settings?:
+    | string
+    | undefined;
+  /** Of the token that claims routes. */
+  readonly prefix?: string | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -148,6 +158,8 @@ export interface RestoredFunction {
   readonly routes: readonly NumberedRoute[];
   readonly tags: readonly NumberedTag[];
   readonly previous: readonly number[];
+  /** JSON. */
+  readonly settings?: string | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -205,6 +217,17 @@ export interface NoRevisionOutcome {
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
+export interface RouteTakenOutcome {
+  readonly route: string;
+  readonly owner: string;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface HostClosedOutcome {
+  readonly host: string;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
 export interface Nothing {
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
@@ -224,6 +247,9 @@ export interface MetadataOutcome {
     | { readonly $case: "tokenExists"; readonly value: Nothing }
     | { readonly $case: "tooManyTokens"; readonly value: Nothing }
     | { readonly $case: "outOfOrder"; readonly value: Nothing }
+    | { readonly $case: "routeTaken"; readonly value: RouteTakenOutcome }
+    | { readonly $case: "hostClosed"; readonly value: HostClosedOutcome }
+    | { readonly $case: "tooManyRoutes"; readonly value: Nothing }
     | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
@@ -540,6 +566,7 @@ function createBaseFunctionMessage(): FunctionMessage {
     tags: [],
     revisions: [],
     previous: [],
+    settings: undefined,
     _unknownFields: {},
   };
 }
@@ -573,6 +600,9 @@ export const FunctionMessage: MessageFns<FunctionMessage> = {
         writer.uint64(v);
       }
       writer.join();
+    }
+    if (message.settings !== undefined) {
+      writer.uint32(802).string(message.settings);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -671,6 +701,14 @@ export const FunctionMessage: MessageFns<FunctionMessage> = {
             }
 
             break;
+          }
+          case 100: {
+            if (tag !== 802) {
+              break;
+            }
+
+            message.settings = reader.string();
+            continue;
           }
         }
         if ((tag & 7) === 4 || tag === 0) {
@@ -883,6 +921,8 @@ function createBaseDeployFunction(): DeployFunction {
     tag: "",
     deployment: undefined,
     isReversible: undefined,
+    settings: undefined,
+    prefix: undefined,
     _unknownFields: {},
   };
 }
@@ -915,6 +955,12 @@ export const DeployFunction: MessageFns<DeployFunction> = {
     }
     if (message.isReversible !== undefined) {
       writer.uint32(72).bool(message.isReversible);
+    }
+    if (message.settings !== undefined) {
+      writer.uint32(802).string(message.settings);
+    }
+    if (message.prefix !== undefined) {
+      writer.uint32(810).string(message.prefix);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -1010,6 +1056,22 @@ export const DeployFunction: MessageFns<DeployFunction> = {
             }
 
             message.isReversible = reader.bool();
+            continue;
+          }
+          case 100: {
+            if (tag !== 802) {
+              break;
+            }
+
+            message.settings = reader.string();
+            continue;
+          }
+          case 101: {
+            if (tag !== 810) {
+              break;
+            }
+
+            message.prefix = reader.string();
             continue;
           }
         }
@@ -1653,7 +1715,7 @@ export const RevokeToken: MessageFns<RevokeToken> = {
 };
 
 function createBaseRestoredFunction(): RestoredFunction {
-  return { generation: 0, routes: [], tags: [], previous: [], _unknownFields: {} };
+  return { generation: 0, routes: [], tags: [], previous: [], settings: undefined, _unknownFields: {} };
 }
 
 export const RestoredFunction: MessageFns<RestoredFunction> = {
@@ -1673,6 +1735,9 @@ export const RestoredFunction: MessageFns<RestoredFunction> = {
         writer.uint64(v);
       }
       writer.join();
+    }
+    if (message.settings !== undefined) {
+      writer.uint32(802).string(message.settings);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -1739,6 +1804,14 @@ export const RestoredFunction: MessageFns<RestoredFunction> = {
             }
 
             break;
+          }
+          case 100: {
+            if (tag !== 802) {
+              break;
+            }
+
+            message.settings = reader.string();
+            continue;
           }
         }
         if ((tag & 7) === 4 || tag === 0) {
@@ -2331,6 +2404,141 @@ export const NoRevisionOutcome: MessageFns<NoRevisionOutcome> = {
   },
 };
 
+function createBaseRouteTakenOutcome(): RouteTakenOutcome {
+  return { route: "", owner: "", _unknownFields: {} };
+}
+
+export const RouteTakenOutcome: MessageFns<RouteTakenOutcome> = {
+  encode(message: RouteTakenOutcome, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.route !== "") {
+      writer.uint32(10).string(message.route);
+    }
+    if (message.owner !== "") {
+      writer.uint32(18).string(message.owner);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RouteTakenOutcome {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRouteTakenOutcome() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.route = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.owner = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseHostClosedOutcome(): HostClosedOutcome {
+  return { host: "", _unknownFields: {} };
+}
+
+export const HostClosedOutcome: MessageFns<HostClosedOutcome> = {
+  encode(message: HostClosedOutcome, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.host !== "") {
+      writer.uint32(10).string(message.host);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): HostClosedOutcome {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseHostClosedOutcome() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.host = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
 function createBaseNothing(): Nothing {
   return { _unknownFields: {} };
 }
@@ -2427,6 +2635,15 @@ export const MetadataOutcome: MessageFns<MetadataOutcome> = {
         break;
       case "outOfOrder":
         Nothing.encode(message.outcome.value, writer.uint32(106).fork()).join();
+        break;
+      case "routeTaken":
+        RouteTakenOutcome.encode(message.outcome.value, writer.uint32(802).fork()).join();
+        break;
+      case "hostClosed":
+        HostClosedOutcome.encode(message.outcome.value, writer.uint32(810).fork()).join();
+        break;
+      case "tooManyRoutes":
+        Nothing.encode(message.outcome.value, writer.uint32(818).fork()).join();
         break;
     }
     if (message._unknownFields !== undefined) {
@@ -2555,6 +2772,30 @@ export const MetadataOutcome: MessageFns<MetadataOutcome> = {
             }
 
             message.outcome = { $case: "outOfOrder", value: Nothing.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 100: {
+            if (tag !== 802) {
+              break;
+            }
+
+            message.outcome = { $case: "routeTaken", value: RouteTakenOutcome.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 101: {
+            if (tag !== 810) {
+              break;
+            }
+
+            message.outcome = { $case: "hostClosed", value: HostClosedOutcome.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 102: {
+            if (tag !== 818) {
+              break;
+            }
+
+            message.outcome = { $case: "tooManyRoutes", value: Nothing.decode(reader, reader.uint32()) };
             continue;
           }
         }

@@ -22,6 +22,7 @@ import {
   type ServiceError,
   type UntypedServiceImplementation,
 } from "@grpc/grpc-js";
+import { Struct } from "../../../google/protobuf/struct.ts";
 
 export const protobufPackage = "baton.api.v1";
 
@@ -191,7 +192,14 @@ export interface FunctionDocument {
     | number
     | undefined;
   /** A sandbox that is scaled away stays paused for up to this long, and the next start resumes it. 0: it is stopped. */
-  readonly keepPausedMs?: number | undefined;
+  readonly keepPausedMs?:
+    | number
+    | undefined;
+  /**
+   * The keys that belong to the function and not to a revision, such as `routes`, with their values as in JSON. In JSON and YAML they are
+   * keys of the document itself. Absent in a deployment: all stay as they are.
+   */
+  readonly settings?: { readonly [key: string]: any } | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -248,7 +256,13 @@ export interface PutFunctionReply {
   /** Keys that only the earlier revision has. */
   readonly removed: readonly string[];
   /** How long the trial's sandbox took to start, without fetching its code. Absent without a trial. */
-  readonly trialStartMs?: number | undefined;
+  readonly trialStartMs?:
+    | number
+    | undefined;
+  /** One URL for each of the function's routes, with the scheme and port of a data plane. */
+  readonly routeUrls: readonly string[];
+  /** Settings that the request omitted, and that stay in force. */
+  readonly keptSettings: readonly string[];
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -513,6 +527,29 @@ export interface ListFunctionsRequest {
 
 export interface ListFunctionsReply {
   readonly rows: readonly FunctionMessage[];
+  readonly nextPageToken?: string | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface ListRoutesRequest {
+  readonly pageSize?: number | undefined;
+  readonly pageToken?: string | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface HostRoute {
+  /** HOST or HOST/PATH. An international host name is in its ASCII form. */
+  readonly route: string;
+  readonly function: string;
+  /** True if the function receives the path without the route's prefix. */
+  readonly stripPrefix: boolean;
+  /** With the scheme and port of a data plane; empty if none is live. */
+  readonly url: string;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface ListRoutesReply {
+  readonly rows: readonly HostRoute[];
   readonly nextPageToken?: string | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
@@ -1723,6 +1760,7 @@ function createBaseFunctionDocument(): FunctionDocument {
     user: undefined,
     bufferBodyMib: undefined,
     keepPausedMs: undefined,
+    settings: undefined,
     _unknownFields: {},
   };
 }
@@ -1861,6 +1899,9 @@ export const FunctionDocument: MessageFns<FunctionDocument> = {
     }
     if (message.keepPausedMs !== undefined) {
       writer.uint32(384).uint32(message.keepPausedMs);
+    }
+    if (message.settings !== undefined) {
+      Struct.encode(Struct.wrap(message.settings), writer.uint32(802).fork()).join();
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -2246,6 +2287,14 @@ export const FunctionDocument: MessageFns<FunctionDocument> = {
             message.keepPausedMs = reader.uint32();
             continue;
           }
+          case 100: {
+            if (tag !== 802) {
+              break;
+            }
+
+            message.settings = Struct.unwrap(Struct.decode(reader, reader.uint32()));
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2543,6 +2592,8 @@ function createBasePutFunctionReply(): PutFunctionReply {
     changed: [],
     removed: [],
     trialStartMs: undefined,
+    routeUrls: [],
+    keptSettings: [],
     _unknownFields: {},
   };
 }
@@ -2593,6 +2644,12 @@ export const PutFunctionReply: MessageFns<PutFunctionReply> = {
     }
     if (message.trialStartMs !== undefined) {
       writer.uint32(184).uint32(message.trialStartMs);
+    }
+    for (const v of message.routeUrls) {
+      writer.uint32(802).string(v!);
+    }
+    for (const v of message.keptSettings) {
+      writer.uint32(810).string(v!);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -2739,6 +2796,22 @@ export const PutFunctionReply: MessageFns<PutFunctionReply> = {
             }
 
             message.trialStartMs = reader.uint32();
+            continue;
+          }
+          case 100: {
+            if (tag !== 802) {
+              break;
+            }
+
+            message.routeUrls.push(reader.string());
+            continue;
+          }
+          case 101: {
+            if (tag !== 810) {
+              break;
+            }
+
+            message.keptSettings.push(reader.string());
             continue;
           }
         }
@@ -5238,6 +5311,247 @@ export const ListFunctionsReply: MessageFns<ListFunctionsReply> = {
             }
 
             message.rows.push(FunctionMessage.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.nextPageToken = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseListRoutesRequest(): ListRoutesRequest {
+  return { pageSize: undefined, pageToken: undefined, _unknownFields: {} };
+}
+
+export const ListRoutesRequest: MessageFns<ListRoutesRequest> = {
+  encode(message: ListRoutesRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.pageSize !== undefined) {
+      writer.uint32(8).uint32(message.pageSize);
+    }
+    if (message.pageToken !== undefined) {
+      writer.uint32(18).string(message.pageToken);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListRoutesRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListRoutesRequest() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.pageSize = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.pageToken = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseHostRoute(): HostRoute {
+  return { route: "", function: "", stripPrefix: false, url: "", _unknownFields: {} };
+}
+
+export const HostRoute: MessageFns<HostRoute> = {
+  encode(message: HostRoute, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.route !== "") {
+      writer.uint32(10).string(message.route);
+    }
+    if (message.function !== "") {
+      writer.uint32(18).string(message.function);
+    }
+    if (message.stripPrefix !== false) {
+      writer.uint32(24).bool(message.stripPrefix);
+    }
+    if (message.url !== "") {
+      writer.uint32(34).string(message.url);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): HostRoute {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseHostRoute() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.route = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.function = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.stripPrefix = reader.bool();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.url = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseListRoutesReply(): ListRoutesReply {
+  return { rows: [], nextPageToken: undefined, _unknownFields: {} };
+}
+
+export const ListRoutesReply: MessageFns<ListRoutesReply> = {
+  encode(message: ListRoutesReply, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.rows) {
+      HostRoute.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message.nextPageToken !== undefined) {
+      writer.uint32(18).string(message.nextPageToken);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListRoutesReply {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListRoutesReply() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.rows.push(HostRoute.decode(reader, reader.uint32()));
             continue;
           }
           case 2: {
@@ -8844,6 +9158,16 @@ export const BatonService = {
     responseSerialize: (value: ListFunctionsReply): Buffer => Buffer.from(ListFunctionsReply.encode(value).finish()),
     responseDeserialize: (value: Buffer): ListFunctionsReply => ListFunctionsReply.decode(value),
   },
+  /** The routes of all functions, ordered by host and path. */
+  listRoutes: {
+    path: "/baton.api.v1.Baton/ListRoutes" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ListRoutesRequest): Buffer => Buffer.from(ListRoutesRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ListRoutesRequest => ListRoutesRequest.decode(value),
+    responseSerialize: (value: ListRoutesReply): Buffer => Buffer.from(ListRoutesReply.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ListRoutesReply => ListRoutesReply.decode(value),
+  },
   listWorkers: {
     path: "/baton.api.v1.Baton/ListWorkers" as const,
     requestStream: false as const,
@@ -9047,6 +9371,8 @@ export interface BatonServer extends UntypedServiceImplementation {
   deleteFunction: handleUnaryCall<DeleteFunctionRequest, DeleteFunctionReply>;
   getFunction: handleUnaryCall<GetFunctionRequest, FunctionMessage>;
   listFunctions: handleUnaryCall<ListFunctionsRequest, ListFunctionsReply>;
+  /** The routes of all functions, ordered by host and path. */
+  listRoutes: handleUnaryCall<ListRoutesRequest, ListRoutesReply>;
   listWorkers: handleUnaryCall<ListWorkersRequest, ListWorkersReply>;
   listSandboxes: handleUnaryCall<ListSandboxesRequest, ListSandboxesReply>;
   listDataPlanes: handleUnaryCall<ListDataPlanesRequest, ListDataPlanesReply>;
@@ -9206,6 +9532,22 @@ export interface BatonClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ListFunctionsReply) => void,
+  ): ClientUnaryCall;
+  /** The routes of all functions, ordered by host and path. */
+  listRoutes(
+    request: ListRoutesRequest,
+    callback: (error: ServiceError | null, response: ListRoutesReply) => void,
+  ): ClientUnaryCall;
+  listRoutes(
+    request: ListRoutesRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: ListRoutesReply) => void,
+  ): ClientUnaryCall;
+  listRoutes(
+    request: ListRoutesRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: ListRoutesReply) => void,
   ): ClientUnaryCall;
   listWorkers(
     request: ListWorkersRequest,

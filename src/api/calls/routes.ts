@@ -1,0 +1,38 @@
+/** API calls for host routes. A deployment sets them, with the key `routes`. */
+import { patternOf } from '../../core/model/host-route.ts';
+import { reaches } from '../../core/model/token.ts';
+import { callersOf, routeUrl } from '../resources/function-views.ts';
+import { pageOf } from '../resources/pages.ts';
+import type { Call } from './call.ts';
+
+/** Upper bound for a row without its two copies of the route. */
+const ROW_BYTES = 100;
+
+export const listRoutes: Call<'listRoutes'> = {
+  role: 'view',
+  paged: ['rows'],
+  http: [{ route: 'GET /v1/routes', summary: 'Lists the routes of all functions' }],
+  async handle(request, { backend, by }) {
+    const all = (await backend.read())
+      .records()
+      .filter(({ name }) => reaches(by, name))
+      .flatMap(({ name, settings }) =>
+        (settings?.routes ?? []).map((route) => ({ name, route, key: patternOf(route) })),
+      )
+      .sort((a, b) => (a.key < b.key ? -1 : 1));
+    const page = pageOf(
+      all,
+      request,
+      ({ key }) => key,
+      ({ key }) => ROW_BYTES + 2 * key.length,
+    );
+    const [caller] = callersOf(backend.leading());
+    const rows = page.rows.map(({ name, route, key }) => ({
+      route: key,
+      function: name,
+      stripPrefix: typeof route !== 'string',
+      url: caller === undefined ? '' : routeUrl(route, caller),
+    }));
+    return { ...page, rows };
+  },
+};

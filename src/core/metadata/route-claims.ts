@@ -1,0 +1,89 @@
+/**
+ * The host routes of all functions: an index over the function table, which decides whether a function may have a route.
+ *
+ *   RC1  a route belongs to one function;
+ *   RC2  a token with a prefix adds no route to a host on which a function outside the prefix has one. A wildcard and the hosts that it
+ *        covers count as one host, because either would take requests from the other.
+ */
+import type { FunctionName } from '../../lib/ids.ts';
+import { patternOf, splitRoute, wildcardOf, type HostRoute } from '../model/host-route.ts';
+import type { RouteRefusal } from '../model/metadata.ts';
+
+/** By host: the functions with routes there, and the number of these. */
+class HostUsers {
+  readonly #byHost = new Map<string, Map<FunctionName, number>>();
+
+  count(host: string, name: FunctionName, change: 1 | -1): void {
+    const users = this.#byHost.get(host) ?? new Map<FunctionName, number>();
+    const routes = (users.get(name) ?? 0) + change;
+    if (routes === 0) users.delete(name);
+    else users.set(name, routes);
+    if (users.size === 0) this.#byHost.delete(host);
+    else this.#byHost.set(host, users);
+  }
+
+  hasOutside(host: string, prefix: string): boolean {
+    for (const name of this.#byHost.get(host)?.keys() ?? []) if (!name.startsWith(prefix)) return true;
+    return false;
+  }
+}
+
+export class RouteClaims {
+  readonly #owners = new Map<string, FunctionName>();
+  readonly #users = new HostUsers();
+  /** By wildcard: its own users, and those of the hosts that it covers. */
+  readonly #covered = new HostUsers();
+
+  add(name: FunctionName, routes: readonly HostRoute[]): void {
+    for (const route of routes) {
+      this.#owners.set(patternOf(route), name);
+      this.#count(name, route, 1);
+    }
+  }
+
+  remove(name: FunctionName, routes: readonly HostRoute[]): void {
+    for (const route of routes) {
+      this.#owners.delete(patternOf(route));
+      this.#count(name, route, -1);
+    }
+  }
+
+  #count(name: FunctionName, route: HostRoute, change: 1 | -1): void {
+    const { host } = splitRoute(route);
+    this.#users.count(host, name, change);
+    this.#covered.count(wildcardOf(host) ?? host, name, change);
+  }
+
+  /** Whether a function may have `wanted` instead of the routes that it `has`. Undefined: it may. */
+  refusal({ name, has, wanted, prefix }: Claim, maxRoutes: number): RouteRefusal | undefined {
+    const openHosts = new Set<string>();
+    for (const route of wanted) {
+      const pattern = patternOf(route);
+      const owner = this.#owners.get(pattern);
+      if (owner === name) continue;
+      const { host } = splitRoute(route);
+      if (prefix !== '' && !openHosts.has(host) && this.#isClosed(host, prefix))
+        return { kind: 'host-closed', host };
+      openHosts.add(host);
+      if (owner !== undefined) return { kind: 'route-taken', route: pattern, owner };
+    }
+    return this.#owners.size - has.length + wanted.length > maxRoutes
+      ? { kind: 'too-many-routes' }
+      : undefined;
+  }
+
+  /** RC2 */
+  #isClosed(host: string, prefix: string): boolean {
+    const wildcard = wildcardOf(host) ?? host;
+    if (wildcard === host) return this.#covered.hasOutside(host, prefix);
+    return this.#users.hasOutside(host, prefix) || this.#users.hasOutside(wildcard, prefix);
+  }
+}
+
+interface Claim {
+  readonly name: FunctionName;
+  readonly has: readonly HostRoute[];
+  readonly wanted: readonly HostRoute[];
+  /** Of the token that asks. */
+  readonly prefix: string;
+}

@@ -1,0 +1,79 @@
+/**
+ * Settings that belong to a function and not to a revision (ADR 34). A deployment carries them, they take effect at once, and a rollback
+ * leaves them as they are. CONTRIBUTING.md has the steps that add one.
+ */
+import { canonical } from '../metadata/canonical.ts';
+import type { HostRoute } from './host-route.ts';
+
+/** Each value is JSON, in the canonical form of its key in a function document. A setting at its default is absent. */
+export interface FunctionSettings {
+  readonly routes?: readonly HostRoute[];
+}
+
+export type SettingName = keyof FunctionSettings;
+
+interface Setting<Value> {
+  /** The first command version that knows it. Data planes announce the highest that they know. */
+  readonly version: number;
+  /** This value is the same as none, and is not stored. */
+  readonly default?: Value;
+  /** Data planes do not receive it, so their version does not matter. */
+  readonly isLeaderOnly?: true;
+  /** A deployment that omits it keeps it, because the default would remove a protection. */
+  readonly isSticky?: true;
+}
+
+export const SETTINGS: { readonly [Name in SettingName]-?: Setting<FunctionSettings[Name]> } = {
+  routes: { version: 6, default: [] },
+};
+
+export const SETTING_NAMES = Object.keys(SETTINGS) as readonly SettingName[];
+
+export const SETTINGS_VERSION: number = Math.max(...SETTING_NAMES.map((name) => SETTINGS[name].version));
+
+export const isSettingName = (key: string): key is SettingName => Object.hasOwn(SETTINGS, key);
+
+/** The lowest version that knows all of them. 0: there are none. Infinite: one is from a later release. */
+export function versionOfSettings(settings: FunctionSettings | undefined): number {
+  if (settings === undefined) return 0;
+  const versions = Object.keys(settings).map((key) =>
+    isSettingName(key) ? SETTINGS[key].version : Infinity,
+  );
+  return Math.max(0, ...versions);
+}
+
+/** Undefined: none is left. */
+function filtered(
+  settings: FunctionSettings | undefined,
+  keep: (name: SettingName, value: unknown) => boolean,
+): FunctionSettings | undefined {
+  if (settings === undefined) return undefined;
+  const names = SETTING_NAMES.filter((name) => settings[name] !== undefined && keep(name, settings[name]));
+  return names.length === 0 ? undefined : Object.fromEntries(names.map((name) => [name, settings[name]]));
+}
+
+export function withoutDefaults(settings: FunctionSettings | undefined): FunctionSettings | undefined {
+  return filtered(settings, (name, value) => canonical(value) !== canonical(SETTINGS[name].default));
+}
+
+/** The settings that data planes receive. */
+export function routedSettings(settings: FunctionSettings | undefined): FunctionSettings | undefined {
+  return filtered(settings, (name) => SETTINGS[name].isLeaderOnly !== true);
+}
+
+/** The settings in `after` that are new or have another value. */
+export function newSettings(
+  before: FunctionSettings | undefined,
+  after: FunctionSettings | undefined,
+): FunctionSettings | undefined {
+  return filtered(after, (name, value) => canonical(value) !== canonical(before?.[name]));
+}
+
+/** @param given by a deployment; undefined: its client knows no settings, so all stay */
+export function settingsAfter(
+  current: FunctionSettings | undefined,
+  given: FunctionSettings | undefined,
+): FunctionSettings | undefined {
+  if (given === undefined) return current;
+  return withoutDefaults({ ...filtered(current, (name) => SETTINGS[name].isSticky === true), ...given });
+}
