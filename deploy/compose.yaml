@@ -91,18 +91,21 @@ services:
     secrets: [{ source: n1, target: /etc/nats/nats-server.conf }]
     volumes:
       - ./run-nats.sh:/opt/baton/run-nats.sh:ro
+      - n1:/var/lib/baton
       - ${BATON_FILES:-../.baton/compose}/tls/n1:/etc/baton/tls/nats:ro
   n2:
     <<: *nats
     secrets: [{ source: n2, target: /etc/nats/nats-server.conf }]
     volumes:
       - ./run-nats.sh:/opt/baton/run-nats.sh:ro
+      - n2:/var/lib/baton
       - ${BATON_FILES:-../.baton/compose}/tls/n2:/etc/baton/tls/nats:ro
   n3:
     <<: *nats
     secrets: [{ source: n3, target: /etc/nats/nats-server.conf }]
     volumes:
       - ./run-nats.sh:/opt/baton/run-nats.sh:ro
+      - n3:/var/lib/baton
       - ${BATON_FILES:-../.baton/compose}/tls/n3:/etc/baton/tls/nats:ro
 
   r1:
@@ -162,6 +165,9 @@ services:
     volumes: ['r3:/var/lib/baton']
 
 volumes:
+  n1:
+  n2:
+  n3:
   r1:
   r2:
   r3:

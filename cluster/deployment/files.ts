@@ -100,6 +100,7 @@ class Maker {
     return renderNatsConf({
       cluster,
       serverName: id,
+      storeDir: this.#site.stateDir('nats'),
       tls: this.#tls('nats'),
       listen: joinHostPort(this.#everywhere, PORTS.nats),
       systemPassword: this.#system,

@@ -12,9 +12,17 @@ import { certificatesOf, clientIdentity, renewCertificates } from './certificate
 import { changedHostAccess, writeHostAccess } from './host-access.ts';
 import { isolationNotes } from './isolation.ts';
 import { whileLocked } from './lock.ts';
-import { bootstrapCommand, memberOf, membersOf, prepareMember, type Member } from './members.ts';
+import {
+  bootstrapCommand,
+  hasOutdatedQueue,
+  memberOf,
+  membersOf,
+  prepareMember,
+  type Member,
+} from './members.ts';
 import { isPortFree } from './ports.ts';
 import { logTail, processOf, startDetached, stopProcess, wasStarted } from './processes.ts';
+import { loadQueueFile } from './queue-file.ts';
 import { acceptsConnections, missingToServe, reportedWorkers } from './readiness.ts';
 import { reconfigure } from './reconfigure.ts';
 import { hasCluster, hideFromGit, makeTopology, writeTopology, type TopologyOptions } from './topology.ts';
@@ -110,11 +118,14 @@ export async function up(
     const { path: natsServer } = await provision('nats-server', progress, thisMachine(signal));
     const cluster = await whileLocked(directory, async () => {
       signal.throwIfAborted();
+      // A mistake in the file must not stop any process.
+      loadQueueFile(directory);
       const restore = hasCluster(directory) ? await reconfigure(directory, options, progress) : undefined;
       if (restore !== undefined) await stopWorkers(directory, launch, restore);
       const cluster = hasCluster(directory)
         ? loadLocalCluster(directory)
         : await createCluster(directory, options, natsServer, progress);
+      await stopOutdated(membersOf(directory, cluster), launch);
       await renew(directory, cluster, progress);
       await startMembers(membersOf(directory, cluster), cluster, natsServer, launch);
       return cluster;
@@ -136,6 +147,16 @@ export async function up(
     if (signal.aborted) throw new BatonError('canceled', 'interrupted before the cluster was ready');
     throw error;
   }
+}
+
+/** NATS cannot enable JetStream by a reload, and baton's processes read their files once. */
+async function stopOutdated(members: readonly Member[], { progress }: Launch): Promise<void> {
+  const outdated = members
+    .filter(({ directory }) => processOf(directory) !== undefined)
+    .filter(hasOutdatedQueue);
+  if (outdated.length === 0) return;
+  progress(`restarting ${outdated.map(({ id }) => id).join(', ')} with the new settings of the queue …`);
+  await stopMembers(outdated);
 }
 
 async function stopWorkers(directory: string, launch: Launch, restore: () => void): Promise<void> {

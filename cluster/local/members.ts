@@ -1,5 +1,5 @@
 /** The processes of a local cluster, with their directories and configurations. */
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { NODE_FLAGS, type LocalCluster } from '../../src/config/cluster.ts';
 import { fleetIds } from '../../src/config/worker.ts';
@@ -9,6 +9,7 @@ import { batonProgram } from '../package-root.ts';
 import { filesIn, type TlsFiles } from '../../src/tls/files.ts';
 import { certificatesOf } from './certificates.ts';
 import { loadHostAccess, workerKeysOf } from './host-access.ts';
+import { loadQueueFile, queueKeysOf } from './queue-file.ts';
 import type { Command } from './processes.ts';
 
 export type MemberKind = 'nats' | 'replica' | 'data-plane' | 'worker';
@@ -22,6 +23,7 @@ export interface Member {
 }
 
 const CONFIG_FILE = 'config.json';
+const NATS_FILE = 'nats.conf';
 
 /** In the order in which they are started. */
 export function membersOf(root: string, cluster: LocalCluster): Member[] {
@@ -64,16 +66,31 @@ export function prepareMember(member: Member, cluster: LocalCluster, natsServer:
   if (member.kind === 'nats') {
     return {
       file: natsServer,
-      args: ['-c', write('nats.conf', natsConf(member.id, cluster, tls))],
+      args: ['-c', write(NATS_FILE, natsConf(member, cluster, tls))],
     };
   }
+  const queue = queueKeysOf(member.kind, loadQueueFile(dirname(member.directory)));
   const config = write(
     CONFIG_FILE,
-    `${JSON.stringify({ ...configOf(member, cluster, tls), tls }, null, 2)}\n`,
+    `${JSON.stringify({ ...configOf(member, cluster, tls), ...queue, tls }, null, 2)}\n`,
   );
   const role = member.kind === 'replica' ? 'control-plane' : member.kind;
   const args = [...NODE_FLAGS, batonProgram(), role, '--config', config];
   return { file: process.execPath, args };
+}
+
+/**
+ * Whether the process was last started without JetStream, or with other settings than queue.yaml has now.
+ * @throws BatonError `invalid-argument` for a mistake in queue.yaml
+ */
+export function hasOutdatedQueue({ kind, directory }: Member): boolean {
+  const wanted = queueKeysOf(kind, loadQueueFile(dirname(directory)));
+  const path = join(directory, kind === 'nats' ? NATS_FILE : CONFIG_FILE);
+  if (kind === 'worker' || !existsSync(path)) return false;
+  const text = readFileSync(path, 'utf8');
+  if (kind === 'nats') return !/^jetstream\b/m.test(text);
+  const { queue, sources } = JSON.parse(text) as Record<string, unknown>;
+  return JSON.stringify({ queue, sources }) !== JSON.stringify(wanted);
 }
 
 /** How a replica's directory is created, once. */
@@ -90,7 +107,7 @@ function password(cluster: LocalCluster, user: string): string {
   return found;
 }
 
-function natsConf(id: string, cluster: LocalCluster, tls: TlsFiles | undefined): string {
+function natsConf({ id, directory }: Member, cluster: LocalCluster, tls: TlsFiles | undefined): string {
   const { host, nats, passwords } = cluster;
   const self = nats.find((server) => server.id === id) ?? nats[0];
   const users = (
@@ -101,6 +118,7 @@ function natsConf(id: string, cluster: LocalCluster, tls: TlsFiles | undefined):
   return renderNatsConf({
     cluster: cluster.cluster,
     serverName: id,
+    storeDir: join(directory, 'data'),
     tls,
     listen: `${host}:${self?.port ?? 0}`,
     systemPassword: passwords['system'] ?? '',

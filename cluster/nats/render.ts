@@ -25,6 +25,8 @@ export interface NatsConf {
   readonly serverName: string;
   /** host:port */
   readonly listen: string;
+  /** For JetStream's files; an absolute path. */
+  readonly storeDir: string;
   /** For clients and routes; absolute paths. */
   readonly tls?: TlsFiles | undefined;
   readonly systemPassword: string;
@@ -48,6 +50,7 @@ export function renderNatsConf(conf: NatsConf, template: string = natsConfTempla
     CLUSTER_ID: conf.cluster,
     SERVER_NAME: conf.serverName,
     LISTEN: conf.listen,
+    STORE_DIR: conf.storeDir,
     SYSTEM_PASSWORD: conf.systemPassword,
     ...(tls && { CA_FILE: tls.ca, CERT_FILE: tls.cert, KEY_FILE: tls.key }),
     ...(routes === undefined ? {} : { CLUSTER_LISTEN: routes.listen, ROUTE_PASSWORD: routes.password }),
@@ -127,7 +130,7 @@ function fill(line: string, values: Values): string {
     const value = values[name];
     if (typeof value !== 'string') throw new BatonError('internal', `nats.conf: no value for ${name}`);
     // A path may have any character. NATS knows the escapes of quotes, backslashes and line ends as JSON writes them.
-    if (name.endsWith('_FILE')) return JSON.stringify(value).slice(1, -1);
+    if (/_(FILE|DIR)$/.test(name)) return JSON.stringify(value).slice(1, -1);
     if (!PLAIN.test(value))
       throw new BatonError(
         'invalid-argument',

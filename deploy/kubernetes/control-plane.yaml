@@ -110,6 +110,8 @@ spec:
               }
             - { name: nats-tls, mountPath: /etc/baton/tls/nats, readOnly: true }
             - { name: run-nats, mountPath: /opt/baton, readOnly: true }
+            # Queued calls. They share the replica's claim, because an existing StatefulSet cannot gain another.
+            - { name: data, mountPath: /var/lib/baton, subPath: nats }
       containers:
         - name: control-plane
           image: baton:0.3.0

@@ -29,6 +29,7 @@ import {
   type NatsClient,
 } from './common.ts';
 import { load, type ParseContext } from './parse.ts';
+import { queueField, type QueueSettings } from './queue.ts';
 
 export interface Member {
   readonly id: ReplicaId;
@@ -54,6 +55,7 @@ export interface ControlPlaneFile {
     /** A user of the system account, for disconnect advisories; leave out where the deployment grants none. */
     readonly system: { readonly user: string; readonly password: string } | undefined;
   };
+  readonly queue: QueueSettings;
   /** Where the gRPC API listens. */
   readonly grpc: Listen;
   /** Where the HTTP API, artifacts, health and metrics listen. */
@@ -112,6 +114,7 @@ export function controlPlaneSchema(context: ParseContext): z.ZodType<ControlPlan
       dataDir: pathField(context),
       members: z.array(memberField).min(1),
       nats: z.strictObject({ ...natsShape, system: orUndefined(systemUserField) }),
+      queue: queueField(context),
       grpc: listenField,
       http: listenField,
       tokens: z.strictObject({

@@ -26,6 +26,7 @@ import {
   type NatsClient,
 } from './common.ts';
 import { load, type ParseContext } from './parse.ts';
+import { queueAccessField, type QueueAccess } from './queue.ts';
 
 export interface DataPlaneFile {
   readonly cluster: ClusterId;
@@ -33,6 +34,7 @@ export interface DataPlaneFile {
   /** Holds the table file; relative to this file. */
   readonly stateDir: string;
   readonly nats: NatsClient;
+  readonly queue: QueueAccess;
   /** For callers of functions. */
   readonly caller: Listen & { readonly tls: readonly KeyPairFiles[] };
   /** For other data planes. */
@@ -83,6 +85,7 @@ export function dataPlaneSchema(context: ParseContext): z.ZodType<DataPlaneFile>
       dataPlane: dataPlaneField,
       stateDir: pathField(context),
       nats: natsField,
+      queue: queueAccessField(context),
       caller: z.strictObject({
         ...listenShape,
         tls: certificatesField(context),

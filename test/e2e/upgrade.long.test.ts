@@ -12,7 +12,6 @@ import { Ledger, SERVED } from '../../chaos/verifiers/ledger.ts';
 import { Caller, type Call } from '../../chaos/workloads/caller.ts';
 import { ColdBursts, ColdTrickle } from '../../chaos/workloads/cold.ts';
 import { WarmTraffic } from '../../chaos/workloads/warm.ts';
-import { memberOf, prepareMember } from '../../cluster/local/members.ts';
 import { readMetrics, total } from '../../cluster/local/metrics.ts';
 import { missingToServe } from '../../cluster/local/readiness.ts';
 import { batonProgram } from '../../cluster/package-root.ts';
@@ -60,7 +59,8 @@ it('loses no request and no deployment, and keeps the state hashes equal', { tim
   const load = startLoad();
   let coldStarts = 0;
 
-  reloadNats();
+  // A reload cannot enable JetStream.
+  for (const { id } of cluster.view.nats) await replace(id);
   for (const [step, id] of ids.entries()) {
     // A data plane's counters end with its process.
     coldStarts += await coldStartsOf(dataPlanes.filter((plane) => plane.id === id));
@@ -142,14 +142,6 @@ async function call(url: string, name: string): Promise<{ readonly step: string 
   const { status, body } = await http(`${url}/function/${name}`);
   expect(status, body).toBe(200);
   return JSON.parse(body) as { step: string };
-}
-
-function reloadNats(): void {
-  const local = loadLocalCluster(cluster.dir);
-  for (const { id, pid } of cluster.view.nats) {
-    prepareMember(memberOf(cluster.dir, local, id), local, 'nats-server');
-    process.kill(pid, 'SIGHUP');
-  }
 }
 
 /** Stops a process with SIGTERM, starts this version in its place, and waits until the cluster is complete again. */

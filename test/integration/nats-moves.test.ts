@@ -35,6 +35,7 @@ async function start(i: number, isAlone = false) {
       cluster: 'c',
       serverName: `n${i}`,
       listen: at(i),
+      storeDir: join(directory, `n${i}`),
       systemPassword: password,
       routes,
       ...users,

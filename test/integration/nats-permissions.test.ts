@@ -47,6 +47,7 @@ describe('NATS permissions', () => {
       cluster: CLUSTER,
       serverName: 'n1',
       listen: `127.0.0.1:${port}`,
+      storeDir: directory,
       systemPassword: PASSWORD,
       routes: undefined,
       replicas: [user('r1'), user('r2')],
@@ -262,6 +263,23 @@ describe('NATS permissions', () => {
     expect(reply).toMatch(/^_INBOX_replica-r1\./);
     await until('the refusal', () => seen.length > 0);
     expect(seen).toEqual([reply]);
+  });
+
+  it('separates the queue from the bus, and workers from the queue', async () => {
+    await expect(as('queue-worker-w1')).rejects.toThrow(/authorization/i);
+    await mayNotPublish('worker-w1', ['$JS.API.INFO']);
+    const [queue, replica] = await Promise.all([as('queue-data-plane-dp1'), as('replica-r1')]);
+    echo(replica, names.raftInbox(r1));
+    await replica.flush();
+    await expect(queue.request(names.raft(r1, r2), '', { timeout: 5_000 })).rejects.toThrow(/no responders/i);
+    expect((await queue.request('$JS.API.INFO', '', { timeout: 5_000 })).json()).not.toHaveProperty('error');
+  });
+
+  it('accepts larger messages for the queue than on the bus', async () => {
+    const [queue, worker] = await Promise.all([as('queue-replica-r1'), as('worker-w1')]);
+    await Promise.all([queue.flush(), worker.flush()]);
+    expect(queue.info?.max_payload).toBe(4 * 1024 * 1024);
+    await until('the limit of the bus', () => worker.info?.max_payload === 1024 * 1024);
   });
 
   it('who has no password stays outside', async () => {

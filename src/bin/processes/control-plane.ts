@@ -22,6 +22,7 @@ import type { Identity } from '../../tls/identity.ts';
 import { artifactDirectory, logDirectory } from './data-directory.ts';
 import { batonVersion } from '../version.ts';
 import { beginProcess } from './lifecycle.ts';
+import { callStoreOf } from './queue.ts';
 import { identityOf } from './tls.ts';
 
 const LEADER_WAIT_MS = 5_000;
@@ -43,6 +44,7 @@ export async function runControlPlane(path: string): Promise<void> {
   );
   const bus = natsBus({ ...connection, name: file.replica, system: undefined }, systemClock, logger);
   const artifacts = artifactHttp(file.tokens.replica, identity);
+  const callStore = callStoreOf(file, identity, logger, file.queue);
   const replica = await serveReplica(configOf(file), {
     file,
     identity,
@@ -52,6 +54,7 @@ export async function runControlPlane(path: string): Promise<void> {
       random: systemRandom(),
       raftBus,
       bus,
+      callStore,
       store: new FileLogStore(logDirectory(file.dataDir)),
       artifacts: new FileArtifactStore(artifactDirectory(file.dataDir)),
       peers: artifacts,
@@ -62,7 +65,7 @@ export async function runControlPlane(path: string): Promise<void> {
   });
   await untilStopped(async () => {
     await replica.stop();
-    await Promise.allSettled([raftBus.close(), bus.close(), artifacts.close()]);
+    await Promise.allSettled([raftBus.close(), bus.close(), callStore.close(), artifacts.close()]);
   });
   process.exit(0);
 }

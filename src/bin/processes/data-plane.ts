@@ -16,6 +16,7 @@ import { DataPlane } from '../../data-plane/data-plane.ts';
 import { collectProcessMetrics } from '../../data-plane/metrics.ts';
 import { limits } from '../../lib/limits.ts';
 import { beginProcess } from './lifecycle.ts';
+import { callStoreOf } from './queue.ts';
 import { identityOf, warnOfPlain } from './tls.ts';
 
 /** Long enough for the first sample of the event loop's lag. */
@@ -47,6 +48,7 @@ export async function runDataPlane(path: string): Promise<void> {
     systemClock,
     logger,
   );
+  const callStore = callStoreOf(file, identity, logger);
   const { callerIdleMs } = file;
   const { tls } = file.caller;
   const certificates = tls.length === 0 ? undefined : new Certificates(tls, logger);
@@ -73,6 +75,7 @@ export async function runDataPlane(path: string): Promise<void> {
       clock: systemClock,
       random: systemRandom(),
       bus,
+      callStore,
       front: new SocketFront({
         portSetting: 'caller.port',
         bodyIdleMs: callerIdleMs,
@@ -97,7 +100,7 @@ export async function runDataPlane(path: string): Promise<void> {
   logger.info({ caller: dataPlane.callerPort, peer: dataPlane.peerPort }, 'data plane is up');
   await untilStopped(async () => {
     await dataPlane.stop();
-    await bus.close();
+    await Promise.all([bus.close(), callStore.close()]);
   }, file.drainGraceMs);
   process.exit(0);
 }

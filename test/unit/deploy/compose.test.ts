@@ -100,8 +100,10 @@ describe('compose', () => {
   });
 
   it('keeps state where the configuration says, apart from each other', () => {
-    for (const role of ['control-plane', 'data-plane', 'worker'])
+    for (const role of ['nats', 'control-plane', 'data-plane', 'worker'])
       for (const [name, service] of ofRole(role)) expect(service.volumes).toContain(`${name}:/var/lib/baton`);
+    for (const [, service] of ofRole('nats'))
+      expect(configOf(service)).toContain('store_dir: "/var/lib/baton"');
   });
 
   it('bootstraps each replica in its own volume, and only when asked', () => {

@@ -70,8 +70,10 @@ describe.each([
       const users = usersOf(conf);
       for (const { nats } of everyone) expect(users.get(nats.user)).toBe(nats.password);
       for (const { nats } of replicas) expect(users.get('system')).toBe(nats.system?.password);
+      for (const { nats } of [...replicas, ...planes])
+        expect(users.get(`queue-${nats.user}`)).toBe(nats.password);
       // The system's user and the routes' beside them.
-      expect(users.size).toBe(everyone.length + 2);
+      expect(users.size).toBe(everyone.length + replicas.length + planes.length + 2);
       const routes = [...conf.matchAll(/"nats:\/\/route:[^@]+@([^"]+)"/g)].map((match) => match[1]);
       const others = site.replicas.flatMap(({ nats }) => (nats.id === id ? [] : [`${nats.host}:6222`]));
       expect(routes).toEqual(others);

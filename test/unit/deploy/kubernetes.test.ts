@@ -310,9 +310,10 @@ describe('Kubernetes', () => {
   it('state is kept where the configuration says', () => {
     for (const set of sets) {
       const [claim] = set.spec.volumeClaimTemplates;
-      const [container] = set.spec.template.spec.containers;
-      const mount = container?.volumeMounts.find(({ name }) => name === claim?.metadata.name);
-      expect(mount?.mountPath).toBe('/var/lib/baton');
+      for (const { volumeMounts } of containersOf(set))
+        expect(volumeMounts.find(({ name }) => name === claim?.metadata.name)?.mountPath).toBe(
+          '/var/lib/baton',
+        );
     }
   });
 

@@ -229,3 +229,36 @@ it('half a bootstrap is begun again', async () => {
   await begin();
   expect(running()).toEqual(IDS);
 });
+
+describe('the queue of a running cluster', () => {
+  const pids = (): (number | undefined)[] => IDS.map((id) => processOf(join(folder, id))?.pid);
+  async function restartedByUp(): Promise<string[]> {
+    const before = pids();
+    await begin();
+    return IDS.filter((_, i) => pids()[i] !== before[i]);
+  }
+
+  beforeEach(async () => {
+    const original = await vi.importActual<typeof members>('../../../cluster/local/members.ts');
+    vi.mocked(members.prepareMember).mockImplementation((...args) => {
+      original.prepareMember(...args);
+      return SLEEP;
+    });
+    await begin();
+  });
+
+  it('is added by restarting a NATS server that has no JetStream, once', async () => {
+    writeFileSync(join(folder, 'n1', 'nats.conf'), 'max_payload: 1MB\n');
+    expect(await restartedByUp()).toEqual(['n1']);
+    expect(await restartedByUp()).toEqual([]);
+  });
+
+  it('follows queue.yaml, and a mistake in that file stops nothing', async () => {
+    writeFileSync(join(folder, 'queue.yaml'), 'queue: { maxMiB: 100 }');
+    expect(await restartedByUp()).toEqual(['r1', 'dp1']);
+    expect(await restartedByUp()).toEqual([]);
+    writeFileSync(join(folder, 'queue.yaml'), 'queue: { maxMiB: 1 }');
+    await expect(begin()).rejects.toThrow('queue.yaml: queue.maxMiB');
+    expect(running()).toEqual(IDS);
+  });
+});

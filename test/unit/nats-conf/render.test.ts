@@ -16,6 +16,7 @@ const conf: NatsConf = {
   cluster: 'c1',
   serverName: 'n1',
   listen: '127.0.0.1:4222',
+  storeDir: '/var/lib/my "queue"',
   systemPassword: 'password-of-system',
   routes: undefined,
   replicas: [user('r1'), user('r2')],
@@ -78,7 +79,12 @@ describe('one server', () => {
       'ping_max',
     ];
     const options = [...text.matchAll(/^([a-z_]+)\s*[:{]/gm)].map((match) => match[1] ?? '');
-    expect(new Set(options)).toEqual(new Set([...known, 'system_account', 'accounts']));
+    expect(new Set(options)).toEqual(new Set([...known, 'jetstream', 'system_account', 'accounts']));
+  });
+
+  it('syncs every write of JetStream to its directory', () => {
+    expect(text).toContain('sync_interval: always');
+    expect(text).toContain('store_dir: "/var/lib/my \\"queue\\""');
   });
 
   it('has one user per process, with the password of that process', () => {
@@ -88,6 +94,9 @@ describe('one server', () => {
     ]);
     expect(users).toEqual([
       ['system', 'password-of-system'],
+      ['queue-replica-r1', 'password-of-r1-xyz'],
+      ['queue-replica-r2', 'password-of-r2-xyz'],
+      ['queue-data-plane-dp1', 'password-of-dp1-xyz'],
       ['replica-r1', 'password-of-r1-xyz'],
       ['replica-r2', 'password-of-r2-xyz'],
       ['data-plane-dp1', 'password-of-dp1-xyz'],

@@ -1,0 +1,111 @@
+/**
+ * Follows the headers of a stream through an ephemeral consumer without acknowledgements. Any gap or silence ends it, and its owner starts
+ * another: the client's ordered consumer would do that itself, but continues silently in a stream that was replaced.
+ */
+import type { ConsumerMessages, JsMsg } from '@nats-io/jetstream';
+import type { Follower, RecordHead } from '../../ports/call-store.ts';
+import { failure, type QueueConnection, type Session } from './connection.ts';
+
+const BATCH = 2_000;
+const HEARTBEAT_MS = 1_000;
+const INACTIVE_NS = 10_000_000_000;
+
+export interface Followed {
+  readonly stream: string;
+  readonly subject: string;
+  readonly afterSeq: number;
+  readonly headOf: (message: JsMsg) => RecordHead;
+}
+
+export class Following {
+  readonly #followed: Followed;
+  readonly #follower: Follower;
+  #messages: ConsumerMessages | undefined;
+  #seq: number;
+  #delivered = 0;
+  /** The last matching record when following began, as the stream's leader had it. The consumer may be on a server that lags. */
+  #targetSeq = Number.POSITIVE_INFINITY;
+  #isCaughtUp = false;
+  #isStopped = false;
+
+  constructor(connection: QueueConnection, followed: Followed, follower: Follower) {
+    this.#followed = followed;
+    this.#follower = follower;
+    this.#seq = followed.afterSeq;
+    connection.use((session) => this.#start(session)).catch((error: unknown) => this.#fail(error));
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#messages?.stop();
+  }
+
+  #fail(error: unknown): void {
+    if (this.#isStopped) return;
+    this.stop();
+    this.#follower.onError(failure(error));
+  }
+
+  async #start(session: Session): Promise<void> {
+    const { stream, subject, afterSeq } = this.#followed;
+    const info = await session.manager.consumers.add(stream, {
+      filter_subject: subject,
+      deliver_policy: 'by_start_sequence',
+      opt_start_seq: afterSeq + 1,
+      ack_policy: 'none',
+      headers_only: true,
+      mem_storage: true,
+      num_replicas: 1,
+      inactive_threshold: INACTIVE_NS,
+    });
+    await this.#findTarget(session);
+    const messages = await session.client.consumers.getConsumerFromInfo(info).consume({
+      max_messages: BATCH,
+      idle_heartbeat: HEARTBEAT_MS,
+      abort_on_missing_resource: true,
+      callback: (message) => this.#receive(session, message),
+    });
+    this.#messages = messages;
+    if (this.#isStopped) return messages.stop();
+    void this.#watch(session, messages);
+    void messages.closed().then((error) => this.#fail(error ?? new Error('the connection closed')));
+  }
+
+  async #watch(session: Session, messages: ConsumerMessages): Promise<void> {
+    for await (const status of messages.status()) {
+      if (status.type === 'heartbeats_missed' || status.type === 'no_responders')
+        this.#fail(new Error('its consumer does not respond'));
+      else if (status.type !== 'heartbeat') continue;
+      else if (status.lastConsumerSequence > this.#delivered) this.#fail(new Error('a message was lost'));
+      else this.#onIdle(session);
+    }
+  }
+
+  #receive(session: Session, message: JsMsg): void {
+    if (this.#isStopped) return;
+    const { deliverySequence, streamSequence, pending } = message.info;
+    if (deliverySequence !== ++this.#delivered) return this.#fail(new Error('a message was lost'));
+    this.#seq = streamSequence;
+    this.#follower.onRecord(this.#followed.headOf(message));
+    this.#checkCaughtUp();
+    if (pending === 0) this.#onIdle(session);
+  }
+
+  /** The target may have been removed before its turn. */
+  #onIdle(session: Session): void {
+    if (!this.#isCaughtUp) this.#findTarget(session).catch((error: unknown) => this.#fail(error));
+  }
+
+  async #findTarget({ manager }: Session): Promise<void> {
+    const { stream, subject } = this.#followed;
+    const last = await manager.streams.getMessage(stream, { last_by_subj: subject });
+    this.#targetSeq = Math.min(this.#targetSeq, last?.seq ?? 0);
+    this.#checkCaughtUp();
+  }
+
+  #checkCaughtUp(): void {
+    if (this.#isCaughtUp || this.#isStopped || this.#seq < this.#targetSeq) return;
+    this.#isCaughtUp = true;
+    this.#follower.onCaughtUp();
+  }
+}

@@ -1,0 +1,54 @@
+/** The settings of the queue of asynchronous calls. */
+import * as z from 'zod';
+import type { TlsFiles } from '../tls/files.ts';
+import { natsShape, orUndefined, tlsField, type NatsClient } from './common.ts';
+import type { ParseContext } from './parse.ts';
+
+/** How a process reaches the queue. Each key that is undefined follows from its connection to the bus: see {@link queueClient}. */
+export interface QueueAccess {
+  readonly servers: readonly string[] | undefined;
+  readonly user: string | undefined;
+  readonly password: string | undefined;
+  /** `none`: the queue's servers have no TLS although the bus has. */
+  readonly tls: TlsFiles | 'none' | undefined;
+}
+
+export interface QueueSettings extends QueueAccess {
+  /** Copies of the stream. Undefined: one per server. */
+  readonly replicas: number | undefined;
+  readonly maxMiB: number;
+}
+
+export const QUEUE_MIB = 4_096;
+
+function accessShape(context: ParseContext): { [Key in keyof QueueAccess]: z.ZodType<QueueAccess[Key]> } {
+  return {
+    servers: orUndefined(natsShape.servers),
+    user: orUndefined(natsShape.user),
+    password: orUndefined(natsShape.password),
+    tls: orUndefined(z.union([z.literal('none'), tlsField(context)])),
+  };
+}
+
+export function queueAccessField(context: ParseContext): z.ZodType<QueueAccess> {
+  return z.strictObject(accessShape(context)).prefault({} as QueueAccess);
+}
+
+export function queueField(context: ParseContext): z.ZodType<QueueSettings> {
+  return z
+    .strictObject({
+      ...accessShape(context),
+      replicas: orUndefined(z.int().min(1).max(5)),
+      maxMiB: z.int().min(64).max(1_000_000).default(QUEUE_MIB),
+    })
+    .prefault({} as QueueSettings);
+}
+
+/** By default the queue is on the servers of the bus, in the account that deploy/nats.conf gives it. */
+export function queueClient(nats: NatsClient, queue: QueueAccess): NatsClient {
+  return {
+    servers: queue.servers ?? nats.servers,
+    user: queue.user ?? `queue-${nats.user}`,
+    password: queue.password ?? nats.password,
+  };
+}

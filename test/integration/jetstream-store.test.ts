@@ -1,0 +1,45 @@
+/** The call store on a real NATS server. jetstream-store.long.test.ts has three. */
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { callStoreContract } from '../unit/call-store/contract.ts';
+import { queueServers, storeOn, type QueueServers } from './queue-servers.ts';
+
+describe('the JetStream call store', () => {
+  let servers: QueueServers;
+  let store: ReturnType<typeof storeOn>;
+  beforeAll(async () => {
+    servers = await queueServers(1);
+    store = storeOn(servers.urls);
+  });
+  afterAll(async () => {
+    await store.close();
+    await servers.close();
+  });
+
+  callStoreContract({ store: () => store });
+
+  it('takes its size from a replica, and not from a data plane', async () => {
+    const sizeAfter = async (maxBytes: number, isEnforced: boolean): Promise<number> => {
+      const other = storeOn(servers.urls, { cluster: 'sized', maxBytes, isEnforced });
+      return (await other.info().finally(() => other.close())).maxBytes;
+    };
+    expect(await sizeAfter(1e8, false)).toBe(1e8);
+    expect(await sizeAfter(2e8, false)).toBe(1e8);
+    expect(await sizeAfter(2e8, true)).toBe(2e8);
+  });
+});
+
+it.each([
+  ['no user for the queue', /"queue-replica-r1"/, '"other"', /rejects the queue's user/, /account QUEUE/],
+  ['no JetStream', /^jetstream \{[^]*?^\}|jetstream: enabled/gm, '', /without JetStream/, /jetstream block/],
+  ['no JetStream in the account', /jetstream: enabled/, '', /account .* has no JetStream/, /enabled/],
+  ['small messages', /max_payload: 4MB/, 'max_payload: 1MB', /max_payload/, /4MB/],
+])('names the reason and the fix if nats.conf has %s', async (_name, from, to, reason, fix) => {
+  const servers = await queueServers(1, (conf) => conf.replace(from, to));
+  const store = storeOn(servers.urls);
+  onTestFinished(() => store.close().then(() => servers.close()));
+  await expect(store.info()).rejects.toMatchObject({
+    code: 'unsupported',
+    message: expect.stringMatching(reason) as string,
+    hint: expect.stringMatching(fix) as string,
+  });
+});
