@@ -1,6 +1,6 @@
 /** A cgroup below this process' own, so that the limits of its service hold for sandboxes too: in v2's tree, or in v1's `pids`. */
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmdirSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 
 /** Undefined where none can be made: the permission or the tree is missing. */
 export function makeCgroup(name: string): string | undefined {
@@ -43,6 +43,12 @@ export function removeCgroup(folder: string): void {
   } catch {
     // A process in it has not ended yet; the worker's next start tries again.
   }
+}
+
+/** Each ancestor can have a limit. Inside a container the path may be the host's, and only the root exists. */
+export function pathsUpFrom(path: string | undefined): readonly string[] {
+  if (path === undefined) return [];
+  return path === dirname(path) ? [path] : [path, ...pathsUpFrom(dirname(path))];
 }
 
 function parents(): string[] {

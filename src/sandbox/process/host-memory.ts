@@ -2,8 +2,9 @@
  * The memory that is left for this process and its children (proc_meminfo(5), https://docs.kernel.org/admin-guide/cgroup-v2.html#memory,
  * and cgroup-v1/memory.html). Node's `availableMemory` counts a cgroup's file cache as used.
  */
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import type { HostMemory } from '../../core/worker/types.ts';
+import { pathsUpFrom } from './cgroup.ts';
 import { textOf } from './proc.ts';
 
 const KIB_PER_MIB = 1_024;
@@ -45,10 +46,4 @@ export function hostMemory(read: (file: string) => string = textOf): HostMemory 
       availableMiB = Math.min(availableMiB, limitMiB - usedBytes / MIB);
     }
   return { totalMiB, availableMiB };
-}
-
-/** Each ancestor can have a limit. Inside a container the path may be the host's, and only the root exists. */
-function pathsUpFrom(path: string | undefined): readonly string[] {
-  if (path === undefined) return [];
-  return path === dirname(path) ? [path] : [path, ...pathsUpFrom(dirname(path))];
 }

@@ -1,9 +1,9 @@
 /** Holds starts back until the worker's queue (core/worker/start-queue.ts) admits them, and samples the running ones for it. */
-import { availableParallelism } from 'node:os';
 import { StartQueue } from '../../core/worker/start-queue.ts';
 import type { SandboxId } from '../../lib/ids.ts';
 import type { StartRequest } from '../../ports/sandbox-driver.ts';
 import type { Clock } from '../../ports/system.ts';
+import { hostCores } from './host-cores.ts';
 import { isRunnable } from './runnable.ts';
 
 /** Only while starts are queued. */
@@ -22,7 +22,7 @@ interface Start {
 
 export class StartGate {
   readonly #clock: Clock;
-  readonly #queue = new StartQueue(availableParallelism());
+  readonly #queue = new StartQueue(hostCores());
   readonly #starts = new Map<SandboxId, Start>();
   #isSamplePlanned = false;
 

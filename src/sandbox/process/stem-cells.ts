@@ -3,7 +3,6 @@ import type { ChildProcess } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { Socket } from 'node:net';
-import { availableParallelism } from 'node:os';
 import { dirname } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { StemCellDemand } from '../../core/worker/stem-cell-demand.ts';
@@ -19,6 +18,7 @@ import {
   type FromShim,
   type ToShim,
 } from '../../runtime/protocol.ts';
+import { hostCores } from './host-cores.ts';
 
 const at = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
 /** One file if it is built; the second path is for code that runs from its sources. */
@@ -27,7 +27,7 @@ export const SHIM: string =
   at('../../runtime/shim.ts');
 
 const REST_MS = 1_000;
-const BOOTS_AT_ONCE = Math.ceil(availableParallelism() / 2);
+const BOOTS_AT_ONCE = Math.ceil(hostCores() / 2);
 
 type Answer = Exclude<FromShim, { kind: 'booted' | 'activity' }>;
 

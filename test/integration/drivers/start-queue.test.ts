@@ -1,11 +1,11 @@
 /** The queue of starts, with real processes. */
-import { availableParallelism } from 'node:os';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { hostCores } from '../../../src/sandbox/process/host-cores.ts';
 import { freeRange } from '../../fixtures/free-range.ts';
 import { startRequest } from '../../unit/sandbox/fixtures.ts';
 import { call, makeBench, program, type Beginning, type Bench } from './harness.ts';
 
-const CORES = availableParallelism();
+const CORES = hostCores();
 const COMPUTES = program('/bin/sh', '-c', 'while :; do :; done');
 const WAITS = program('/bin/sh', '-c', 'sleep 600; exit');
 
