@@ -35,7 +35,11 @@ export class Cordons {
     };
     if (await this.#host.until(TIMEOUT_MS, isConfirmed)) return;
     throw new BatonError('timeout', `worker ${worker} has not confirmed the change`, {
-      hint: "the current leader keeps retrying; run baton get workers to see the worker's state",
+      // Commands are for one incarnation: a restart drops them.
+      hint:
+        leader.cordonOf(worker) === undefined
+          ? 'the worker is dead; start it, then repeat the command'
+          : "the current leader keeps retrying; run baton get workers to see the worker's state",
     });
   }
 

@@ -198,10 +198,10 @@ export class Leader {
     return node !== undefined && s.command(node, { kind: 'cordon', on, drain }) > 0;
   }
 
-  /** As the worker reported last. Undefined: there is no such worker. */
+  /** As the worker reported last. Undefined: there is no such worker, or no current report, as of a dead one. */
   cordonOf(worker: WorkerId): Cordon | undefined {
     const view = this.#s.workers.get(worker)?.view;
-    return view && { on: view.cordoned, drain: view.draining };
+    return view?.isKnown === true ? { on: view.cordoned, drain: view.draining } : undefined;
   }
 
   /** Undefined: there is no such worker. */

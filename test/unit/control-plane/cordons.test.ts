@@ -90,6 +90,19 @@ describe('after it', () => {
     expect(stage.nowMs).toBe(beforeMs);
   });
 
+  it('a dead worker cannot be uncordoned: its state file still has the cordon', async () => {
+    const { stage, cordons } = setting(new Stage().reconciled());
+    stage.worker('w1');
+    await cordons.set(W1, ON);
+    stage.workers.clear();
+    stage.run(10_000);
+    expect(stage.leader.workers()).toMatchObject([{ state: 'dead' }]);
+    await expect(cordons.set(W1, { on: false, drain: false })).rejects.toMatchObject({
+      code: 'timeout',
+      hint: 'the worker is dead; start it, then repeat the command',
+    });
+  });
+
   it('a worker that does not confirm is told of', async () => {
     const { stage, cordons } = setting(new Stage().reconciled());
     stage.worker('w1');
