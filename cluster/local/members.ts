@@ -1,5 +1,6 @@
 /** The processes of a local cluster, with their directories and configurations. */
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { availableParallelism } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { NODE_FLAGS, type LocalCluster } from '../../src/config/cluster.ts';
 import { fleetIds } from '../../src/config/worker.ts';
@@ -11,6 +12,12 @@ import { certificatesOf } from './certificates.ts';
 import { loadHostAccess, workerKeysOf } from './host-access.ts';
 import { loadQueueFile, queueKeysOf } from './queue-file.ts';
 import type { Command } from './processes.ts';
+
+/**
+ * NATS shares the machine with all other processes. For each message, Go wakes a second thread if it may use an idle core
+ * (https://pkg.go.dev/runtime#hdr-Environment_Variables); on two cores, that is a quarter of the server's CPU time.
+ */
+const NATS_CORES = Math.max(1, Math.floor(availableParallelism() / 2));
 
 export type MemberKind = 'nats' | 'replica' | 'data-plane' | 'worker';
 
@@ -67,6 +74,7 @@ export function prepareMember(member: Member, cluster: LocalCluster, natsServer:
     return {
       file: natsServer,
       args: ['-c', write(NATS_FILE, natsConf(member, cluster, tls))],
+      env: { GOMAXPROCS: String(NATS_CORES) },
     };
   }
   const queue = queueKeysOf(member.kind, loadQueueFile(dirname(member.directory)));

@@ -32,6 +32,8 @@ export interface StartedProcess {
 export interface Command {
   readonly file: string;
   readonly args: readonly string[];
+  /** Defaults for variables that this process' environment does not have. */
+  readonly env?: Readonly<Record<string, string>>;
 }
 
 /** Undefined when there is no such process. */
@@ -86,7 +88,7 @@ export function startDetached(directory: string, command: Command): StartedProce
   const child = spawn(command.file, command.args, {
     detached: true,
     stdio: ['ignore', log, log],
-    env,
+    env: { ...command.env, ...env },
     cwd: '/',
   });
   closeSync(log);

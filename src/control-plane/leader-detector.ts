@@ -62,7 +62,6 @@ export class LeaderDetector {
         if (this.#leader !== '' && user === raftUser(this.#leader)) this.#probe(this.#leader, 'advisory');
       });
     }
-    if (this.#config.probeMs > 0) this.#schedule(this.#config.probeMs);
   }
 
   /**
@@ -73,10 +72,10 @@ export class LeaderDetector {
     const { heartbeatMs, probeMs, advisories } = this.#config;
     const { clock } = this.#ports;
     this.#timer = clock.after(afterMs, () => {
-      if (this.#stopped) return;
+      if (this.#stopped || this.#leader === '') return;
       const untilLateMs = this.#heardMs + heartbeatMs + probeMs - clock.now();
       if (advisories && untilLateMs > 0) return this.#schedule(Math.ceil(untilLateMs));
-      if (this.#leader !== '') this.#probe(this.#leader, 'probe');
+      this.#probe(this.#leader, 'probe');
       this.#schedule(advisories ? RARER * probeMs : probeMs);
     });
   }
@@ -93,6 +92,9 @@ export class LeaderDetector {
     if (this.#leader === leader) return;
     this.#leader = leader;
     this.#heardSinceUp = false;
+    // A leader or candidate has nobody to probe, and needs no timer.
+    this.#timer?.cancel();
+    if (leader !== '' && this.#config.probeMs > 0) this.#schedule(this.#config.probeMs);
   }
 
   heard(from: ReplicaId): void {

@@ -86,6 +86,17 @@ it('waits for no probe that a dying leader took with it: the next one is told', 
   expect((goneAtMs ?? Infinity) - leftAtMs).toBeLessThanOrEqual(PROBE_MS + 2);
 });
 
+it('probes again after a time without a leader', async () => {
+  await follow(false);
+  detector.follow('');
+  await pass(4 * PROBE_MS);
+  detector.follow(leader);
+  detector.heard(leader);
+  inbox.unsubscribe();
+  await pass(PROBE_MS + 2);
+  expect(goneAtMs).toBeDefined();
+});
+
 it('with advisories, probes only once a heartbeat is late', async () => {
   await follow(true);
   inbox.unsubscribe();
