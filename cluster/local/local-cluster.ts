@@ -27,12 +27,12 @@ import { acceptsConnections, missingToServe, reportedWorkers } from './readiness
 import { reconfigure } from './reconfigure.ts';
 import { hasCluster, hideFromGit, makeTopology, writeTopology, type TopologyOptions } from './topology.ts';
 
-const SERVE_TIMEOUT_MS = 30_000;
+export const SERVE_TIMEOUT_MS = 30_000;
 const POLL_MS = 50;
 const STOPPED_POLL_MS = 250;
 const GRACE_MS = 12_000;
 /** The leader's clock advances in ticks, so it may understate the age of a report by this much. */
-const REPORT_SLACK_MS = 250;
+export const REPORT_SLACK_MS = 250;
 const LOG_LINES = 5;
 const NEVER = new AbortController().signal;
 
@@ -299,7 +299,7 @@ async function untilAccepting(member: Member, cluster: LocalCluster, signal: Abo
   }
 }
 
-function demandAlive(member: Member): void {
+export function demandAlive(member: Member): void {
   if (processOf(member.directory) !== undefined) return;
   throw new BatonError('unavailable', `${member.id} exited during startup`, {
     hint: `its log is ${join(member.directory, 'log')}`,

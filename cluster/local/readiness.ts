@@ -12,15 +12,25 @@ export async function reportedWorkers(
   cluster: LocalCluster,
   identity?: Identity,
 ): Promise<readonly Worker[]> {
+  return (await leaderWorkers(cluster, identity)) ?? [];
+}
+
+/** Undefined: there is no leader. */
+export async function leaderWorkers(
+  cluster: LocalCluster,
+  identity?: Identity,
+): Promise<readonly Worker[] | undefined> {
   for (const { http } of cluster.replicas) {
     const answer = await getJson(`${urlOf(cluster, http)}/v1/workers`, cluster.tokens.api, identity);
     if (answer !== undefined) return (answer as { readonly rows: readonly Worker[] }).rows;
   }
-  return [];
+  return undefined;
 }
 
 interface Worker {
   readonly id: string;
+  /** Empty: the leader knows the worker only by name. */
+  readonly driver?: string;
   readonly isolation: string;
   readonly hostPorts?: string;
   readonly heardMsAgo?: number;

@@ -18,6 +18,7 @@ import {
   topologyDefaults,
   type TopologyOptions,
 } from '../../../cluster/local/topology.ts';
+import { untilWorkersReport } from '../../../cluster/local/worker-reports.ts';
 import { loadLocalCluster, type LocalCluster } from '../../config/cluster.ts';
 import { ISOLATIONS } from '../../config/worker.ts';
 import { explain } from '../../lib/errors.ts';
@@ -105,6 +106,7 @@ export function addClusterCommands(program: Command, terminal: Terminal, self: r
       context.demandLocal();
       context.localCluster();
       const view = await start(context.directory, ids, context.progress);
+      await untilWorkersReport(context.directory, ids, context.progress);
       context.value(view, () => `started ${ids.join(', ')}\n`);
     });
 

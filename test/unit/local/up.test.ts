@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { loadHostAccess, workerKeysOf } from '../../../cluster/local/host-access.ts';
-import { down, isRunning, start, up, type ClusterView } from '../../../cluster/local/local-cluster.ts';
+import { down, isRunning, start, stop, up, type ClusterView } from '../../../cluster/local/local-cluster.ts';
 import * as members from '../../../cluster/local/members.ts';
 import { processOf, startDetached } from '../../../cluster/local/processes.ts';
 import * as readiness from '../../../cluster/local/readiness.ts';
@@ -14,6 +14,7 @@ import {
   topologyDefaults,
   writeTopology,
 } from '../../../cluster/local/topology.ts';
+import { untilWorkersReport } from '../../../cluster/local/worker-reports.ts';
 import { loadLocalCluster } from '../../../src/config/cluster.ts';
 
 vi.mock(import('../../../cluster/local/members.ts'), async (original) => ({
@@ -24,6 +25,7 @@ vi.mock(import('../../../cluster/local/members.ts'), async (original) => ({
 vi.mock(import('../../../cluster/local/readiness.ts'), async (original) => ({
   ...(await original()),
   acceptsConnections: vi.fn<typeof readiness.acceptsConnections>(),
+  leaderWorkers: vi.fn<typeof readiness.leaderWorkers>(),
   missingToServe: vi.fn<typeof readiness.missingToServe>(),
   reportedWorkers: vi.fn<typeof readiness.reportedWorkers>(),
 }));
@@ -210,6 +212,37 @@ describe('the host ports of a cluster', () => {
     expect(lines.filter((text) => text.includes('localhost'))).toEqual([
       expect.stringContaining('except baton’s own'),
     ]);
+  });
+});
+
+describe('a worker that was started', () => {
+  const row = { id: 'w1', driver: 'process', isolation: 'none' };
+  const wait = (): Promise<void> => untilWorkersReport(folder, ['r1', 'w1'], () => undefined);
+  const leaderWorkers = vi.mocked(readiness.leaderWorkers);
+  beforeEach(async () => {
+    leaderWorkers.mockReset();
+    await begin();
+  });
+
+  it('is waited for until the leader has a report that is newer than its start', async () => {
+    leaderWorkers.mockResolvedValue([{ ...row, heardMsAgo: 3_600_000 }]);
+    const ended = vi.fn<() => void>();
+    const waiting = wait().then(ended);
+    await vi.waitFor(() => expect(leaderWorkers.mock.calls.length).toBeGreaterThan(7), { timeout: 20_000 });
+    expect(ended).not.toHaveBeenCalled();
+    leaderWorkers.mockResolvedValue([{ ...row, heardMsAgo: 0 }]);
+    await waiting;
+  });
+
+  it('is not waited for without a leader', async () => {
+    await wait();
+    expect(leaderWorkers).toHaveBeenCalledOnce();
+  });
+
+  it('is an error if it exits instead', async () => {
+    leaderWorkers.mockResolvedValue([]);
+    await stop(folder, ['w1']);
+    await expect(wait()).rejects.toThrow('w1 exited during startup');
   });
 });
 

@@ -1,0 +1,53 @@
+/** Waits until the leader knows workers that were just started, so that the next command finds them. */
+import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
+import { fleetIds } from '../../src/config/worker.ts';
+import { BatonError } from '../../src/lib/errors.ts';
+import type { Progress } from '../provision/provision.ts';
+import { clientIdentity } from './certificates.ts';
+import { demandAlive, openCluster, REPORT_SLACK_MS, SERVE_TIMEOUT_MS } from './local-cluster.ts';
+import { memberOf } from './members.ts';
+import { leaderWorkers } from './readiness.ts';
+
+const POLL_MS = 50;
+const QUIET_MS = 3_000;
+
+/**
+ * Returns at once while the cluster has no leader: its replicas may be started later.
+ * @param ids of processes; only workers among them are waited for
+ * @throws BatonError `unavailable` if a worker exits; `timeout`
+ */
+export async function untilWorkersReport(
+  directory: string,
+  ids: readonly string[],
+  progress: Progress,
+): Promise<void> {
+  const cluster = openCluster(directory);
+  const identity = clientIdentity(directory, cluster);
+  const beganMs = performance.now();
+  let waiting = cluster.workers.filter(({ id }) => ids.includes(id));
+  for (let printedMs = beganMs; waiting.length > 0; await delay(POLL_MS)) {
+    const waitedMs = performance.now() - beganMs;
+    const rows = await leaderWorkers(cluster, identity);
+    if (rows === undefined) return;
+    // Earlier reports may be from the previous process.
+    const fresh = rows.filter(
+      ({ driver = '', heardMsAgo = 0 }) => driver !== '' && heardMsAgo < waitedMs - REPORT_SLACK_MS,
+    );
+    const reported = new Set(fresh.map(({ id }) => id));
+    waiting = waiting.filter(
+      ({ id, fleet }) =>
+        !(fleet === undefined ? [id] : fleetIds(id, fleet)).every((one) => reported.has(one)),
+    );
+    for (const { id } of waiting) demandAlive(memberOf(directory, cluster, id));
+    const [first] = waiting;
+    if (first === undefined) return;
+    if (waitedMs > SERVE_TIMEOUT_MS)
+      throw new BatonError('timeout', `${first.id} has not reported after ${SERVE_TIMEOUT_MS / 1_000} s`, {
+        hint: `its log is ${join(directory, first.id, 'log')}`,
+      });
+    if (performance.now() - printedMs < QUIET_MS) continue;
+    printedMs = performance.now();
+    progress(`waiting for ${waiting.map(({ id }) => id).join(', ')} …`);
+  }
+}
