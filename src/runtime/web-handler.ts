@@ -34,10 +34,6 @@ export function defaultOf({ default: main }: Readonly<Record<string, unknown>>):
 }
 
 export function toRequest(incoming: IncomingMessage, response: ServerResponse): Request {
-  const headers = new Headers();
-  const { rawHeaders } = incoming;
-  for (let i = 0; i + 1 < rawHeaders.length; i += 2)
-    headers.append(rawHeaders[i] ?? '', rawHeaders[i + 1] ?? '');
   const method = incoming.method ?? 'GET';
   const hasBody =
     method !== 'GET' &&
@@ -46,12 +42,17 @@ export function toRequest(incoming: IncomingMessage, response: ServerResponse): 
       Number(incoming.headers['content-length'] ?? 0) > 0);
   const aborter = new AbortController();
   whenLeft(response, () => aborter.abort(new Error('the caller disconnected')));
-  const init: RequestInit & { duplex?: 'half' } = { method, headers, signal: aborter.signal };
+  const init: RequestInit & { duplex?: 'half' } = { method, signal: aborter.signal };
   if (hasBody) {
     init.body = bodyOf(incoming, response);
     init.duplex = 'half';
   }
   const request = new Request(urlOf(incoming), init);
+  // The constructor would sort, copy and validate them a second time.
+  const { headers } = request;
+  const { rawHeaders } = incoming;
+  for (let i = 0; i + 1 < rawHeaders.length; i += 2)
+    headers.append(rawHeaders[i] ?? '', rawHeaders[i + 1] ?? '');
   response.once('close', keep(request));
   return request;
 }
