@@ -162,6 +162,7 @@ class Maker {
       nats: this.#nats(`data-plane-${place.id}`, index, undefined),
       caller: { host: this.#everywhere, port: PORTS.caller, tls: tls && { cert: tls.cert, key: tls.key } },
       peer: { host: this.#everywhere, port: PORTS.peer },
+      admin: { host: this.#everywhere, port: PORTS.admin },
       advertiseHost: place.host,
       tokens: { dataPlane: this.tokens.dataPlane },
     };

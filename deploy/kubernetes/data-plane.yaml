@@ -12,6 +12,7 @@ spec:
   ports:
     - { name: caller, port: 8080 }
     - { name: peer, port: 8081 }
+    - { name: admin, port: 7400 }
 ---
 # For callers of functions.
 apiVersion: v1
@@ -79,6 +80,7 @@ spec:
           ports:
             - { name: caller, containerPort: 8080 }
             - { name: peer, containerPort: 8081 }
+            - { name: admin, containerPort: 7400 }
           readinessProbe:
             httpGet: { path: /readyz, port: caller, scheme: HTTPS }
             periodSeconds: 2

@@ -49,6 +49,11 @@ spec:
         - podSelector:
             matchLabels: { app.kubernetes.io/name: baton, app.kubernetes.io/component: data-plane }
       ports: [{ port: 8081 }]
+    # Metrics, for Prometheus in the namespace `monitoring`.
+    - from:
+        - namespaceSelector:
+            matchLabels: { kubernetes.io/metadata.name: monitoring }
+      ports: [{ port: 7400 }]
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy

@@ -2,7 +2,7 @@
  * The file of one data plane (`baton data-plane --config FILE`).
  *
  *   CD1  the peer listener serves other data planes only, by token, whatever address it has;
- *   CD2  both listeners have an address of their own.
+ *   CD2  each listener has an address of their own.
  */
 import * as z from 'zod';
 import type { ClusterId, DataPlaneId } from '../lib/ids.ts';
@@ -39,6 +39,8 @@ export interface DataPlaneFile {
   readonly caller: Listen & { readonly tls: readonly KeyPairFiles[] };
   /** For other data planes. */
   readonly peer: Listen;
+  /** For `/metrics` and the health checks; left out: the listener for callers serves `/metrics`. */
+  readonly admin: Listen | undefined;
   /** How others reach this host; left out: the listening hosts. */
   readonly advertiseHost: string | undefined;
   /** `Host: <name>.<domain>` names a function. */
@@ -91,6 +93,7 @@ export function dataPlaneSchema(context: ParseContext): z.ZodType<DataPlaneFile>
         tls: certificatesField(context),
       }),
       peer: listenField,
+      admin: orUndefined(listenField),
       advertiseHost: orUndefined(z.string().min(1).max(253)),
       domain: z.string().max(200).regex(DOMAIN, 'not a domain name').default(DEFAULT_DOMAIN),
       trustedProxies: z.array(addressRangeField).max(256).default([]),
@@ -106,9 +109,14 @@ export function dataPlaneSchema(context: ParseContext): z.ZodType<DataPlaneFile>
       log: logField,
     })
     .superRefine((file, refinement) => {
-      const { caller, peer } = file;
+      const { caller, peer, admin } = file;
       if (caller.port !== 0 && caller.port === peer.port && caller.host === peer.host)
         complain(refinement, ['peer', 'port'], 'same as caller.port', 'give each listener its own port');
+      const taken = (['caller', 'peer'] as const).find(
+        (key) => file[key].port === admin?.port && file[key].host === admin.host,
+      );
+      if (taken !== undefined && admin?.port !== 0)
+        complain(refinement, ['admin', 'port'], `same as ${taken}.port`, 'give each listener its own port');
     });
 }
 

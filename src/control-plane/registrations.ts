@@ -118,11 +118,12 @@ export class Registrations {
   }
 
   /** Refuses before a trial is run. The state machine decides about routes again. */
-  async #checkSettings({ name, settings, requestId }: PutRequest, { prefix }: ApiToken): Promise<void> {
+  async #checkSettings(request: PutRequest, { prefix }: ApiToken): Promise<void> {
+    const { name, requestId } = request;
     const leadership = this.#replica.leading();
     const { state } = this.#replica.driver();
     const before = state.get(name)?.settings;
-    const after = settingsAfter(before, settings);
+    const after = settingsAfter(before, request);
     if (after === undefined || state.hasDecided(requestId)) return;
     await demandEffective(leadership, { name, before, after, prefix });
     const refused = state.tables.functions.routeRefusal(name, after, prefix);

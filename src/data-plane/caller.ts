@@ -14,17 +14,27 @@ export function callerToTell(
   target: string,
   functionName: string,
   isTrustedProxy: (address: string) => boolean,
+  stripped?: string,
 ): Caller {
-  const seen = callerOf(request, target, functionName);
+  const seen = callerOf(request, target, functionName, stripped);
   return isTrustedProxy(request.remoteAddress) ? callerByProxy(request.headers, seen) : seen;
 }
 
-/** @param target the path and query that the function gets */
-export function callerOf(request: InboundRequest, target: string, functionName: string): Caller {
+/**
+ * @param target the path and query that the function gets
+ * @param stripped the prefix that a host route removed; undefined: no host route matched
+ */
+export function callerOf(
+  request: InboundRequest,
+  target: string,
+  functionName: string,
+  stripped?: string,
+): Caller {
   const { headers, remoteAddress } = request;
   const named = headerOf(headers, 'host') ?? '';
   const host = named === '' ? functionName : named;
-  const prefix = request.target === target ? '' : (FUNCTION_PATH.exec(request.target)?.[0] ?? '');
+  const prefix =
+    stripped ?? (request.target === target ? '' : (FUNCTION_PATH.exec(request.target)?.[0] ?? ''));
   const proto = request.isEncrypted ? 'https' : 'http';
   return { client: remoteAddress, host, proto, port: portOf(host) ?? DEFAULT_PORTS[proto], prefix };
 }

@@ -22,10 +22,14 @@ export interface DataPlaneConfig {
   /** How other data planes are called. */
   readonly peerScheme: 'tcp' | 'tls';
   readonly peer: ListenAddress;
+  /** For `/metrics` and the health checks. Undefined: the listener for callers serves `/metrics`. */
+  readonly admin?: ListenAddress | undefined;
   /** The host name for callers and peers; undefined: the listening hosts. */
   readonly advertiseHost: string | undefined;
   /** `Host: <name>.<domain>` names a function. */
   readonly domain: string;
+  /** A routed host also matches with this suffix. `baton dev` sets `.localhost`, which needs no DNS entry. */
+  readonly routeAliasSuffix?: string;
   /** Shared by the data planes of the cluster. Authenticates forwarded requests. */
   readonly peerToken: string;
   /** Whether its headers about the caller are believed. */
@@ -72,6 +76,8 @@ export interface DataPlanePorts {
   readonly front: HttpFront;
   /** For other data planes. */
   readonly peerFront: HttpFront;
+  /** Needed if `admin` is set. */
+  readonly adminFront?: HttpFront | undefined;
   readonly upstream: Upstream;
   readonly tableFile: TableFile;
   /** Without it, asynchronous calls are refused. */

@@ -183,13 +183,14 @@ export class DataPlane {
 
   /** Resolves once requests are served, at first from the table file if there is one. @throws BatonError `io` */
   async start(): Promise<void> {
-    const { clock, bus, front, peerFront } = this.#ports;
-    const { caller, callerScheme, peer, reportIntervalMs } = this.#config;
+    const { clock, bus, front, peerFront, adminFront } = this.#ports;
+    const { caller, callerScheme, peer, admin, reportIntervalMs } = this.#config;
     await this.#tables.load();
     if (this.#tables.synced) this.#startupGate.close(this.#config.startupGateMs);
     this.#run();
     this.callerPort = (await front.listen(caller, (request) => this.#reception.onCaller(request))).port;
     this.peerPort = (await peerFront.listen(peer, (request) => this.#reception.onPeer(request))).port;
+    if (admin !== undefined) await adminFront?.listen(admin, (request) => this.#reception.onAdmin(request));
     this.#reporter = new Reporter({
       clock,
       bus,
@@ -245,7 +246,7 @@ export class DataPlane {
     this.#wake?.cancel();
     this.#asking?.cancel();
     await this.#tables.stop();
-    await upstream.close();
+    await Promise.all([upstream.close(), this.#ports.adminFront?.close(0)]);
   }
 
   async #within(limitMs: number, done: Promise<void>): Promise<void> {

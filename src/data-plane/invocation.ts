@@ -68,6 +68,8 @@ export interface InvocationOptions {
   readonly request: InboundRequest;
   readonly callId: string;
   readonly target: string;
+  /** The part of the path that a host route removed. Undefined: no host route matched. */
+  readonly prefix?: string | undefined;
   /** The function's name. */
   readonly name: FunctionName;
   readonly revision: RoutedRevision;
@@ -222,7 +224,11 @@ export class Invocation {
     const { isTrustedProxy } = this.#context;
     const headers = viaPeer
       ? requestHeadersFromPeer(request.headers)
-      : requestHeaders(request.headers, callerToTell(request, target, name, isTrustedProxy), callId);
+      : requestHeaders(
+          request.headers,
+          callerToTell(request, target, name, isTrustedProxy, this.#options.prefix),
+          callId,
+        );
     return deadlineMs === Number.POSITIVE_INFINITY
       ? headers
       : withTimeLeft(headers, deadlineMs - this.#dispatchedMs);

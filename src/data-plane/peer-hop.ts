@@ -1,5 +1,6 @@
 /** The extra headers of a request that is forwarded to the data plane that owns its revision. */
 import { compareFence, type Fence } from '../core/model/fence.ts';
+import { SETTINGS_VERSION, versionOfSettings, type FunctionSettings } from '../core/model/settings.ts';
 import { revisionId, type RevisionId } from '../lib/ids.ts';
 import type { HeaderList } from '../ports/http-front.ts';
 import { headerOf } from './headers.ts';
@@ -19,6 +20,7 @@ export interface Hop {
 
 const TOKEN = 'x-baton-peer-token';
 const HOP = 'x-baton-hop';
+const SETTINGS = 'x-baton-settings-version';
 
 export function hopHeaders(hop: Hop, token: string): [string, string][] {
   const { fence, seq } = hop.position;
@@ -26,7 +28,13 @@ export function hopHeaders(hop: Hop, token: string): [string, string][] {
   return [
     [TOKEN, token],
     [HOP, fields.join(' ')],
+    [SETTINGS, `${SETTINGS_VERSION}`],
   ];
+}
+
+/** The data plane where a request arrives enforces the function's settings. One of an earlier release, with an outdated table, has not. */
+export function senderKnows(headers: HeaderList, settings: FunctionSettings | undefined): boolean {
+  return settings === undefined || Number(headerOf(headers, SETTINGS) ?? 0) >= versionOfSettings(settings);
 }
 
 export function hasPeerToken(headers: HeaderList, token: string): boolean {

@@ -13,6 +13,7 @@ import type { Clock, Logger, Random } from '../ports/system.ts';
 import { affinityOf, affinityOfHop, type Affinity } from './affinity.ts';
 import { respondError, respondText, type ErrorReason } from './answers.ts';
 import { BufferBudget, BufferedBody, BufferedRequest, lacksLength } from './buffered-request.ts';
+import { CatchUp } from './catch-up.ts';
 import type { DataPlaneConfig } from './config.ts';
 import { deadlineOf } from './grpc-deadline.ts';
 import { callerCallId } from './headers.ts';
@@ -20,8 +21,8 @@ import { Invocation, type InvocationContext, type InvocationOptions } from './in
 import type { LeaderLink } from './leader-link.ts';
 import type { LookupAnswer, Lookups, LookupWaiter } from './lookups.ts';
 import type { DataPlaneMetrics } from './metrics.ts';
-import { hasPeerToken, isAhead, isHop, readHop, type Hop } from './peer-hop.ts';
-import { route, type OwnPath } from './routing.ts';
+import { hasPeerToken, isAhead, isHop, readHop, senderKnows, type Hop } from './peer-hop.ts';
+import { isRoutable, ownPathOf, route, routingTable, type OwnPath, type RoutingTable } from './routing.ts';
 import type { StartupGate } from './startup-gate.ts';
 import { tableView } from './table-view.ts';
 import type { Tables } from './tables.ts';
@@ -32,6 +33,8 @@ const HOP_RETRY_MS = 20;
 const MIB = 1_048_576;
 const NO_ROOM = 'no memory is free to buffer the request body; retry, or send a Content-Length';
 const TOO_LARGE = 'a request body exceeds bufferBodyMiB and is passed on without a Content-Length';
+const AMBIGUOUS_PATH =
+  'servers read this path in different ways; remove encoded or doubled slashes and incomplete escapes';
 
 export interface ReceptionOptions {
   readonly config: DataPlaneConfig;
@@ -53,6 +56,8 @@ interface Call {
   readonly callId: string;
   readonly address: FunctionName;
   readonly target: string;
+  /** The part of the path that a host route removed. */
+  readonly prefix?: string | undefined;
   readonly deadlineMs: number;
   /** The number of the revision for which its body was buffered. It stays with that one while it has traffic. */
   readonly kept?: number;
@@ -62,27 +67,48 @@ export class Reception {
   readonly #options: ReceptionOptions;
   readonly #buffers = new BufferBudget();
   readonly #logTooLarge: Warning;
+  readonly #routing: RoutingTable;
+  readonly #catchUp: CatchUp;
 
   constructor(options: ReceptionOptions) {
     this.#options = options;
     this.#logTooLarge = throttledWarning(options.clock, options.logger, TOO_LARGE);
+    const { config, clock, link, tables } = options;
+    this.#routing = routingTable(config, tables.specs);
+    this.#catchUp = new CatchUp({ clock, link, specs: tables.specs, timeoutMs: config.leaderTimeoutMs });
   }
 
   /** Requests to functions, and to this process's own paths. */
   onCaller(request: InboundRequest): void {
     const callId = callerCallId(request.headers) ?? this.#newCallId();
-    const { config, tables } = this.#options;
-    const wanted = route(request.host, request.target, {
-      domain: config.domain,
-      isKnown: (address) => tables.specs.isKnown(address),
-    });
+    // The table file may lack the latest routes.
+    if (this.#options.startupGate.isClosed && isRoutable(request.host))
+      return this.#afterStartup(request, callId, () => this.#route(request, callId));
+    this.#route(request, callId);
+  }
+
+  /** Requests to the admin listener. */
+  onAdmin(request: InboundRequest): void {
+    const callId = this.#newCallId();
+    const path = ownPathOf(request.target);
+    if (path !== undefined) return void this.#own(request, callId, path);
+    respondError(request, callId, 'no-route', 'the admin listener serves /metrics, /healthz and /readyz');
+  }
+
+  /** @param isCurrent whether a leader has confirmed the table since the request arrived; undefined: none was asked */
+  #route(request: InboundRequest, callId: string, isCurrent?: boolean): void {
+    const wanted = route(request.host, request.target, this.#routing);
     switch (wanted.kind) {
       case 'own':
+        if (wanted.path === '/metrics' && this.#options.config.admin !== undefined)
+          return this.#refuse(request, callId, 'no-route');
         return void this.#own(request, callId, wanted.path);
       case 'unsupported':
         return this.#refuse(request, callId, 'unsupported', `${wanted.what}: not supported yet`);
       case 'no-route':
-        return this.#refuse(request, callId, 'no-route');
+        return this.#onNoRoute(request, callId, isCurrent);
+      case 'ambiguous-path':
+        return this.#refuse(request, callId, 'bad-request', AMBIGUOUS_PATH);
       case 'unknown-function':
         return this.#refuse(
           request,
@@ -91,18 +117,37 @@ export class Reception {
           `${JSON.stringify(wanted.name)} is not a valid function name`,
         );
       case 'function': {
-        const { address, target } = wanted;
-        return this.#find({ request, callId, address, target, deadlineMs: this.#deadlineOf(request) });
+        const { address, target, prefix } = wanted;
+        return this.#find({
+          request,
+          callId,
+          address,
+          target,
+          prefix,
+          deadlineMs: this.#deadlineOf(request),
+        });
       }
       default:
         return unreachable(wanted, 'route');
     }
   }
 
+  #onNoRoute(request: InboundRequest, callId: string, isCurrent: boolean | undefined): void {
+    const { host } = request;
+    const { tables } = this.#options;
+    if (!isRoutable(host)) return this.#refuse(request, callId, 'no-route');
+    if (isCurrent === undefined)
+      return this.#catchUp.wait(unlessGone(request, (answer) => this.#route(request, callId, answer)));
+    if (this.#routing.match(host.replace(/\.$/, ''), '/') !== undefined)
+      return this.#refuse(request, callId, 'no-route', `no route of ${host} matches this path`);
+    if (!isCurrent && !tables.synced) return this.#refuse(request, callId, 'not-synced');
+    this.#refuse(request, callId, isCurrent || tables.specs.hostRoutes.isEmpty ? 'no-route' : 'no-leader');
+  }
+
   #find(call: Call): void {
     const { startupGate, tables, link, lookups, clock, config } = this.#options;
     const { request, callId, address, deadlineMs } = call;
-    if (startupGate.isClosed) return this.#findLater(call);
+    if (startupGate.isClosed) return this.#afterStartup(request, callId, () => this.#find(call));
     const fn = tables.specs.find(address);
     if (fn !== undefined) {
       const affinity = tables.routes.hasAffinity(fn) ? affinityOf(request.headers, address) : undefined;
@@ -131,15 +176,8 @@ export class Reception {
     lookups.ask(address, waiter);
   }
 
-  #findLater(call: Call): void {
-    const { request, callId } = call;
-    let isGone = false;
-    request.onGone(() => {
-      isGone = true;
-    });
-    const waits = this.#options.startupGate.wait(() => {
-      if (!isGone) this.#find(call);
-    });
+  #afterStartup(request: InboundRequest, callId: string, proceed: () => void): void {
+    const waits = this.#options.startupGate.wait(unlessGone(request, proceed));
     if (!waits) this.#refuse(request, callId, 'queue-full', 'too many requests are waiting for a leader');
   }
 
@@ -178,6 +216,7 @@ export class Reception {
       request,
       callId,
       target,
+      prefix: call.prefix,
       name,
       revision,
       deadlineMs,
@@ -246,6 +285,8 @@ export class Reception {
         if (how === 'left') retry.cancel();
       });
     }
+    if (!senderKnows(request.headers, specs.find(called.name)?.settings))
+      return this.#refuse(request, callId, 'not-owner');
     const { target } = request;
     const onRerouted = (): void => this.#refuse(request, callId, 'not-owner');
     const deadlineMs = this.#deadlineOf(request);
@@ -293,4 +334,18 @@ export class Reception {
     for (let i = 0; i < bytes.length; i++) bytes[i] = this.#options.random.below(256);
     return toHex(bytes);
   }
+}
+
+/** Wraps the continuation of a request that waits. */
+function unlessGone<Args extends unknown[]>(
+  request: InboundRequest,
+  proceed: (...args: Args) => void,
+): (...args: Args) => void {
+  let isGone = false;
+  request.onGone(() => {
+    isGone = true;
+  });
+  return (...args) => {
+    if (!isGone) proceed(...args);
+  };
 }

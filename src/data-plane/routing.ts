@@ -1,18 +1,26 @@
 /**
- * Finds the address that a request calls: by path `/function/<address>[/path]`, or by Host `<address>` or `<address>.<domain>`. It names a
- * function or one of its revisions (core/model/address.ts).
+ * Finds the address that a request calls: by a host route, by path `/function/<address>[/path]`, or by Host `<address>` or
+ * `<address>.<domain>`. It names a function or one of its revisions (core/model/address.ts).
  */
+import type { HostMatch } from '../core/dispatch/host-route-table.ts';
+import type { SpecReplica } from '../core/dispatch/spec-replica.ts';
 import { type FunctionName, functionName, isLabel } from '../lib/ids.ts';
+import type { DataPlaneConfig } from './config.ts';
 
 export type Route =
-  | { readonly kind: 'function'; readonly address: FunctionName; readonly target: string }
+  | HostMatch
+  | {
+      readonly kind: 'function';
+      readonly address: FunctionName;
+      readonly target: string;
+      readonly prefix?: undefined;
+    }
   /** A planned feature. */
   | { readonly kind: 'unsupported'; readonly what: string }
   /** A path of the data plane's own: `/healthz`, `/readyz`, `/metrics`. */
   | { readonly kind: 'own'; readonly path: OwnPath }
   /** No function can have this name. */
-  | { readonly kind: 'unknown-function'; readonly name: string }
-  | { readonly kind: 'no-route' };
+  | { readonly kind: 'unknown-function'; readonly name: string };
 
 export type OwnPath = '/healthz' | '/readyz' | '/metrics';
 
@@ -23,11 +31,13 @@ const ASYNC = '/async-function/';
 export interface RoutingTable {
   readonly domain: string;
   isKnown(address: FunctionName): boolean;
+  /** Undefined: the host has no routes. */
+  match(host: string, target: string): HostMatch | undefined;
 }
 
 /**
  * A Host under the domain always names a function. A Host of one label may also be this machine's name: it names a function if that is known,
- * or if the path has no other meaning.
+ * or if the path has no other meaning. On any other host that has routes, these alone decide.
  */
 export function route(given: string, target: string, table: RoutingTable): Route {
   // `hello.example.` is the fully qualified form of `hello.example`.
@@ -39,15 +49,43 @@ export function route(given: string, target: string, table: RoutingTable): Route
       ? { kind: 'function', address: functionName(name), target: slashed(target) }
       : { kind: 'unknown-function', name };
   }
+  const routed = table.match(host, slashed(target));
+  if (routed !== undefined) return routed;
   const label = isLabel(host) && host !== 'localhost' ? functionName(host) : undefined;
   if (label !== undefined && table.isKnown(label))
     return { kind: 'function', address: label, target: slashed(target) };
   if (target.startsWith(FUNCTION)) return byPath(target);
   if (target.startsWith(ASYNC)) return { kind: 'unsupported', what: 'asynchronous invocation' };
-  const path = target.split('?', 1)[0] ?? '';
-  if (OWN_PATHS.has(path)) return { kind: 'own', path: path as OwnPath };
+  const path = ownPathOf(target);
+  if (path !== undefined) return { kind: 'own', path };
   if (label !== undefined) return { kind: 'function', address: label, target: slashed(target) };
   return { kind: 'no-route' };
+}
+
+export function ownPathOf(target: string): OwnPath | undefined {
+  const path = target.split('?', 1)[0] ?? '';
+  return OWN_PATHS.has(path) ? (path as OwnPath) : undefined;
+}
+
+/** Whether a route can name this host: it has several labels, and is not an IP address. */
+export const isRoutable = (host: string): boolean => /^[^[.]+\.(?![\d.]*$)/.test(host);
+
+/** The routing table of a data plane. No route takes the host by which the cluster reaches it. */
+export function routingTable(config: DataPlaneConfig, specs: SpecReplica): RoutingTable {
+  const { domain, routeAliasSuffix } = config;
+  const ownHost = (config.advertiseHost ?? config.caller.host).toLowerCase();
+  const { hostRoutes } = specs;
+  return {
+    domain,
+    isKnown: (address) => specs.isKnown(address),
+    match(host, target) {
+      if (hostRoutes.isEmpty || host === ownHost) return undefined;
+      const found = hostRoutes.match(host, target);
+      if (found !== undefined || routeAliasSuffix === undefined || !host.endsWith(routeAliasSuffix))
+        return found;
+      return hostRoutes.match(host.slice(0, -routeAliasSuffix.length), target);
+    },
+  };
 }
 
 function byPath(target: string): Route {

@@ -25,6 +25,7 @@ import type { Logger } from '../ports/system.ts';
 import { workerDefaults } from '../worker/config.ts';
 import { Worker } from '../worker/worker.ts';
 import { serveReplica } from '../bin/processes/control-plane.ts';
+import { ROUTE_ALIAS_SUFFIX } from './dev-routes.ts';
 import { withInPlace } from './in-place.ts';
 
 const HOST = '127.0.0.1';
@@ -171,6 +172,7 @@ function devDataPlane(
       peer: { host: HOST, port: 0 },
       peerToken: TOKENS.dataPlane,
       isTrustedProxy: withinRanges(trustedProxies),
+      routeAliasSuffix: ROUTE_ALIAS_SUFFIX,
       drainGraceMs: 500,
       // A page that listens to events is to connect to the new version soon after an edit.
       streamGraceMs: 1_000,

@@ -9,6 +9,7 @@ import { renderError, type Terminal } from '../cli/terminal.ts';
 import type { DevCluster } from './dev-cluster.ts';
 import { followLogs } from './dev-output.ts';
 import type { DevPlan } from './dev-plan.ts';
+import { localRouteUrl, releaseRoutes } from './dev-routes.ts';
 import { ErrorNews } from './error-news.ts';
 import { ProgramFiles } from './in-place.ts';
 import { SourceWatch } from './source-watch.ts';
@@ -24,6 +25,9 @@ interface Watched {
   generation: number;
   readonly news: ErrorNews;
   readonly files: ProgramFiles;
+  /** The URLs of its routes, and those that were printed. */
+  routeUrls?: readonly string[];
+  printedUrls?: readonly string[];
   /** The last start in place: its document as JSON, and how it ended. */
   last?: { readonly document: string; readonly error: Error | undefined };
 }
@@ -59,7 +63,9 @@ export class DevLoop {
     let functions: readonly Described[] = [];
     let isBroken = !(await this.#attempt('', changed, async (watched) => {
       try {
-        functions = await this.#plan.read();
+        functions = await releaseRoutes(this.#cluster.client, await this.#plan.read(), (name) =>
+          this.#forget(name),
+        );
       } finally {
         watched.sources = { files: this.#plan.files, trees: [] };
         this.#follow(false);
@@ -95,7 +101,16 @@ export class DevLoop {
   async #put(document: Described['document'], content: Packaged['content']): Promise<number> {
     const { client } = this.#cluster;
     if (content !== undefined) await client.upload(content, String(document['artifact']));
-    return (await client.putFunction(document, { ifGeneration: undefined, trial: true })).generation;
+    const reply = await client.putFunction(document, { ifGeneration: undefined, trial: true });
+    this.#watchedOf(reply.name).routeUrls = reply.routeUrls.map(localRouteUrl);
+    return reply.generation;
+  }
+
+  /** The function was deleted, and is deployed anew if it returns. */
+  #forget(name: string): void {
+    const watched = this.#watchedOf(name);
+    watched.generation = 0;
+    delete watched.last;
   }
 
   /** A start may write files, so even a failed one is repeated only after an edit. */
@@ -188,5 +203,8 @@ export class DevLoop {
     const of = changed.length === 0 ? '' : ` (${changed.join(', ')})`;
     this.#terminal.err(before === 0 ? `serving ${url}\n` : `generation ${generation} at ${url}${of}\n`);
     if (before === 0) this.#terminal.out(`${url}\n${hostUrl(url) ?? url}\n`);
+    const { routeUrls = [], printedUrls = [] } = watched;
+    for (const one of routeUrls) if (!printedUrls.includes(one)) this.#terminal.out(`${one}\n`);
+    watched.printedUrls = routeUrls;
   }
 }

@@ -62,6 +62,7 @@ export async function runDataPlane(path: string): Promise<void> {
       caller: file.caller,
       callerScheme: certificates === undefined ? 'http' : 'https',
       peer: file.peer,
+      admin: file.admin,
       peerScheme: identity === undefined ? 'tcp' : 'tls',
       advertiseHost: file.advertiseHost,
       domain: file.domain,
@@ -90,6 +91,7 @@ export async function runDataPlane(path: string): Promise<void> {
         // All gRPC calls from another data plane share one.
         streamsPerConnection: limits.connectionsPerAddress,
       }),
+      adminFront: file.admin && new SocketFront({ portSetting: 'admin.port' }),
       upstream: new SocketUpstream({ idleMs: file.sandboxIdleMs, identity }),
       tableFile: new FileTable(join(file.stateDir, 'tables')),
       logger,

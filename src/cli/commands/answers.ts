@@ -55,7 +55,7 @@ export function noteKeptSettings(context: Context, { name, keptSettings }: PutFu
   for (const key of keptSettings) {
     const initial = isSettingName(key) ? SETTINGS[key].default : undefined;
     const fix = initial === undefined ? '' : `; to remove it, write ${key}: ${JSON.stringify(initial)}`;
-    context.progress(`${name}: ${key} is not in the file, and stays in force${fix}`);
+    context.progress(`${name}: ${key} was omitted, and stays in force${fix}`);
   }
 }
 

@@ -91,6 +91,7 @@ Examples:
   baton deploy examples/hello.ts
   baton deploy examples/python --name py --max 4
   baton deploy examples/hello.ts --env GREETING=hi --set timeoutMs-
+  baton deploy examples/hello.ts --set routes=hello.example.com,example.com/hello
   baton deploy examples/hello.ts --traffic 0 --tag next
   baton deploy ./server --name api --env MODE=fast -- ./serve --quiet
   baton deploy --image registry.example/shop:2.1

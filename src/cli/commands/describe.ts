@@ -16,6 +16,7 @@ import type { Recent } from '../summary/health.ts';
 import type { Layout } from '../summary/layout.ts';
 import { dataPlaneSummary, replicaSummary, sandboxSummary, workerSummary } from '../summary/objects.ts';
 import { functionRow, only, type FunctionRow, type Kind } from './kinds.ts';
+import { showRoutes } from './routes.ts';
 
 const DESCRIBED_EVENTS = 10;
 
@@ -29,6 +30,8 @@ export async function describe(context: Context, client: ApiClient, kind: Kind, 
   switch (kind) {
     case 'functions':
       return describeFunction(context, client, name);
+    case 'routes':
+      return showRoutes(context, client, name);
     case 'workers': {
       const row = one((await client.call('listWorkers', {})).rows);
       const sandboxes = await sandboxesOf(client, 'worker', name);

@@ -8,13 +8,14 @@ import { pairsText } from './answers.ts';
 import { describe } from './describe.ts';
 import { addEventsCommand } from './events.ts';
 import { functionRow, KIND_WORDS, kindOf, only, type FunctionRow, type Kind } from './kinds.ts';
+import { showRoutes } from './routes.ts';
 import { workerState, type Column } from '../output.ts';
 import type { Terminal } from '../terminal.ts';
 
 export function addInspectCommands(program: Command, terminal: Terminal): void {
   program
     .command('get')
-    .description('list functions, workers, sandboxes, data-planes or replicas')
+    .description('list functions, routes, workers, sandboxes, data-planes or replicas')
     .argument('<kind>', KIND_WORDS.join(', '))
     .argument('[name]', 'show only this object')
     .addHelpText(
@@ -65,6 +66,8 @@ async function get(context: Context, client: ApiClient, kind: Kind, name: string
         'no functions; deploy one: baton deploy examples/hello.ts',
       );
     }
+    case 'routes':
+      return showRoutes(context, client, name);
     case 'workers': {
       const { rows } = await client.call('listWorkers', {});
       return context.rows(only(rows, name, kind), workerColumns, 'no workers');

@@ -4,13 +4,15 @@ import type * as api from '../../api/client/client.ts';
 import { BatonError } from '../../lib/errors.ts';
 import { usage } from '../flags.ts';
 
-export const KIND_WORDS = ['functions', 'workers', 'sandboxes', 'data-planes', 'replicas'] as const;
+export const KIND_WORDS = ['functions', 'routes', 'workers', 'sandboxes', 'data-planes', 'replicas'] as const;
 export type Kind = (typeof KIND_WORDS)[number];
 
 export const KIND_ALIASES: Readonly<Record<string, Kind>> = {
   function: 'functions',
   functions: 'functions',
   fn: 'functions',
+  route: 'routes',
+  routes: 'routes',
   worker: 'workers',
   workers: 'workers',
   sandbox: 'sandboxes',

@@ -1,5 +1,6 @@
 /** Creates and updates the functions of YAML documents: for `apply`, and for `deploy` with a project file. */
 import type { ApiClient, PutFunctionReply } from '../../api/client/client.ts';
+import { inRouteOrder } from '../../api/client/route-order.ts';
 import type { Context } from '../context.ts';
 import { usage } from '../flags.ts';
 import type { Described } from '../functions-file.ts';
@@ -64,10 +65,11 @@ function demandDistinct(described: readonly Described[]): void {
 export async function putFunctions(
   context: Context,
   client: ApiClient,
-  prepared: readonly Prepared[],
+  listed: readonly Prepared[],
   flags: PutFlags,
   changes: readonly Change[] = [],
 ): Promise<readonly Deployed[]> {
+  const prepared = await inRouteOrder(client, listed);
   for (const { document } of prepared)
     tellNotices(context, String(document.name), await localPortWarnings(client, document));
   for (const item of prepared) await demandReplaceable(context, client, item, flags, changes);

@@ -8,7 +8,8 @@
  *   SR3  a lookup deletes nothing; only a batch or a snapshot does;
  *   SR4  a new epoch may start from an earlier point of the log, so indexes of two epochs cannot be compared. Records of the earlier epoch
  *        stay in use until the first snapshot replaces them all, or until a lookup returns a later function of the same name;
- *   SR5  the same holds if several beacons in a row contradict the table: the replicas' log was replaced within an epoch.
+ *   SR5  the same holds if several beacons in a row contradict the table: the replicas' log was replaced within an epoch;
+ *   SR6  a function with a setting of a later release is kept, but no name, route or revision leads to it.
  */
 import type { FunctionName, FunctionUid, RevisionId } from '../../lib/ids.ts';
 import { revisionAt, revisionOf, splitAddress } from '../model/address.ts';
@@ -16,6 +17,8 @@ import type { SpecBatch, SpecSnapshot } from '../model/broadcast.ts';
 import type { LookupReply } from '../model/data-plane-report.ts';
 import { compareFence, type Fence, NO_FENCE } from '../model/fence.ts';
 import { routingDigest, type RoutedFunction, type RoutedRevision } from '../model/function.ts';
+import { SETTINGS_VERSION, versionOfSettings } from '../model/settings.ts';
+import { HostRouteTable } from './host-route-table.ts';
 
 /** `before` undefined: the function is new. `after` undefined: it was deleted. */
 export type FunctionChange =
@@ -47,6 +50,7 @@ export class SpecReplica {
   readonly #byUid = new Map<FunctionUid, RoutedFunction>();
   readonly #byName = new Map<FunctionName, RoutedFunction>();
   readonly #byRevision = new Map<RevisionId, FunctionUid>();
+  readonly #hostRoutes = new HostRouteTable();
   /** Records from an earlier epoch or another log (SR4, SR5). */
   #outdated = new Set<FunctionUid>();
   #fence: Fence = NO_FENCE;
@@ -79,6 +83,10 @@ export class SpecReplica {
 
   get size(): number {
     return this.#byUid.size;
+  }
+
+  get hostRoutes(): Pick<HostRouteTable, 'isEmpty' | 'match'> {
+    return this.#hostRoutes;
   }
 
   find(name: FunctionName): RoutedFunction | undefined {
@@ -198,7 +206,7 @@ export class SpecReplica {
     const isOutdated = this.#outdated.delete(fn.uid);
     if (before !== undefined && !isOutdated && !isNewer(fn, before)) {
       // A lookup brought it while an outdated function, now deleted, had its name.
-      if (!this.#byName.has(before.name)) this.#byName.set(before.name, before);
+      if (!this.#byName.has(before.name) && isEnforceable(before)) this.#byName.set(before.name, before);
       return;
     }
     for (const { id } of before?.revisions ?? []) this.#byRevision.delete(id);
@@ -208,7 +216,16 @@ export class SpecReplica {
       (this.#digest + routingDigest(fn) - (before === undefined ? 0 : routingDigest(before))) >>> 0;
     // If two functions have had the same name, it belongs to the later one.
     if ((this.#byName.get(fn.name)?.uid ?? 0) <= fn.uid) this.#byName.set(fn.name, fn);
+    if (before !== undefined && isEnforceable(before)) this.#hostRoutes.remove(before);
+    if (isEnforceable(fn)) this.#hostRoutes.add(fn);
+    else this.#hide(fn);
     changes.push({ before, after: fn });
+  }
+
+  /** SR6 */
+  #hide(fn: RoutedFunction): void {
+    for (const { id } of fn.revisions) this.#byRevision.delete(id);
+    if (this.#byName.get(fn.name) === fn) this.#byName.delete(fn.name);
   }
 
   #remove(uid: FunctionUid, changes: FunctionChange[]): void {
@@ -218,9 +235,13 @@ export class SpecReplica {
     this.#byUid.delete(uid);
     this.#digest = (this.#digest - routingDigest(before)) >>> 0;
     if (this.#byName.get(before.name) === before) this.#byName.delete(before.name);
+    if (isEnforceable(before)) this.#hostRoutes.remove(before);
     changes.push({ before, after: undefined });
   }
 }
+
+const isEnforceable = ({ settings }: RoutedFunction): boolean =>
+  versionOfSettings(settings) <= SETTINGS_VERSION;
 
 /** At the same index, a record from the table file or the leader of an earlier release lacks the routing keys that it did not know. */
 function isNewer(fn: RoutedFunction, before: RoutedFunction): boolean {

@@ -22,7 +22,7 @@ export function deploy(
   const revision = known ?? newRevision(current, command, index, generation);
   const { id, number } = revision;
   const revisions = known === undefined ? [...(current?.revisions ?? []), revision] : current?.revisions;
-  const settings = settingsAfter(current?.settings, command.settings);
+  const settings = settingsAfter(current?.settings, command);
   const next: FunctionRecord = {
     uid: current?.uid ?? functionUid(id),
     name,

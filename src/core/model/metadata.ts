@@ -47,7 +47,7 @@ export interface PutFunction extends TrafficChange {
   /** The tag is moved to this revision if another one has it. Empty: no tag. */
   readonly tag: string;
   readonly deployment: Deployment;
-  /** Replace the function's settings, except the sticky ones that they omit. Undefined: all stay. */
+  /** See `settingsAfter` for the settings that they omit. Undefined: all stay. */
   readonly settings?: FunctionSettings;
   /** Of the token, if it has one and the settings have routes (metadata/route-claims.ts). */
   readonly prefix?: string;

@@ -69,11 +69,15 @@ export function newSettings(
   return filtered(after, (name, value) => canonical(value) !== canonical(before?.[name]));
 }
 
-/** @param given by a deployment; undefined: its client knows no settings, so all stay */
+/**
+ * The settings after a deployment. One that leaves traffic to other revisions does not describe the whole function, and keeps all that it
+ * omits. So does a client that knows no settings.
+ */
 export function settingsAfter(
   current: FunctionSettings | undefined,
-  given: FunctionSettings | undefined,
+  { settings, percent }: { readonly settings?: FunctionSettings; readonly percent: number },
 ): FunctionSettings | undefined {
-  if (given === undefined) return current;
-  return withoutDefaults({ ...filtered(current, (name) => SETTINGS[name].isSticky === true), ...given });
+  if (settings === undefined) return current;
+  const kept = filtered(current, (name) => percent < 100 || SETTINGS[name].isSticky === true);
+  return withoutDefaults({ ...kept, ...settings });
 }

@@ -235,7 +235,8 @@ describe('Kubernetes', () => {
       const { ports = [] } = named('Service', 'control-plane').spec;
       expect(ports.find((candidate) => candidate.name === name)?.port).toBe(PORTS[name]);
     }
-    for (const name of ['caller', 'peer'] as const) expect(port('data-plane', name)).toBe(PORTS[name]);
+    for (const name of ['caller', 'peer', 'admin'] as const)
+      expect(port('data-plane', name)).toBe(PORTS[name]);
     for (const [service, set] of [
       ['api', 'control-plane'],
       ['functions', 'data-plane'],

@@ -184,9 +184,10 @@ export const INVOCATION_ERRORS: Readonly<Record<ErrorReason | ErrorAnswer['reaso
     remedy: 'Check the name with `baton get functions` or `baton revisions NAME`.',
   },
   'no-route': {
-    meaning: 'Neither the path nor the `Host` header names a function.',
+    meaning: 'No route matches, and neither the path nor the `Host` header names a function.',
     retry: NOT_AS_IS,
-    remedy: "Call `/function/NAME`, or send `Host: NAME.DOMAIN` with the data plane's `domain`.",
+    remedy:
+      "Check `baton get routes`, call `/function/NAME`, or send `Host: NAME.DOMAIN` with the data plane's `domain`.",
   },
   unsupported: {
     meaning:
@@ -201,7 +202,8 @@ export const INVOCATION_ERRORS: Readonly<Record<ErrorReason | ErrorAnswer['reaso
     remedy: 'Send calls to the `caller` port. Give all data planes the same `tokens.dataPlane`.',
   },
   'bad-request': {
-    meaning: 'The request is not valid HTTP, or its framing is ambiguous. The message names the problem.',
+    meaning:
+      'The request is not valid HTTP, or its framing or its path on a routed host is ambiguous. The message names the problem.',
     retry: NOT_AS_IS,
     remedy: 'Fix the client, or the proxy in front of the data plane.',
   },

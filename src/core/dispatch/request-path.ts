@@ -1,0 +1,55 @@
+/**
+ * Normalizes the path of a request on a routed host. The router matches the normalized path and the function receives it, so both see the
+ * same segments.
+ */
+
+/** Anything that some server reads differently from its plain spelling. */
+const UNUSUAL = /[%\\;#]|\/[./]/;
+const MALFORMED = /#|%(?![0-9a-f]{2})/i;
+const UNRESERVED = /[\w.~-]/;
+/** Separators, and the reserved characters that a route may have. */
+const DECODED_BY_SOME = /%(?:2[146-9BCF]|3[ABD]|40|5C)/g;
+const PARAMETERS = /;[^/]*/g;
+const DOT_SEGMENT = /\/\.\.?(?:\/|$)/;
+
+export const isPlainPath = (path: string): boolean => !UNUSUAL.test(path);
+
+/**
+ * RFC 3986, section 6.2.2: escapes in upper case, unreserved characters decoded, dot segments removed. A URL parser takes `\` for a slash
+ * and a leading `//` for a host (WHATWG URL, "relative slash state"), so the result has neither.
+ * @returns undefined: the path has a fragment or an incomplete escape
+ */
+export function normalizePath(path: string): string | undefined {
+  if (MALFORMED.test(path)) return undefined;
+  const decoded = path.replaceAll('\\', '%5C').replaceAll(/%../g, (escape) => {
+    const character = decodeEscape(escape);
+    return UNRESERVED.test(character) ? character : escape.toUpperCase();
+  });
+  const segments = decoded.split('/').slice(1);
+  const kept: string[] = [];
+  for (const [i, segment] of segments.entries()) {
+    if (segment === '..') kept.pop();
+    if (segment !== '.' && segment !== '..') kept.push(segment);
+    else if (i === segments.length - 1) kept.push('');
+  }
+  return withOneSlash(kept.join('/'));
+}
+
+export const withOneSlash = (path: string): string => path.replace(/^\/*/, '/');
+
+/**
+ * A normalized path as lenient servers read it: they decode slashes, merge them, and drop `;parameters` before or after decoding.
+ * @returns undefined: such a server would find a dot segment
+ */
+export function lenientReadings(path: string): readonly string[] | undefined {
+  const readings = [path, path.replaceAll(PARAMETERS, '')].map((one) =>
+    one
+      .replaceAll(DECODED_BY_SOME, decodeEscape)
+      .replaceAll('\\', '/')
+      .replaceAll(PARAMETERS, '')
+      .replaceAll(/\/+/g, '/'),
+  );
+  return readings.some((reading) => DOT_SEGMENT.test(reading)) ? undefined : readings;
+}
+
+const decodeEscape = (escape: string): string => String.fromCharCode(Number.parseInt(escape.slice(1), 16));
