@@ -17,8 +17,8 @@ import { cpuUs, describeMachine } from '../lib/machine.ts';
 import { count, flagsOf, resultFiles, runBench, writeJson, type Bench } from '../lib/program.ts';
 import { table } from '../lib/table.ts';
 
-/** A new process compiles code and shrinks its heap first. */
-const SETTLE_MS = 20_000;
+/** A new process compiles code and shrinks its heap first; in its first minute, that is a tenth of an idle replica's CPU time. */
+const SETTLE_MS = 60_000;
 const ROLES = ['nats', 'replicas', 'dataPlanes', 'workers'] as const;
 
 type Pids = Readonly<Record<(typeof ROLES)[number], readonly number[]>>;

@@ -339,6 +339,7 @@ export class Leadership {
       digest: this.leader.digest(),
       specIndex: this.#functions.specIndex,
       specDigest: this.#raft.state.tables.functions.digest,
+      leaseMs: this.#config.leaseMs,
       complete: this.leader.isReconciled,
       http: self.http,
       grpc: self.grpc,

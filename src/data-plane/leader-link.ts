@@ -11,6 +11,8 @@ import type { LeadKind, Subjects } from '../wire/subjects.ts';
 const SILENCE_MS = 1_000;
 
 export class LeaderLink {
+  /** As the leader's last beacon announced it. Undefined: it announces none. */
+  leaseMs: number | undefined = undefined;
   readonly #bus: Bus;
   readonly #clock: Clock;
   readonly #subjects: Subjects;

@@ -18,6 +18,9 @@ import type { LeaderLink } from './leader-link.ts';
 
 /** Minimum time between two reports. */
 const MIN_GAP_MS = 20;
+/** After this many empty reports in a row, the leader needs further ones only to renew the lease. */
+const IDLE_AFTER_REPORTS = 12;
+const IDLE_REPORTS_PER_LEASE = 4;
 
 export interface ReporterOptions {
   readonly clock: Clock;
@@ -49,6 +52,8 @@ export class Reporter {
   #lastMs = Number.NEGATIVE_INFINITY;
   #interval: Timer | undefined = undefined;
   #pending: Timer | undefined = undefined;
+  /** Consecutive reports without load or anything else to act on. */
+  #emptyReports = 0;
   #scheduled = false;
   #stopped = false;
 
@@ -72,6 +77,7 @@ export class Reporter {
 
   /** An acknowledgement changed: sends a report soon, which also covers the changes of the next few milliseconds. */
   soon(): void {
+    this.#emptyReports = 0;
     if (this.#scheduled || this.#stopped) return;
     this.#scheduled = true;
     const { clock } = this.#options;
@@ -98,11 +104,21 @@ export class Reporter {
     const now = clock.now();
     // Loads are also measured without a leader, so that the first report covers only the last interval.
     const loads = dispatcher.loads(now, periodic);
+    if (!link.hasLeader) this.#emptyReports = 0;
     if (!link.hasLeader || this.#syncing !== undefined) return;
-    this.#lastMs = now;
     const parts = this.#sync.next(loads, now);
+    if (parts === undefined && loads.length === 0 && this.#maySkip(now)) return;
+    this.#lastMs = now;
     if (parts === undefined) this.#report(loads);
     else this.#sendSync(parts, 0);
+  }
+
+  /** The next interval still renews the lease in time. */
+  #maySkip(nowMs: number): boolean {
+    const { link, intervalMs } = this.#options;
+    const intervals = Math.round((nowMs - this.#lastMs) / intervalMs) + 1;
+    const mostMs = (link.leaseMs ?? 0) / IDLE_REPORTS_PER_LEASE;
+    return this.#emptyReports >= IDLE_AFTER_REPORTS && intervals * intervalMs <= mostMs;
   }
 
   /** Sends one part per turn of the event loop, so that requests are served in between, then the report. An interrupted sync starts over. */
@@ -127,7 +143,11 @@ export class Reporter {
   }
 
   #report(loads: readonly RevisionLoad[]): void {
-    this.#options.link.tell('report', encodeDataPlaneMessage(this.#nextReport(loads)));
+    const report = this.#nextReport(loads);
+    const { withdrawing, refused, quarantined, owned, unfollowed, times } = report;
+    const lists = [loads, withdrawing, refused, quarantined, owned, unfollowed, times];
+    this.#emptyReports = lists.every(({ length }) => length === 0) ? this.#emptyReports + 1 : 0;
+    this.#options.link.tell('report', encodeDataPlaneMessage(report));
   }
 
   /** Reports this data plane's fence to a leader with a lower one. */

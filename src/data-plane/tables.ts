@@ -166,6 +166,7 @@ export class Tables {
     };
     on(subjects.beacons, 'beacon', decodeBeacon, (beacon) => {
       if (!this.#see(beacon.fence)) return this.#onLowerBeacon(beacon.fence);
+      this.#options.link.leaseMs = beacon.leaseMs;
       const update = this.endpoints.onBeacon(beacon, this.#options.clock.now());
       // No pull is needed, so the table is complete, even if it is empty.
       if (!update.pull && !update.fenced) this.#endpointsSynced = true;

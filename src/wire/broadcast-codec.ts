@@ -31,6 +31,7 @@ export function decodeBeacon(bytes: Uint8Array): Beacon {
       digest: { high, low },
       specIndex: beacon.specIndex,
       ...(beacon.specDigest === undefined ? {} : { specDigest: beacon.specDigest }),
+      ...(beacon.leaseMs === undefined ? {} : { leaseMs: beacon.leaseMs }),
       complete: beacon.complete,
       http: beacon.http,
       grpc: beacon.grpc,

@@ -20,6 +20,8 @@ export interface Beacon {
   readonly specIndex: number;
   /** The sum of `routingDigest` over the functions as of specIndex. Undefined: the leader's release computes none. */
   readonly specDigest?: number | undefined;
+  /** How long a data plane counts as live after a report. Undefined: the leader's release does not announce it. */
+  readonly leaseMs?: number | undefined;
   /** Reconciliation has closed: snapshots are complete. */
   readonly complete: boolean;
   /** The leader's base URLs. */

@@ -32,14 +32,16 @@ function reporting(
   const table = EndpointReplica.restore({ fence: { epoch: 1, term: 1 }, endpoints, owners: [] }, 0);
   const link = {
     hasLeader: true,
+    leaseMs: undefined as number | undefined,
     tell: (_kind: string, bytes: Uint8Array) => told.push(decodeDataPlaneMessage(bytes)),
   };
+  const loads = [{ revision: revisionId(1), inFlight: 1, queued: 0 }];
   const options = {
     clock,
     link,
     bus: { status: () => ({ server: 'n1' }) },
     dispatcher: {
-      loads: () => [{ revision: revisionId(1), inFlight: 1, queued: 0 }],
+      loads: () => loads,
       withdrawing: () => [],
       refusedEndpoints: () => [],
       quarantinedEndpoints: () => [],
@@ -54,7 +56,7 @@ function reporting(
     caller: '',
     peer: '',
   } as unknown as ReporterOptions;
-  return { reporter: new Reporter(options), clock, told, link };
+  return { reporter: new Reporter(options), clock, told, link, loads };
 }
 
 const kinds = (told: readonly DataPlaneMessage[]): string => told.map(({ kind }) => kind).join(' ');
@@ -153,5 +155,46 @@ describe('a report', () => {
     const report = reportOf(changed(unfollowed + 5));
     expect(report).toMatchObject({ specIndex: 10_000 + unfollowed - 1 });
     expect(report?.kind === 'report' && report.unfollowed.length).toBe(unfollowed);
+  });
+});
+
+describe('an idle data plane', () => {
+  const { reportIntervalMs } = DATA_PLANE_DEFAULTS;
+
+  function idle(leaseMs: number | undefined) {
+    const { reporter, clock, told, link, loads } = reporting([]);
+    const reportsIn = (intervals: number): number => {
+      told.length = 0;
+      for (let n = 0; n < intervals; n++) clock.advance(reportIntervalMs);
+      clock.settle();
+      return told.length;
+    };
+    const load = loads.splice(0);
+    link.leaseMs = leaseMs;
+    reporter.start();
+    reportsIn(24);
+    return { reporter, reportsIn, load: () => loads.push(...load) };
+  }
+
+  it.each([
+    [3_000, 4],
+    [1_000, 12],
+    [undefined, 12],
+  ])('with a lease of %s ms sends %i reports in 12 intervals', (leaseMs, reports) => {
+    expect(idle(leaseMs).reportsIn(12)).toBe(reports);
+  });
+
+  it('reports in every interval again once it has a load', () => {
+    const { reportsIn, load } = idle(3_000);
+    load();
+    expect(reportsIn(6)).toBe(6);
+  });
+
+  it('reports an acknowledgement at once, and repeats it in every interval', () => {
+    const { reporter, reportsIn } = idle(3_000);
+    reportsIn(1);
+    reporter.soon();
+    expect(reportsIn(0)).toBe(1);
+    expect(reportsIn(6)).toBe(6);
   });
 });

@@ -345,7 +345,11 @@ export interface Beacon {
   readonly http: string;
   readonly grpc: string;
   /** A digest of the functions as of spec_index. Absent: the leader's release computes none. */
-  readonly specDigest?: number | undefined;
+  readonly specDigest?:
+    | number
+    | undefined;
+  /** How long a data plane counts as live after a report. Absent: the leader's release does not announce it. */
+  readonly leaseMs?: number | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -3628,6 +3632,7 @@ function createBaseBeacon(): Beacon {
     http: "",
     grpc: "",
     specDigest: undefined,
+    leaseMs: undefined,
     _unknownFields: {},
   };
 }
@@ -3657,6 +3662,9 @@ export const Beacon: MessageFns<Beacon> = {
     }
     if (message.specDigest !== undefined) {
       writer.uint32(69).fixed32(message.specDigest);
+    }
+    if (message.leaseMs !== undefined) {
+      writer.uint32(1600).uint32(message.leaseMs);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -3744,6 +3752,14 @@ export const Beacon: MessageFns<Beacon> = {
             }
 
             message.specDigest = reader.fixed32();
+            continue;
+          }
+          case 200: {
+            if (tag !== 1600) {
+              break;
+            }
+
+            message.leaseMs = reader.uint32();
             continue;
           }
         }
