@@ -1,0 +1,28 @@
+/** The stage's data plane reports no version of settings, as those of release 8021aab. */
+import { expect, it } from 'vitest';
+import { Stage } from './stage.ts';
+
+const OLD_LEASES_MS = 4_000;
+
+it.each([0, 1])(
+  'a data plane that cannot enforce new settings is left no sandbox that it knows (concurrency %i)',
+  (concurrency) => {
+    const stage = new Stage();
+    stage.worker('w1');
+    stage.run(OLD_LEASES_MS);
+    stage.put('shop', 1, { routing: { concurrency } });
+    stage.run(500);
+    const before = stage.leader.endpointSnapshot();
+    expect(before).toMatchObject({ endpoints: { length: 1 }, owners: { length: concurrency } });
+
+    const record = { ...stage.record('shop'), settings: { routes: ['shop.test'] } };
+    stage.leader.applied({ uid: record.uid, specIndex: record.specIndex, record }, stage.nowMs);
+    stage.run(OLD_LEASES_MS);
+    expect(stage.leader.sandboxes().map(({ id }) => id)).not.toContain(before.endpoints[0]?.sandbox);
+    // No data plane may own the limited revision, so it gets no sandbox.
+    expect(stage.leader.endpointSnapshot()).toMatchObject({
+      endpoints: { length: 1 - concurrency },
+      owners: [],
+    });
+  },
+);
