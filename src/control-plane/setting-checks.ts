@@ -1,7 +1,7 @@
 /** Refuses settings that would not take effect on the present data planes (ADR 34). */
 import { invalidField } from '../api/resources/invalid.ts';
 import type { DataPlaneRow } from '../core/leader/types.ts';
-import { splitRoute, type HostRoute } from '../core/model/host-route.ts';
+import { splitRoute, wildcardOf, type HostRoute } from '../core/model/host-route.ts';
 import {
   newSettings,
   routedSettings,
@@ -51,10 +51,10 @@ function demandRoutable(route: HostRoute, { id, caller, domain }: DataPlaneRow, 
       'use a host outside that domain',
     );
   // Callers of all functions may use the domain itself, with /function/NAME.
-  if (host === domain && prefix !== '')
+  if ((host === domain || host === wildcardOf(domain)) && prefix !== '')
     throw invalidField(
       'routes',
-      `${host} is the cluster's domain`,
+      `${host} would take the cluster's domain ${domain}`,
       'use another host, or a token without a prefix',
     );
   if (caller.toLowerCase().includes(`//${host}:`))
