@@ -12,6 +12,7 @@ const lib = '^src/lib/';
 const core = '^src/core/';
 const wire = '^src/wire/';
 const ports = '^src/ports/';
+const calls = '^src/calls/';
 const tls = '^src/tls/';
 const config = '^src/config/';
 const api = '^src/api/';
@@ -41,12 +42,18 @@ module.exports = {
     },
     rule('wire-speaks-core', wire, [core, lib], 'codecs convert between bytes and core types'),
     rule('ports-are-interfaces', ports, [core, lib], 'a port mentions core types and nothing else'),
+    rule(
+      'calls-know-no-role',
+      calls,
+      [core, lib, wire, ports],
+      'stored calls, for data planes and the leader',
+    ),
     rule('tls-knows-no-role', tls, [lib, ports], 'certificates for whoever opens a socket'),
     ...roles.map((role) =>
       rule(
         `${role.slice(5, -1)}-knows-no-adapter`,
         role,
-        [core, lib, wire, ports, ...(role.includes('control') ? [api] : [])],
+        [core, lib, wire, ports, calls, ...(role.includes('control') ? [api] : [])],
         'the same role code runs in production and in the simulator',
       ),
     ),

@@ -14,8 +14,13 @@ export interface Context {
   readonly sandbox: string;
   /** The function's generation at the time this revision was created. */
   readonly generation: number;
-  /** The request's `x-call-id` header, generated if the caller sent none. It also appears in the response and in baton's logs. */
+  /**
+   * The request's `x-call-id` header, generated if the caller sent none. It also appears in the response and in baton's logs. For an
+   * asynchronous call it is the call's id, and the same in every attempt.
+   */
   readonly callId: string;
+  /** The attempt of an asynchronous call, from 1, as in the `x-baton-attempt` header. Undefined: the call is synchronous. */
+  readonly attempt: number | undefined;
   /**
    * Registers background work that continues after the response. A graceful shutdown of the sandbox waits for it until the grace period
    * ends. A rejection is written to the function's log.

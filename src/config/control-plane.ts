@@ -8,6 +8,7 @@
 import * as z from 'zod';
 import { PLACEMENT_STRATEGIES, type PlacementStrategy } from '../core/model/function.ts';
 import type { ClusterId, ReplicaId } from '../lib/ids.ts';
+import { limits } from '../lib/limits.ts';
 import type { TlsFiles } from '../tls/files.ts';
 import {
   addressField,
@@ -88,6 +89,8 @@ export interface ControlPlaneFile {
     readonly workerHeartbeatMs: number;
     /** How long the trial start of a new version may take; not shorter than the workers' `startTimeoutMs`. */
     readonly trialTimeoutMs: number;
+    /** Waiting and running asynchronous calls in the whole cluster. */
+    readonly maxBacklog: number;
     /** How many of each function's last revisions are kept, besides those with traffic or a tag. */
     readonly keptRevisions: number;
   };
@@ -146,6 +149,7 @@ export function controlPlaneSchema(context: ParseContext): z.ZodType<ControlPlan
           workerHeartbeatMs: milliseconds(1_000, 50, 60_000),
           // Callers give up after a minute, and so does the worker that runs it.
           trialTimeoutMs: milliseconds(20_000, 1_000, 50_000),
+          maxBacklog: z.int().min(1).max(limits.maxCallBacklog).default(limits.callBacklog),
           // The previous revision serves until the next one is ready.
           keptRevisions: z.int().min(2).max(100).default(10),
         })

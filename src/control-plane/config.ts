@@ -1,5 +1,6 @@
 /** The settings and ports of a replica. config/ parses the settings from a file; the simulator and `baton dev` construct them. */
 import type { ClusterId, ReplicaId } from '../lib/ids.ts';
+import { limits } from '../lib/limits.ts';
 import type { PlacementStrategy } from '../core/model/function.ts';
 import type { ArtifactPeers } from '../ports/artifact-peers.ts';
 import type { ArtifactStore } from '../ports/artifact-store.ts';
@@ -41,6 +42,8 @@ export interface ControlPlaneConfig {
   readonly keptRevisions: number;
   /** Applied entries between snapshots, at least. */
   readonly snapshotEvery: number;
+  /** Open asynchronous calls in the whole cluster. */
+  readonly maxBacklog: number;
 }
 
 export interface ControlPlanePorts {
@@ -76,4 +79,5 @@ export const controlPlaneDefaults: Omit<ControlPlaneConfig, 'cluster' | 'replica
   commitTimeoutMs: 5_000,
   keptRevisions: 10,
   snapshotEvery: 10_000,
+  maxBacklog: limits.callBacklog,
 };

@@ -17,6 +17,7 @@ import type { WorkerCommand } from '../core/model/command.ts';
 import type { Fence } from '../core/model/fence.ts';
 import type { BusMessage, BusSubscription } from '../ports/bus.ts';
 import { encodeBeacon, encodeEndpointBatch, encodeEndpointSnapshot } from '../wire/broadcast-codec.ts';
+import { decodeCallsReport } from '../wire/call-codec.ts';
 import {
   decodeDataPlaneMessage,
   decodeLookup,
@@ -29,6 +30,7 @@ import { WireError } from '../wire/wire-error.ts';
 import { decodeWorkerReport, encodeCommand, encodeNotice } from '../wire/worker-codec.ts';
 import { unreachable } from '../lib/assert.ts';
 import { Alarm } from './alarm.ts';
+import { LeaderCalls } from './calls/leader-calls.ts';
 import type { ControlPlaneConfig, ControlPlanePorts } from './config.ts';
 import type { DropCounter } from './drop-counter.ts';
 import type { EventLog } from './event-log.ts';
@@ -60,6 +62,7 @@ export class Leadership {
   /** The first sandbox that was created in this term, until its endpoint is published. */
   #firstCreated: SandboxId | undefined;
   readonly leader: Leader;
+  readonly calls: LeaderCalls;
   readonly #subscriptions: BusSubscription[] = [];
   /** For ticks and beacons: at rest, one wake-up does both. */
   readonly #alarm: Alarm;
@@ -95,6 +98,9 @@ export class Leadership {
     this.#alarm = new Alarm(ports.clock, () => this.#tick());
     this.fence = { epoch: raft.epoch, term: raft.status().term };
     this.leader = newLeader(this.fence, config, ports, raft);
+    const { fence, leader } = this;
+    const event = this.#say.bind(this);
+    this.calls = new LeaderCalls({ config, ports, subjects, raft, drops, fence, leader, event });
     this.#functions = new FunctionFeed(this.fence, raft.state);
     this.#snapshots = new Snapshots({
       specs: {
@@ -128,6 +134,7 @@ export class Leadership {
     const message = `term ${term}, elected in ${Math.round(electionMs)} ms after ${CAUSES[summary.cause]}`;
     this.#say('leading', this.#config.replica, message);
     this.#tick();
+    this.calls.start();
   }
 
   #say(kind: EventKind, subject: string, message: string, about = '', token?: string): void {
@@ -143,6 +150,7 @@ export class Leadership {
       `${role} in term ${term}, ${leader === '' ? 'no leader yet' : `leader is ${leader}`}`,
     );
     this.#alarm.stop();
+    this.calls.stop();
     for (const subscription of this.#subscriptions) subscription.unsubscribe();
     this.#trials.settleAll({
       ok: false,
@@ -200,6 +208,8 @@ export class Leadership {
           return this.#demand(from, message, now, arrival);
         case 'lookup':
           return this.#lookup(message);
+        case 'calls':
+          return this.calls.report(dataPlaneId(from), decodeCallsReport(message.payload));
         case 'pull':
           return this.#pull(message);
         default:
@@ -249,6 +259,7 @@ export class Leadership {
   applied(change: FunctionChange, token: string | undefined): void {
     this.leader.applied(change, this.#ports.clock.now(), token);
     this.#functions.applied(change);
+    this.calls.applied(change);
   }
 
   // ---- out --------------------------------------------------------------------------------------------------------

@@ -25,6 +25,18 @@ export interface SettingsChange {
 export async function demandEffective(leadership: Leadership, change: SettingsChange): Promise<void> {
   const added = routedSettings(newSettings(change.before, change.after));
   if (added === undefined) return;
+  for (const key of ['onSuccess', 'onFailure'] as const) {
+    // The leader makes that call, past the function's access rules.
+    const target = added.async?.[key];
+    if (target !== undefined && target !== change.before?.async?.[key] && !target.startsWith(change.prefix))
+      throw new BatonError(
+        'forbidden',
+        `async.${key}: ${target} is outside the token's prefix ${change.prefix}`,
+        {
+          hint: 'name a function with that prefix, or use another token',
+        },
+      );
+  }
   // Every data plane follows index 0, so this waits only until a new leader knows them all.
   await leadership.waitForRoutes(functionUid(0), 0);
   const dataPlanes = leadership.leader.dataPlanes().filter(({ live, peer }) => live && peer !== '');

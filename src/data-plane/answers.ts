@@ -20,7 +20,14 @@ export type ErrorReason =
   | 'function-timeout'
   | 'deadline-exceeded'
   | 'sandbox-crashed'
-  | 'bad-response';
+  | 'bad-response'
+  | 'too-large'
+  | 'backlog-full'
+  | 'store-unavailable'
+  | 'idempotency-key-reused'
+  | 'unknown-call'
+  | 'no-result'
+  | 'call-ended';
 
 /** Those of gRPC (its statuscodes.md). */
 const DEADLINE_EXCEEDED = 4;
@@ -75,6 +82,17 @@ export const ANSWERS: Readonly<Record<ErrorReason, Answer>> = {
   ),
   'sandbox-crashed': answer(502, UNAVAILABLE, 'the connection to the sandbox was lost before it responded'),
   'bad-response': answer(502, INTERNAL, 'the sandbox sent an invalid HTTP response'),
+  'too-large': answer(413, INTERNAL, 'the request body is too large'),
+  'backlog-full': answer(503, UNAVAILABLE, 'too many asynchronous calls are waiting', 5),
+  'store-unavailable': answer(503, UNAVAILABLE, 'the call store does not respond', 1),
+  'idempotency-key-reused': answer(
+    422,
+    INTERNAL,
+    'this Idempotency-Key was used with another method, path or body; use a new key',
+  ),
+  'unknown-call': answer(404, UNIMPLEMENTED, 'call not found; its result may have expired'),
+  'no-result': answer(409, INTERNAL, 'the call has no result'),
+  'call-ended': answer(409, INTERNAL, 'the call has already ended'),
 };
 
 const encoder = new TextEncoder();

@@ -2,7 +2,7 @@
 import type { HeaderList, InboundRequest } from '../ports/http-front.ts';
 import { headerOf, type Caller } from './headers.ts';
 
-const FUNCTION_PATH = /^\/function\/[^/?]+/;
+const FUNCTION_PATH = /(?<=^\/(?:async-)?)function\/[^/?]+/;
 const HOST = /^(?:[A-Za-z0-9_.~-]+|\[[0-9A-Fa-f:.]+\])(?::\d{1,5})?$/;
 const PORT = /^\d{1,5}$/;
 const PREFIX = /^(?:\/[\w.~%-]+)+\/?$/;
@@ -33,8 +33,8 @@ export function callerOf(
   const { headers, remoteAddress } = request;
   const named = headerOf(headers, 'host') ?? '';
   const host = named === '' ? functionName : named;
-  const prefix =
-    stripped ?? (request.target === target ? '' : (FUNCTION_PATH.exec(request.target)?.[0] ?? ''));
+  const path = request.target === target ? undefined : FUNCTION_PATH.exec(request.target)?.[0];
+  const prefix = stripped ?? (path === undefined ? '' : `/${path}`);
   const proto = request.isEncrypted ? 'https' : 'http';
   return { client: remoteAddress, host, proto, port: portOf(host) ?? DEFAULT_PORTS[proto], prefix };
 }

@@ -15,6 +15,7 @@ import { StartDelays } from '../core/dispatch/start-delays.ts';
 import { RequestTimes } from '../core/timing/request-times.ts';
 import type { Timer } from '../ports/system.ts';
 import { subjects } from '../wire/subjects.ts';
+import { Calls } from './calls/calls.ts';
 import type { DataPlaneConfig, DataPlanePorts, ListenAddress } from './config.ts';
 import { DemandSender } from './demand.ts';
 import { Endings } from './endings.ts';
@@ -49,6 +50,7 @@ export class DataPlane {
   readonly #lookups: Lookups;
   readonly #demand: DemandSender;
   readonly #reception: Reception;
+  readonly #calls: Calls;
   readonly #endings: Endings;
   readonly #startupGate: StartupGate;
   #askedAnew = false;
@@ -125,16 +127,18 @@ export class DataPlane {
       load: (revision) => this.#dispatcher.load(revision),
       onSent: (loads) => this.#onDemanded(loads),
     });
+    const context = this.#makeContext();
+    const parts = { tables: this.#tables, link: this.#link, lookups: this.#lookups };
+    this.#calls = new Calls({ config, malformed, ...parts, ...context }, ports);
     this.#reception = new Reception({
       config,
       clock,
       random,
-      tables: this.#tables,
-      link: this.#link,
-      lookups: this.#lookups,
+      ...parts,
+      calls: this.#calls,
       startupGate: this.#startupGate,
       metrics: this.#metrics,
-      context: this.#makeContext(),
+      context,
       logger,
       isReady: () => this.isReady,
     });
@@ -207,6 +211,7 @@ export class DataPlane {
       domain: this.#config.domain,
     });
     this.#tables.start();
+    this.#calls.start();
     this.#reporter.start();
   }
 
@@ -234,12 +239,14 @@ export class DataPlane {
     const lastWord = clock.after(drainGraceMs - Math.min(LAST_WORD_MS, drainGraceMs / 2), () =>
       this.#turnAway(),
     );
+    const drained = this.#calls.drain(drainGraceMs);
     const closed = front.close(drainGraceMs);
     // Peers forward requests to the owner while it is reachable, so the peer listener closes later and lets them finish.
     await this.#within(drainGraceMs / 2, closed);
-    await Promise.all([closed, peerFront.close(endMs - clock.now())]);
+    await Promise.all([closed, drained, peerFront.close(endMs - clock.now())]);
     lastWord.cancel();
     this.#stopped = true;
+    this.#calls.close();
     this.#lookups.stop();
     this.#reporter?.stop();
     this.#demand.stop();

@@ -30,6 +30,8 @@ const OVERWRITTEN: ReadonlySet<string> = new Set([
 ]);
 
 export const INTERNAL = 'x-baton-';
+/** Only the attempts of asynchronous calls have it. */
+export const ATTEMPT_HEADER = 'x-baton-attempt';
 
 /** Names listed by Connection, in lower case; undefined if there are only the usual ones. */
 function connectionNamed(headers: HeaderList): ReadonlySet<string> | undefined {
@@ -92,8 +94,8 @@ function isOurs(given: string): boolean {
 export function requestHeadersFromPeer(headers: HeaderList): [string, string][] {
   const out: [string, string][] = [];
   for (const [name, value] of headers) {
-    if (!HOP_BY_HOP.has(name) && name !== 'content-length' && !name.startsWith(INTERNAL))
-      out.push([name, value]);
+    const isKept = !name.startsWith(INTERNAL) || name === ATTEMPT_HEADER;
+    if (!HOP_BY_HOP.has(name) && name !== 'content-length' && isKept) out.push([name, value]);
   }
   if (takesTrailers(headers)) out.push(['te', 'trailers']);
   return out;

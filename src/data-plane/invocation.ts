@@ -28,7 +28,13 @@ import { addAffinity, AFFINITY_HEADER, type Affinity } from './affinity.ts';
 import { respondError, type ErrorReason } from './answers.ts';
 import { callerToTell } from './caller.ts';
 import { withTimeLeft } from './grpc-deadline.ts';
-import { headerOf, requestHeaders, requestHeadersFromPeer, responseHeaders } from './headers.ts';
+import {
+  ATTEMPT_HEADER,
+  headerOf,
+  requestHeaders,
+  requestHeadersFromPeer,
+  responseHeaders,
+} from './headers.ts';
 import type { DataPlaneMetrics } from './metrics.ts';
 import { OnceBody } from './once-body.ts';
 import { hopHeaders, type TablePosition } from './peer-hop.ts';
@@ -79,6 +85,8 @@ export interface InvocationOptions {
   readonly affinity: Affinity | undefined;
   /** Called instead of an answer if the revision was deleted or lost its traffic while the request was queued. The request must be routed again. */
   readonly onRerouted: () => void;
+  /** For a stored call, whose headers are already converted. Called before each send; true: it waits for `resume`, and keeps its slot. */
+  readonly holds?: (resume: () => void) => boolean;
 }
 
 interface Attempt {
@@ -94,6 +102,8 @@ export class Invocation {
   readonly #context: InvocationContext;
   readonly #options: InvocationOptions;
   readonly #body: OnceBody | undefined;
+  /** An attempt of an asynchronous call. Its queue repeats it, so IV2's retries do not apply. */
+  readonly #isBackground: boolean;
   #ticket: Ticket<Invocation> | undefined;
   #exchange: Exchange | undefined;
   #unsent = 0;
@@ -108,6 +118,9 @@ export class Invocation {
   constructor(context: InvocationContext, options: InvocationOptions) {
     this.#context = context;
     this.#options = options;
+    this.#isBackground = options.viaPeer
+      ? headerOf(options.request.headers, ATTEMPT_HEADER) !== undefined
+      : options.holds !== undefined;
     this.#body = options.request.body === undefined ? undefined : new OnceBody(options.request.body);
   }
 
@@ -121,6 +134,7 @@ export class Invocation {
       viaPeer,
       peerIsAhead,
       affinity: affinity?.token,
+      isBackground: this.#isBackground,
     };
     this.#ticket = dispatcher.submit(revision.id, this, options, now);
     run();
@@ -165,6 +179,7 @@ export class Invocation {
     // The caller left while the dispatch was postponed.
     if (this.#left) return this.#giveBack(ticket, false);
     this.#ticket = ticket;
+    if (this.#options.holds?.(() => this.dispatch(ticket, endpoint)) === true) return;
     const { request, target, revision } = this.#options;
     const { upstream, clock, metrics, dispatcher } = this.#context;
     const { timeoutMs, concurrency } = revision.routing;
@@ -222,13 +237,14 @@ export class Invocation {
   #headers(): [string, string][] {
     const { request, callId, target, name, viaPeer, deadlineMs } = this.#options;
     const { isTrustedProxy } = this.#context;
-    const headers = viaPeer
-      ? requestHeadersFromPeer(request.headers)
-      : requestHeaders(
-          request.headers,
-          callerToTell(request, target, name, isTrustedProxy, this.#options.prefix),
-          callId,
-        );
+    const headers =
+      viaPeer || this.#isBackground
+        ? requestHeadersFromPeer(request.headers)
+        : requestHeaders(
+            request.headers,
+            callerToTell(request, target, name, isTrustedProxy, this.#options.prefix),
+            callId,
+          );
     return deadlineMs === Number.POSITIVE_INFINITY
       ? headers
       : withTimeLeft(headers, deadlineMs - this.#dispatchedMs);
@@ -237,6 +253,7 @@ export class Invocation {
   forward(ticket: Ticket<Invocation>, owner: RevisionOwner): void {
     if (this.#left) return this.#giveBack(ticket, false);
     this.#ticket = ticket;
+    if (this.#options.holds?.(() => this.forward(ticket, owner)) === true) return;
     const { request, target, revision, affinity } = this.#options;
     const { upstream, clock, metrics, peerToken, position, dispatcher, run } = this.#context;
     this.#dispatchedMs = clock.now();
@@ -362,6 +379,7 @@ export class Invocation {
   /** IV2, for a request that a sandbox may have seen. @returns whether to send it again */
   #repeats({ revision, deadlineMs }: Ticket<Invocation>): boolean {
     const { clock, dispatcher } = this.#context;
+    if (this.#isBackground) return false;
     const isRepeatable = IDEMPOTENT.has(this.#options.request.method) && this.#body?.started !== true;
     if (this.#left || this.#repeated >= limits.crashRetries || !isRepeatable || deadlineMs <= clock.now())
       return false;
@@ -385,7 +403,8 @@ export class Invocation {
     metrics.headSeconds.observe((now - this.#dispatchedMs) / 1_000);
     const answer = responseHeaders(headers, callId, fromPeer);
     // The owner has measured the requests that were forwarded to it.
-    if (!fromPeer && this.#ticket !== undefined) this.#noteTimes(this.#ticket, now, answer);
+    if (!fromPeer && !this.#isBackground && this.#ticket !== undefined)
+      this.#noteTimes(this.#ticket, now, answer);
     if (affinity !== undefined) this.#addAffinity(answer, affinity);
     request.respond(status, answer, body);
   }

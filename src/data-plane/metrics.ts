@@ -46,6 +46,7 @@ export class DataPlaneMetrics {
   readonly malformed: Counter<'kind'>;
   readonly fenced: Counter;
   readonly withdrawals: Counter;
+  readonly callAttempts: Counter<'result'>;
 
   constructor(registry: Registry, sources: GaugeSources) {
     this.registry = registry;
@@ -87,6 +88,9 @@ export class DataPlaneMetrics {
       [],
     );
     this.withdrawals = counter('withdrawals_total', 'Endpoints withdrawn by a leader', []);
+    this.callAttempts = counter('call_attempts_total', 'Attempts of asynchronous calls, by result', [
+      'result',
+    ]);
     this.#gauges(sources, registers);
   }
 

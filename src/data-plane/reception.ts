@@ -14,6 +14,8 @@ import { affinityOf, affinityOfHop, type Affinity } from './affinity.ts';
 import { respondError, respondText, type ErrorReason } from './answers.ts';
 import { BufferBudget, BufferedBody, BufferedRequest, lacksLength } from './buffered-request.ts';
 import { CatchUp } from './catch-up.ts';
+import { asksForAsync } from './calls/call-headers.ts';
+import type { Calls } from './calls/calls.ts';
 import type { DataPlaneConfig } from './config.ts';
 import { deadlineOf } from './grpc-deadline.ts';
 import { callerCallId } from './headers.ts';
@@ -43,6 +45,7 @@ export interface ReceptionOptions {
   readonly tables: Tables;
   readonly link: LeaderLink;
   readonly lookups: Lookups;
+  readonly calls: Calls;
   readonly startupGate: StartupGate;
   readonly metrics: DataPlaneMetrics;
   readonly context: InvocationContext;
@@ -59,6 +62,7 @@ interface Call {
   /** The part of the path that a host route removed. */
   readonly prefix?: string | undefined;
   readonly deadlineMs: number;
+  readonly isAsync: boolean;
   /** The number of the revision for which its body was buffered. It stays with that one while it has traffic. */
   readonly kept?: number;
 }
@@ -103,8 +107,6 @@ export class Reception {
         if (wanted.path === '/metrics' && this.#options.config.admin !== undefined)
           return this.#refuse(request, callId, 'no-route');
         return void this.#own(request, callId, wanted.path);
-      case 'unsupported':
-        return this.#refuse(request, callId, 'unsupported', `${wanted.what}: not supported yet`);
       case 'no-route':
         return this.#onNoRoute(request, callId, isCurrent);
       case 'ambiguous-path':
@@ -116,14 +118,21 @@ export class Reception {
           'unknown-function',
           `${JSON.stringify(wanted.name)} is not a valid function name`,
         );
+      case 'call':
+        if (this.#options.startupGate.isClosed)
+          return this.#afterStartup(request, callId, () => this.#route(request, callId));
+        return this.#options.calls.serve(request, callId, wanted, (_fn, enter) => enter(request));
+      case 'async-function':
       case 'function': {
         const { address, target, prefix } = wanted;
+        const isAsync = wanted.kind === 'async-function' || asksForAsync(request.headers);
         return this.#find({
           request,
           callId,
           address,
           target,
           prefix,
+          isAsync,
           deadlineMs: this.#deadlineOf(request),
         });
       }
@@ -209,6 +218,15 @@ export class Reception {
 
   #invoke(call: Call, name: FunctionName, revision: RoutedRevision, affinity: Affinity | undefined): void {
     const { request, callId, target, deadlineMs } = call;
+    const fn = call.isAsync ? this.#options.tables.specs.find(name) : undefined;
+    if (fn !== undefined)
+      return this.#options.calls.submit(request, callId, {
+        fn,
+        address: call.address,
+        target,
+        prefix: call.prefix,
+        caller: undefined,
+      });
     if ((revision.routing.bufferBodyMiB ?? 0) > 0 && lacksLength(request))
       return this.#buffer(call, request.body, name, revision);
     const onRerouted = (): void => this.#find(call);

@@ -5,18 +5,19 @@
 import type { HostMatch } from '../core/dispatch/host-route-table.ts';
 import type { SpecReplica } from '../core/dispatch/spec-replica.ts';
 import { type FunctionName, functionName, isLabel } from '../lib/ids.ts';
+import { statusRequestOf, type StatusRequest } from './calls/statuses.ts';
 import type { DataPlaneConfig } from './config.ts';
 
 export type Route =
   | HostMatch
   | {
-      readonly kind: 'function';
+      readonly kind: 'function' | 'async-function';
       readonly address: FunctionName;
       readonly target: string;
       readonly prefix?: undefined;
     }
-  /** A planned feature. */
-  | { readonly kind: 'unsupported'; readonly what: string }
+  /** The `Location` of an asynchronous call. */
+  | StatusRequest
   /** A path of the data plane's own: `/healthz`, `/readyz`, `/metrics`. */
   | { readonly kind: 'own'; readonly path: OwnPath }
   /** No function can have this name. */
@@ -40,6 +41,8 @@ export interface RoutingTable {
  * or if the path has no other meaning. On any other host that has routes, these alone decide.
  */
 export function route(given: string, target: string, table: RoutingTable): Route {
+  const call = statusRequestOf(target);
+  if (call !== undefined) return call;
   // `hello.example.` is the fully qualified form of `hello.example`.
   const host = given.endsWith('.') ? given.slice(0, -1) : given;
   const suffix = `.${table.domain}`;
@@ -54,8 +57,8 @@ export function route(given: string, target: string, table: RoutingTable): Route
   const label = isLabel(host) && host !== 'localhost' ? functionName(host) : undefined;
   if (label !== undefined && table.isKnown(label))
     return { kind: 'function', address: label, target: slashed(target) };
-  if (target.startsWith(FUNCTION)) return byPath(target);
-  if (target.startsWith(ASYNC)) return { kind: 'unsupported', what: 'asynchronous invocation' };
+  if (target.startsWith(FUNCTION)) return byPath('function', target.slice(FUNCTION.length));
+  if (target.startsWith(ASYNC)) return byPath('async-function', target.slice(ASYNC.length));
   const path = ownPathOf(target);
   if (path !== undefined) return { kind: 'own', path };
   if (label !== undefined) return { kind: 'function', address: label, target: slashed(target) };
@@ -88,13 +91,12 @@ export function routingTable(config: DataPlaneConfig, specs: SpecReplica): Routi
   };
 }
 
-function byPath(target: string): Route {
-  const rest = target.slice(FUNCTION.length);
+function byPath(kind: 'function' | 'async-function', rest: string): Route {
   const end = rest.search(/[/?]/);
   const name = end === -1 ? rest : rest.slice(0, end);
   if (!isLabel(name)) return { kind: 'unknown-function', name };
   return {
-    kind: 'function',
+    kind,
     address: functionName(name),
     target: slashed(end === -1 ? '' : rest.slice(end)),
   };

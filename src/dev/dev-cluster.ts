@@ -1,4 +1,5 @@
 /** Control plane, worker and data plane in this process, with an in-memory bus. */
+import { randomBytes } from 'node:crypto';
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -9,6 +10,7 @@ import { artifactHttp } from '../adapters/artifact-http/artifact-http.ts';
 import { SocketFront } from '../proxy/server/front.ts';
 import { SocketUpstream } from '../proxy/client/upstream.ts';
 import { FileLogStore } from '../adapters/log-file/log-file.ts';
+import { MemoryCallStore } from '../adapters/memory-call-store/memory-call-store.ts';
 import { MemoryBroker } from '../adapters/memory-bus/broker.ts';
 import { processDriver } from '../sandbox/process/process-driver.ts';
 import { freePort } from '../adapters/system/free-port.ts';
@@ -21,6 +23,7 @@ import { controlPlaneDefaults } from '../control-plane/config.ts';
 import { DATA_PLANE_DEFAULTS } from '../data-plane/config.ts';
 import { DataPlane } from '../data-plane/data-plane.ts';
 import { clusterId, dataPlaneId, replicaId, workerId } from '../lib/ids.ts';
+import type { CallStore } from '../ports/call-store.ts';
 import type { Logger } from '../ports/system.ts';
 import { workerDefaults } from '../worker/config.ts';
 import { Worker } from '../worker/worker.ts';
@@ -29,6 +32,7 @@ import { ROUTE_ALIAS_SUFFIX } from './dev-routes.ts';
 import { withInPlace } from './in-place.ts';
 
 const HOST = '127.0.0.1';
+const CALL_STORE_BYTES = 536_870_912;
 const CLUSTER = clusterId('dev');
 const TOKENS = { api: undefined, replica: 'a'.repeat(16), worker: 'b'.repeat(16), dataPlane: 'c'.repeat(16) };
 
@@ -54,11 +58,12 @@ export async function startDevCluster(wanted: DevClusterOptions): Promise<DevClu
   const options = { ...wanted, port: wanted.port === 0 ? await freePort(HOST) : wanted.port };
   const broker = new MemoryBroker(systemClock, options.logger);
   const peers = artifactHttp(TOKENS.replica);
-  const { replica, grpc } = await startReplica(options, broker, peers);
+  const callStore = new MemoryCallStore(systemClock, randomBytes(16).toString('hex'), CALL_STORE_BYTES);
+  const { replica, grpc } = await startReplica(options, broker, peers, callStore);
   const inPlace = new Map<string, string>();
   const worker = devWorker(options, broker, peers, inPlace);
   await worker.start();
-  const dataPlane = devDataPlane(options, broker);
+  const dataPlane = devDataPlane(options, broker, callStore);
   await dataPlane.start();
   const client = new ApiClient({ servers: [grpc], token: undefined, timeoutMs: 30_000 });
   while (!dataPlane.isReady || (await client.call('listWorkers', {})).rows.length === 0) await delay(10);
@@ -81,6 +86,7 @@ async function startReplica(
   { directory, logger, onFatal }: DevClusterOptions,
   broker: MemoryBroker,
   peers: Peers,
+  callStore: CallStore,
 ): Promise<{ readonly replica: { stop(): Promise<void> }; readonly grpc: string }> {
   const [grpcPort, httpPort] = [await freePort(HOST), await freePort(HOST)];
   const id = replicaId('r1');
@@ -102,6 +108,7 @@ async function startReplica(
         random: systemRandom(),
         raftBus: broker.connect('replica-r1-raft'),
         bus: broker.connect('replica-r1'),
+        callStore,
         store: new FileLogStore(log),
         artifacts: new FileArtifactStore(join(directory, 'artifacts')),
         peers,
@@ -162,6 +169,7 @@ function devWorker(
 function devDataPlane(
   { directory, port, trustedProxies, logger }: DevClusterOptions,
   broker: MemoryBroker,
+  callStore: CallStore,
 ): DataPlane {
   return new DataPlane(
     {
@@ -185,6 +193,7 @@ function devDataPlane(
       peerFront: new SocketFront({ portSetting: 'peer' }),
       upstream: new SocketUpstream(),
       tableFile: new FileTable(join(directory, 'tables')),
+      callStore,
       logger,
     },
   );

@@ -174,6 +174,26 @@ export const limits = {
   /** Endpoints in one answer about a data plane's table. */
   tableViewRows: 10_000,
 
+  /** The request body of an asynchronous call, and its result. */
+  callBodyBytes: 1_048_576,
+  /** Open calls of a function and of the cluster, unless these are configured. */
+  callBacklog: 100_000,
+  /** The highest value of those settings. The leader holds about 500 bytes per open call. */
+  maxCallBacklog: 2_000_000,
+  callDelayMs: 2_592_000_000,
+  deadLetterMs: 1_209_600_000,
+  /** Calls that follow one call through `onSuccess` and `onFailure`. */
+  callChain: 16,
+  /** `?wait=` of a status request, and such requests at one data plane. */
+  callWaitMs: 300_000,
+  callWaiters: 4_096,
+  /** Calls in one listing. */
+  callRows: 1_000,
+  /** Calls that one data plane runs or queues for a slot, and the size of their bodies. */
+  callsPerDataPlane: 4_096,
+  heldCallsBytes: 536_870_912,
+  /** The bodies of one function's calls on all data planes. */
+  heldFunctionCallsBytes: 134_217_728,
   /** One record of the call store. A dead letter holds a request and a response. */
   callRecordBytes: 3_145_728,
 

@@ -5,6 +5,7 @@ const TIME_UNITS_MS: Readonly<Record<string, number>> = {
   ...unit(1_000, 's', 'sec', 'secs', 'second', 'seconds'),
   ...unit(60_000, 'm', 'min', 'mins', 'minute', 'minutes'),
   ...unit(3_600_000, 'h', 'hr', 'hrs', 'hour', 'hours'),
+  ...unit(86_400_000, 'd', 'day', 'days'),
 };
 
 function unit(ms: number, ...names: readonly string[]): Readonly<Record<string, number>> {

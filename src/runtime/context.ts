@@ -12,11 +12,13 @@ export function contextFactory(command: StartModule, waitUntil: Context['waitUnt
   const identity = { function: command.function, sandbox: command.sandbox, generation: command.generation };
   return (incoming, upgrade) => {
     const callId = incoming.headers['x-call-id'];
+    const attempt = incoming.headers['x-baton-attempt'];
     return {
       ...identity,
       waitUntil,
       upgradeWebSocket: upgrade?.upgradeWebSocket ?? refuseUpgrade,
       callId: typeof callId === 'string' ? callId : '',
+      attempt: attempt === undefined ? undefined : Number(attempt),
     };
   };
 }

@@ -11,6 +11,7 @@ export type LeadKind =
   | 'report' // data plane: report, endpoint sync
   | 'demand' // data plane, request: DemandAck
   | 'lookup' // data plane, request: LookupReply
+  | 'calls' // data plane: CallsReport
   | 'pull'; // data plane, request: PullReply
 
 const LEAD_KINDS: ReadonlySet<string> = new Set<LeadKind>([
@@ -19,6 +20,7 @@ const LEAD_KINDS: ReadonlySet<string> = new Set<LeadKind>([
   'report',
   'demand',
   'lookup',
+  'calls',
   'pull',
 ]);
 
@@ -49,6 +51,9 @@ export interface Subjects {
   /** Requests for logs to one worker. */
   query(to: WorkerId, from: ReplicaId): string;
   queryInbox(to: WorkerId): string;
+  /** Asynchronous calls that one data plane is to run. */
+  calls(to: DataPlaneId, from: ReplicaId): string;
+  callsInbox(to: DataPlaneId): string;
 }
 
 export function subjects(cluster: ClusterId): Subjects {
@@ -70,6 +75,8 @@ export function subjects(cluster: ClusterId): Subjects {
     noticeInbox: (to) => `${root}.worker.${to}.notice.*`,
     query: (to, from) => `${root}.worker.${to}.query.${from}`,
     queryInbox: (to) => `${root}.worker.${to}.query.*`,
+    calls: (to, from) => `${root}.calls.${to}.${from}`,
+    callsInbox: (to) => `${root}.calls.${to}.*`,
   };
 }
 

@@ -97,12 +97,19 @@ type SimRequest = Pick<InboundRequest, 'target' | 'headers' | 'remoteAddress'> &
 const reasonIn = (headers: HeaderList): string =>
   headers.find(([name]) => name === 'x-baton-error')?.[1] ?? '';
 
+/** One response of a sandbox, where it differs from the usual 200. */
+export interface Scripted {
+  readonly status?: number;
+  readonly takesMs?: number;
+  readonly headers?: HeaderList;
+}
+
 /** A sandbox that listens. */
 export interface Served {
   readonly body: string;
   readonly takesMs: number;
   /** A request is there, and has been answered or given up. */
-  arrive(): void;
+  arrive(request: UpstreamRequest): Scripted;
   leave(): void;
 }
 
@@ -203,10 +210,10 @@ class SimExchange implements Exchange {
 
   #ask(served: Served): void {
     const deadlineMs = this.#clock.now() + this.#request.headTimeoutMs;
-    served.arrive();
-    this.#clock.after(served.takesMs, () => {
+    const { status = 200, takesMs = served.takesMs, headers = [] } = served.arrive(this.#request);
+    this.#clock.after(takesMs, () => {
       served.leave();
-      this.#hear(deadlineMs, () => this.#respond(200, [], oneChunk(served.body)));
+      this.#hear(deadlineMs, () => this.#respond(status, headers, oneChunk(served.body)));
     });
   }
 

@@ -3,8 +3,9 @@ import { SimulatedDriver } from '../../src/sandbox/simulated/simulated.ts';
 import type { SandboxSpec } from '../../src/core/model/function.ts';
 import type { Prng } from '../../src/lib/prng.ts';
 import type { StartRequest } from '../../src/ports/sandbox-driver.ts';
+import type { UpstreamRequest } from '../../src/ports/upstream.ts';
 import type { SimProcess } from './process.ts';
-import type { Served } from './sim-http.ts';
+import type { Scripted, Served } from './sim-http.ts';
 
 const addressOf = (sandbox: string): string => `unix:/sim/${sandbox}`;
 
@@ -30,6 +31,8 @@ export class SimSandboxes {
   readonly answers: { leastMs: number; spreadMs: number } = { leastMs: 1, spreadMs: 4 };
   /** How many requests a sandbox of a version takes at once; 0: there is no limit. */
   limitOf: (version: string) => number = () => 0;
+  /** Sees each request to a sandbox of the named function, and may change the response. */
+  script: (name: string, request: UpstreamRequest) => Scripted = () => ({});
   readonly #violation: (what: string) => void;
 
   constructor(violation: (what: string) => void) {
@@ -78,11 +81,12 @@ export class SimSandboxes {
     return {
       body: JSON.stringify({ name, number, generation, version, sandbox } satisfies SimReply),
       takesMs: leastMs + random.float() * spreadMs,
-      arrive: () => {
+      arrive: (request) => {
         inFlight++;
         const limit = this.limitOf(version);
         if (limit > 0 && inFlight > limit)
           this.#violation(`${sandbox} has ${inFlight} requests in flight, its limit is ${limit}`);
+        return this.script(name, request);
       },
       leave: () => void inFlight--,
     };

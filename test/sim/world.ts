@@ -24,6 +24,7 @@ import type { SimOptions } from './options.ts';
 import { SimProcess, type Skew } from './process.ts';
 import { Scheduler } from './scheduler.ts';
 import { BAD_DISK, NO_SPACE } from './sim-files.ts';
+import type { SimCallStore } from './sim-call-store.ts';
 import { SimNetwork } from './sim-bus.ts';
 import { SimArtifactPeers, SimArtifactStore } from './sim-artifacts.ts';
 import { WitnessedLogStore } from './sim-disk.ts';
@@ -50,6 +51,8 @@ export class World {
   readonly workers: readonly SimWorker[];
   readonly planes: readonly SimDataPlane[];
   readonly sandboxes: SimSandboxes = new SimSandboxes((what) => this.violation(what));
+  /** For the processes that start from now on. */
+  callStore: SimCallStore | undefined;
   readonly violations: string[] = [];
   /** Of machines, whichever process runs there. */
   readonly skews: Map<string, Skew> = new Map();
@@ -220,6 +223,7 @@ export class World {
         random,
         raftBus,
         bus,
+        callStore: this.callStore?.connect(process),
         store: this.#store(replica, process, random.fork('disk')),
         artifacts: new SimArtifactStore(replica.disk),
         peers: new SimArtifactPeers(disks, (address) => this.#reaches(replica.id, address)),
@@ -376,6 +380,7 @@ export class World {
         clock: process.clock,
         random,
         bus: this.network.connect(process, `data-plane-${entry.id}`),
+        callStore: this.callStore?.connect(process),
         front,
         peerFront,
         upstream: new SimUpstream(

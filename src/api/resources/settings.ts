@@ -2,6 +2,7 @@
 import type { z } from 'zod';
 import { SETTING_NAMES, type FunctionSettings, type SettingName } from '../../core/model/settings.ts';
 import { limits } from '../../lib/limits.ts';
+import { asyncKey } from './async-key.ts';
 import { hostRoutes } from './host-routes.ts';
 import { invalidField } from './invalid.ts';
 
@@ -11,6 +12,7 @@ import { invalidField } from './invalid.ts';
  */
 export const settingSchemas: { readonly [Name in SettingName]-?: z.ZodType<FunctionSettings[Name]> } = {
   routes: hostRoutes.optional(),
+  async: asyncKey.optional(),
 };
 
 /** The settings among the keys of a parsed document. @throws BatonError `invalid-argument` if they do not fit a command */

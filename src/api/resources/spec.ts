@@ -26,7 +26,6 @@ import { demandTag } from './tags.ts';
 const LATER: Readonly<Record<string, string>> = {
   secrets: 'secrets',
   quota: 'quotas',
-  async: 'asynchronous invocation',
   triggers: 'triggers',
   namespace: 'namespaces',
 };

@@ -19,7 +19,7 @@ import { RetryBudgets } from './retry-budgets.ts';
 import type { RevisionDispatch } from './revision-dispatch.ts';
 import { Revisions } from './revisions.ts';
 import { SuspectOwners } from './suspect-owners.ts';
-import { Ticket } from './ticket.ts';
+import { BACKGROUND, Ticket } from './ticket.ts';
 import { WithdrawnEndpoints } from './withdrawn.ts';
 
 export class Dispatcher<T> {
@@ -128,7 +128,8 @@ export class Dispatcher<T> {
   // --- requests ---------------------------------------------------------------------------------------------------
 
   submit(revision: RevisionId, payload: T, options: SubmitOptions, nowMs: number): Ticket<T> {
-    const ticket = new Ticket(payload, revision, options.viaPeer, this.#seq++, nowMs, options.deadlineMs);
+    const seq = this.#seq++ + (options.isBackground === true ? BACKGROUND : 0);
+    const ticket = new Ticket(payload, revision, options.viaPeer, seq, nowMs, options.deadlineMs);
     ticket.affinity = options.affinity;
     const state = this.#revisions.obtainKnown(revision, nowMs);
     if (state?.routing === undefined) {

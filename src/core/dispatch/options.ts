@@ -34,4 +34,6 @@ export interface SubmitOptions {
   readonly peerIsAhead: boolean;
   /** The token of the sandbox that served this caller before. */
   readonly affinity?: string | undefined;
+  /** An asynchronous call: it queues behind all requests whose callers wait. */
+  readonly isBackground?: boolean;
 }

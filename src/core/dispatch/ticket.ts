@@ -12,6 +12,9 @@ import type { EndpointState } from './endpoint.ts';
  */
 export type TicketState = 'queued' | 'dispatched' | 'forwarded' | 'ended';
 
+/** Added to the `seq` of an asynchronous call. */
+export const BACKGROUND: number = 2 ** 50;
+
 /** Only the dispatcher changes it. */
 export class Ticket<T> {
   readonly payload: T;

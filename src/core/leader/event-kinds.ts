@@ -30,6 +30,7 @@ export const EVENT_KINDS = [
   'token-created',
   'token-revoked',
   'backup',
+  'call-skipped',
 ] as const;
 
 export type EventKind = (typeof EVENT_KINDS)[number];

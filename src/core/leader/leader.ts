@@ -332,6 +332,11 @@ export class Leader {
     return node && scaleView(this.#s, node, scaleOf(this.#s, node));
   }
 
+  /** The data plane that dispatches to a revision with a concurrency limit. */
+  ownerOf(revision: RevisionId): DataPlaneId | undefined {
+    return this.#s.writer.owner(revision)?.dataPlane;
+  }
+
   reconstruction(): ReconstructionView {
     return this.#s.progress.view(this.#s.nowMs);
   }

@@ -3,11 +3,13 @@
  * leaves them as they are. CONTRIBUTING.md has the steps that add one.
  */
 import { canonical } from '../metadata/canonical.ts';
+import type { AsyncSettings } from './call.ts';
 import type { HostRoute } from './host-route.ts';
 
 /** Each value is JSON, in the canonical form of its key in a function document. A setting at its default is absent. */
 export interface FunctionSettings {
   readonly routes?: readonly HostRoute[];
+  readonly async?: AsyncSettings;
 }
 
 export type SettingName = keyof FunctionSettings;
@@ -25,6 +27,7 @@ interface Setting<Value> {
 
 export const SETTINGS: { readonly [Name in SettingName]-?: Setting<FunctionSettings[Name]> } = {
   routes: { version: 6, default: [] },
+  async: { version: 6, default: {} },
 };
 
 export const SETTING_NAMES = Object.keys(SETTINGS) as readonly SettingName[];

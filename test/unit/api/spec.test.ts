@@ -19,6 +19,7 @@ const document = { name: 'hello', artifact: 'a'.repeat(64), entry: 'index.mjs' }
 /** Every key, and no default. */
 const everything: FunctionDocument = {
   routes: ['shop.example.com', { route: 'shop.example.com/api', stripPrefix: true }],
+  async: { attempts: 3, backoffMs: 500, onFailure: 'alert' },
   name: 'hello',
   runtime: 'image',
   artifact: digest('b'.repeat(64)),

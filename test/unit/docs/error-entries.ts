@@ -191,10 +191,41 @@ export const INVOCATION_ERRORS: Readonly<Record<ErrorReason | ErrorAnswer['reaso
   },
   unsupported: {
     meaning:
-      'The request needs an unsupported feature: the path `/async-function`, `CONNECT` or an unknown method, gRPC to a function without HTTP/2, an `Expect` other than `100-continue` (417), or an HTTP/2 request line (505).',
+      'The request needs an unsupported feature: an asynchronous call in a cluster without a queue, `CONNECT` or an unknown method, gRPC to a function without HTTP/2, an `Expect` other than `100-continue` (417), or an HTTP/2 request line (505).',
     retry: NOT_AS_IS,
     remedy:
-      'Remove the feature from the request. For gRPC, deploy a program that is a gRPC server without TLS.',
+      'Follow the advice in the message, or remove the feature from the request. For gRPC, deploy a program that is a gRPC server without TLS.',
+  },
+  'backlog-full': {
+    meaning:
+      'The function or the cluster has too many open asynchronous calls, or the queue has no space. The call was not stored.',
+    retry: 'Yes, after `Retry-After`.',
+    remedy: 'The message names the limit. `baton calls NAME` shows why the backlog does not drain.',
+  },
+  'store-unavailable': {
+    meaning: 'The queue did not respond for 12 s. A submitted call may have been stored.',
+    retry: 'Yes. Send an `Idempotency-Key` to avoid a second call.',
+    remedy: "Start a majority of the queue's NATS servers.",
+  },
+  'idempotency-key-reused': {
+    meaning: 'An earlier call with this `Idempotency-Key` had another method, path or body.',
+    retry: NOT_AS_IS,
+    remedy: 'Use one key per request.',
+  },
+  'unknown-call': {
+    meaning: 'No asynchronous call has this id, its result has expired, or its function was deleted.',
+    retry: NOT_AS_IS,
+    remedy: 'Raise `async.keepResults` to read results later.',
+  },
+  'no-result': {
+    meaning: 'The asynchronous call has not ended, or ended without a response.',
+    retry: 'Yes, while the call is waiting or running.',
+    remedy: "Add `?wait=30s`, or read the call's status.",
+  },
+  'call-ended': {
+    meaning: 'The asynchronous call cannot be cancelled, because it has succeeded or failed.',
+    retry: NOT_AS_IS,
+    remedy: 'Read its result.',
   },
   unauthorized: {
     meaning: "A request to the data plane's `peer` port had a missing or wrong internal token.",
@@ -214,9 +245,9 @@ export const INVOCATION_ERRORS: Readonly<Record<ErrorReason | ErrorAnswer['reaso
   },
   'too-large': {
     meaning:
-      'A chunk size line of the request body, with its extensions, exceeds its [limit](limits.md#requests).',
+      'The body of an asynchronous call exceeds 1 MiB, or a chunk size line, with its extensions, exceeds its [limit](limits.md#requests).',
     retry: NOT_AS_IS,
-    remedy: 'Remove the chunk extensions.',
+    remedy: 'Send a smaller body, or remove the chunk extensions.',
   },
   'request-timeout': {
     meaning: 'The caller sent its headers too slowly, or paused too long in the body.',

@@ -111,6 +111,7 @@ describe('one server', () => {
       names.beacon(r1),
       names.endpoints(r1),
       names.specs(r1),
+      names.calls(dp1, r1),
       names.command(w1, r1),
       names.notice(w1, r1),
       names.query(w1, r1),
@@ -118,7 +119,7 @@ describe('one server', () => {
       '_INBOX_data-plane-dp1.answer',
     ],
     'data-plane-dp1': [
-      ...(['report', 'demand', 'lookup', 'pull'] as const).map((kind) => names.lead(3, kind, dp1)),
+      ...(['report', 'demand', 'lookup', 'pull', 'calls'] as const).map((kind) => names.lead(3, kind, dp1)),
       '_INBOX_data-plane-dp1.answer',
     ],
     'worker-w1': [names.lead(3, 'heartbeat', w1), names.lead(3, 'change', w1), '_INBOX_worker-w1.answer'],
@@ -158,6 +159,7 @@ describe('one server', () => {
       names.beacons,
       names.allEndpoints,
       names.allSpecs,
+      names.callsInbox(dp1),
       '_INBOX_data-plane-dp1.>',
     ]);
     expect(grants(text, 'worker-w2').subscribe).toEqual([

@@ -1,0 +1,224 @@
+/**
+ * Reads and writes the records of asynchronous calls, for data planes and the leader.
+ *
+ *   CR1  every write is a compare-and-set against the call's current record, so of two racing transitions one wins;
+ *   CR2  a write whose outcome is unknown is repeated. Its writer recognizes its own record by a nonce;
+ *   CR3  an ended call stays in the store for at least MIN_TTL_SECONDS, so that a repeated submit with its id finds it.
+ */
+import { createHmac } from 'node:crypto';
+import { cancelled } from '../core/calls/transitions.ts';
+import { isOpen } from '../core/model/call.ts';
+import type { AsyncPolicy, CallContent, CallHead, CallId, CallState } from '../core/model/call.ts';
+import { BatonError, isBatonError } from '../lib/errors.ts';
+import type { FunctionUid } from '../lib/ids.ts';
+import type { CallStore, RecordHead, StoreInfo } from '../ports/call-store.ts';
+import type { Clock, Random } from '../ports/system.ts';
+import {
+  callKey,
+  decodeCallContent,
+  decodeCallHead,
+  encodeCallContent,
+  encodeCallMeta,
+} from '../wire/call-codec.ts';
+
+/** JetStream needs up to 8 s to elect a leader for a stream. */
+const PATIENCE_MS = 12_000;
+const FIRST_PAUSE_MS = 10;
+const MAX_PAUSE_MS = 500;
+const INFO_AGE_MS = 1_000;
+const MIN_TTL_SECONDS = 600;
+/** Shares of the store's size. New calls are refused first, then results are dropped, so that accepted calls can still start and end. */
+const FULL = 0.75;
+const NO_RESULTS = 0.9;
+
+export interface StoredCall {
+  readonly head: CallHead;
+  readonly content: CallContent;
+}
+
+export type Written =
+  | { readonly kind: 'written'; readonly head: CallHead }
+  /** Another record is the current one, or none is. */
+  | { readonly kind: 'conflict'; readonly current: StoredCall | undefined }
+  | { readonly kind: 'full' };
+
+/** Whether to try again after a failure of the store. */
+export type Patience = () => boolean;
+
+export const STORE_FULL =
+  'the call store is full; retry later, shorten async.keepResults, or give the store more space';
+
+export const isFull = ({ bytes, maxBytes }: StoreInfo): boolean => bytes >= maxBytes * FULL;
+
+export function noStore(): BatonError {
+  return new BatonError(
+    'unsupported',
+    'asynchronous calls need a JetStream account, and none is configured',
+    {
+      hint: 'run baton up again, or see docs/operate/queue.md',
+    },
+  );
+}
+
+export class CallRecords {
+  readonly store: CallStore;
+  readonly #clock: Clock;
+  readonly #random: Random;
+  readonly #idPrefix: string;
+  #ids = 0;
+  #info: StoreInfo | undefined;
+  #infoMs = 0;
+  #asking: Promise<StoreInfo> | undefined;
+  /** Since the last `info`. */
+  #writtenBytes = 0;
+  #isStopped = false;
+
+  constructor(store: CallStore, clock: Clock, random: Random) {
+    this.store = store;
+    this.#clock = clock;
+    this.#random = random;
+    this.#idPrefix = [clock.wall(), random.uint32(), random.uint32(), random.uint32()].join();
+  }
+
+  /** Ends all retries. */
+  stop(): void {
+    this.#isStopped = true;
+  }
+
+  /** For a caller that waits. */
+  patience(): Patience {
+    const endMs = this.#clock.now() + PATIENCE_MS;
+    return () => this.#clock.now() < endMs;
+  }
+
+  /** Repeats an operation while the store is unavailable. */
+  async retrying<T>(operation: () => Promise<T>, isPatient: Patience): Promise<T> {
+    for (let pauseMs = FIRST_PAUSE_MS; ; pauseMs = Math.min(2 * pauseMs, MAX_PAUSE_MS)) {
+      try {
+        return await operation();
+      } catch (error) {
+        if (!isBatonError(error, 'unavailable') || this.#isStopped || !isPatient()) throw error;
+      }
+      await new Promise<void>((resolve) => void this.#clock.after(pauseMs, resolve));
+    }
+  }
+
+  /** Asks the store, once. */
+  async refresh(): Promise<StoreInfo> {
+    const writtenBytes = this.#writtenBytes;
+    const info = await this.store.info();
+    this.#info = info;
+    this.#infoMs = this.#clock.now();
+    this.#writtenBytes = Math.max(0, this.#writtenBytes - writtenBytes);
+    return info;
+  }
+
+  /** The store's state as of about a second ago. */
+  async info(isPatient: Patience): Promise<StoreInfo> {
+    const known = this.#info;
+    const ageMs = this.#clock.now() - this.#infoMs;
+    // Own writes may have filled a twentieth of the store.
+    const isOff = known === undefined || this.#writtenBytes * 20 > known.maxBytes;
+    if (!isOff && ageMs < INFO_AGE_MS) return known;
+    const ask = (): Promise<StoreInfo> =>
+      (this.#asking ??= this.refresh().finally(() => (this.#asking = undefined)));
+    if (isOff || ageMs > 2 * INFO_AGE_MS) return this.retrying(ask, isPatient);
+    ask().catch(() => undefined);
+    return known;
+  }
+
+  /** @param key the same parts give the same id; without them, the id is new */
+  async idOf(uid: FunctionUid, key: readonly string[] | undefined, isPatient: Patience): Promise<CallId> {
+    const { identity } = await this.info(isPatient);
+    const text = key === undefined ? `${this.#idPrefix} ${this.#ids++}` : JSON.stringify([uid, ...key]);
+    return `${uid.toString(36)}-${createHmac('sha256', identity).update(text).digest('hex').slice(0, 32)}`;
+  }
+
+  /** The current record, or with `state` the one in that state's slot. */
+  async read(id: CallId, isPatient: Patience, state?: CallState): Promise<StoredCall | undefined> {
+    if (this.#info === undefined) await this.info(isPatient);
+    const record = await this.retrying(() => this.store.read(callKey(id, state)), isPatient);
+    return record && { head: decodeCallHead(record), content: decodeCallContent(record.body) };
+  }
+
+  /** CR1, CR2. @param head its `seq` names the record to replace @throws BatonError if the outcome is unknown */
+  write(head: CallHead, content: CallContent, isPatient: Patience): Promise<Written> {
+    const keepSeconds = Math.ceil((head.keptUntilMs - head.endedMs) / 1_000);
+    const record = {
+      key: callKey(head.id, head.state),
+      meta: encodeCallMeta(head, this.#random.uint32()),
+      body: encodeCallContent(content),
+      expectedSeq: head.seq,
+      ttlSeconds: isOpen(head) ? undefined : Math.max(MIN_TTL_SECONDS, keepSeconds),
+    };
+    this.#writtenBytes += record.meta.length + record.body.length;
+    return this.retrying(async () => {
+      const result = await this.store.write(record);
+      if (result.kind === 'written') return { kind: 'written', head: { ...head, seq: result.seq } };
+      const current = await this.store.read(callKey(head.id));
+      if (current?.meta === record.meta) return { kind: 'written', head: { ...head, seq: current.seq } };
+      if ((current?.seq ?? 0) !== head.seq) {
+        const found = current && { head: decodeCallHead(current), content: decodeCallContent(current.body) };
+        return { kind: 'conflict', current: found };
+      }
+      if (result.kind === 'full') return { kind: 'full' };
+      throw new BatonError('unavailable', 'another write of this call is in flight');
+    }, isPatient);
+  }
+
+  /** Writes the record that follows an attempt. A store that is nearly full keeps no response body. */
+  async writeOutcome(
+    head: CallHead,
+    { request, response }: CallContent,
+    isPatient: Patience,
+  ): Promise<Written> {
+    if (isOpen(head)) return this.write(head, { request }, isPatient);
+    const kept = head.state === 'failed' ? request : undefined;
+    const { bytes, maxBytes } = await this.info(isPatient);
+    const hasBody = response !== undefined && response.body.length > 0;
+    if (!hasBody || bytes < maxBytes * NO_RESULTS) {
+      const written = await this.write(head, { request: kept, response }, isPatient);
+      if (!hasBody || written.kind !== 'full') return written;
+    }
+    const empty = { ...response, body: new Uint8Array(0) };
+    return this.write({ ...head, isTruncated: true }, { request: kept, response: empty }, isPatient);
+  }
+
+  /** @returns the call's last record, which has another state if it had already ended; undefined: there is no such call */
+  async cancel(
+    known: CallHead,
+    why: string,
+    policy: AsyncPolicy,
+    isPatient: Patience,
+  ): Promise<CallHead | undefined> {
+    let head: CallHead | undefined = known;
+    while (head !== undefined && isOpen(head)) {
+      const written: Written = await this.write(
+        cancelled(head, why, policy, this.#clock.wall()),
+        {},
+        isPatient,
+      );
+      if (written.kind === 'full') throw new BatonError('no-capacity', STORE_FULL);
+      head = written.kind === 'written' ? written.head : written.current?.head;
+    }
+    return head;
+  }
+
+  async removeLeftovers({ leftovers }: CallHead, isPatient: Patience): Promise<void> {
+    for (const seq of leftovers) await this.retrying(() => this.store.remove(seq), isPatient);
+  }
+
+  /** Passes the heads of the stored records after `afterSeq` to `onRecord`. */
+  scan(filter: string, afterSeq: number, onRecord: (record: RecordHead) => void): Promise<void> {
+    return new Promise((resolve, reject) => {
+      const following = this.store.follow(filter, afterSeq, {
+        onRecord,
+        onCaughtUp: () => {
+          following.stop();
+          resolve();
+        },
+        onError: reject,
+      });
+    });
+  }
+}

@@ -1,0 +1,181 @@
+/** The scheduler of one leader over one stream, wired to the store and the bus. A replaced stream gets a new one. */
+import type { CallRecords } from '../../calls/records.ts';
+import { CallScheduler, type ScheduledFunction } from '../../core/calls/scheduler.ts';
+import { asyncPolicy, isOpen, type CallHead, type CallId, type CallsReport } from '../../core/model/call.ts';
+import { mainRevision, type FunctionRecord } from '../../core/model/function.ts';
+import { explain } from '../../lib/errors.ts';
+import type { DataPlaneId, FunctionName, FunctionUid } from '../../lib/ids.ts';
+import { encodeCallOrders } from '../../wire/call-codec.ts';
+import { Alarm } from '../alarm.ts';
+import type { CallsHost } from './host.ts';
+import { StoreFollower } from './follower.ts';
+import { inParallel } from './pool.ts';
+import { Settlement } from './settlement.ts';
+
+const ROLL_CALL_MS = 1_000;
+/** Roll calls after the last open call has ended. They carry the final counts, and abort what still runs. */
+const LAST_ROUNDS = 3;
+const RETRY_MS = 250;
+const CANCELS_AT_ONCE = 64;
+
+export class CallIndex {
+  readonly identity: string;
+  readonly scheduler: CallScheduler;
+  readonly follower: StoreFollower;
+  readonly settlement: Settlement;
+  readonly #host: CallsHost;
+  readonly #records: CallRecords;
+  readonly #alarm: Alarm;
+  readonly #cancelling = new Set<FunctionUid>();
+  #nextRollCallMs = 0;
+  #roundsLeft = LAST_ROUNDS;
+  #isFlushDue = false;
+  #isStopped = false;
+
+  constructor(host: CallsHost, records: CallRecords, identity: string) {
+    const { clock, logger } = host.ports;
+    this.identity = identity;
+    this.#host = host;
+    this.#records = records;
+    this.#alarm = new Alarm(clock, () => this.#flush());
+    this.scheduler = new CallScheduler({
+      maxTotal: host.config.maxBacklog,
+      functionOf: (uid) => this.#scheduled(uid),
+    });
+    this.follower = new StoreFollower(records, {
+      onCall: (head) => this.#onCall(head),
+      onPause: (uid, isPaused) => this.scheduler.setPaused(uid, isPaused),
+      onProgress: () => this.#flushSoon(),
+      guard: (work) => host.drops.guard('call', 'the call store', work),
+    });
+    this.settlement = new Settlement({
+      records,
+      clock,
+      logger,
+      findFunction: (name) => this.#findFunction(name as FunctionName),
+      onSkipped: ({ id, name, next }, why) =>
+        host.event('call-skipped', id, `the outcome is not sent to ${next}: ${why}`, name),
+    });
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#alarm.stop();
+    this.follower.stop();
+    this.settlement.stop();
+  }
+
+  /** The function was changed or deleted. */
+  changed(uid: FunctionUid, isDeleted: boolean): void {
+    if (isDeleted && this.scheduler.isPaused(uid)) this.follower.setPaused(uid, false).catch(() => undefined);
+    if (!this.scheduler.queues.has(uid)) return;
+    this.scheduler.changed(uid);
+    this.#flushSoon();
+  }
+
+  report(from: DataPlaneId, report: CallsReport): void {
+    if (!this.follower.isCaughtUp) return;
+    this.scheduler.report(from, report, this.#host.ports.clock.wall());
+    for (const { id, isGone } of report.dropped) if (isGone) this.#check(id).catch(() => undefined);
+    this.#flushSoon();
+  }
+
+  #onCall(head: CallHead): void {
+    const known = this.scheduler.head(head.id);
+    // Before the index is complete, an end without an open record is of a settled call.
+    const isNew = known === undefined ? this.follower.isCaughtUp : known.seq < head.seq;
+    if (!isOpen(head) && isNew) this.settlement.add(head);
+    this.scheduler.record(head);
+    this.#roundsLeft = LAST_ROUNDS;
+  }
+
+  /** A data plane found no open record. Usually the follower is about to deliver the end. */
+  async #check(id: CallId): Promise<void> {
+    const known = this.scheduler.head(id);
+    if (known === undefined) return;
+    const head = (await this.#records.read(id, () => false))?.head;
+    if (this.scheduler.head(id) !== known) return;
+    if (head === undefined) this.scheduler.forget(id);
+    else if (!isOpen(head)) this.#onCall(head);
+    this.#flushSoon();
+  }
+
+  #scheduled(uid: FunctionUid): ScheduledFunction | undefined {
+    const record = this.#host.raft.state.byUid(uid);
+    if (record === undefined) return undefined;
+    const { concurrency, maxBacklog } = asyncPolicy(record.settings?.async);
+    const { id, spec } = mainRevision(record);
+    return {
+      concurrency,
+      maxBacklog,
+      isLimited: spec.routing.concurrency > 0,
+      owner: this.#host.leader.ownerOf(id),
+    };
+  }
+
+  async #findFunction(name: FunctionName): Promise<FunctionRecord | undefined> {
+    const { raft } = this.#host;
+    if (raft.state.get(name) === undefined) await raft.readIndex();
+    return raft.state.get(name);
+  }
+
+  #flushSoon(): void {
+    if (this.#isFlushDue) return;
+    this.#isFlushDue = true;
+    this.#host.ports.clock.soon(() => {
+      this.#isFlushDue = false;
+      this.#flush();
+    });
+  }
+
+  #flush(): void {
+    if (this.#isStopped || !this.follower.isCaughtUp) return;
+    const { ports, raft, leader, subjects, config, fence } = this.#host;
+    const { scheduler } = this;
+    const nowMs = ports.clock.now();
+    const wallMs = ports.clock.wall();
+    if (!raft.mayAct() || !ports.bus.status().up) return this.#alarm.set(nowMs + RETRY_MS);
+    const isActive = scheduler.size > 0 || this.#roundsLeft > 0;
+    if (isActive && nowMs >= this.#nextRollCallMs) {
+      this.#nextRollCallMs = nowMs + ROLL_CALL_MS;
+      this.#roundsLeft--;
+      scheduler.rollCall(leader.dataPlanes().flatMap(({ id, live }) => (live ? [id] : [])));
+    }
+    scheduler.followed(this.follower.seq);
+    for (const [to, orders] of scheduler.takeOrders(wallMs))
+      ports.bus.publish(subjects.calls(to, config.replica), encodeCallOrders({ fence, ...orders }));
+    for (const uid of scheduler.takeOrphans()) void this.#cancelAll(uid);
+    const dueMs = nowMs + scheduler.nextMs() - wallMs;
+    if (isActive) this.#alarm.set(Math.min(this.#nextRollCallMs, dueMs));
+  }
+
+  /** The calls of a deleted function, including those that a data plane accepted before it learnt of the deletion. */
+  async #cancelAll(uid: FunctionUid): Promise<void> {
+    if (this.#cancelling.has(uid)) return;
+    const { raft, ports } = this.#host;
+    const isPatient = (): boolean => !this.#isStopped;
+    this.#cancelling.add(uid);
+    try {
+      // A deposed leader does not know the functions that its successor has registered.
+      await raft.readIndex();
+      if (raft.state.byUid(uid) !== undefined) return;
+      const heads = this.scheduler.queues.get(uid)?.byAge.items.map(({ head }) => head) ?? [];
+      await inParallel(heads, CANCELS_AT_ONCE, async (head) => {
+        if (!isPatient()) return;
+        const last = await this.#records.cancel(head, 'its function was deleted', asyncPolicy(), isPatient);
+        if (last === undefined) this.scheduler.forget(head.id);
+      });
+    } catch (error) {
+      if (isPatient())
+        ports.logger.warn(
+          { error: explain(error) },
+          'cannot cancel the calls of a deleted function; retrying',
+        );
+    } finally {
+      ports.clock.after(RETRY_MS, () => {
+        this.#cancelling.delete(uid);
+        this.changed(uid, false);
+      });
+    }
+  }
+}

@@ -1,0 +1,114 @@
+/**
+ * Rebuilds the leader's index from the store, and then keeps it current.
+ *
+ * The rebuild reads the open calls but no results. An open record is a leftover if its call has ended and is not settled yet. So the
+ * store also holds a watermark, up to which all ended calls are settled, and the records after it are read too.
+ */
+import type { CallRecords } from '../../calls/records.ts';
+import type { CallHead } from '../../core/model/call.ts';
+import { functionUid, type FunctionUid } from '../../lib/ids.ts';
+import type { RecordHead, StoreInfo } from '../../ports/call-store.ts';
+import { callFilter, decodeCallHead } from '../../wire/call-codec.ts';
+
+const WATERMARK = 'settled.seq';
+const NO_BODY: Uint8Array = new Uint8Array(0);
+/** The record of a resume only has to reach the follower. */
+const RESUMED_TTL_SECONDS = 600;
+
+const pauseKey = (uid: FunctionUid): string => `pause.${uid.toString(36)}.state`;
+
+export interface FollowerHooks {
+  onCall(head: CallHead): void;
+  onPause(uid: FunctionUid, isPaused: boolean): void;
+  /** After each record, once the index is complete. */
+  onProgress(): void;
+  /** Runs the work on one record, and drops a malformed one. */
+  guard(work: () => void): void;
+}
+
+export class StoreFollower {
+  /** All records up to here were passed on. */
+  seq = 0;
+  isCaughtUp = false;
+  readonly #records: CallRecords;
+  readonly #hooks: FollowerHooks;
+  #hasScanned = false;
+  #following: { stop(): void } | undefined;
+  #isStopped = false;
+  #watermark = 0;
+  #lastCallSeq = 0;
+
+  constructor(records: CallRecords, hooks: FollowerHooks) {
+    this.#records = records;
+    this.#hooks = hooks;
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#following?.stop();
+  }
+
+  /** Never resolves. After it has rejected, another call continues where this one ended. */
+  async follow({ lastSeq }: StoreInfo): Promise<never> {
+    const { store } = this.#records;
+    if (!this.#hasScanned) {
+      // Read first: a previous leader may still be settling calls that the scan finds open.
+      this.#watermark = Number((await store.read(WATERMARK))?.meta ?? 0);
+      await Promise.all(
+        ['pause.>', callFilter('waiting')].map((filter) =>
+          this.#records.scan(filter, 0, (record) => this.#pass(record)),
+        ),
+      );
+      this.seq = this.#watermark;
+      this.#hasScanned = true;
+    }
+    return new Promise((_, reject) => {
+      if (this.#isStopped) return;
+      this.#following = store.follow('>', this.seq, {
+        onRecord: (record) => {
+          this.#pass(record);
+          this.seq = Math.max(this.seq, record.seq);
+          if (this.isCaughtUp) this.#hooks.onProgress();
+        },
+        onCaughtUp: () => {
+          this.isCaughtUp = true;
+          this.seq = Math.max(this.seq, lastSeq);
+          this.#hooks.onProgress();
+        },
+        onError: reject,
+      });
+    });
+  }
+
+  /** Does nothing at rest. @param unsettledSeq the first record of an ended call that is not settled yet */
+  async saveWatermark(unsettledSeq: number): Promise<void> {
+    const seq = Math.min(this.seq, unsettledSeq - 1);
+    if (!this.isCaughtUp || this.#lastCallSeq <= this.#watermark || seq <= this.#watermark) return;
+    if (await this.#put(WATERMARK, `${seq}`)) this.#watermark = seq;
+  }
+
+  /** @returns false: another write came first, or the store is full */
+  setPaused(uid: FunctionUid, isPaused: boolean): Promise<boolean> {
+    return this.#put(
+      pauseKey(uid),
+      isPaused ? 'paused' : 'resumed',
+      isPaused ? undefined : RESUMED_TTL_SECONDS,
+    );
+  }
+
+  async #put(key: string, meta: string, ttlSeconds?: number): Promise<boolean> {
+    const { store } = this.#records;
+    const expectedSeq = (await store.read(key))?.seq ?? 0;
+    return (await store.write({ key, meta, expectedSeq, ttlSeconds, body: NO_BODY })).kind === 'written';
+  }
+
+  #pass(record: RecordHead): void {
+    if (this.#isStopped) return;
+    const { key, meta, seq } = record;
+    if (key.startsWith('pause.'))
+      this.#hooks.onPause(functionUid(parseInt(key.split('.')[1] ?? '', 36)), meta === 'paused');
+    if (!key.startsWith('call.')) return;
+    this.#lastCallSeq = Math.max(this.#lastCallSeq, seq);
+    this.#hooks.guard(() => this.#hooks.onCall(decodeCallHead(record)));
+  }
+}

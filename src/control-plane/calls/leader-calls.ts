@@ -1,0 +1,212 @@
+/** Asynchronous calls during one term of leadership: keeps an index over the store's stream, and accepts the leader's own calls. */
+import { CallRecords, isFull, noStore, STORE_FULL } from '../../calls/records.ts';
+import { clusterBacklogFull, functionBacklogFull } from '../../core/calls/admission.ts';
+import { submitted } from '../../core/calls/transitions.ts';
+import { asyncPolicy, isOpen } from '../../core/model/call.ts';
+import type { CallHeaders, CallId, CallsReport } from '../../core/model/call.ts';
+import type { FunctionChange } from '../../core/metadata/metadata-state.ts';
+import type { FunctionRecord } from '../../core/model/function.ts';
+import { BatonError, explain, isBatonError } from '../../lib/errors.ts';
+import type { DataPlaneId, FunctionUid } from '../../lib/ids.ts';
+import { limits } from '../../lib/limits.ts';
+import type { StoreInfo } from '../../ports/call-store.ts';
+import type { Timer } from '../../ports/system.ts';
+import { CallIndex } from './call-index.ts';
+import type { CallsHost } from './host.ts';
+
+/** The first cold starts of a term go first. */
+const START_MS = 200;
+const CHECK_MS = 5_000;
+const RETRY_MS = 500;
+const POLL_MS = 5;
+/** The store's last record may have been removed, and is then never delivered. */
+const CATCH_UP_MS = 1_000;
+
+/** A call that the leader makes, for a schedule or a source. Access rules do not apply to it. */
+export interface OwnCall {
+  /** The same parts give the same call, under any leader. The first part names the kind of trigger. Undefined: always a new call. */
+  readonly key: readonly string[] | undefined;
+  readonly method: string;
+  readonly target: string;
+  /** As the function receives them, in lower case. `host` is added. */
+  readonly headers: CallHeaders;
+  readonly body: Uint8Array;
+}
+
+export class LeaderCalls {
+  readonly #host: CallsHost;
+  readonly #records: CallRecords | undefined;
+  #index: CallIndex | undefined;
+  #following: CallIndex | undefined;
+  /** The result of the last check of the store. */
+  #health: StoreInfo | Error | undefined;
+  #timer: Timer | undefined;
+  #isStopped = false;
+
+  constructor(host: CallsHost) {
+    const { callStore, clock, random } = host.ports;
+    this.#host = host;
+    this.#records = callStore && new CallRecords(callStore, clock, random.fork(`calls ${host.fence.term}`));
+  }
+
+  start(): void {
+    if (this.#records !== undefined) this.#checkAfter(START_MS);
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#timer?.cancel();
+    this.#index?.stop();
+    this.#records?.stop();
+  }
+
+  applied({ uid, record }: FunctionChange): void {
+    this.#index?.changed(uid, record === undefined);
+  }
+
+  report(from: DataPlaneId, report: CallsReport): void {
+    this.#index?.report(from, report);
+  }
+
+  /** @throws BatonError `unsupported` */
+  get records(): CallRecords {
+    if (this.#records === undefined) throw noStore();
+    return this.#records;
+  }
+
+  /** Undefined while it is being rebuilt. */
+  get index(): CallIndex | undefined {
+    return this.#index?.follower.isCaughtUp === true ? this.#index : undefined;
+  }
+
+  /** Undefined before the first check. */
+  get health(): StoreInfo | Error | undefined {
+    return this.#records === undefined ? noStore() : this.#health;
+  }
+
+  /** The index, with every call that was accepted before. @throws BatonError `unsupported`, `unavailable` or `not-leader` */
+  async current(timeoutMs: number): Promise<CallIndex> {
+    const { clock } = this.#host.ports;
+    const endMs = clock.now() + timeoutMs;
+    const { records } = this;
+    const { lastSeq, identity } = await records.retrying(
+      () => records.refresh(),
+      () => clock.now() < endMs,
+    );
+    const lateMs = clock.now() + CATCH_UP_MS;
+    for (;;) {
+      const { index } = this;
+      if (this.#isStopped) throw new BatonError('not-leader', 'this replica lost leadership');
+      if (index?.identity === identity && (index.follower.seq >= lastSeq || clock.now() >= lateMs))
+        return index;
+      if (clock.now() >= endMs)
+        throw new BatonError('unavailable', 'the leader is still reading the queued calls', {
+          hint: 'try again',
+        });
+      await new Promise<void>((resolve) => void clock.after(POLL_MS, resolve));
+    }
+  }
+
+  // ---- for triggers -------------------------------------------------------------------------------------------------
+
+  /** The id that {@link submit} gives a call with this key. */
+  idOf(uid: FunctionUid, key: readonly string[]): Promise<CallId> {
+    return this.records.idOf(uid, key, this.records.patience());
+  }
+
+  /** Whether the call is waiting or running, according to the store. */
+  async isOpen(id: CallId): Promise<boolean> {
+    const call = await this.records.read(id, this.records.patience());
+    return call !== undefined && isOpen(call.head);
+  }
+
+  /**
+   * Resolves once the call is durable. A key is remembered while its call is open, and for at least ten minutes after the end.
+   * @throws BatonError `no-capacity` (a backlog or the store is full), `too-large`, `unsupported`, or `unavailable` (repeat with the same key)
+   */
+  async submit(fn: FunctionRecord, call: OwnCall): Promise<{ readonly id: CallId; readonly isNew: boolean }> {
+    const { records } = this;
+    const { uid, name } = fn;
+    const { key, method, target, body } = call;
+    if (body.length > limits.callBodyBytes)
+      throw new BatonError(
+        'too-large',
+        `the body of an asynchronous call is limited to ${limits.callBodyBytes} bytes`,
+      );
+    const isPatient = records.patience();
+    const id = await records.idOf(uid, key, isPatient);
+    const refusal = isFull(await records.info(isPatient))
+      ? STORE_FULL
+      : this.#refusal(fn, this.index ?? (await this.current(CHECK_MS)));
+    if (refusal !== undefined) {
+      if (key !== undefined && (await records.read(id, isPatient)) !== undefined) return { id, isNew: false };
+      throw new BatonError('no-capacity', refusal);
+    }
+    const nowMs = this.#host.ports.clock.wall();
+    const request = {
+      address: name,
+      method,
+      target,
+      headers: [['host', name] as const, ...call.headers],
+      body,
+    };
+    const { kind } = await records.write(
+      submitted({ id, name, dueMs: nowMs, bytes: body.length }, nowMs),
+      { request },
+      isPatient,
+    );
+    if (kind === 'full') throw new BatonError('no-capacity', STORE_FULL);
+    return { id, isNew: kind === 'written' };
+  }
+
+  #refusal({ uid, name, settings }: FunctionRecord, { scheduler }: CallIndex): string | undefined {
+    const { maxBacklog } = asyncPolicy(settings?.async);
+    if ((scheduler.queues.get(uid)?.byAge.size ?? 0) >= maxBacklog)
+      return functionBacklogFull(name, maxBacklog);
+    return scheduler.size >= this.#host.config.maxBacklog
+      ? clusterBacklogFull(this.#host.config.maxBacklog)
+      : undefined;
+  }
+
+  // ---- the store ----------------------------------------------------------------------------------------------------
+
+  #checkAfter(delayMs: number): void {
+    if (this.#isStopped) return;
+    this.#timer?.cancel();
+    this.#timer = this.#host.ports.clock.after(delayMs, () => {
+      this.#check().then(
+        () => this.#checkAfter(this.#following === undefined ? RETRY_MS : CHECK_MS),
+        (error: unknown) => this.#failed(error),
+      );
+    });
+  }
+
+  async #check(): Promise<void> {
+    const info = await this.records.refresh();
+    if (this.#isStopped) return;
+    this.#health = info;
+    if (this.#index?.identity !== info.identity) {
+      this.#index?.stop();
+      this.#index = new CallIndex(this.#host, this.records, info.identity);
+    }
+    const index = this.#index;
+    if (this.#following !== index) {
+      this.#following = index;
+      index.follower.follow(info).catch((error: unknown) => {
+        if (this.#following !== index) return;
+        this.#following = undefined;
+        this.#failed(error);
+      });
+    }
+    await index.follower.saveWatermark(index.settlement.firstUnsettledSeq);
+  }
+
+  #failed(error: unknown): void {
+    if (this.#isStopped) return;
+    const isUnsupported = isBatonError(error, 'unsupported');
+    if (!(this.#health instanceof Error) && !isUnsupported)
+      this.#host.ports.logger.warn({ error: explain(error) }, 'the call store is unavailable; retrying');
+    this.#health = error instanceof Error ? error : new Error(String(error));
+    this.#checkAfter(isUnsupported ? CHECK_MS : RETRY_MS);
+  }
+}

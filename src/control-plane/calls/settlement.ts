@@ -1,0 +1,111 @@
+/**
+ * Settles ended calls: submits the call to `onSuccess` or `onFailure`, and then removes the record that made the call open.
+ *
+ *   SE1  the follow-up's id derives from the record of the end, so a repeat by this or another leader finds it and adds nothing;
+ *   SE2  the open record is removed last, so a new leader finds every call whose follow-up may be missing.
+ */
+import type { CallRecords, Patience } from '../../calls/records.ts';
+import { outcomeOf } from '../../calls/status.ts';
+import { submitted } from '../../core/calls/transitions.ts';
+import type { CallHead } from '../../core/model/call.ts';
+import type { FunctionRecord } from '../../core/model/function.ts';
+import { BatonError, explain } from '../../lib/errors.ts';
+import { limits } from '../../lib/limits.ts';
+import type { Clock, Logger } from '../../ports/system.ts';
+
+/** Removals and follow-ups have separate bounds: in a full store, follow-ups wait for the space that removals free. */
+const AT_ONCE = 128;
+const RETRY_MS = 1_000;
+
+export interface SettlementOptions {
+  readonly records: CallRecords;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  /** Undefined only if a linearizable read confirms it. */
+  readonly findFunction: (name: string) => Promise<FunctionRecord | undefined>;
+  readonly onSkipped: (head: CallHead, why: string) => void;
+}
+
+interface Lane {
+  readonly waiting: Set<CallHead>;
+  active: number;
+}
+
+export class Settlement {
+  readonly #options: SettlementOptions;
+  /** By the `seq` of the end. */
+  readonly #unsettled = new Map<number, CallHead>();
+  readonly #removals: Lane = { waiting: new Set(), active: 0 };
+  readonly #followUps: Lane = { waiting: new Set(), active: 0 };
+  #isStopped = false;
+  readonly #isPatient: Patience = () => !this.#isStopped;
+
+  constructor(options: SettlementOptions) {
+    this.#options = options;
+  }
+
+  get firstUnsettledSeq(): number {
+    let first = Number.POSITIVE_INFINITY;
+    for (const seq of this.#unsettled.keys()) first = Math.min(first, seq);
+    return first;
+  }
+
+  isUnsettled({ seq }: CallHead): boolean {
+    return this.#unsettled.has(seq);
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+  }
+
+  add(head: CallHead): void {
+    if (this.#unsettled.has(head.seq)) return;
+    this.#unsettled.set(head.seq, head);
+    const lane = head.next === '' ? this.#removals : this.#followUps;
+    lane.waiting.add(head);
+    if (lane.active < AT_ONCE) void this.#work(lane);
+  }
+
+  async #work(lane: Lane): Promise<void> {
+    const { records, clock, logger } = this.#options;
+    lane.active++;
+    for (const head of lane.waiting) {
+      if (this.#isStopped) break;
+      lane.waiting.delete(head);
+      try {
+        if (head.next !== '') await this.#followUp(head);
+        await records.removeLeftovers(head, this.#isPatient);
+        this.#unsettled.delete(head.seq);
+      } catch (error) {
+        if (this.#isStopped) break;
+        logger.debug({ callId: head.id, error: explain(error) }, 'cannot settle a call; retrying');
+        await new Promise<void>((resolve) => void clock.after(RETRY_MS, resolve));
+        lane.waiting.add(head);
+      }
+    }
+    lane.active--;
+  }
+
+  /** Ignores the backlog limits: the ended call has made room for it. */
+  async #followUp(ended: CallHead): Promise<void> {
+    const { records, clock, findFunction, onSkipped } = this.#options;
+    if (ended.depth >= limits.callChain)
+      return onSkipped(ended, `the chain is longer than ${limits.callChain} calls`);
+    const fn = await findFunction(ended.next);
+    if (fn === undefined) return onSkipped(ended, 'that function does not exist');
+    const stored = await records.read(ended.id, this.#isPatient, ended.state);
+    const body = outcomeOf(ended, stored?.head.seq === ended.seq ? stored.content.response : undefined);
+    const { uid, name } = fn;
+    const id = await records.idOf(uid, ['outcome', ended.id, `${ended.seq}`], this.#isPatient);
+    const headers = [
+      ['host', name],
+      ['content-type', 'application/json'],
+      ['x-baton-caller', `function:${ended.name}`],
+    ] as const;
+    const nowMs = clock.wall();
+    const head = submitted({ id, name, dueMs: nowMs, bytes: body.length, depth: ended.depth + 1 }, nowMs);
+    const request = { address: name, method: 'POST', target: '/', headers, body };
+    const { kind } = await records.write(head, { request }, this.#isPatient);
+    if (kind === 'full') throw new BatonError('no-capacity', 'the call store is full');
+  }
+}

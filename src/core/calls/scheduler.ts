@@ -1,0 +1,318 @@
+/**
+ * The leader's index of open calls, and its choice of which data plane runs which call when. The index is soft state that follows the
+ * store's records. Times are wall-clock milliseconds, because due times are stored; silence is counted in roll calls instead.
+ *
+ *   CS1  an assignment names a record, and a data plane claims only that record. So no assignment, even a repeated one or one of a deposed
+ *        leader, starts a call that has changed since;
+ *   CS2  a running call is assigned again only if its data plane answered two roll calls in a row without it, or none of LOST_ROUNDS. How
+ *        long it has run does not matter;
+ *   CS3  functions with due calls take turns, one call at a time;
+ *   CS4  a function has at most `concurrency` calls assigned or running.
+ */
+import type { DataPlaneId, FunctionUid } from '../../lib/ids.ts';
+import { limits } from '../../lib/limits.ts';
+import { isOpen, uidOfCall } from '../model/call.ts';
+import type { Backlogs, CallHead, CallId, CallOrders, CallsReport } from '../model/call.ts';
+import { Heap } from './heap.ts';
+import { CallQueue, Runner, SILENT_ROUNDS, type OpenCall } from './queue.ts';
+
+/** CS2. Longer than a data plane needs to reach another NATS server. */
+export const LOST_ROUNDS = 15;
+/** CS2. One answer may have overtaken the assignment, or the record of the call's end. */
+const MISSES = 2;
+/** Pause for a function after a data plane dropped one of its calls. */
+const REST_MS = 250;
+/** Data planes receive a count with every change once it is this close to its limit. */
+const NEAR_LIMIT = 10_000;
+const MAX_CROWDED = 2_000;
+
+export interface ScheduledFunction {
+  readonly concurrency: number;
+  readonly maxBacklog: number;
+  /** Its sandboxes have a concurrency limit, so its calls wait for slots at one data plane: `owner`, once there is one. */
+  readonly isLimited: boolean;
+  readonly owner: DataPlaneId | undefined;
+}
+
+export interface SchedulerOptions {
+  readonly maxTotal: number;
+  /** Undefined: it was deleted. */
+  readonly functionOf: (uid: FunctionUid) => ScheduledFunction | undefined;
+}
+
+export type Orders = Omit<CallOrders, 'fence'>;
+
+export class CallScheduler {
+  readonly #options: SchedulerOptions;
+  readonly #calls = new Map<CallId, OpenCall>();
+  readonly #queues = new Map<FunctionUid, CallQueue>();
+  /** Queues that may have a call to assign, in the order of their turns. */
+  readonly #turns = new Set<CallQueue>();
+  readonly #timers = new Heap<CallQueue>((a, b) => a.wakeMs < b.wakeMs);
+  readonly #crowded = new Set<CallQueue>();
+  readonly #paused = new Set<FunctionUid>();
+  readonly #orphans = new Set<FunctionUid>();
+  readonly #runners = new Map<DataPlaneId, Runner>();
+  #seq = 0;
+  #round = 0;
+  /** CS4: the calls that the previous leader assigned are known. */
+  #knowsRunners = false;
+  #hasNewCounts = false;
+
+  constructor(options: SchedulerOptions) {
+    this.#options = options;
+  }
+
+  // ---- queries ------------------------------------------------------------------------------------------------------
+
+  get size(): number {
+    return this.#calls.size;
+  }
+
+  get queues(): ReadonlyMap<FunctionUid, CallQueue> {
+    return this.#queues;
+  }
+
+  head(id: CallId): CallHead | undefined {
+    return this.#calls.get(id)?.head;
+  }
+
+  isPaused(uid: FunctionUid): boolean {
+    return this.#paused.has(uid);
+  }
+
+  /** When {@link takeOrders} has work without further input. */
+  nextMs(): number {
+    if (this.#turns.size > 0 && this.#knowsRunners && this.#leastLoaded() !== undefined) return 0;
+    return this.#timers.first?.wakeMs ?? Number.POSITIVE_INFINITY;
+  }
+
+  // ---- the store and the functions ----------------------------------------------------------------------------------
+
+  /** All records up to here were passed to {@link record}. */
+  followed(seq: number): void {
+    this.#seq = seq;
+  }
+
+  /** Ignores a record that is not newer than the known one. */
+  record(head: CallHead): void {
+    const known = this.#calls.get(head.id);
+    if (known !== undefined && known.head.seq >= head.seq) return;
+    const runner = known?.runner;
+    const isTaken = head.state === 'cancelled' || (head.state === 'running' && head.holder !== runner?.id);
+    if (isTaken) runner?.aborted.push(head.id);
+    if (!isOpen(head)) return this.forget(head.id);
+    if (known !== undefined) this.#remove(known);
+    const queue = known?.queue ?? this.#queueOf(head);
+    const call: OpenCall = { head, queue, runner: undefined, misses: 0 };
+    this.#calls.set(head.id, call);
+    queue.byAge.add(call);
+    if (head.state === 'running') queue.running++;
+    this.#place(call, head.holder === '' ? undefined : this.#runner(head.holder));
+    if (known === undefined) this.#count(queue);
+  }
+
+  /** The call is no longer open. */
+  forget(id: CallId): void {
+    const call = this.#calls.get(id);
+    if (call === undefined) return;
+    const { queue } = call;
+    this.#remove(call);
+    this.#count(queue);
+    if (queue.byAge.size > 0) return;
+    this.#queues.delete(queue.uid);
+    this.#turns.delete(queue);
+    this.#timers.delete(queue);
+    this.#crowded.delete(queue);
+  }
+
+  setPaused(uid: FunctionUid, isPaused: boolean): void {
+    if (isPaused) this.#paused.add(uid);
+    else this.#paused.delete(uid);
+    this.changed(uid);
+    if (!isPaused) return;
+    for (const { head, runner } of this.#queues.get(uid)?.active ?? [])
+      if (head.state === 'waiting') runner?.withdrawn.push(head.id);
+  }
+
+  /** The function's settings changed, or it was deleted. */
+  changed(uid: FunctionUid): void {
+    const queue = this.#queues.get(uid);
+    if (queue === undefined) return;
+    this.#turns.add(queue);
+    this.#count(queue);
+  }
+
+  /** Functions that have open calls and no longer exist. */
+  takeOrphans(): FunctionUid[] {
+    const orphans = [...this.#orphans];
+    this.#orphans.clear();
+    return orphans;
+  }
+
+  // ---- data planes --------------------------------------------------------------------------------------------------
+
+  /** Call this about once a second, and only while the leader can reach the bus. */
+  rollCall(live: readonly DataPlaneId[]): void {
+    if (++this.#round > 2) this.#knowsRunners = true;
+    for (const id of live) this.#runner(id);
+    for (const runner of this.#runners.values()) {
+      runner.isLive = live.includes(runner.id);
+      runner.round = this.#round;
+      const silentRounds = runner.silentRounds++;
+      if (silentRounds >= SILENT_ROUNDS)
+        for (const call of runner.calls)
+          if (call.head.state === 'waiting' || silentRounds >= LOST_ROUNDS) this.#place(call, undefined);
+      if (!runner.isLive && runner.calls.size === 0) this.#runners.delete(runner.id);
+    }
+  }
+
+  report(from: DataPlaneId, report: CallsReport, nowMs: number): void {
+    const runner = this.#runner(from);
+    runner.isStopping = report.isStopping;
+    for (const { id, seq } of report.dropped) {
+      const call = this.#calls.get(id);
+      if (call?.runner !== runner || call.head.seq !== seq) continue;
+      call.queue.restsUntilMs = nowMs + REST_MS;
+      this.#place(call, undefined);
+    }
+    if (report.round === 0) return;
+    runner.silentRounds = 0;
+    runner.hasAnswered = true;
+    // Answers that were delayed arrive together, and would count as several misses.
+    if (report.round === this.#round) this.#reconcile(runner, new Set(report.held));
+    this.#knowsRunners ||= [...this.#runners.values()].every(({ hasAnswered }) => hasAnswered);
+  }
+
+  #reconcile(runner: Runner, held: ReadonlySet<CallId>): void {
+    for (const call of runner.calls) {
+      call.misses = held.has(call.head.id) ? 0 : call.misses + 1;
+      if (call.misses >= MISSES) this.#place(call, undefined);
+    }
+    for (const id of held) {
+      const call = this.#calls.get(id);
+      if (call !== undefined && call.runner === undefined) this.#place(call, runner);
+      else if (call?.runner !== runner && call?.head.holder !== runner.id) runner.aborted.push(id);
+      if (call?.head.state === 'waiting' && this.#paused.has(call.queue.uid)) runner.withdrawn.push(id);
+    }
+  }
+
+  takeOrders(nowMs: number): [to: DataPlaneId, orders: Orders][] {
+    for (
+      let queue = this.#timers.first;
+      queue !== undefined && queue.wakeMs <= nowMs;
+      queue = this.#timers.first
+    ) {
+      this.#timers.delete(queue);
+      this.#turns.add(queue);
+    }
+    if (this.#knowsRunners) this.#assign(nowMs);
+    const runners = [...this.#runners.values()].filter(
+      (runner) => runner.hasOrders || (this.#hasNewCounts && runner.hasAnswered),
+    );
+    this.#hasNewCounts = false;
+    if (runners.length === 0) return [];
+    const backlogs = this.#backlogs();
+    return runners.map((runner) => {
+      const { assigned, aborted, withdrawn, round } = runner;
+      Object.assign(runner, { assigned: [], aborted: [], withdrawn: [], round: 0 });
+      // The next roll call repeats what does not fit the message.
+      const most = limits.callsPerDataPlane;
+      const stops = { aborted: aborted.slice(0, most), withdrawn: withdrawn.slice(0, most) };
+      return [runner.id, { backlogs, assigned, round, ...stops }];
+    });
+  }
+
+  // ---- internals ----------------------------------------------------------------------------------------------------
+
+  /** CS3: a queue that gets a call goes to the end of the set, where this loop meets it again. */
+  #assign(nowMs: number): void {
+    let left: number = limits.commandsPerTick;
+    for (const queue of this.#turns) {
+      const leastLoaded = this.#leastLoaded();
+      if (leastLoaded === undefined || left-- === 0) return;
+      this.#turns.delete(queue);
+      const call = queue.waiting.first;
+      const fn = this.#options.functionOf(queue.uid);
+      if (call === undefined || fn === undefined || this.#paused.has(queue.uid)) continue;
+      if (queue.active.size >= fn.concurrency || queue.activeBytes >= limits.heldFunctionCallsBytes) continue;
+      const dueMs = Math.max(call.head.dueMs, queue.restsUntilMs);
+      if (dueMs > nowMs) {
+        this.#timers.delete(queue);
+        queue.wakeMs = dueMs;
+        this.#timers.add(queue);
+        continue;
+      }
+      const wanted = fn.isLimited ? (fn.owner ?? queue.lastRunner) : undefined;
+      const preferred = wanted === undefined ? undefined : this.#runners.get(wanted);
+      const runner = preferred?.hasRoom === true ? preferred : leastLoaded;
+      queue.lastRunner = runner.id;
+      runner.assigned.push({ id: call.head.id, seq: call.head.seq });
+      this.#place(call, runner);
+    }
+  }
+
+  #leastLoaded(): Runner | undefined {
+    let best: Runner | undefined;
+    for (const runner of this.#runners.values())
+      if (runner.hasRoom && (best === undefined || runner.calls.size < best.calls.size)) best = runner;
+    return best;
+  }
+
+  /** @param runner undefined: the call waits */
+  #place(call: OpenCall, runner: Runner | undefined): void {
+    const { queue, head } = call;
+    this.#lift(call);
+    call.runner = runner;
+    call.misses = 0;
+    if (runner === undefined) return queue.waiting.add(call);
+    runner.calls.add(call);
+    runner.bytes += head.bytes;
+    queue.active.add(call);
+    queue.activeBytes += head.bytes;
+  }
+
+  #lift(call: OpenCall): void {
+    const { queue, runner, head } = call;
+    this.#turns.add(queue);
+    if (runner === undefined) return queue.waiting.delete(call);
+    runner.calls.delete(call);
+    runner.bytes -= head.bytes;
+    queue.active.delete(call);
+    queue.activeBytes -= head.bytes;
+  }
+
+  #remove(call: OpenCall): void {
+    this.#lift(call);
+    this.#calls.delete(call.head.id);
+    call.queue.byAge.delete(call);
+    if (call.head.state === 'running') call.queue.running--;
+  }
+
+  #count(queue: CallQueue): void {
+    const fn = this.#options.functionOf(queue.uid);
+    if (fn === undefined && queue.byAge.size > 0) this.#orphans.add(queue.uid);
+    const isCrowded = fn !== undefined && queue.byAge.size + NEAR_LIMIT > fn.maxBacklog;
+    if (!isCrowded) this.#crowded.delete(queue);
+    else if (this.#crowded.size < MAX_CROWDED) this.#crowded.add(queue);
+    if (isCrowded || this.#calls.size + NEAR_LIMIT > this.#options.maxTotal) this.#hasNewCounts = true;
+  }
+
+  #backlogs(): Backlogs {
+    const crowded = Array.from(this.#crowded, ({ uid, byAge }) => ({ uid, open: byAge.size }));
+    return { seq: this.#seq, total: this.#calls.size, maxTotal: this.#options.maxTotal, crowded };
+  }
+
+  #queueOf({ id, name }: CallHead): CallQueue {
+    const uid = uidOfCall(id);
+    const queue = this.#queues.get(uid) ?? new CallQueue(uid, name);
+    this.#queues.set(uid, queue);
+    return queue;
+  }
+
+  #runner(id: DataPlaneId): Runner {
+    const runner = this.#runners.get(id) ?? new Runner(id);
+    this.#runners.set(id, runner);
+    return runner;
+  }
+}

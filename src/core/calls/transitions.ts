@@ -1,0 +1,139 @@
+/** The next record of a call. Each result is written by compare-and-set against the record that it was derived from. */
+import type { DataPlaneId, FunctionName } from '../../lib/ids.ts';
+import { limits } from '../../lib/limits.ts';
+import type { AsyncPolicy, CallHead, CallId, CallState } from '../model/call.ts';
+
+/** A back-off is lengthened by up to this share, so that calls that failed together do not return together. */
+const JITTER = 0.25;
+/** Pause for a claimed call that found no capacity. */
+const CAPACITY_PAUSE_MS = 1_000;
+const ERROR_CHARS = 300;
+
+export interface NewCall {
+  readonly id: CallId;
+  readonly name: FunctionName;
+  readonly dueMs: number;
+  readonly bytes: number;
+  readonly fingerprint?: string | undefined;
+  readonly depth?: number | undefined;
+}
+
+export type AttemptOutcome =
+  /** From the function, or the data plane's own for a crash or a timeout. */
+  | {
+      readonly kind: 'response';
+      readonly status: number;
+      readonly error?: string | undefined;
+      readonly retryAfterMs?: number | undefined;
+      readonly isTruncated: boolean;
+    }
+  /** No sandbox saw the request. */
+  | { readonly kind: 'no-capacity' }
+  /** Its data plane is stopping. */
+  | { readonly kind: 'interrupted' };
+
+export function submitted(
+  { id, name, dueMs, bytes, fingerprint = '', depth = 0 }: NewCall,
+  nowMs: number,
+): CallHead {
+  return {
+    id,
+    seq: 0,
+    name,
+    state: 'waiting',
+    createdMs: nowMs,
+    firstDueMs: dueMs,
+    dueMs,
+    attempts: 0,
+    failures: 0,
+    bytes,
+    holder: '',
+    fingerprint,
+    depth,
+    status: 0,
+    error: '',
+    isTruncated: false,
+    endedMs: 0,
+    keptUntilMs: 0,
+    next: '',
+    leftovers: [],
+  };
+}
+
+/** Also takes over a running call whose data plane the leader has given up. */
+export function claimed(head: CallHead, holder: DataPlaneId): CallHead {
+  const error =
+    head.state === 'running' ? `data plane ${head.holder} was lost during the attempt` : head.error;
+  return { ...head, state: 'running', holder, attempts: head.attempts + 1, error };
+}
+
+export function afterAttempt(
+  head: CallHead,
+  outcome: AttemptOutcome,
+  policy: AsyncPolicy,
+  time: { readonly nowMs: number; readonly fraction: number },
+): CallHead {
+  const { nowMs, fraction } = time;
+  const waiting: CallHead = { ...head, state: 'waiting', holder: '' };
+  if (outcome.kind === 'no-capacity')
+    return { ...waiting, attempts: head.attempts - 1, dueMs: nowMs + CAPACITY_PAUSE_MS };
+  if (outcome.kind === 'interrupted')
+    return { ...waiting, error: `data plane ${head.holder} stopped during the attempt` };
+  const { status, isTruncated, retryAfterMs = 0 } = outcome;
+  if (status < 400) return ended({ ...head, status, isTruncated, error: '' }, 'succeeded', policy, nowMs);
+  const failures = head.failures + 1;
+  const error = (outcome.error ?? `the function responded with ${status}`).slice(0, ERROR_CHARS);
+  const backoffMs = Math.min(
+    policy.backoffMs * 2 ** (failures - 1) * (1 + JITTER * fraction),
+    policy.maxBackoffMs,
+  );
+  const dueMs = nowMs + Math.ceil(Math.max(backoffMs, retryAfterMs));
+  const failed = { ...head, status, isTruncated, failures, error };
+  const isRetryable = status === 408 || status === 429 || status >= 500;
+  if (!isRetryable || failures >= policy.attempts) return ended(failed, 'failed', policy, nowMs);
+  if (isTooOld(head, policy, dueMs))
+    return ended(
+      { ...failed, error: `${error}; a retry would exceed async.maxAge` },
+      'failed',
+      policy,
+      nowMs,
+    );
+  return { ...waiting, status, failures, error, dueMs };
+}
+
+export function isTooOld({ firstDueMs }: CallHead, { maxAgeMs }: AsyncPolicy, atMs: number): boolean {
+  return atMs > firstDueMs + maxAgeMs;
+}
+
+/** A dead letter without another attempt. */
+export function abandoned(head: CallHead, error: string, policy: AsyncPolicy, nowMs: number): CallHead {
+  return ended({ ...head, error }, 'failed', policy, nowMs);
+}
+
+export function cancelled(head: CallHead, error: string, policy: AsyncPolicy, nowMs: number): CallHead {
+  return ended({ ...head, error }, 'cancelled', policy, nowMs);
+}
+
+/** A dead letter gets all its attempts and its whole age again. The numbers of its attempts continue. */
+export function retried(head: CallHead, nowMs: number): CallHead {
+  const open = { firstDueMs: nowMs, dueMs: nowMs, failures: 0, endedMs: 0, keptUntilMs: 0, next: '' };
+  return { ...head, ...open, state: 'waiting', isTruncated: false, leftovers: [head.seq] };
+}
+
+function ended(head: CallHead, state: CallState, policy: AsyncPolicy, nowMs: number): CallHead {
+  const next = state === 'succeeded' ? policy.onSuccess : state === 'failed' ? policy.onFailure : '';
+  const keptUntilMs = nowMs + (state === 'failed' ? limits.deadLetterMs : policy.keepResultsMs);
+  return {
+    ...head,
+    state,
+    holder: '',
+    endedMs: nowMs,
+    keptUntilMs,
+    next,
+    leftovers: [...head.leftovers, head.seq],
+  };
+}
+
+/** The store may keep an ended call longer than it is shown. */
+export const isExpired = ({ keptUntilMs }: CallHead, nowMs: number): boolean =>
+  keptUntilMs > 0 && keptUntilMs <= nowMs;

@@ -1,0 +1,159 @@
+/** Asynchronous calls: their stored records, and the messages between the leader and the data planes that run them (ADR 37). */
+import { functionUid, type DataPlaneId, type FunctionName, type FunctionUid } from '../../lib/ids.ts';
+import { limits } from '../../lib/limits.ts';
+import type { Fence } from './fence.ts';
+
+/** `<function uid in base 36>-<32 hex digits>`. */
+export type CallId = string;
+
+const CALL_ID = /^[1-9a-z][0-9a-z]{0,10}-[0-9a-f]{32}$/;
+
+export const isCallId = (text: string): boolean => CALL_ID.test(text);
+export const uidOfCall = (id: CallId): FunctionUid => functionUid(parseInt(id.slice(0, id.indexOf('-')), 36));
+
+export const CALL_STATES = ['waiting', 'running', 'succeeded', 'failed', 'cancelled'] as const;
+export type CallState = (typeof CALL_STATES)[number];
+
+export const isOpen = ({ state }: Pick<CallHead, 'state'>): boolean =>
+  state === 'waiting' || state === 'running';
+
+/** The function key `async`. */
+export interface AsyncPolicy {
+  /** Failed attempts after which a call is a dead letter. */
+  readonly attempts: number;
+  /** Pause after the first failure. It doubles with each further one, up to `maxBackoffMs`. */
+  readonly backoffMs: number;
+  readonly maxBackoffMs: number;
+  /** No attempt starts later than this after the call was first due. */
+  readonly maxAgeMs: number;
+  /** Calls that run at once, in the whole cluster. */
+  readonly concurrency: number;
+  readonly keepResultsMs: number;
+  readonly maxBacklog: number;
+  /** The function that receives the outcome; empty: none. */
+  readonly onSuccess: string;
+  readonly onFailure: string;
+}
+
+export type AsyncSettings = { readonly [Key in keyof AsyncPolicy]?: AsyncPolicy[Key] | undefined };
+
+export function asyncPolicy(set: AsyncSettings = {}): AsyncPolicy {
+  const backoffMs = set.backoffMs ?? Math.min(1_000, set.maxBackoffMs ?? 1_000);
+  return {
+    attempts: set.attempts ?? 5,
+    backoffMs,
+    maxBackoffMs: set.maxBackoffMs ?? Math.max(backoffMs, 300_000),
+    maxAgeMs: set.maxAgeMs ?? 86_400_000,
+    concurrency: set.concurrency ?? 100,
+    keepResultsMs: set.keepResultsMs ?? 86_400_000,
+    maxBacklog: set.maxBacklog ?? limits.callBacklog,
+    onSuccess: set.onSuccess ?? '',
+    onFailure: set.onFailure ?? '',
+  };
+}
+
+/** A call's record without its request and response. Times are wall-clock milliseconds. */
+export interface CallHead {
+  readonly id: CallId;
+  /** The store's number of this record; 0 before the first write. */
+  readonly seq: number;
+  readonly name: FunctionName;
+  readonly state: CallState;
+  readonly createdMs: number;
+  /** Its age counts from here. */
+  readonly firstDueMs: number;
+  /** When the next attempt may start; after the end, when the last one could. */
+  readonly dueMs: number;
+  /** Attempts that were started. */
+  readonly attempts: number;
+  /** Attempts that count against the limit. One that was lost with its data plane does not. */
+  readonly failures: number;
+  /** Size of the request body. */
+  readonly bytes: number;
+  /** The data plane that runs it; empty unless it is running. */
+  readonly holder: DataPlaneId | '';
+  /** Hash of the request, if it had an idempotency key. */
+  readonly fingerprint: string;
+  /** Calls before it in a chain of `onSuccess` and `onFailure`. */
+  readonly depth: number;
+  /** HTTP status of the last attempt; 0: none. */
+  readonly status: number;
+  /** Why the last attempt failed, or why the call was cancelled. */
+  readonly error: string;
+  readonly isTruncated: boolean;
+  /** 0 while it is open, as is `keptUntilMs`. */
+  readonly endedMs: number;
+  readonly keptUntilMs: number;
+  /** The function that receives its outcome; empty: none. */
+  readonly next: string;
+  /** Earlier records of this call under other keys, which the leader removes after its end. */
+  readonly leftovers: readonly number[];
+}
+
+export type CallHeaders = readonly (readonly [name: string, value: string])[];
+
+export interface CallRequest {
+  /** The function's name, or the address of one of its revisions. */
+  readonly address: FunctionName;
+  readonly method: string;
+  readonly target: string;
+  /** As the function receives them. */
+  readonly headers: CallHeaders;
+  readonly body: Uint8Array;
+}
+
+export interface CallResponse {
+  readonly status: number;
+  readonly headers: CallHeaders;
+  readonly body: Uint8Array;
+}
+
+/** An open call has the request, a succeeded one the response, a dead letter both, and a cancelled call neither. */
+export interface CallContent {
+  readonly request?: CallRequest | undefined;
+  readonly response?: CallResponse | undefined;
+}
+
+/** One record of a call. A data plane acts on it only while that record is the current one. */
+export interface CallRef {
+  readonly id: CallId;
+  readonly seq: number;
+}
+
+/** The leader's counts of open calls, which data planes check before they accept another. */
+export interface Backlogs {
+  /** They include the store's records up to here. */
+  readonly seq: number;
+  readonly total: number;
+  readonly maxTotal: number;
+  /** Only the functions that are near their limit. */
+  readonly crowded: readonly { readonly uid: FunctionUid; readonly open: number }[];
+}
+
+/** From the leader to one data plane. Any may be lost: the next roll calls repair that. */
+export interface CallOrders {
+  readonly fence: Fence;
+  readonly backlogs: Backlogs;
+  readonly assigned: readonly CallRef[];
+  /** As of `backlogs.seq`, these have ended or run elsewhere. */
+  readonly aborted: readonly CallId[];
+  /** These must not start. Those that have started continue. */
+  readonly withdrawn: readonly CallId[];
+  /** Not 0: a roll call, which the data plane answers with all calls that it holds. */
+  readonly round: number;
+}
+
+/** An assignment that a data plane gave up without a write. */
+export interface DroppedCall extends CallRef {
+  /** The store has no open record of the call. */
+  readonly isGone: boolean;
+}
+
+/** From a data plane to the leader. */
+export interface CallsReport {
+  /** The roll call that `held` answers; 0: none. */
+  readonly round: number;
+  readonly held: readonly CallId[];
+  readonly dropped: readonly DroppedCall[];
+  readonly isStopping: boolean;
+}

@@ -1,0 +1,49 @@
+/** The headers that make a request asynchronous, and those that delay a call. */
+import { limits } from '../../lib/limits.ts';
+import { millisecondsOf } from '../../lib/quantities.ts';
+import type { HeaderList } from '../../ports/http-front.ts';
+import { headerOf } from '../headers.ts';
+
+const ISO_DATE = /^\d{4}-\d\d-\d\d(?:[T ]\d\d:\d\d(?::\d\d(?:\.\d+)?)? ?(?:Z|[+-]\d\d:?\d\d))?$/i;
+const HTTP_DATE = /^[A-Z][a-z]{2}, \d\d [A-Z][a-z]{2} \d{4} \d\d:\d\d:\d\d GMT$/;
+
+/** Runs for every request. A value that is not understood counts, so that it is refused. */
+export function asksForAsync(headers: HeaderList): boolean {
+  const value = headerOf(headers, 'x-baton-async');
+  return value !== undefined && !/^(?:0|false)$/i.test(value);
+}
+
+/** Seconds, or a time with units. */
+export function durationOf(text: string): number | undefined {
+  return /^\d+(?:\.\d+)?$/.test(text) ? Number(text) * 1_000 : millisecondsOf(text);
+}
+
+/** A duration, or a date with a time zone. A date in the past gives 0. */
+export function delayOf(text: string, nowMs: number): number | undefined {
+  if (!ISO_DATE.test(text) && !HTTP_DATE.test(text)) return durationOf(text);
+  const atMs = Date.parse(text);
+  // Date.parse reads 30 February as a day in March.
+  const day = text.slice(0, 10);
+  if (Number.isNaN(atMs) || (ISO_DATE.test(text) && !new Date(day).toISOString().startsWith(day)))
+    return undefined;
+  return Math.max(0, atMs - nowMs);
+}
+
+export interface CallWishes {
+  readonly delayMs: number;
+  readonly idempotencyKey: string | undefined;
+}
+
+/** @returns the wishes, or why a header is invalid */
+export function wishesOf(headers: HeaderList, nowMs: number): CallWishes | string {
+  if (!/^(?:1|true)$/i.test(headerOf(headers, 'x-baton-async') ?? '1'))
+    return 'X-Baton-Async: send 1 for an asynchronous call, or omit the header';
+  const delayMs = delayOf(headerOf(headers, 'x-baton-delay') ?? '0', nowMs);
+  if (delayMs === undefined)
+    return 'X-Baton-Delay: send a duration such as 10m, or a date with a time zone such as 2030-01-31T08:00:00Z';
+  if (delayMs > limits.callDelayMs)
+    return `X-Baton-Delay: a call can be delayed by at most ${limits.callDelayMs / 86_400_000} days`;
+  const idempotencyKey = headerOf(headers, 'idempotency-key');
+  if (idempotencyKey === '') return 'Idempotency-Key: send a value, or omit the header';
+  return { delayMs: Math.ceil(delayMs), idempotencyKey };
+}

@@ -1,0 +1,109 @@
+/** A data plane's part in asynchronous calls: it accepts them, answers for them, and runs those that the leader assigns. */
+import { CallRecords, noStore } from '../../calls/records.ts';
+import { uidOfCall, type CallOrders } from '../../core/model/call.ts';
+import { compareFence } from '../../core/model/fence.ts';
+import type { RoutedFunction } from '../../core/model/function.ts';
+import type { BusSubscription } from '../../ports/bus.ts';
+import type { InboundRequest } from '../../ports/http-front.ts';
+import { decodeCallOrders } from '../../wire/call-codec.ts';
+import { subjects } from '../../wire/subjects.ts';
+import type { DataPlanePorts } from '../config.ts';
+import type { MalformedMessages } from '../malformed.ts';
+import { Reply, type CallsContext } from './context.ts';
+import { Runner } from './runner.ts';
+import { Statuses, type StatusRequest } from './statuses.ts';
+import { Submissions, type Submission } from './submissions.ts';
+
+/** Applies the function's access rules. It responds to a request that it refuses. */
+export type Admit = (fn: RoutedFunction, onAdmitted: (request: InboundRequest) => void) => void;
+
+type Options = Omit<CallsContext, 'records' | 'random' | 'logger'> & {
+  readonly malformed: MalformedMessages;
+};
+
+interface Parts {
+  readonly records: CallRecords;
+  readonly submissions: Submissions;
+  readonly statuses: Statuses;
+  readonly runner: Runner;
+}
+
+export class Calls {
+  readonly #options: Options;
+  readonly #ports: DataPlanePorts;
+  /** Undefined: there is no store. */
+  readonly #parts: Parts | undefined;
+  #subscription: BusSubscription | undefined;
+
+  constructor(options: Options, ports: DataPlanePorts) {
+    const { callStore, clock, logger } = ports;
+    this.#options = options;
+    this.#ports = ports;
+    if (callStore === undefined) return;
+    const random = ports.random.fork('calls');
+    const records = new CallRecords(callStore, clock, random);
+    const context = { records, random, logger, ...options };
+    const statuses = new Statuses(context);
+    const runner = new Runner(context, (id) => statuses.wake(id));
+    this.#parts = { records, statuses, runner, submissions: new Submissions(context) };
+  }
+
+  start(): void {
+    const parts = this.#parts;
+    if (parts === undefined) return;
+    const { config, malformed } = this.#options;
+    this.#subscription = this.#ports.bus.subscribe(
+      subjects(config.cluster).callsInbox(config.id),
+      ({ subject, payload }) => {
+        const orders = malformed.decode('calls', subject, payload, decodeCallOrders);
+        if (orders !== undefined) this.#onOrders(parts, orders);
+      },
+    );
+  }
+
+  /** Resolves when no call runs here any more. Requests are served until {@link close}. */
+  async drain(graceMs: number): Promise<void> {
+    this.#parts?.statuses.stop();
+    await this.#parts?.runner.stop(graceMs);
+  }
+
+  close(): void {
+    this.#subscription?.unsubscribe();
+    this.#parts?.records.stop();
+  }
+
+  /** The request has passed the function's access rules. */
+  submit(request: InboundRequest, callId: string, submission: Submission): void {
+    const reply = new Reply(request, callId, this.#options.metrics);
+    if (this.#parts === undefined) return reply.fail(noStore());
+    void this.#parts.submissions.submit(reply, submission);
+  }
+
+  /** A request to a call's `Location`. */
+  serve(request: InboundRequest, callId: string, asked: StatusRequest, admit: Admit): void {
+    const { metrics, tables } = this.#options;
+    const reply = new Reply(request, callId, metrics);
+    const statuses = this.#parts?.statuses;
+    if (statuses === undefined) return reply.fail(noStore());
+    const enter = (fn: RoutedFunction | undefined): void => {
+      if (fn === undefined) return;
+      admit(fn, (admitted) => {
+        const guarded = new Reply(admitted, callId, metrics);
+        statuses.serve(guarded, fn, asked).catch((error: unknown) => guarded.fail(error));
+      });
+    };
+    const known = tables.specs.get(uidOfCall(asked.id));
+    if (known !== undefined) return enter(known);
+    statuses.findFunction(reply, asked).then(enter, (error: unknown) => reply.fail(error));
+  }
+
+  #onOrders({ submissions, runner }: Parts, orders: CallOrders): void {
+    const { link, metrics } = this.#options;
+    const order = compareFence(orders.fence, link.fence);
+    if (order < 0) metrics.fenced.inc();
+    // A new leader repeats its roll call, and its beacon arrives before that.
+    if (order !== 0) return;
+    submissions.counted(orders.backlogs);
+    runner.carryOut(orders);
+  }
+}

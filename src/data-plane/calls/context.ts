@@ -1,0 +1,101 @@
+/** The parts of a data plane that asynchronous calls use. */
+import type { CallRecords } from '../../calls/records.ts';
+import type { FunctionName } from '../../lib/ids.ts';
+import { explain, isBatonError } from '../../lib/errors.ts';
+import type { InboundRequest } from '../../ports/http-front.ts';
+import type { Logger, Random } from '../../ports/system.ts';
+import { respondError, type ErrorReason } from '../answers.ts';
+import type { DataPlaneConfig } from '../config.ts';
+import type { InvocationContext } from '../invocation.ts';
+import type { LeaderLink } from '../leader-link.ts';
+import type { LookupAnswer, Lookups } from '../lookups.ts';
+import type { Tables } from '../tables.ts';
+
+export interface CallsContext extends InvocationContext {
+  readonly config: DataPlaneConfig;
+  readonly records: CallRecords;
+  readonly tables: Tables;
+  readonly lookups: Lookups;
+  readonly link: LeaderLink;
+  readonly random: Random;
+  readonly logger: Logger;
+}
+
+/** A caller's request about a call. It gets one response. */
+export class Reply {
+  readonly request: InboundRequest;
+  readonly #callId: string;
+  readonly #metrics: InvocationContext['metrics'];
+  #isOver = false;
+
+  constructor(request: InboundRequest, callId: string, metrics: InvocationContext['metrics']) {
+    this.request = request;
+    this.#callId = callId;
+    this.#metrics = metrics;
+  }
+
+  /** It was answered, or its caller has left. */
+  get isOver(): boolean {
+    return this.#isOver;
+  }
+
+  /** Call this once the request has passed the gate. */
+  watch(onLeft: () => void = () => undefined): void {
+    this.request.onGone((how) => {
+      if (how === 'left') this.#end('client-left');
+      else this.refuse(how === 'stalled' ? 'request-timeout' : 'too-large');
+      onLeft();
+    });
+  }
+
+  send(
+    outcome: string,
+    status: number,
+    headers: readonly (readonly [string, string])[],
+    body: Uint8Array,
+  ): void {
+    if (this.#end(outcome)) this.request.respond(status, [...headers, ['x-call-id', this.#callId]], body);
+  }
+
+  json(
+    outcome: string,
+    status: number,
+    value: object,
+    headers: readonly (readonly [string, string])[],
+  ): void {
+    this.send(
+      outcome,
+      status,
+      [['content-type', 'application/json'], ...headers],
+      Buffer.from(`${JSON.stringify(value)}\n`),
+    );
+  }
+
+  refuse(reason: ErrorReason, message?: string): void {
+    if (this.#end(reason)) respondError(this.request, this.#callId, reason, message);
+  }
+
+  /** For a failure of the store. */
+  fail(error: unknown, advice = 'retry'): void {
+    if (isBatonError(error, 'unsupported'))
+      return this.refuse('unsupported', `${error.message}; ${error.hint}`);
+    if (isBatonError(error, 'no-capacity')) return this.refuse('backlog-full', error.message);
+    this.refuse('store-unavailable', `${explain(error)}; ${advice}`);
+  }
+
+  #end(outcome: string): boolean {
+    if (this.#isOver) return false;
+    this.#isOver = true;
+    this.#metrics.requests.inc({ outcome });
+    return true;
+  }
+}
+
+/** Asks the leader about an address that is not in the table. */
+export function lookUp(
+  { lookups, clock, config }: CallsContext,
+  address: FunctionName,
+): Promise<LookupAnswer> {
+  const deadlineMs = clock.now() + config.lookupTimeoutMs;
+  return new Promise((answer) => lookups.ask(address, { deadlineMs, answer, gone: false }));
+}

@@ -1,0 +1,245 @@
+/**
+ * One assignment: read the call, wait for a slot, claim the call, send it, and write the outcome.
+ *
+ *   RU1  a request is sent only after its claim was written, and once per claim;
+ *   RU2  the call is claimed only when it has a slot, so it stays `waiting` and uses no attempt until then. A call that is forwarded to
+ *        another data plane is claimed before, and the claim is undone if it finds no slot there.
+ */
+import type { Patience } from '../../calls/records.ts';
+import {
+  abandoned,
+  afterAttempt,
+  claimed,
+  isTooOld,
+  type AttemptOutcome,
+} from '../../core/calls/transitions.ts';
+import { asyncPolicy, isOpen, uidOfCall } from '../../core/model/call.ts';
+import type { AsyncPolicy, CallHead, CallRef, CallRequest, CallResponse } from '../../core/model/call.ts';
+import type { RoutedRevision } from '../../core/model/function.ts';
+import { BatonError } from '../../lib/errors.ts';
+import type { Timer } from '../../ports/system.ts';
+import { ATTEMPT_HEADER, headerOf } from '../headers.ts';
+import { Invocation } from '../invocation.ts';
+import { delayOf } from './call-headers.ts';
+import { lookUp, type CallsContext } from './context.ts';
+import { StoredRequest } from './stored-request.ts';
+
+/** After this long without a slot the call returns to the leader, which may choose another data plane. */
+const QUEUE_MS = 30_000;
+/** A claim that takes longer frees its slot for synchronous requests, and queues again afterwards. */
+const SLOT_MS = 1_000;
+/** Errors of a data plane that mean that no sandbox saw the request. */
+const UNSENT: ReadonlySet<string> = new Set(['no-capacity', 'queue-full', 'overloaded', 'not-owner']);
+const BROKEN = 'the connection to the sandbox was lost during the response';
+
+/** `written`: the store has the next record, or another writer's. `dropped`: nothing was written. `gone`: the call is not open. */
+export type RunEnd = 'written' | 'dropped' | 'gone';
+
+interface Result {
+  readonly outcome: AttemptOutcome;
+  readonly response?: CallResponse;
+}
+
+const NO_CAPACITY: Result = { outcome: { kind: 'no-capacity' } };
+
+export class CallRun {
+  readonly assigned: CallRef;
+  readonly #context: CallsContext;
+  readonly #isPatient: Patience = () => this.#ending !== 'aborted';
+  #claim: CallHead | undefined;
+  #isClaiming = false;
+  #ending: 'withdrawn' | 'interrupted' | 'aborted' | undefined;
+  #invocation: Invocation | undefined;
+  #finish: ((result: Result) => void) | undefined;
+  #drain: Timer | undefined;
+
+  constructor(context: CallsContext, assigned: CallRef) {
+    this.#context = context;
+    this.assigned = assigned;
+  }
+
+  /** The latest record of the call that this run knows. */
+  get seq(): number {
+    return this.#claim?.seq ?? this.assigned.seq;
+  }
+
+  /** The call must not start. If it has, it continues. */
+  withdraw(): void {
+    if (this.#claim === undefined && !this.#isClaiming) this.#end('withdrawn');
+  }
+
+  /** Breaks the attempt off, and returns the call to the queue. */
+  interrupt(): void {
+    this.#end('interrupted');
+  }
+
+  /** The call has ended or runs elsewhere. A claim in flight is left to the store's compare-and-set. */
+  abort(): void {
+    if (!this.#isClaiming) this.#end('aborted');
+  }
+
+  /** @throws BatonError if the store fails for good */
+  async run(): Promise<RunEnd> {
+    const { records, clock, random } = this.#context;
+    const stored = await records.read(this.assigned.id, () => this.#ending === undefined);
+    if (stored === undefined || !isOpen(stored.head)) return 'gone';
+    const { head, content } = stored;
+    const { request } = content;
+    if (head.seq !== this.assigned.seq || request === undefined) return 'dropped';
+    const revision = this.#revisionOf(head, request) ?? (await this.#lookUp(head, request));
+    if (revision === undefined || this.#ending !== undefined) return 'dropped';
+    if (typeof revision === 'string') return this.#abandon(head, request, revision);
+    if (isTooOld(head, this.#policy(), clock.wall()))
+      return this.#abandon(head, request, 'the call was not run within async.maxAge');
+    const { outcome, response } = await new Promise<Result>((resolve) => {
+      this.#finish = resolve;
+      this.#invoke(head, request, revision);
+    });
+    this.#drain?.cancel();
+    if (this.#claim === undefined || this.#ending === 'aborted') return 'dropped';
+    const next = afterAttempt(this.#claim, outcome, this.#policy(), {
+      nowMs: clock.wall(),
+      fraction: random.float(),
+    });
+    await records.retrying(async () => {
+      const { kind } = await records.writeOutcome(next, { request, response }, this.#isPatient);
+      // Giving up would run the call again.
+      if (kind === 'full') throw new BatonError('unavailable', 'the call store is full');
+    }, this.#isPatient);
+    if (outcome.kind === 'response')
+      this.#context.metrics.callAttempts.inc({ result: isOpen(next) ? 'retried' : next.state });
+    return 'written';
+  }
+
+  #policy(): AsyncPolicy {
+    return asyncPolicy(this.#context.tables.specs.get(uidOfCall(this.assigned.id))?.settings?.async);
+  }
+
+  /** By uid: a new function of the same name gets no call of a deleted one. */
+  #revisionOf({ id, name }: CallHead, { address }: CallRequest): RoutedRevision | undefined {
+    const { specs, routes } = this.#context.tables;
+    const fn = specs.get(uidOfCall(id));
+    if (fn === undefined) return undefined;
+    return address === name ? routes.choose(fn) : specs.findRevision(address)?.revision;
+  }
+
+  /** @returns the revision, or why it will never exist; undefined: not known yet, or the leader is about to cancel the call */
+  async #lookUp(head: CallHead, request: CallRequest): Promise<RoutedRevision | string | undefined> {
+    const answer = await lookUp(this.#context, request.address);
+    const isRemoved =
+      answer === 'unknown' && this.#context.tables.specs.get(uidOfCall(head.id)) !== undefined;
+    return isRemoved && request.address !== head.name
+      ? `revision or tag ${request.address} no longer exists`
+      : this.#revisionOf(head, request);
+  }
+
+  async #abandon(head: CallHead, request: CallRequest, why: string): Promise<RunEnd> {
+    const { records, clock } = this.#context;
+    const { kind } = await records.write(
+      abandoned(head, why, this.#policy(), clock.wall()),
+      { request },
+      this.#isPatient,
+    );
+    return kind === 'written' ? 'written' : 'dropped';
+  }
+
+  #invoke(head: CallHead, stored: CallRequest, revision: RoutedRevision): void {
+    const { clock, dispatcher, startDelays } = this.#context;
+    if (startDelays.isOverloaded(clock.now()) && dispatcher.isAtZero(revision.id))
+      return this.#settle(NO_CAPACITY);
+    const added = [['x-call-id', head.id] as const, [ATTEMPT_HEADER, `${head.attempts + 1}`] as const];
+    const request = new StoredRequest(stored, added, {
+      onEnd: (response, isTruncated) => this.#settle(resultOf(response, isTruncated, clock.wall())),
+      onBroken: () =>
+        this.#settle({ outcome: { kind: 'response', status: 502, error: BROKEN, isTruncated: false } }),
+      // The function may finish its work, but an endless response must not keep the call open.
+      onOverflow: (response) => {
+        this.#drain = clock.after(revision.routing.timeoutMs, () => {
+          this.#settle(resultOf(response, true, clock.wall()));
+          this.#leave();
+        });
+      },
+    });
+    this.#invocation = new Invocation(this.#context, {
+      request,
+      callId: head.id,
+      target: stored.target,
+      name: head.name,
+      revision,
+      deadlineMs: Number.POSITIVE_INFINITY,
+      viaPeer: false,
+      affinity: undefined,
+      onRerouted: () => this.#settle(NO_CAPACITY),
+      holds: (resume) => {
+        if (this.#claim !== undefined) return false;
+        void this.#claimAndSend(head, stored, revision, resume);
+        return true;
+      },
+    });
+    this.#invocation.begin(QUEUE_MS, false);
+  }
+
+  /** RU1. `resume` sends the request, or frees its slot if the invocation was left. */
+  async #claimAndSend(
+    head: CallHead,
+    request: CallRequest,
+    revision: RoutedRevision,
+    resume: () => void,
+  ): Promise<void> {
+    const { records, clock, config } = this.#context;
+    let hasSlot = true;
+    const freeSlot = (): void => {
+      if (!hasSlot) return;
+      hasSlot = false;
+      this.#leave();
+      resume();
+    };
+    const timer = clock.after(SLOT_MS, freeSlot);
+    this.#isClaiming = true;
+    const written = await records
+      .write(claimed(head, config.id), { request }, this.#isPatient)
+      .catch(() => undefined);
+    this.#isClaiming = false;
+    timer.cancel();
+    if (written?.kind === 'written') this.#claim = written.head;
+    if (this.#claim === undefined || this.#ending !== undefined) {
+      freeSlot();
+      this.#settle(NO_CAPACITY);
+    } else if (hasSlot) resume();
+    else this.#invoke(head, request, revision);
+  }
+
+  #end(how: 'withdrawn' | 'interrupted' | 'aborted'): void {
+    if (this.#ending !== 'aborted') this.#ending = how;
+    if (this.#isClaiming || this.#finish === undefined) return;
+    this.#settle({ outcome: { kind: 'interrupted' } });
+    this.#leave();
+  }
+
+  #settle(result: Result): void {
+    this.#finish?.(result);
+    this.#finish = undefined;
+  }
+
+  #leave(): void {
+    this.#invocation?.gone('left');
+  }
+}
+
+function resultOf(response: CallResponse, isTruncated: boolean, nowMs: number): Result {
+  const { status, headers, body } = response;
+  const reason = headerOf(headers, 'x-baton-error');
+  if (reason !== undefined && UNSENT.has(reason)) return NO_CAPACITY;
+  const error = reason === undefined ? undefined : (messageOf(body) ?? reason);
+  const retryAfterMs = delayOf(headerOf(headers, 'retry-after') ?? '0', nowMs);
+  return { outcome: { kind: 'response', status, error, retryAfterMs, isTruncated }, response };
+}
+
+/** From the body of a data plane's error response. */
+function messageOf(body: Uint8Array): string | undefined {
+  try {
+    return String((JSON.parse(Buffer.from(body).toString()) as { message: unknown }).message);
+  } catch {
+    return undefined;
+  }
+}

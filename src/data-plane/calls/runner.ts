@@ -1,0 +1,98 @@
+/** Carries out the leader's orders about asynchronous calls, and reports which calls this data plane holds. */
+import type { CallId, CallOrders, CallRef, DroppedCall } from '../../core/model/call.ts';
+import { explain } from '../../lib/errors.ts';
+import { limits } from '../../lib/limits.ts';
+import { encodeCallsReport } from '../../wire/call-codec.ts';
+import { throttledWarning, type Warning } from '../warnings.ts';
+import type { CallsContext } from './context.ts';
+import { CallRun, type RunEnd } from './run.ts';
+
+/** The end of a graceful stop is for writing the records of interrupted calls. */
+const LAST_WRITES_MS = 1_000;
+
+export class Runner {
+  readonly #context: CallsContext;
+  readonly #onWritten: (id: CallId) => void;
+  readonly #warn: Warning;
+  readonly #runs = new Map<CallId, CallRun>();
+  #dropped: DroppedCall[] = [];
+  #isAsked = false;
+  #isStopping = false;
+  #onIdle: (() => void) | undefined;
+
+  constructor(context: CallsContext, onWritten: (id: CallId) => void) {
+    this.#context = context;
+    this.#onWritten = onWritten;
+    this.#warn = throttledWarning(context.clock, context.logger, 'cannot run an asynchronous call');
+  }
+
+  carryOut({ assigned, aborted, withdrawn, round, backlogs }: CallOrders): void {
+    this.#isAsked = true;
+    for (const id of aborted) {
+      const run = this.#runs.get(id);
+      // The leader has not seen a later claim yet.
+      if (run !== undefined && run.seq <= backlogs.seq) run.abort();
+    }
+    for (const call of assigned) this.#begin(call);
+    for (const id of withdrawn) this.#runs.get(id)?.withdraw();
+    if (round !== 0) this.#report(round);
+  }
+
+  /** Running calls may finish within `graceMs`. The others return to the queue. */
+  async stop(graceMs: number): Promise<void> {
+    const { clock } = this.#context;
+    this.#isStopping = true;
+    if (this.#isAsked) this.#report(0);
+    if (this.#runs.size === 0) return;
+    for (const run of this.#runs.values()) run.withdraw();
+    const interruption = clock.after(graceMs - Math.min(LAST_WRITES_MS, graceMs / 2), () => {
+      for (const run of this.#runs.values()) run.interrupt();
+    });
+    await new Promise<void>((resolve) => {
+      const late = clock.after(graceMs, resolve);
+      this.#onIdle = () => {
+        late.cancel();
+        resolve();
+      };
+    });
+    interruption.cancel();
+  }
+
+  #begin(call: CallRef): void {
+    const earlier = this.#runs.get(call.id);
+    if (earlier !== undefined && earlier.seq >= call.seq) return;
+    // The leader keeps below the limit, except for the calls of a previous leader.
+    if (this.#isStopping || this.#runs.size >= 2 * limits.callsPerDataPlane) return this.#drop(call, false);
+    earlier?.abort();
+    const run = new CallRun(this.#context, call);
+    this.#runs.set(call.id, run);
+    run.run().then(
+      (end) => this.#ended(run, end),
+      (error: unknown) => {
+        this.#warn({ callId: call.id, error: explain(error) });
+        this.#ended(run, 'dropped');
+      },
+    );
+  }
+
+  #ended(run: CallRun, end: RunEnd): void {
+    const { id } = run.assigned;
+    if (this.#runs.get(id) === run) this.#runs.delete(id);
+    if (end === 'written') this.#onWritten(id);
+    else this.#drop(run.assigned, end === 'gone');
+    if (this.#runs.size === 0) this.#onIdle?.();
+  }
+
+  #drop({ id, seq }: CallRef, isGone: boolean): void {
+    if (this.#dropped.length === 0) this.#context.clock.soon(() => this.#report(0));
+    // The leader finds the rest missing at its roll calls.
+    if (this.#dropped.length < limits.callsPerDataPlane / 2) this.#dropped.push({ id, seq, isGone });
+  }
+
+  #report(round: number): void {
+    const held = round === 0 ? [] : [...this.#runs.keys()];
+    const report = { round, held, dropped: this.#dropped, isStopping: this.#isStopping };
+    this.#dropped = [];
+    this.#context.link.tell('calls', encodeCallsReport(report));
+  }
+}

@@ -1,0 +1,161 @@
+/** Serves a call's `Location`: its status, its result, and its cancellation. */
+import type { StoredCall } from '../../calls/records.ts';
+import { statusOf } from '../../calls/status.ts';
+import { isExpired } from '../../core/calls/transitions.ts';
+import { asyncPolicy, isCallId, isOpen, uidOfCall, type CallId } from '../../core/model/call.ts';
+import type { RoutedFunction } from '../../core/model/function.ts';
+import { limits } from '../../lib/limits.ts';
+import { durationOf } from './call-headers.ts';
+import { lookUp, type CallsContext, type Reply } from './context.ts';
+
+/** With a call id after it, this path is baton's on every host. */
+export const CALLS_PATH = '/.baton/calls/';
+
+/** The store is read after a tenth of the time waited so far, within these bounds. */
+const POLL_MS = { least: 20, most: 1_000 } as const;
+const NO_STORE: readonly [string, string] = ['cache-control', 'no-store'];
+
+export interface StatusRequest {
+  readonly kind: 'call';
+  readonly id: CallId;
+  readonly wantsResult: boolean;
+  readonly query: string;
+}
+
+export function statusRequestOf(target: string): StatusRequest | undefined {
+  if (!target.startsWith(CALLS_PATH)) return undefined;
+  const [, id = '', result, query = ''] =
+    /^([^/?]+)(\/result)?\/?(?:\?(.*))?$/.exec(target.slice(CALLS_PATH.length)) ?? [];
+  return isCallId(id) ? { kind: 'call', id, wantsResult: result !== undefined, query } : undefined;
+}
+
+export class Statuses {
+  readonly #context: CallsContext;
+  /** Ends the pause of each request that waits for a call. */
+  readonly #sleepers = new Map<CallId, Set<() => void>>();
+  #waiting = 0;
+  #isStopping = false;
+
+  constructor(context: CallsContext) {
+    this.#context = context;
+  }
+
+  /** This data plane has written a record of the call. */
+  wake(id: CallId): void {
+    for (const wake of this.#sleepers.get(id) ?? []) wake();
+  }
+
+  /** Waiting requests get the present status. */
+  stop(): void {
+    this.#isStopping = true;
+    for (const id of this.#sleepers.keys()) this.wake(id);
+  }
+
+  /**
+   * For a call whose function is not in the table. A deleted function has no access rules, so only the status of its cancelled calls is shown.
+   * @returns the function if it does exist; otherwise the request was answered
+   */
+  async findFunction(reply: Reply, { id, wantsResult }: StatusRequest): Promise<RoutedFunction | undefined> {
+    const { records, tables, clock } = this.#context;
+    const uid = uidOfCall(id);
+    const head = (await records.read(id, records.patience()))?.head;
+    if (head === undefined || isExpired(head, clock.wall())) {
+      reply.refuse('unknown-call');
+      return undefined;
+    }
+    const answer = await lookUp(this.#context, head.name);
+    const fn = tables.specs.get(uid);
+    if (fn !== undefined) return fn;
+    const isDeleted = answer === 'unknown' || (tables.specs.find(head.name)?.uid ?? 0) > uid;
+    if (!isDeleted) reply.refuse(answer === 'found' ? 'not-synced' : 'no-leader');
+    else if (head.state !== 'cancelled' || wantsResult)
+      reply.refuse('unknown-call', 'the function of this call was deleted');
+    else reply.json('call-status', 200, statusOf(head), [NO_STORE]);
+    return undefined;
+  }
+
+  /** The request has passed the function's access rules. */
+  async serve(reply: Reply, fn: RoutedFunction, { id, wantsResult, query }: StatusRequest): Promise<void> {
+    const { method } = reply.request;
+    reply.watch(() => this.wake(id));
+    if (method === 'DELETE' && !wantsResult) return this.#cancel(reply, fn, id);
+    if (method !== 'GET' && method !== 'HEAD')
+      return reply.refuse('bad-request', "use GET for a call's status or result, and DELETE to cancel it");
+    const waitMs = durationOf(new URLSearchParams(query).get('wait') ?? '0');
+    if (waitMs === undefined || waitMs > limits.callWaitMs)
+      return reply.refuse(
+        'bad-request',
+        `wait: use a duration such as 30s, of at most ${limits.callWaitMs / 1_000}s`,
+      );
+    let call = await this.#read(id);
+    if (call !== undefined && isOpen(call.head) && waitMs > 0) {
+      if (this.#waiting >= limits.callWaiters)
+        return reply.refuse('queue-full', 'too many requests are waiting for calls; retry, or omit wait');
+      this.#waiting++;
+      call = await this.#untilEnded(reply, id, waitMs).finally(() => this.#waiting--);
+    }
+    if (call === undefined) return reply.refuse('unknown-call');
+    if (wantsResult) return replay(reply, call);
+    reply.json('call-status', 200, statusOf(call.head), [NO_STORE]);
+  }
+
+  async #read(id: CallId): Promise<StoredCall | undefined> {
+    const { records, clock } = this.#context;
+    const call = await records.read(id, records.patience());
+    return call === undefined || isExpired(call.head, clock.wall()) ? undefined : call;
+  }
+
+  /** A call that ends meanwhile is returned even if its result has already expired. */
+  async #untilEnded(reply: Reply, id: CallId, waitMs: number): Promise<StoredCall | undefined> {
+    const { records, clock } = this.#context;
+    const beganMs = clock.now();
+    for (;;) {
+      const waitedMs = clock.now() - beganMs;
+      const pauseMs = Math.min(Math.max(waitedMs / 10, POLL_MS.least), POLL_MS.most, waitMs - waitedMs);
+      if (!this.#isStopping) await this.#sleep(id, pauseMs);
+      if (reply.isOver) return undefined;
+      const call = await records.read(id, records.patience());
+      const isLast = this.#isStopping || clock.now() - beganMs >= waitMs;
+      if (call === undefined || !isOpen(call.head) || isLast) return call;
+    }
+  }
+
+  #sleep(id: CallId, pauseMs: number): Promise<void> {
+    const sleepers = this.#sleepers.get(id) ?? new Set();
+    return new Promise((resolve) => {
+      const wake = (): void => {
+        timer.cancel();
+        sleepers.delete(wake);
+        if (sleepers.size === 0) this.#sleepers.delete(id);
+        resolve();
+      };
+      const timer = this.#context.clock.after(Math.ceil(pauseMs), wake);
+      this.#sleepers.set(id, sleepers.add(wake));
+    });
+  }
+
+  async #cancel(reply: Reply, fn: RoutedFunction, id: CallId): Promise<void> {
+    const { records } = this.#context;
+    const isPatient = records.patience();
+    const known = (await this.#read(id))?.head;
+    const head =
+      known &&
+      (await records.cancel(known, 'cancelled by its caller', asyncPolicy(fn.settings?.async), isPatient));
+    if (head === undefined) return reply.refuse('unknown-call');
+    if (head.state !== 'cancelled') return reply.refuse('call-ended', `the call has already ${head.state}`);
+    reply.json('call-status', 200, statusOf(head), [NO_STORE]);
+    this.wake(id);
+    // The leader does this too, but there may be none until the record of the cancellation expires.
+    await records.removeLeftovers(head, isPatient);
+  }
+}
+
+function replay(reply: Reply, { head, content: { response } }: StoredCall): void {
+  if (isOpen(head))
+    return reply.refuse('no-result', `the call is still ${head.state}; add ?wait=30s to wait for its end`);
+  if (response === undefined) return reply.refuse('no-result', `the call has no result: ${head.error}`);
+  const marks: [string, string][] = head.isTruncated ? [['x-baton-truncated', '1']] : [];
+  // The function's caching headers are about another URL, and a cache would not apply the access rules.
+  const headers = response.headers.filter(([name]) => name !== 'cache-control');
+  reply.send('call-status', response.status, [...headers, ...marks, NO_STORE], response.body);
+}

@@ -1,0 +1,87 @@
+/** A stored call in the shape of a caller's request, so that it takes the normal dispatch. It collects the response. */
+import type { CallRequest, CallResponse } from '../../core/model/call.ts';
+import { limits } from '../../lib/limits.ts';
+import type { ByteSink, ByteSource } from '../../ports/byte-stream.ts';
+import type { HeaderList, InboundRequest } from '../../ports/http-front.ts';
+
+/** These describe one transfer of the response. */
+const NOT_STORED: ReadonlySet<string> = new Set(['content-length', 'trailer', 'x-call-id']);
+
+export interface ResponseHandlers {
+  /** The body has passed the limit, and its rest is discarded. `soFar` is the truncated response. */
+  onOverflow(soFar: CallResponse): void;
+  onEnd(response: CallResponse, isTruncated: boolean): void;
+  /** The body broke off. */
+  onBroken(): void;
+}
+
+export class StoredRequest implements InboundRequest {
+  readonly method: string;
+  readonly target: string;
+  readonly host: string = '';
+  readonly headers: HeaderList;
+  readonly body: ByteSource | undefined;
+  readonly contentLength: number | undefined;
+  readonly remoteAddress: string = '';
+  readonly isEncrypted: boolean = false;
+  readonly #handlers: ResponseHandlers;
+
+  constructor({ method, target, headers, body }: CallRequest, added: HeaderList, handlers: ResponseHandlers) {
+    this.method = method;
+    this.target = target;
+    this.headers = [...headers, ...added];
+    this.body = body.length === 0 ? undefined : sourceOf(body);
+    this.contentLength =
+      body.length === 0 && (method === 'GET' || method === 'HEAD') ? undefined : body.length;
+    this.#handlers = handlers;
+  }
+
+  /** Its run ends the invocation directly. */
+  onGone(): void {}
+
+  respond(status: number, all: HeaderList, body: ByteSource | Uint8Array | undefined): void {
+    const handlers = this.#handlers;
+    const headers = all.filter(([name]) => !NOT_STORED.has(name));
+    if (body === undefined || body instanceof Uint8Array)
+      return handlers.onEnd({ status, headers, body: body ?? new Uint8Array(0) }, false);
+    const chunks: Uint8Array[] = [];
+    let bytes = 0;
+    const response = (): CallResponse => ({ status, headers, body: Buffer.concat(chunks) });
+    body.start({
+      write: (chunk) => {
+        const room = limits.callBodyBytes - bytes;
+        bytes += chunk.length;
+        if (room < 0) return true;
+        chunks.push(Buffer.from(chunk.subarray(0, room)));
+        if (chunk.length > room) handlers.onOverflow(response());
+        return true;
+      },
+      end: () => handlers.onEnd(response(), bytes > limits.callBodyBytes),
+      fail: () => handlers.onBroken(),
+    });
+  }
+
+  abort(): void {
+    this.#handlers.onBroken();
+  }
+}
+
+function sourceOf(bytes: Uint8Array): ByteSource {
+  let paused: ByteSink | undefined;
+  let isCancelled = false;
+  return {
+    start: (sink) => {
+      if (isCancelled) return;
+      if (!sink.write(bytes)) paused = sink;
+      else if (!isCancelled) sink.end();
+    },
+    resume: () => {
+      const sink = paused;
+      paused = undefined;
+      if (!isCancelled) sink?.end();
+    },
+    cancel: () => {
+      isCancelled = true;
+    },
+  };
+}

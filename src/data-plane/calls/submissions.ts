@@ -1,0 +1,190 @@
+/**
+ * Accepts asynchronous calls.
+ *
+ *   SU1  a 202 is sent only after the store has acknowledged the call's record, or has returned a record with its id.
+ */
+import { createHash } from 'node:crypto';
+import { isFull, STORE_FULL } from '../../calls/records.ts';
+import { Admission } from '../../core/calls/admission.ts';
+import { isExpired, submitted } from '../../core/calls/transitions.ts';
+import { asyncPolicy, type Backlogs, type CallHead, type CallRequest } from '../../core/model/call.ts';
+import type { RoutedFunction } from '../../core/model/function.ts';
+import type { FunctionName } from '../../lib/ids.ts';
+import { limits } from '../../lib/limits.ts';
+import type { ByteSource } from '../../ports/byte-stream.ts';
+import { callerToTell } from '../caller.ts';
+import { requestHeaders } from '../headers.ts';
+import { wishesOf, type CallWishes } from './call-headers.ts';
+import type { CallsContext, Reply } from './context.ts';
+import { CALLS_PATH } from './statuses.ts';
+
+/** A leader with open calls sends its counts every second, so counts of this age mean that the last ones were lost. */
+const COUNTS_VALID_MS = 30_000;
+const TOO_LARGE = `the body of an asynchronous call is limited to ${limits.callBodyBytes} bytes; store the data elsewhere and send its address`;
+/** The result is read by others than the submitter, and is stored without trailers. */
+const NOT_STORED: ReadonlySet<string> = new Set(['accept-encoding', 'te', 'x-call-id']);
+
+export interface Submission {
+  readonly fn: RoutedFunction;
+  readonly address: FunctionName;
+  readonly target: string;
+  /** The part of the path that a host route removed. */
+  readonly prefix: string | undefined;
+  /** The identity that the gate has established. Idempotency keys of different callers never match. */
+  readonly caller: string | undefined;
+}
+
+export class Submissions {
+  readonly #context: CallsContext;
+  readonly #admission = new Admission();
+  #countedMs = Number.POSITIVE_INFINITY;
+  #heldBytes = 0;
+
+  constructor(context: CallsContext) {
+    this.#context = context;
+  }
+
+  counted(backlogs: Backlogs): void {
+    this.#countedMs = this.#context.clock.now();
+    this.#admission.counted(backlogs);
+  }
+
+  async submit(reply: Reply, submission: Submission): Promise<void> {
+    const { request } = reply;
+    if (request.upgrade !== undefined || request.isGrpc === true)
+      return reply.refuse(
+        'bad-request',
+        'WebSocket and gRPC calls cannot be asynchronous; omit X-Baton-Async',
+      );
+    const wishes = wishesOf(request.headers, this.#context.clock.wall());
+    if (typeof wishes === 'string') return reply.refuse('bad-request', wishes);
+    if ((request.contentLength ?? 0) > limits.callBodyBytes) return reply.refuse('too-large', TOO_LARGE);
+    const held = { bytes: 0 };
+    reply.watch();
+    try {
+      const body =
+        request.body === undefined ? new Uint8Array(0) : await this.#read(reply, request.body, held);
+      if (body !== undefined)
+        await this.#store(reply, submission, wishes, this.#stored(reply, submission, body));
+    } catch (error) {
+      reply.fail(error, 'the call may have been stored, so retry with an Idempotency-Key');
+    } finally {
+      this.#heldBytes -= held.bytes;
+    }
+  }
+
+  /** Undefined: it was refused, or its caller has left. */
+  #read(reply: Reply, source: ByteSource, held: { bytes: number }): Promise<Uint8Array | undefined> {
+    const chunks: Uint8Array[] = [];
+    return new Promise((resolve) => {
+      reply.watch(() => resolve(undefined));
+      source.start({
+        write: (chunk) => {
+          if (held.bytes + chunk.length > limits.callBodyBytes) reply.refuse('too-large', TOO_LARGE);
+          else if (this.#heldBytes + chunk.length > limits.bufferedBodiesBytes)
+            reply.refuse('overloaded', 'no memory is free to receive the request body; retry');
+          if (reply.isOver) {
+            source.cancel();
+            resolve(undefined);
+            return false;
+          }
+          held.bytes += chunk.length;
+          this.#heldBytes += chunk.length;
+          chunks.push(Buffer.from(chunk));
+          return true;
+        },
+        end: () => resolve(chunks.length === 1 ? chunks[0] : Buffer.concat(chunks)),
+        fail: () => resolve(undefined),
+      });
+    });
+  }
+
+  #stored({ request }: Reply, { fn, address, target, prefix }: Submission, body: Uint8Array): CallRequest {
+    const caller = callerToTell(request, target, fn.name, this.#context.isTrustedProxy, prefix);
+    const headers = requestHeaders(request.headers, caller, '').filter(([name]) => !NOT_STORED.has(name));
+    return { address, method: request.method, target, headers, body };
+  }
+
+  async #store(
+    reply: Reply,
+    { fn, caller }: Submission,
+    wishes: CallWishes,
+    request: CallRequest,
+  ): Promise<void> {
+    const { records, clock } = this.#context;
+    const { idempotencyKey, delayMs } = wishes;
+    const isPatient = records.patience();
+    const key = idempotencyKey === undefined ? undefined : ['key', caller ?? '', idempotencyKey];
+    const id = await records.idOf(fn.uid, key, isPatient);
+    const fingerprint = key === undefined ? '' : fingerprintOf(request);
+    const nowMs = clock.wall();
+    const head = submitted(
+      { id, name: fn.name, dueMs: nowMs + delayMs, bytes: request.body.length, fingerprint },
+      nowMs,
+    );
+    const refusal = isFull(await records.info(isPatient)) ? STORE_FULL : this.#refusal(fn);
+    if (refusal === undefined)
+      return this.#answer(reply, head, await this.#write(fn, head, request, isPatient));
+    const earlier = key === undefined ? undefined : (await records.read(id, isPatient))?.head;
+    if (earlier === undefined || isExpired(earlier, nowMs)) return reply.refuse('backlog-full', refusal);
+    this.#answer(reply, head, earlier);
+  }
+
+  #refusal({ uid, name, settings }: RoutedFunction): string | undefined {
+    const { clock, link } = this.#context;
+    if (clock.now() - this.#countedMs > COUNTS_VALID_MS && link.heardLately) {
+      this.#admission.forget();
+      this.#countedMs = clock.now();
+    }
+    return this.#admission.refusal(uid, name, asyncPolicy(settings?.async).maxBacklog);
+  }
+
+  /** @returns the stored call with this id; undefined: the store is full */
+  async #write(
+    { uid }: RoutedFunction,
+    head: CallHead,
+    request: CallRequest,
+    isPatient: () => boolean,
+  ): Promise<CallHead | undefined> {
+    const admitted = this.#admission.admit(uid);
+    let isCounted = false;
+    try {
+      for (let seq = 0; ;) {
+        const written = await this.#context.records.write({ ...head, seq }, { request }, isPatient);
+        if (written.kind !== 'conflict') {
+          if (written.kind === 'full') return undefined;
+          isCounted = true;
+          this.#admission.stored(admitted, written.head.seq);
+          return written.head;
+        }
+        const current = written.current?.head;
+        // The key of an expired call is free again.
+        if (current !== undefined && (head.fingerprint === '' || !isExpired(current, head.createdMs)))
+          return current;
+        seq = current?.seq ?? 0;
+      }
+    } finally {
+      if (!isCounted) this.#admission.release(admitted);
+    }
+  }
+
+  /** SU1 */
+  #answer(reply: Reply, wanted: CallHead, stored: CallHead | undefined): void {
+    if (stored === undefined) return reply.refuse('backlog-full', STORE_FULL);
+    if (stored.fingerprint !== wanted.fingerprint) return reply.refuse('idempotency-key-reused');
+    const { request } = reply;
+    const { id, name } = stored;
+    // Only the prefix of a trusted proxy, since the target is the request's own.
+    const { prefix } = callerToTell(request, request.target, name, this.#context.isTrustedProxy);
+    reply.json('accepted', 202, { id }, [['location', `${prefix}${CALLS_PATH}${id}`]]);
+  }
+}
+
+/** Headers are left out: a client's retry may carry a new trace id, token or date. */
+function fingerprintOf({ address, method, target, body }: CallRequest): string {
+  return createHash('sha256')
+    .update(`${method} ${address} ${target}\n`)
+    .update(body)
+    .digest('base64')
+    .slice(0, 22);
+}

@@ -1,0 +1,124 @@
+/** Codecs for the stored records of asynchronous calls, and for the bus messages about them. */
+import { dataPlaneId, functionName, functionUid, type FunctionUid } from '../lib/ids.ts';
+import { CALL_STATES, isCallId } from '../core/model/call.ts';
+import type {
+  CallContent,
+  CallHead,
+  CallHeaders,
+  CallId,
+  CallOrders,
+  CallsReport,
+  CallState,
+} from '../core/model/call.ts';
+import { fenceFrom } from './common-codec.ts';
+import * as wire from './gen/baton/v1/calls.ts';
+import { encode, oneOf, pack, unpack, WireError } from './wire-error.ts';
+
+/** The last token of a call's key. Open calls have a key of their own, so that a new leader reads no results. */
+const SLOTS = {
+  waiting: 'open',
+  running: 'open',
+  succeeded: 'done',
+  cancelled: 'done',
+  failed: 'dead',
+} as const;
+const stateOf = oneOf('state', CALL_STATES);
+
+/** Keys are `call.<uid>.<random part of the id>.<slot>`. Without a state: the filter for the call's group. */
+export const callKey = (id: CallId, state?: CallState): string =>
+  `call.${id.replace('-', '.')}.${state === undefined ? '*' : SLOTS[state]}`;
+
+/** The filter for the calls that share a slot with this state; without a uid, of all functions. */
+export const callFilter = (state: CallState, uid?: FunctionUid): string =>
+  `call.${uid?.toString(36) ?? '*'}.*.${SLOTS[state]}`;
+
+export function encodeCallMeta(head: CallHead, nonce: number): string {
+  const bytes = encode(wire.CallMeta, { nonce, ...head });
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('base64');
+}
+
+export function decodeCallHead({ key, seq, meta }: { key: string; seq: number; meta: string }): CallHead {
+  const [, uid, random] = key.split('.');
+  return unpack('call', wire.CallMeta, Buffer.from(meta, 'base64'), (stored) => ({
+    id: callId(`${uid}-${random}`),
+    seq,
+    name: functionName(stored.name),
+    state: stateOf(stored.state),
+    createdMs: stored.createdMs,
+    firstDueMs: stored.firstDueMs,
+    dueMs: stored.dueMs,
+    attempts: stored.attempts,
+    failures: stored.failures,
+    bytes: stored.bytes,
+    holder: stored.holder === '' ? '' : dataPlaneId(stored.holder),
+    fingerprint: stored.fingerprint,
+    depth: stored.depth,
+    status: stored.status,
+    error: stored.error,
+    isTruncated: stored.isTruncated,
+    endedMs: stored.endedMs,
+    keptUntilMs: stored.keptUntilMs,
+    next: stored.next,
+    leftovers: stored.leftovers,
+  }));
+}
+
+export function encodeCallContent({ request, response }: CallContent): Uint8Array {
+  return encode(wire.CallContent, {
+    request: request && { ...request, headers: request.headers.flat() },
+    response: response && { ...response, headers: response.headers.flat() },
+  });
+}
+
+export function decodeCallContent(bytes: Uint8Array): CallContent {
+  return unpack('call content', wire.CallContent, bytes, ({ request, response }) => ({
+    request: request && {
+      ...request,
+      address: functionName(request.address),
+      headers: paired(request.headers),
+    },
+    response: response && { ...response, headers: paired(response.headers) },
+  }));
+}
+
+export function encodeCallOrders({ backlogs, ...orders }: CallOrders): Uint8Array {
+  return pack(wire.CallOrders, { ...backlogs, ...orders });
+}
+
+export function decodeCallOrders(bytes: Uint8Array): CallOrders {
+  return unpack('call orders', wire.CallOrders, bytes, ({ seq, total, maxTotal, crowded, ...orders }) => ({
+    fence: fenceFrom(orders.fence),
+    backlogs: {
+      seq,
+      total,
+      maxTotal,
+      crowded: crowded.map(({ uid, open }) => ({ uid: functionUid(uid), open })),
+    },
+    assigned: orders.assigned.map((call) => ({ id: callId(call.id), seq: call.seq })),
+    aborted: orders.aborted,
+    withdrawn: orders.withdrawn,
+    round: orders.round,
+  }));
+}
+
+export const encodeCallsReport = (report: CallsReport): Uint8Array => pack(wire.CallsReport, report);
+
+export function decodeCallsReport(bytes: Uint8Array): CallsReport {
+  return unpack('calls report', wire.CallsReport, bytes, ({ round, held, dropped, isStopping }) => ({
+    round,
+    held: held.map(callId),
+    dropped: dropped.map(({ id, seq, isGone }) => ({ id: callId(id), seq, isGone })),
+    isStopping,
+  }));
+}
+
+function callId(text: string): CallId {
+  if (!isCallId(text)) throw new WireError('malformed', 'call id');
+  return text;
+}
+
+function paired(flat: readonly string[]): CallHeaders {
+  const headers: [string, string][] = [];
+  for (let at = 0; at + 1 < flat.length; at += 2) headers.push([flat[at] ?? '', flat[at + 1] ?? '']);
+  return headers;
+}
