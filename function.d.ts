@@ -22,6 +22,11 @@ export interface Context {
   /** The attempt of an asynchronous call, from 1, as in the `x-baton-attempt` header. Undefined: the call is synchronous. */
   readonly attempt: number | undefined;
   /**
+   * The caller that baton has authenticated, from the `x-baton-caller` header. `name` is the calling function, the API token of
+   * `baton invoke`, the key's name, or the JWT's subject. Undefined: an anonymous caller of a public function.
+   */
+  readonly caller: { readonly kind: 'function' | 'token' | 'key' | 'jwt'; readonly name: string } | undefined;
+  /**
    * Registers background work that continues after the response. A graceful shutdown of the sandbox waits for it until the grace period
    * ends. A rejection is written to the function's log.
    */

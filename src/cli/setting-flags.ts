@@ -10,6 +10,7 @@ export interface SettingFlags {
   readonly timeout?: number;
   readonly startTimeout?: number;
   readonly scratch?: string;
+  readonly access?: string;
   readonly arg?: readonly string[];
   readonly user?: string;
   readonly env?: readonly string[];
@@ -47,6 +48,7 @@ export function addSettingOptions(command: Command): Command {
       '--scratch <size>',
       'space for the files that a jail writes, such as 2Gi (default: half the memory limit, at least 512Mi)',
     )
+    .option('--access <mode>', 'who may call: public, internal, key or jwt (default: public)')
     .option('--arg <word>', 'argument for an image’s ENTRYPOINT, instead of its CMD; repeatable', collect)
     .option('--env <key=value>', 'set an environment variable; KEY- unsets it; repeatable', collect)
     .option(

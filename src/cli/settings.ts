@@ -57,6 +57,7 @@ export function changesOf(flags: SettingFlags): readonly Change[] {
   return [
     ...(flags.set ?? []).flatMap(settingOf),
     ...(flags.scratch === undefined ? [] : settingOf(`scratch=${flags.scratch}`)),
+    ...(flags.access === undefined ? [] : settingOf(`access=${flags.access}`)),
     ...files.flatMap(variableChanges),
     ...(flags.env ?? []).map((text): Change => {
       const [inner, value] = pairOf('--env', text);
@@ -85,6 +86,8 @@ function settingOf(text: string): readonly Change[] {
   const [outer = '', inner = ''] = path.split(/\.(.*)/s);
   const instead = Object.hasOwn(DERIVED, path) ? DERIVED[path] : undefined;
   if (instead !== undefined) throw usage('--set', `${path} cannot be set here`, instead);
+  if (path === 'access' && value !== 'jwt')
+    return [functionSetting('jwt', '', undefined), functionSetting(path, '', value)];
   if (isSettingName(outer)) return [functionSetting(outer, inner, value)];
   if (value === undefined) {
     // Also `resources.memory`, but not a variable of that name.

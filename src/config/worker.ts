@@ -74,13 +74,13 @@ export interface WorkerFile {
   readonly listenHost: string | undefined;
   /** `process`: with `tls` and `host`, the one port at which data planes reach all sandboxes. */
   readonly entryPort: number;
-  /** `process`: where functions call each other, which a data plane answers, or a balancer in front of several. They have it as `BATON_URL`. */
+  /** `process`: where functions call each other, which a data plane answers, or a balancer in front of several. The worker relays their calls to it. */
   readonly callerUrl: string | undefined;
   /** Labels that functions can select this worker by: `{ disk: ssd }`; sorted by name. */
   readonly labels: readonly LabelSetting[];
   readonly heartbeatMs: number;
   readonly tokens: {
-    /** The token for fetching artifacts from replicas. */
+    /** The token for fetching artifacts from replicas. The key that signs vouchers is derived from it. */
     readonly worker: string;
   };
   /** For the bus, artifacts and the entry. */

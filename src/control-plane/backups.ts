@@ -8,6 +8,7 @@ import type { ApiToken } from '../core/model/token.ts';
 import { BatonError } from '../lib/errors.ts';
 import type { Digest } from '../lib/ids.ts';
 import type { Artifacts } from './artifacts.ts';
+import { restoreKey } from './keys.ts';
 import { refusal } from './registrations.ts';
 import type { Replica } from './replica.ts';
 import { demandEffective } from './setting-checks.ts';
@@ -64,6 +65,7 @@ export class Backups implements BackupBackend {
 
   async restore(entry: BackupEntry, by: ApiToken): Promise<void> {
     if (entry.kind === 'restore-revision') return this.#restoreRevision(entry, by);
+    if (entry.kind === 'create-key') return restoreKey(this.#replica, entry, by);
     const outcome = await this.#replica.commit(entry, by);
     const there = this.#replica.driver().state.tokens.byHash(entry.token.hash);
     if (outcome.kind !== 'done' && canonical(there) !== canonical(entry.token))

@@ -8,6 +8,7 @@ import type { Bus } from '../ports/bus.ts';
 import type { CallStore } from '../ports/call-store.ts';
 import type { LogStore } from '../ports/log-store.ts';
 import type { Clock, Logger, Random } from '../ports/system.ts';
+import type { VoucherSigner } from '../wire/voucher.ts';
 
 export interface MemberAddress {
   readonly id: ReplicaId;
@@ -57,6 +58,8 @@ export interface ControlPlanePorts {
   readonly store: LogStore;
   readonly artifacts: ArtifactStore;
   readonly peers: ArtifactPeers;
+  /** Undefined: nobody can call internal functions. */
+  readonly vouchers?: VoucherSigner;
   readonly logger: Logger;
   /** Distinguishes two processes that claim the same incarnation. */
   readonly nonce: number;

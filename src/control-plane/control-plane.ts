@@ -36,6 +36,7 @@ import { Artifacts, transferMs } from './artifacts.ts';
 import { Backups } from './backups.ts';
 import type { ControlPlaneConfig, ControlPlanePorts } from './config.ts';
 import { Cordons } from './cordons.ts';
+import { Keys } from './keys.ts';
 import { transferLeadership } from './leadership-transfer.ts';
 import { replicaMetrics } from './metrics.ts';
 import { refusal, Registrations } from './registrations.ts';
@@ -52,6 +53,7 @@ export class ControlPlane implements ControlPlaneBackend {
   readonly members: readonly MemberView[];
   readonly self: MemberView;
   readonly tokens: Tokens;
+  readonly keys: Keys;
   readonly backups: Backups;
   readonly #config: ControlPlaneConfig;
   readonly #ports: ControlPlanePorts;
@@ -97,6 +99,7 @@ export class ControlPlane implements ControlPlaneBackend {
       commit: (command, by) => replica.commit(command, by),
     });
     this.tokens = new Tokens(replica, ports.clock);
+    this.keys = new Keys(replica, ports);
     this.backups = new Backups(replica, this.#artifacts);
     this.#cordons = new Cordons({
       leader: () => replica.leading().leader,

@@ -3,6 +3,7 @@
  *
  *   FF1  batches chain: each names the index that the one before it ended at.
  */
+import type { KeyChange, RateUsage } from '../core/model/access.ts';
 import { splitAddress } from '../core/model/address.ts';
 import type { Fence } from '../core/model/fence.ts';
 import { routedFunction, type FunctionRecord, type RoutedFunction } from '../core/model/function.ts';
@@ -18,6 +19,7 @@ export class FunctionFeed {
   /** Of the last batch. */
   #specIndex: number;
   #changed = new Map<FunctionUid, RoutedFunction | undefined>();
+  #keyChanges: KeyChange[] = [];
   /** Each record in the form that data planes get. Records are immutable and are sent many times. */
   readonly #routed = new WeakMap<FunctionRecord, RoutedFunction>();
 
@@ -35,6 +37,17 @@ export class FunctionFeed {
     this.#changed.set(uid, record && this.#routedOf(record));
   }
 
+  keyApplied(change: KeyChange): void {
+    this.#keyChanges.push(change);
+  }
+
+  /** A batch without changes. Data planes may subscribe to no subject of each other. */
+  usageBatch(dataPlane: string, rows: readonly RateUsage[]): Uint8Array {
+    const specIndex = this.#specIndex;
+    const unchanged = { fence: this.#fence, prevSpecIndex: specIndex, specIndex, put: [], deleted: [] };
+    return encodeSpecBatch({ usage: { dataPlane, rows }, ...unchanged });
+  }
+
   /** FF1. Undefined: nothing has changed, or it does not fit one batch. Then data planes pull: the next beacon names a later index. */
   nextBatch(): Uint8Array | undefined {
     const { specIndex } = this.#state;
@@ -46,16 +59,22 @@ export class FunctionFeed {
       else put.push(routed);
     }
     this.#changed = new Map();
+    const keyChanges = this.#keyChanges.splice(0);
     const prevSpecIndex = this.#specIndex;
     this.#specIndex = specIndex;
-    if (!fitsSpecBatch(put)) return undefined;
-    return encodeSpecBatch({ fence: this.#fence, prevSpecIndex, specIndex, put, deleted });
+    if (!fitsSpecBatch(put, keyChanges.length)) return undefined;
+    return encodeSpecBatch({ fence: this.#fence, prevSpecIndex, specIndex, put, deleted, keyChanges });
   }
 
   snapshot(): Uint8Array {
     const { specIndex } = this.#state;
     const functions = this.#state.list().map((record) => this.#routedOf(record));
-    return encodeSpecSnapshot({ fence: this.#fence, specIndex, functions });
+    return encodeSpecSnapshot({
+      fence: this.#fence,
+      specIndex,
+      functions,
+      keys: this.#state.tables.keys.all(),
+    });
   }
 
   /** About the function of that name, or the one whose revision the address names. */

@@ -12,6 +12,7 @@ import type { Leader } from '../core/leader/leader.ts';
 import type { TrialPlan } from '../core/leader/nodes.ts';
 import type { LeaderEffect, TrialResult } from '../core/leader/types.ts';
 import type { FunctionChange } from '../core/metadata/metadata-state.ts';
+import type { KeyChange } from '../core/model/access.ts';
 import type { EndpointBatch } from '../core/model/broadcast.ts';
 import type { WorkerCommand } from '../core/model/command.ts';
 import type { Fence } from '../core/model/fence.ts';
@@ -198,12 +199,7 @@ export class Leadership {
           this.#timeline.reach('hello');
           return this.leader.workerReport(workerId(from), decodeWorkerReport(message.payload), now);
         case 'report':
-          return this.leader.dataPlaneMessage(
-            dataPlaneId(from),
-            decodeDataPlaneMessage(message.payload),
-            now,
-            arrival,
-          );
+          return this.#report(from, message, now, arrival);
         case 'demand':
           return this.#demand(from, message, now, arrival);
         case 'lookup':
@@ -220,6 +216,14 @@ export class Leadership {
 
   #reply(message: BusMessage, payload: Uint8Array): void {
     if (message.reply !== '' && !this.#stopped) this.#ports.bus.publish(message.reply, payload);
+  }
+
+  #report(from: string, { payload }: BusMessage, now: number, arrival: number): void {
+    const message = decodeDataPlaneMessage(payload);
+    if (message.kind !== 'usage')
+      return this.leader.dataPlaneMessage(dataPlaneId(from), message, now, arrival);
+    const subject = this.#subjects.specs(this.#config.replica);
+    if (this.#raft.mayAct()) this.#ports.bus.publish(subject, this.#functions.usageBatch(from, message.rows));
   }
 
   #demand(from: string, message: BusMessage, now: number, arrival: number): void {
@@ -260,6 +264,12 @@ export class Leadership {
     this.leader.applied(change, this.#ports.clock.now(), token);
     this.#functions.applied(change);
     this.calls.applied(change);
+  }
+
+  keyApplied(change: KeyChange, token: string | undefined): void {
+    const name = this.#raft.state.byUid(change.key.uid)?.name ?? '';
+    this.#functions.keyApplied(change);
+    this.#say(change.isRevoked ? 'key-revoked' : 'key-created', name, `key ${change.key.name}`, name, token);
   }
 
   // ---- out --------------------------------------------------------------------------------------------------------
@@ -351,6 +361,8 @@ export class Leadership {
       specIndex: this.#functions.specIndex,
       specDigest: this.#raft.state.tables.functions.digest,
       leaseMs: this.#config.leaseMs,
+      keyDigest: this.#raft.state.tables.keys.digest,
+      voucherKey: this.#ports.vouchers?.publicKey,
       complete: this.leader.isReconciled,
       http: self.http,
       grpc: self.grpc,

@@ -416,6 +416,9 @@ export function refusal(
           hint: 'restore again, one restore at a time',
         },
       );
+    case 'no-key':
+    case 'key-exists':
+    case 'too-many-keys':
     case 'done':
     case 'put':
     case 'deleted':

@@ -144,10 +144,11 @@ export class Replica {
     this.#ports.onFatal(error instanceof Error ? error : new Error(String(error)));
   }
 
-  #onApplied({ change, tokenChange }: Applied, token: string | undefined): void {
+  #onApplied({ change, tokenChange, keyChange }: Applied, token: string | undefined): void {
     const leadership = this.#leadership;
     if (leadership === undefined) return;
     if (change !== undefined) leadership.applied(change, token);
+    if (keyChange !== undefined) leadership.keyApplied(keyChange, token);
     if (tokenChange === undefined) return;
     const { name, role, prefix } = tokenChange.token;
     const message = prefix === '' ? `role ${role}` : `role ${role}, prefix ${prefix}`;

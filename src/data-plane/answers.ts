@@ -2,13 +2,19 @@
  * The platform's own error responses. `X-Baton-Error` and a JSON body distinguish them from a function's response. Callers of gRPC get a
  * status and a message instead of the body.
  */
-import type { InboundRequest } from '../ports/http-front.ts';
+import type { Gone, HeaderList, InboundRequest } from '../ports/http-front.ts';
 
 export type ErrorReason =
   | 'unknown-function'
   | 'no-route'
   | 'unsupported'
   | 'unauthorized'
+  | 'missing-credential'
+  | 'invalid-credential'
+  | 'issuer-unavailable'
+  | 'origin-not-allowed'
+  | 'rate-limited'
+  | 'too-large'
   | 'bad-request'
   | 'request-timeout'
   | 'queue-full'
@@ -21,7 +27,6 @@ export type ErrorReason =
   | 'deadline-exceeded'
   | 'sandbox-crashed'
   | 'bad-response'
-  | 'too-large'
   | 'backlog-full'
   | 'store-unavailable'
   | 'idempotency-key-reused'
@@ -31,6 +36,8 @@ export type ErrorReason =
 
 /** Those of gRPC (its statuscodes.md). */
 const DEADLINE_EXCEEDED = 4;
+const PERMISSION_DENIED = 7;
+const RESOURCE_EXHAUSTED = 8;
 /** What clients make of a 404 (gRPC's http-grpc-status-mapping.md); NOT_FOUND is for functions to say. */
 const UNIMPLEMENTED = 12;
 const INTERNAL = 13;
@@ -61,6 +68,12 @@ export const ANSWERS: Readonly<Record<ErrorReason, Answer>> = {
   ),
   unsupported: answer(501, UNIMPLEMENTED, 'not supported yet'),
   unauthorized: answer(401, UNAUTHENTICATED, 'the internal token is missing or wrong'),
+  'missing-credential': answer(401, UNAUTHENTICATED, 'this function requires a credential'),
+  'invalid-credential': answer(401, UNAUTHENTICATED, 'the credential is not valid for this function'),
+  'issuer-unavailable': answer(503, UNAVAILABLE, "cannot fetch the keys of the token's issuer", 5),
+  'origin-not-allowed': answer(403, PERMISSION_DENIED, "the origin is not in the function's cors.origins"),
+  'rate-limited': answer(429, RESOURCE_EXHAUSTED, "the function's rateLimit is exceeded"),
+  'too-large': answer(413, RESOURCE_EXHAUSTED, "the request body exceeds the function's maxBody"),
   'bad-request': answer(400, INTERNAL, 'malformed request'),
   'request-timeout': answer(408, DEADLINE_EXCEEDED, 'timed out reading the request body'),
   'queue-full': answer(503, UNAVAILABLE, 'too many requests are queued for this function', 1),
@@ -82,7 +95,6 @@ export const ANSWERS: Readonly<Record<ErrorReason, Answer>> = {
   ),
   'sandbox-crashed': answer(502, UNAVAILABLE, 'the connection to the sandbox was lost before it responded'),
   'bad-response': answer(502, INTERNAL, 'the sandbox sent an invalid HTTP response'),
-  'too-large': answer(413, INTERNAL, 'the request body is too large'),
   'backlog-full': answer(503, UNAVAILABLE, 'too many asynchronous calls are waiting', 5),
   'store-unavailable': answer(503, UNAVAILABLE, 'the call store does not respond', 1),
   'idempotency-key-reused': answer(
@@ -95,6 +107,12 @@ export const ANSWERS: Readonly<Record<ErrorReason, Answer>> = {
   'call-ended': answer(409, INTERNAL, 'the call has already ended'),
 };
 
+/** The response to a request whose body cannot be passed on. */
+export const BODY_FAILURES: Readonly<Record<Exclude<Gone, 'left'>, ErrorReason>> = {
+  stalled: 'request-timeout',
+  'too-large': 'too-large',
+};
+
 const encoder = new TextEncoder();
 
 export function respondError(
@@ -102,14 +120,16 @@ export function respondError(
   callId: string,
   reason: ErrorReason,
   message: string = ANSWERS[reason].message,
+  extra: HeaderList = [],
 ): void {
   const { status, grpcStatus, retryAfterSeconds } = ANSWERS[reason];
   // Only a data plane hears of another owner, and looks for this status.
   const isGrpc = request.isGrpc === true && reason !== 'not-owner';
-  const headers: [string, string][] = [
+  const headers: HeaderList[number][] = [
     ['content-type', isGrpc ? 'application/grpc' : 'application/json'],
     ['x-baton-error', reason],
     ['x-call-id', callId],
+    ...extra,
   ];
   if (retryAfterSeconds !== undefined) headers.push(['retry-after', String(retryAfterSeconds)]);
   if (isGrpc) {

@@ -8,7 +8,7 @@
 import type { RevisionId } from '../lib/ids.ts';
 import { limits } from '../lib/limits.ts';
 import type { ByteSink, ByteSource, Trailers } from '../ports/byte-stream.ts';
-import type { HeaderList, InboundRequest } from '../ports/http-front.ts';
+import type { Gone, HeaderList, InboundRequest } from '../ports/http-front.ts';
 
 /** Chunks are copied into blocks: a small chunk may keep a whole read buffer alive. */
 const BLOCK_BYTES = 16_384;
@@ -37,7 +37,7 @@ export class BufferBudget {
 /** BR1 */
 export type Filled = 'complete' | 'too-large' | 'no-room';
 
-type OnGone = (how: 'left' | 'stalled') => void;
+type OnGone = (how: Gone) => void;
 
 /** Whether the request has a body of unknown length that is not a stream of messages. */
 export function lacksLength(

@@ -49,14 +49,26 @@ export function callerByProxy(headers: HeaderList, seen: Caller): Caller {
   const host = said('x-forwarded-host', HOST) ?? seen.host;
   const scheme = said('x-forwarded-proto', /^https?$/i)?.toLowerCase();
   const proto = scheme === undefined ? seen.proto : scheme === 'https' ? 'https' : 'http';
-  const clients = headers.filter(([name]) => name === 'x-forwarded-for').map(([, value]) => value);
   return {
-    client: clients.length > 0 ? clients.join(', ') : (forwarded.get('x-forwarded-for') ?? seen.client),
+    client: valuesOf(headers, 'x-forwarded-for') ?? forwarded.get('x-forwarded-for') ?? seen.client,
     host,
     proto,
     port: said('x-forwarded-port', PORT) ?? portOf(host) ?? DEFAULT_PORTS[proto],
     prefix: `${said('x-forwarded-prefix', PREFIX)?.replace(/\/+$/, '') ?? ''}${seen.prefix}`,
   };
+}
+
+/** All addresses that proxies have recorded, the client's first. Undefined: none. */
+export function forwardedFor(headers: HeaderList): string | undefined {
+  const fromElement = (element: string): string => firstForwarded(element).get('x-forwarded-for') ?? '';
+  return (
+    valuesOf(headers, 'x-forwarded-for') ?? valuesOf(headers, 'forwarded')?.split(',').map(fromElement).join()
+  );
+}
+
+function valuesOf(headers: HeaderList, wanted: string): string | undefined {
+  const values = headers.filter(([name]) => name === wanted).map(([, value]) => value);
+  return values.length > 0 ? values.join(', ') : undefined;
 }
 
 /** The first element of `Forwarded` (RFC 7239, section 4), which is about the caller, by the names of the older headers. */

@@ -4,6 +4,7 @@ import type { ClusterId, DataPlaneId } from '../lib/ids.ts';
 import type { Bus } from '../ports/bus.ts';
 import type { CallStore } from '../ports/call-store.ts';
 import type { HttpFront } from '../ports/http-front.ts';
+import type { JwtPort } from '../ports/jwt.ts';
 import type { Clock, Logger, Random } from '../ports/system.ts';
 import type { TableFile } from '../ports/table-file.ts';
 import type { Upstream } from '../ports/upstream.ts';
@@ -80,6 +81,10 @@ export interface DataPlanePorts {
   readonly adminFront?: HttpFront | undefined;
   readonly upstream: Upstream;
   readonly tableFile: TableFile;
+  /** Undefined: no JWT is accepted. */
+  readonly jwt?: JwtPort;
+  /** Keeps the key sets of JWT issuers over a restart. */
+  readonly keySetFile?: TableFile;
   /** Without it, asynchronous calls are refused. */
   readonly callStore?: CallStore | undefined;
   readonly logger: Logger;

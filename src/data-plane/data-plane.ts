@@ -15,6 +15,7 @@ import { StartDelays } from '../core/dispatch/start-delays.ts';
 import { RequestTimes } from '../core/timing/request-times.ts';
 import type { Timer } from '../ports/system.ts';
 import { subjects } from '../wire/subjects.ts';
+import { assembleAccess, type Access } from './access/assemble.ts';
 import { Calls } from './calls/calls.ts';
 import type { DataPlaneConfig, DataPlanePorts, ListenAddress } from './config.ts';
 import { DemandSender } from './demand.ts';
@@ -49,6 +50,7 @@ export class DataPlane {
   readonly #tables: Tables;
   readonly #lookups: Lookups;
   readonly #demand: DemandSender;
+  readonly #access: Access;
   readonly #reception: Reception;
   readonly #calls: Calls;
   readonly #endings: Endings;
@@ -110,6 +112,12 @@ export class DataPlane {
       onApplied: () => this.#reporter?.soon(),
       onEffects: () => this.#run(),
       onEnded: (sandbox, why) => this.#endings.tell(sandbox, why),
+      onUsage: (usage) => this.#access.rateLimits.onUsage(usage),
+    });
+    this.#access = assembleAccess(config, ports, {
+      specs: this.#tables.specs,
+      link: this.#link,
+      metrics: this.#metrics,
     });
     this.#lookups = new Lookups({
       clock,
@@ -137,6 +145,7 @@ export class DataPlane {
       ...parts,
       calls: this.#calls,
       startupGate: this.#startupGate,
+      gate: this.#access.gate,
       metrics: this.#metrics,
       context,
       logger,
@@ -151,6 +160,8 @@ export class DataPlane {
       endpoints: () => this.#tables.endpoints.size,
       unconfirmed: () => this.#tables.endpoints.unconfirmed,
       functions: () => this.#tables.specs.size,
+      keys: () => this.#tables.specs.keys.size,
+      rateBuckets: () => this.#access.rateLimits.buckets,
       unfollowed: () => this.#tables.routes.unfollowed().length,
       endpointSeq: () => this.#tables.endpoints.seq,
       specIndex: () => this.#tables.specs.specIndex,
@@ -189,7 +200,7 @@ export class DataPlane {
   async start(): Promise<void> {
     const { clock, bus, front, peerFront, adminFront } = this.#ports;
     const { caller, callerScheme, peer, admin, reportIntervalMs } = this.#config;
-    await this.#tables.load();
+    await Promise.all([this.#tables.load(), this.#access.keySets.load()]);
     if (this.#tables.synced) this.#startupGate.close(this.#config.startupGateMs);
     this.#run();
     this.callerPort = (await front.listen(caller, (request) => this.#reception.onCaller(request))).port;
@@ -201,7 +212,7 @@ export class DataPlane {
       link: this.#link,
       dispatcher: this.#dispatcher,
       endpoints: () => this.#tables.endpoints,
-      specs: this.#tables.specs,
+      specs: this.#tables.acknowledged,
       routes: this.#tables.routes,
       times: this.#times,
       self: this.#self,
@@ -250,6 +261,7 @@ export class DataPlane {
     this.#lookups.stop();
     this.#reporter?.stop();
     this.#demand.stop();
+    this.#access.rateLimits.stop();
     this.#wake?.cancel();
     this.#asking?.cancel();
     await this.#tables.stop();

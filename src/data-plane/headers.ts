@@ -32,6 +32,8 @@ const OVERWRITTEN: ReadonlySet<string> = new Set([
 export const INTERNAL = 'x-baton-';
 /** Only the attempts of asynchronous calls have it. */
 export const ATTEMPT_HEADER = 'x-baton-attempt';
+/** The identity that the gate has admitted. */
+export const CALLER_HEADER = 'x-baton-caller';
 
 /** Names listed by Connection, in lower case; undefined if there are only the usual ones. */
 function connectionNamed(headers: HeaderList): ReadonlySet<string> | undefined {
@@ -94,7 +96,7 @@ function isOurs(given: string): boolean {
 export function requestHeadersFromPeer(headers: HeaderList): [string, string][] {
   const out: [string, string][] = [];
   for (const [name, value] of headers) {
-    const isKept = !name.startsWith(INTERNAL) || name === ATTEMPT_HEADER;
+    const isKept = !name.startsWith(INTERNAL) || name === ATTEMPT_HEADER || name === CALLER_HEADER;
     if (!HOP_BY_HOP.has(name) && name !== 'content-length' && isKept) out.push([name, value]);
   }
   if (takesTrailers(headers)) out.push(['te', 'trailers']);

@@ -14,6 +14,7 @@ import type { RejectReason } from '../core/dispatch/effects.ts';
 import type { EndpointState } from '../core/dispatch/endpoint.ts';
 import type { StartDelays } from '../core/dispatch/start-delays.ts';
 import type { Ticket } from '../core/dispatch/ticket.ts';
+import type { CallerIdentity } from '../core/model/access.ts';
 import type { RoutedRevision } from '../core/model/function.ts';
 import type { RevisionOwner } from '../core/model/sandbox.ts';
 import type { ColdStart } from '../core/model/timing.ts';
@@ -21,15 +22,16 @@ import type { RequestTimes } from '../core/timing/request-times.ts';
 import type { FunctionName } from '../lib/ids.ts';
 import { limits } from '../lib/limits.ts';
 import type { ByteSource } from '../ports/byte-stream.ts';
-import type { HeaderList, InboundRequest } from '../ports/http-front.ts';
+import type { Gone, HeaderList, InboundRequest } from '../ports/http-front.ts';
 import type { Clock } from '../ports/system.ts';
 import type { Exchange, Upstream, UpstreamFailure } from '../ports/upstream.ts';
 import { addAffinity, AFFINITY_HEADER, type Affinity } from './affinity.ts';
-import { respondError, type ErrorReason } from './answers.ts';
+import { BODY_FAILURES, respondError, type ErrorReason } from './answers.ts';
 import { callerToTell } from './caller.ts';
 import { withTimeLeft } from './grpc-deadline.ts';
 import {
   ATTEMPT_HEADER,
+  CALLER_HEADER,
   headerOf,
   requestHeaders,
   requestHeadersFromPeer,
@@ -82,6 +84,8 @@ export interface InvocationOptions {
   /** How long its caller waits; infinite unless it said so. */
   readonly deadlineMs: number;
   readonly viaPeer: boolean;
+  /** Undefined: anonymous, or already in the headers from a peer. */
+  readonly caller?: CallerIdentity | undefined;
   readonly affinity: Affinity | undefined;
   /** Called instead of an answer if the revision was deleted or lost its traffic while the request was queued. The request must be routed again. */
   readonly onRerouted: () => void;
@@ -140,12 +144,12 @@ export class Invocation {
     run();
   }
 
-  /** The caller disconnected, or stopped sending the body. */
-  gone(how: 'left' | 'stalled'): void {
+  /** The caller disconnected, or its body cannot be passed on. */
+  gone(how: Gone): void {
     const { clock, dispatcher, metrics, logLeft } = this.#context;
     if (this.#left) return;
     this.#left = true;
-    if (!this.#answered && how === 'stalled') this.#fail('request-timeout');
+    if (!this.#answered && how !== 'left') this.#fail(BODY_FAILURES[how]);
     else if (!this.#answered) {
       this.#answered = true;
       metrics.requests.inc({ outcome: 'client-left' });
@@ -235,7 +239,7 @@ export class Invocation {
   }
 
   #headers(): [string, string][] {
-    const { request, callId, target, name, viaPeer, deadlineMs } = this.#options;
+    const { request, callId, target, name, viaPeer, deadlineMs, caller } = this.#options;
     const { isTrustedProxy } = this.#context;
     const headers =
       viaPeer || this.#isBackground
@@ -245,6 +249,7 @@ export class Invocation {
             callerToTell(request, target, name, isTrustedProxy, this.#options.prefix),
             callId,
           );
+    if (caller !== undefined) headers.push([CALLER_HEADER, caller]);
     return deadlineMs === Number.POSITIVE_INFINITY
       ? headers
       : withTimeLeft(headers, deadlineMs - this.#dispatchedMs);

@@ -23,6 +23,8 @@ export interface GaugeSources {
   endpoints(): number;
   unconfirmed(): number;
   functions(): number;
+  keys(): number;
+  rateBuckets(): number;
   unfollowed(): number;
   endpointSeq(): number;
   specIndex(): number;
@@ -47,6 +49,8 @@ export class DataPlaneMetrics {
   readonly fenced: Counter;
   readonly withdrawals: Counter;
   readonly callAttempts: Counter<'result'>;
+  readonly jwtVerifications: Counter;
+  readonly keySetFetches: Counter<'result'>;
 
   constructor(registry: Registry, sources: GaugeSources) {
     this.registry = registry;
@@ -91,6 +95,16 @@ export class DataPlaneMetrics {
     this.callAttempts = counter('call_attempts_total', 'Attempts of asynchronous calls, by result', [
       'result',
     ]);
+    this.jwtVerifications = counter(
+      'jwt_verifications_total',
+      'JWTs that were checked without a cached verdict',
+      [],
+    );
+    this.keySetFetches = counter(
+      'key_set_fetches_total',
+      'Fetches of the key sets of JWT issuers, by result',
+      ['result'],
+    );
     this.#gauges(sources, registers);
   }
 
@@ -115,6 +129,8 @@ export class DataPlaneMetrics {
       sources.unconfirmed(),
     );
     gauge('functions', 'Functions in the table', () => sources.functions());
+    gauge('keys', 'Keys of callers in the table', () => sources.keys());
+    gauge('rate_buckets', 'Token buckets of rate limits in memory', () => sources.rateBuckets());
     gauge('functions_unfollowed', 'Functions whose newest routes are not in use yet', () =>
       sources.unfollowed(),
     );

@@ -3,15 +3,18 @@
  */
 import { unreachable } from '../lib/assert.ts';
 import { toHex } from '../lib/hex.ts';
-import type { FunctionName } from '../lib/ids.ts';
+import type { FunctionName, FunctionUid } from '../lib/ids.ts';
+import type { CallerIdentity } from '../core/model/access.ts';
 import { splitAddress } from '../core/model/address.ts';
-import type { RoutedRevision } from '../core/model/function.ts';
+import type { RoutedFunction, RoutedRevision } from '../core/model/function.ts';
 import type { ByteSource } from '../ports/byte-stream.ts';
 import { LOWER_FENCE_MESSAGE } from '../core/model/lower-beacons.ts';
 import type { InboundRequest } from '../ports/http-front.ts';
 import type { Clock, Logger, Random } from '../ports/system.ts';
+import type { Gate } from './access/gate.ts';
+import { GuardedRequest } from './access/guarded-request.ts';
 import { affinityOf, affinityOfHop, type Affinity } from './affinity.ts';
-import { respondError, respondText, type ErrorReason } from './answers.ts';
+import { BODY_FAILURES, respondError, respondText, type ErrorReason } from './answers.ts';
 import { BufferBudget, BufferedBody, BufferedRequest, lacksLength } from './buffered-request.ts';
 import { CatchUp } from './catch-up.ts';
 import { asksForAsync } from './calls/call-headers.ts';
@@ -32,6 +35,8 @@ import { throttledWarning, type Warning } from './warnings.ts';
 
 /** Between two looks for a revision that another data plane knows already. */
 const HOP_RETRY_MS = 20;
+/** How long the 404 for an internal function waits for the leader. */
+const HIDING_MS = 1_000;
 const MIB = 1_048_576;
 const NO_ROOM = 'no memory is free to buffer the request body; retry, or send a Content-Length';
 const TOO_LARGE = 'a request body exceeds bufferBodyMiB and is passed on without a Content-Length';
@@ -47,6 +52,7 @@ export interface ReceptionOptions {
   readonly lookups: Lookups;
   readonly calls: Calls;
   readonly startupGate: StartupGate;
+  readonly gate: Gate;
   readonly metrics: DataPlaneMetrics;
   readonly context: InvocationContext;
   readonly logger: Logger;
@@ -63,6 +69,9 @@ interface Call {
   readonly prefix?: string | undefined;
   readonly deadlineMs: number;
   readonly isAsync: boolean;
+  /** Set once the gate has admitted it to this function. */
+  readonly admitted: FunctionUid | undefined;
+  readonly caller: CallerIdentity | undefined;
   /** The number of the revision for which its body was buffered. It stays with that one while it has traffic. */
   readonly kept?: number;
 }
@@ -101,7 +110,9 @@ export class Reception {
 
   /** @param isCurrent whether a leader has confirmed the table since the request arrived; undefined: none was asked */
   #route(request: InboundRequest, callId: string, isCurrent?: boolean): void {
-    const wanted = route(request.host, request.target, this.#routing);
+    const wanted = route(request.host, request.target, this.#routing, (address) =>
+      this.#isHidden(address, request),
+    );
     switch (wanted.kind) {
       case 'own':
         if (wanted.path === '/metrics' && this.#options.config.admin !== undefined)
@@ -121,7 +132,9 @@ export class Reception {
       case 'call':
         if (this.#options.startupGate.isClosed)
           return this.#afterStartup(request, callId, () => this.#route(request, callId));
-        return this.#options.calls.serve(request, callId, wanted, (_fn, enter) => enter(request));
+        return this.#options.calls.serve(request, callId, wanted, (fn, enter) =>
+          this.#admitToCall(fn, request, callId, enter),
+        );
       case 'async-function':
       case 'function': {
         const { address, target, prefix } = wanted;
@@ -134,11 +147,26 @@ export class Reception {
           prefix,
           isAsync,
           deadlineMs: this.#deadlineOf(request),
+          admitted: undefined,
+          caller: undefined,
         });
       }
       default:
         return unreachable(wanted, 'route');
     }
+  }
+
+  /** Requests about an asynchronous call need the function's credential. Only its submission counts towards the rate limit. */
+  #admitToCall(
+    fn: RoutedFunction,
+    request: InboundRequest,
+    callId: string,
+    enter: (request: InboundRequest) => void,
+  ): void {
+    const { gate } = this.#options;
+    if (gate.hides(fn, request)) return this.#refuse(request, callId, 'unknown-call');
+    const { rateLimit: _ofSubmissions, ...settings } = fn.settings ?? {};
+    gate.admit({ ...fn, settings }, request, callId, (admission) => enter(admission.request));
   }
 
   #onNoRoute(request: InboundRequest, callId: string, isCurrent: boolean | undefined): void {
@@ -153,32 +181,48 @@ export class Reception {
     this.#refuse(request, callId, isCurrent || tables.specs.hostRoutes.isEmpty ? 'no-route' : 'no-leader');
   }
 
+  #isHidden(address: FunctionName, request: InboundRequest): boolean {
+    const fn = this.#options.tables.specs.functionAt(address);
+    return fn !== undefined && this.#options.gate.hides(fn, request);
+  }
+
   #find(call: Call): void {
-    const { startupGate, tables, link, lookups, clock, config } = this.#options;
-    const { request, callId, address, deadlineMs } = call;
+    const { startupGate, tables, link, gate, config } = this.#options;
+    const { request, callId, address, admitted } = call;
     if (startupGate.isClosed) return this.#afterStartup(request, callId, () => this.#find(call));
-    const fn = tables.specs.find(address);
-    if (fn !== undefined) {
-      const affinity = tables.routes.hasAffinity(fn) ? affinityOf(request.headers, address) : undefined;
-      return this.#invoke(call, fn.name, tables.routes.choose(fn, call.kept ?? affinity?.revision), affinity);
+    const fn = tables.specs.functionAt(address);
+    if (fn === undefined) {
+      if (!tables.synced && !link.hasLeader) return this.#refuse(request, callId, 'not-synced');
+      return this.#ask(call, config.lookupTimeoutMs, (answer) => this.#onLookup(call, answer));
     }
-    const called = tables.specs.findRevision(address);
-    if (called !== undefined) {
-      const { name, revision } = called;
-      const hasAffinity = revision.routing.loadBalancing === 'cookie';
-      return this.#invoke(
-        call,
-        name,
-        revision,
-        hasAffinity ? affinityOf(request.headers, address) : undefined,
-      );
-    }
-    if (!tables.synced && !link.hasLeader) return this.#refuse(request, callId, 'not-synced');
-    const waiter: LookupWaiter = {
-      deadlineMs: Math.min(clock.now() + config.lookupTimeoutMs, deadlineMs),
-      gone: false,
-      answer: (answer) => this.#onLookup(call, answer),
-    };
+    if (admitted === undefined ? gate.isOpen(fn, request) : admitted === fn.uid)
+      return this.#choose(call, fn);
+    if (gate.hides(fn, request)) return this.#hide(call);
+    gate.admit(fn, request, callId, ({ request: guarded, caller }) =>
+      this.#find({ ...call, request: guarded, caller, admitted: fn.uid }),
+    );
+  }
+
+  #choose(call: Call, fn: RoutedFunction): void {
+    const { specs, routes } = this.#options.tables;
+    const { request, address } = call;
+    const revision = fn.name === address ? undefined : specs.findRevision(address)?.revision;
+    const hasAffinity =
+      revision === undefined ? routes.hasAffinity(fn) : revision.routing.loadBalancing === 'cookie';
+    const affinity = hasAffinity ? affinityOf(request.headers, address) : undefined;
+    this.#invoke(call, fn.name, revision ?? routes.choose(fn, call.kept ?? affinity?.revision), affinity);
+  }
+
+  /** The 404 takes the same round trip to the leader as that of an unknown function, but does not depend on it. */
+  #hide(call: Call): void {
+    const { link } = this.#options;
+    if (!link.hasLeader || !link.heardLately) return this.#refuseUnknown(call);
+    this.#ask(call, HIDING_MS, (answer) => this.#onLookup(call, answer === 'too-many' ? answer : 'unknown'));
+  }
+
+  #ask({ request, address, deadlineMs }: Call, withinMs: number, answer: LookupWaiter['answer']): void {
+    const { lookups, clock } = this.#options;
+    const waiter = { deadlineMs: Math.min(clock.now() + withinMs, deadlineMs), gone: false, answer };
     request.onGone(() => {
       waiter.gone = true;
     });
@@ -191,12 +235,12 @@ export class Reception {
   }
 
   #onLookup(call: Call, answer: LookupAnswer): void {
-    const { request, callId, address } = call;
+    const { request, callId } = call;
     switch (answer) {
       case 'found':
         return this.#find(call);
       case 'unknown':
-        return this.#refuse(request, callId, 'unknown-function', this.#whatIsMissing(address));
+        return this.#refuseUnknown(call);
       case 'no-leader': {
         const isLate = call.deadlineMs <= this.#options.clock.now();
         return this.#refuse(request, callId, isLate ? 'deadline-exceeded' : 'no-leader');
@@ -209,15 +253,20 @@ export class Reception {
   }
 
   /** The message says whether the function or only its revision is unknown. */
-  #whatIsMissing(address: FunctionName): string {
+  #refuseUnknown({ request, callId, address, prefix }: Call): void {
+    const { tables, gate } = this.#options;
+    // The caller of a host route has not named the function.
+    if (prefix !== undefined) return this.#refuse(request, callId, 'unknown-function');
     const called = splitAddress(address);
-    return called !== undefined && this.#options.tables.specs.find(called.name) !== undefined
-      ? `${called.name} has no revision or tag ${called.which}`
-      : `function ${address} not found`;
+    const fn = called && tables.specs.find(called.name);
+    if (called === undefined || fn === undefined || gate.hides(fn, request))
+      return this.#refuse(request, callId, 'unknown-function', `function ${address} not found`);
+    const message = `${called.name} has no revision or tag ${called.which}`;
+    this.#refuse(new GuardedRequest(request, fn.settings ?? {}), callId, 'unknown-function', message);
   }
 
   #invoke(call: Call, name: FunctionName, revision: RoutedRevision, affinity: Affinity | undefined): void {
-    const { request, callId, target, deadlineMs } = call;
+    const { request, callId, target, deadlineMs, caller } = call;
     const fn = call.isAsync ? this.#options.tables.specs.find(name) : undefined;
     if (fn !== undefined)
       return this.#options.calls.submit(request, callId, {
@@ -225,7 +274,7 @@ export class Reception {
         address: call.address,
         target,
         prefix: call.prefix,
-        caller: undefined,
+        caller,
       });
     if ((revision.routing.bufferBodyMiB ?? 0) > 0 && lacksLength(request))
       return this.#buffer(call, request.body, name, revision);
@@ -239,6 +288,7 @@ export class Reception {
       revision,
       deadlineMs,
       viaPeer: false,
+      caller,
       affinity,
       onRerouted,
     };
@@ -252,7 +302,7 @@ export class Reception {
     const { bufferBodyMiB = 0 } = revision.routing;
     const request = new BufferedRequest(call.request, new BufferedBody(source, this.#buffers, revision.id));
     request.onGone((how) => {
-      if (how === 'stalled') this.#refuse(request, callId, 'request-timeout');
+      if (how !== 'left') this.#refuse(request, callId, BODY_FAILURES[how]);
       else metrics.requests.inc({ outcome: 'client-left' });
     });
     request.body.fill(bufferBodyMiB * MIB, (how) => {

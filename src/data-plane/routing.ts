@@ -39,8 +39,14 @@ export interface RoutingTable {
 /**
  * A Host under the domain always names a function. A Host of one label may also be this machine's name: it names a function if that is known,
  * or if the path has no other meaning. On any other host that has routes, these alone decide.
+ * @param isHidden whether the caller must not learn that this known function exists
  */
-export function route(given: string, target: string, table: RoutingTable): Route {
+export function route(
+  given: string,
+  target: string,
+  table: RoutingTable,
+  isHidden?: (address: FunctionName) => boolean,
+): Route {
   const call = statusRequestOf(target);
   if (call !== undefined) return call;
   // `hello.example.` is the fully qualified form of `hello.example`.
@@ -55,7 +61,7 @@ export function route(given: string, target: string, table: RoutingTable): Route
   const routed = table.match(host, slashed(target));
   if (routed !== undefined) return routed;
   const label = isLabel(host) && host !== 'localhost' ? functionName(host) : undefined;
-  if (label !== undefined && table.isKnown(label))
+  if (label !== undefined && table.isKnown(label) && isHidden?.(label) !== true)
     return { kind: 'function', address: label, target: slashed(target) };
   if (target.startsWith(FUNCTION)) return byPath('function', target.slice(FUNCTION.length));
   if (target.startsWith(ASYNC)) return byPath('async-function', target.slice(ASYNC.length));

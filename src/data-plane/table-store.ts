@@ -51,6 +51,9 @@ function isSame(a: SpecSnapshot, b: SpecSnapshot): boolean {
   return (
     compareFence(a.fence, b.fence) === 0 &&
     a.specIndex === b.specIndex &&
+    a.voucherKey === b.voucherKey &&
+    a.keys?.length === b.keys?.length &&
+    (a.keys ?? []).every((key, i) => key === b.keys?.[i]) &&
     a.functions.length === b.functions.length &&
     a.functions.every((fn, i) => fn === b.functions[i])
   );

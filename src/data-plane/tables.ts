@@ -5,11 +5,12 @@
 import { explain } from '../lib/errors.ts';
 import type { ClusterId, RevisionId, SandboxId } from '../lib/ids.ts';
 import { EndpointReplica, type TableUpdate } from '../core/endpoints/endpoint-replica.ts';
+import { AcknowledgedIndex } from '../core/dispatch/acknowledged-index.ts';
 import type { Dispatcher } from '../core/dispatch/dispatcher.ts';
 import { Routes } from '../core/dispatch/routes.ts';
 import { SpecReplica, type SpecUpdate } from '../core/dispatch/spec-replica.ts';
 import { compareFence, NO_FENCE, type Fence, type Incarnation } from '../core/model/fence.ts';
-import type { EndpointChange } from '../core/model/broadcast.ts';
+import type { EndpointChange, SpecBatch } from '../core/model/broadcast.ts';
 import { LOWER_FENCE_MESSAGE } from '../core/model/lower-beacons.ts';
 import type { Bus, BusMessage, BusSubscription } from '../ports/bus.ts';
 import type { Clock, Logger, Random, Timer } from '../ports/system.ts';
@@ -67,10 +68,12 @@ export interface TablesOptions {
   readonly onEffects: () => void;
   /** A sandbox ended by itself. */
   readonly onEnded: (sandbox: SandboxId, why: string) => void;
+  readonly onUsage: (usage: NonNullable<SpecBatch['usage']>) => void;
 }
 
 export class Tables {
   readonly specs: SpecReplica = new SpecReplica();
+  readonly acknowledged: AcknowledgedIndex = new AcknowledgedIndex(this.specs);
   readonly routes: Routes;
   endpoints: EndpointReplica = new EndpointReplica();
   readonly #options: TablesOptions;
@@ -171,14 +174,19 @@ export class Tables {
       // No pull is needed, so the table is complete, even if it is empty.
       if (!update.pull && !update.fenced) this.#endpointsSynced = true;
       this.#applyEndpoints(update);
-      this.#applySpecs(this.specs.onBeacon(beacon.fence, beacon.specIndex, beacon.specDigest));
+      const { fence, specIndex, specDigest, keyDigest, voucherKey = this.specs.voucherKey } = beacon;
+      if (voucherKey !== this.specs.voucherKey) this.#saveSoon();
+      this.specs.voucherKey = voucherKey;
+      this.#applySpecs(this.specs.onBeacon(fence, specIndex, specDigest, keyDigest));
     });
     on(subjects.allEndpoints, 'endpoints', decodeEndpointBatch, (batch) => {
       if (this.#see(batch.fence))
         this.#applyEndpoints(this.endpoints.onBatch(batch, this.#options.clock.now()));
     });
     on(subjects.allSpecs, 'specs', decodeSpecBatch, (batch) => {
-      if (this.#see(batch.fence)) this.#applySpecs(this.specs.onBatch(batch));
+      if (!this.#see(batch.fence)) return;
+      if (batch.usage === undefined) this.#applySpecs(this.specs.onBatch(batch));
+      else this.#options.onUsage(batch.usage);
     });
     this.#expire();
   }
@@ -270,7 +278,9 @@ export class Tables {
       this.#pullSpecs.pull();
     }
     // Even if a lookup already brought the change, the leader waits for the new index.
-    if (update.changes.length === 0 && this.specs.specIndex === this.#appliedIndex) return;
+    const isSame = update.changes.length === 0 && update.revokes !== true;
+    if (isSame && this.specs.specIndex === this.#appliedIndex) return;
+    this.acknowledged.onUpdate(update, this.#appliedIndex);
     this.#appliedIndex = this.specs.specIndex;
     this.routes.onFunctions(update.changes, clock.now());
     onEffects();
@@ -324,14 +334,29 @@ export class Tables {
     this.#expireTimer = clock.after(EXPIRE_EVERY_MS, () => this.#expire());
   }
 
+  /** At once if the leader waits for it. */
   #saveSoon(): void {
-    if (this.#saveTimer !== undefined || this.#stopped) return;
+    if (this.#stopped) return;
+    if (this.acknowledged.isHeld && this.#saving === undefined) return this.#saveNow();
     const { clock, saveDelayMs } = this.#options;
     const waitMs = Math.max(saveDelayMs, Math.min(SAVE_REST * this.#saveTookMs, SAVE_REST_MOST_MS));
-    this.#saveTimer = clock.after(waitMs, () => {
+    this.#saveTimer ??= clock.after(waitMs, () => {
       this.#saveTimer = undefined;
-      if (this.#saving !== undefined) this.#saveSoon();
-      else this.#saving = this.#save().finally(() => (this.#saving = undefined));
+      if (this.#saving === undefined) this.#saveNow();
+      else this.#saveSoon();
+    });
+  }
+
+  #saveNow(): void {
+    this.#saveTimer?.cancel();
+    this.#saveTimer = undefined;
+    const onWritten = this.acknowledged.onWrite();
+    this.#saving = this.#save().finally(() => {
+      this.#saving = undefined;
+      if (!this.acknowledged.isHeld) return;
+      onWritten();
+      this.#options.onApplied();
+      if (this.acknowledged.isHeld) this.#saveSoon();
     });
   }
 

@@ -1,5 +1,5 @@
 /** Control plane, worker and data plane in this process, with an in-memory bus. */
-import { randomBytes } from 'node:crypto';
+import { randomBytes, randomUUID } from 'node:crypto';
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -9,6 +9,7 @@ import { FileArtifactStore } from '../adapters/artifact-file/artifact-file.ts';
 import { artifactHttp } from '../adapters/artifact-http/artifact-http.ts';
 import { SocketFront } from '../proxy/server/front.ts';
 import { SocketUpstream } from '../proxy/client/upstream.ts';
+import { joseJwt } from '../adapters/jwt/jose-jwt.ts';
 import { FileLogStore } from '../adapters/log-file/log-file.ts';
 import { MemoryCallStore } from '../adapters/memory-call-store/memory-call-store.ts';
 import { MemoryBroker } from '../adapters/memory-bus/broker.ts';
@@ -27,6 +28,7 @@ import type { CallStore } from '../ports/call-store.ts';
 import type { Logger } from '../ports/system.ts';
 import { workerDefaults } from '../worker/config.ts';
 import { Worker } from '../worker/worker.ts';
+import { callRelayFor } from '../bin/processes/call-relay.ts';
 import { serveReplica } from '../bin/processes/control-plane.ts';
 import { ROUTE_ALIAS_SUFFIX } from './dev-routes.ts';
 import { withInPlace } from './in-place.ts';
@@ -34,7 +36,7 @@ import { withInPlace } from './in-place.ts';
 const HOST = '127.0.0.1';
 const CALL_STORE_BYTES = 536_870_912;
 const CLUSTER = clusterId('dev');
-const TOKENS = { api: undefined, replica: 'a'.repeat(16), worker: 'b'.repeat(16), dataPlane: 'c'.repeat(16) };
+const TOKENS = { api: undefined, replica: randomUUID(), worker: randomUUID(), dataPlane: randomUUID() };
 
 export interface DevCluster {
   readonly client: ApiClient;
@@ -147,7 +149,7 @@ function devWorker(
         stemCells: 1,
         ports: { from: 20_000, to: 29_999 },
         host: undefined,
-        callerUrl: `http://${HOST}:${port}`,
+        relay: callRelayFor({ cluster: CLUSTER, callerUrl: `http://${HOST}:${port}`, tokens: TOKENS }),
         mergesOutput: true,
         home,
         clock: systemClock,
@@ -194,6 +196,7 @@ function devDataPlane(
       upstream: new SocketUpstream(),
       tableFile: new FileTable(join(directory, 'tables')),
       callStore,
+      jwt: joseJwt,
       logger,
     },
   );

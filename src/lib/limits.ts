@@ -28,6 +28,32 @@ export const limits = {
   routePathChars: 256,
   requestIds: 100_000,
   tokens: 10_000,
+  /** Keys of callers, over all functions. */
+  keys: 100_000,
+  /** In each list of `cors`. */
+  corsEntries: 64,
+  /** Rate limits per key or client that one data plane tracks: those used last. */
+  rateBuckets: 200_000,
+  /** A data plane sends its usage of rate limits this often. */
+  rateUsageMs: 100,
+  rateUsageRows: 1_000,
+  /** Of the identity by which a rate limit counts a caller. */
+  rateSubjectChars: 300,
+  jwtChars: 16_384,
+  /** JWTs of one issuer that a data plane verifies at a time. */
+  jwtVerifications: 2_000,
+  /** Verified JWTs, and separately vouchers, that a data plane remembers: those used last. */
+  rememberedTokens: 20_000,
+  /** Key sets of JWT issuers on one data plane: those used last. */
+  keySets: 2_000,
+  keySetBytes: 262_144,
+  keySetFetchMs: 5_000,
+  /** A key set that is in use is fetched again after this long. */
+  keySetAgeMs: 300_000,
+  /** Average time between two fetches of a key set for tokens with an unknown key. */
+  keySetPauseMs: 5_000,
+  /** Lifetime of a voucher. It bounds the difference between the clocks of two hosts. */
+  voucherMs: 600_000,
   /** Uploads by tokens with a prefix that a leader remembers: the latest. */
   notedUploads: 10_000,
   /** Rows in one page of a list. gRPC clients accept replies of 4 MB by default. */
@@ -92,7 +118,7 @@ export const limits = {
   /** Longest pause after failed starts. */
   startBackoffMs: 30_000,
   workerTlsConnections: 30_000,
-  /** Calls between functions that a worker relays over TLS; separately, its relayed DNS queries, and its connections to ::1. Functions must not use up its file descriptors. */
+  /** Connections from a worker's functions to `BATON_URL`; separately, its relayed DNS queries, and its connections to ::1. Functions must not use up its file descriptors. */
   relayConnections: 8_192,
   /** DNS queries that a worker relays for one sandbox at a time; separately, connections to ::1. */
   relayedPerSandbox: 512,
@@ -224,6 +250,10 @@ assert(limits.chunkBytes + 64 * 1024 <= limits.messageBytes, 'a chunk and its fr
 assert(
   limits.raftAppendBytes + 64 * 1024 <= limits.messageBytes,
   'an append and its framing must fit a message',
+);
+assert(
+  limits.rateUsageRows * (limits.rateSubjectChars + 32) <= limits.chunkBytes,
+  'usage must fit a message',
 );
 assert(limits.commandBytes < limits.raftAppendBytes, 'one command must fit an append');
 assert(limits.imageBytes <= limits.artifactBytes, 'replicas store an image as an artifact');

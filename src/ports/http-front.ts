@@ -4,6 +4,9 @@ import type { ByteSource } from './byte-stream.ts';
 /** Names in lower case, in arrival order; repeated names stay repeated. */
 export type HeaderList = readonly (readonly [name: string, value: string])[];
 
+/** `too-large`: its body has exceeded the function's `maxBody`. Listeners do not report that; the data plane's gate does. */
+export type Gone = 'left' | 'stalled' | 'too-large';
+
 export interface InboundRequest {
   readonly method: string;
   /** Origin form: path and query, as received. */
@@ -22,10 +25,10 @@ export interface InboundRequest {
   /** It came over TLS. */
   readonly isEncrypted: boolean;
   /**
-   * Called once if the response cannot be ended any more: the caller `left`, or its body `stalled`, in which case it may
+   * Called once if the response cannot be ended any more: the caller `left`, or its body `stalled` or is `too-large`, in which case it may
    * still be answered.
    */
-  onGone(handler: (how: 'left' | 'stalled') => void): void;
+  onGone(handler: (how: Gone) => void): void;
   /** Sends an interim answer, such as 103, before the answer. */
   inform?(status: number, headers: HeaderList): void;
   /**

@@ -13,6 +13,8 @@ export interface StartRequest extends Pick<
 > {
   /** The unpacked artifact, shared with others; empty for drivers that need none. */
   readonly artifactDir: string;
+  /** The sandbox's `BATON_URL`. The driver adds it. */
+  readonly callerUrl?: string | undefined;
   /** Called when the driver queues the start behind others, every few seconds while it waits, and when it begins. */
   readonly onQueued?: (() => void) | undefined;
 }

@@ -17,10 +17,18 @@ export function contextFactory(command: StartModule, waitUntil: Context['waitUnt
       ...identity,
       waitUntil,
       upgradeWebSocket: upgrade?.upgradeWebSocket ?? refuseUpgrade,
+      caller: callerOf(incoming.headers['x-baton-caller']),
       callId: typeof callId === 'string' ? callId : '',
       attempt: attempt === undefined ? undefined : Number(attempt),
     };
   };
+}
+
+function callerOf(header: string | string[] | undefined): Context['caller'] {
+  if (typeof header !== 'string') return undefined;
+  const at = header.indexOf(':');
+  const kind = header.slice(0, at) as NonNullable<Context['caller']>['kind'];
+  return { kind, name: decodeURIComponent(header.slice(at + 1)) };
 }
 
 function refuseUpgrade(): never {

@@ -17,8 +17,9 @@ import { endpointFrom, fenceFrom, ownerFrom } from './common-codec.ts';
 import { recordOfFormat1 } from './format-1.ts';
 import * as wire from './gen/baton/v1/bus.ts';
 import { settingsTo } from './settings-codec.ts';
+import { KEY_LINE_BYTES, keyChangesFrom, keyChangesTo, keysTo, usageFrom } from './key-codec.ts';
 import { routedFrom, routedTo } from './spec-codec.ts';
-import { encode, known, pack, required, unpack } from './wire-error.ts';
+import { encode, known, pack, required, unpack, WireError } from './wire-error.ts';
 
 export const encodeBeacon = (beacon: Beacon): Uint8Array => pack(wire.Beacon, beacon);
 
@@ -32,11 +33,19 @@ export function decodeBeacon(bytes: Uint8Array): Beacon {
       specIndex: beacon.specIndex,
       ...(beacon.specDigest === undefined ? {} : { specDigest: beacon.specDigest }),
       ...(beacon.leaseMs === undefined ? {} : { leaseMs: beacon.leaseMs }),
+      ...(beacon.keyDigest !== undefined && { keyDigest: beacon.keyDigest }),
+      ...voucherKeyFrom(beacon.voucherKey),
       complete: beacon.complete,
       http: beacon.http,
       grpc: beacon.grpc,
     };
   });
+}
+
+function voucherKeyFrom(voucherKey: string | undefined): { voucherKey?: string } {
+  if (voucherKey === undefined) return {};
+  if (!/^[\w-]{43}$/.test(voucherKey)) throw new WireError('malformed', 'voucherKey');
+  return { voucherKey };
 }
 
 function changeTo(change: EndpointChange): wire.EndpointChange {
@@ -127,6 +136,7 @@ export function encodeSpecBatch(batch: SpecBatch): Uint8Array {
   return pack(wire.SpecBatch, {
     withSettings: withSettings.map(routedTo),
     ...batch,
+    keyChanges: keyChangesTo(batch.keyChanges),
     put: batch.put.filter(({ settings }) => settings === undefined).map(routedTo),
     deleted: [...batch.deleted, ...withSettings.map(({ uid }) => uid)],
   });
@@ -141,6 +151,10 @@ export function decodeSpecBatch(bytes: Uint8Array): SpecBatch {
       specIndex: message.specIndex,
       put: [...message.put, ...message.withSettings].map(routedFrom),
       deleted: message.deleted.filter((uid) => !kept.has(uid)).map(functionUid),
+      ...(message.keyChanges !== undefined && { keyChanges: keyChangesFrom(message.keyChanges) }),
+      ...(message.usage && {
+        usage: { dataPlane: message.usage.dataPlane ?? '', rows: usageFrom(message.usage.rows) },
+      }),
     };
   });
 }
@@ -163,11 +177,14 @@ function encodeAlone(record: RoutedFunction): Uint8Array {
 }
 
 /** Concatenates encodings: protobuf decodes them as one merged message. */
-export function encodeSpecSnapshot({ fence, specIndex, functions, cluster }: SpecSnapshot): Uint8Array {
+export function encodeSpecSnapshot(snapshot: SpecSnapshot): Uint8Array {
+  const { fence, specIndex, functions, cluster, keys, voucherKey } = snapshot;
   const head = encode(wire.SpecSnapshot, {
     fence,
     specIndex,
     cluster,
+    keys: keysTo(keys),
+    voucherKey,
     functions: [],
     routed: [],
     withSettings: [],
@@ -192,12 +209,14 @@ export function decodeSpecSnapshot(bytes: Uint8Array): SpecSnapshot {
       ...message.withSettings.map(routedFrom),
     ],
     ...(message.cluster === undefined ? {} : { cluster: message.cluster }),
+    ...(message.keys !== undefined && { keys: keyChangesFrom(message.keys).map(({ key }) => key) }),
+    ...voucherKeyFrom(message.voucherKey),
   }));
 }
 
 /** Whether these functions fit one batch; otherwise receivers pull a snapshot. */
-export function fitsSpecBatch(functions: readonly RoutedFunction[]): boolean {
-  let bytes = 0;
+export function fitsSpecBatch(functions: readonly RoutedFunction[], keyChanges = 0): boolean {
+  let bytes = keyChanges * KEY_LINE_BYTES;
   for (const { routes, tags, revisions, settings } of functions) {
     bytes += 128 + 16 * routes.length + 80 * tags.length + 64 * revisions.length;
     bytes += Buffer.byteLength(settingsTo(settings) ?? '');

@@ -12,11 +12,13 @@ import type {
   Pull,
   PullReply,
   PullStream,
+  UsageMessage,
 } from '../core/model/data-plane-report.ts';
 import type { Endpoint } from '../core/model/sandbox.ts';
 import type { ColdStart } from '../core/model/timing.ts';
 import { endpointFrom, fenceFrom, incarnationFrom } from './common-codec.ts';
 import * as wire from './gen/baton/v1/bus.ts';
+import { usageFrom } from './key-codec.ts';
 import { routedFrom, routedTo } from './spec-codec.ts';
 import { enumeration, known, pack, unpack, WireError } from './wire-error.ts';
 
@@ -43,32 +45,47 @@ export function encodeDataPlaneMessage(message: DataPlaneMessage): Uint8Array {
   }
 }
 
-export function decodeDataPlaneMessage(bytes: Uint8Array): DataPlaneMessage {
-  return unpack('data-plane message', wire.DataPlaneMessage, bytes, (outer): DataPlaneMessage => {
-    const message = known(outer.message, 'data-plane message');
-    switch (message.$case) {
-      case 'report':
-        return reportFrom(message.value);
-      case 'sync': {
-        const { incarnation, part, parts, endpoints, workers } = message.value;
-        if (part >= parts) throw new WireError('malformed', 'part');
-        return {
-          kind: 'sync',
-          incarnation: incarnationFrom(incarnation),
-          part,
-          parts,
-          endpoints: endpoints.map(endpointFrom),
-          workers: workers.map((id) => workerId(id)),
-        };
+export function encodeRateUsage(rows: UsageMessage['rows']): Uint8Array {
+  return pack(wire.DataPlaneMessage, { message: { $case: 'usage', value: { rows } } });
+}
+
+export function decodeDataPlaneMessage(bytes: Uint8Array): DataPlaneMessage | UsageMessage {
+  return unpack(
+    'data-plane message',
+    wire.DataPlaneMessage,
+    bytes,
+    (outer): DataPlaneMessage | UsageMessage => {
+      const message = known(outer.message, 'data-plane message');
+      switch (message.$case) {
+        case 'report':
+          return reportFrom(message.value);
+        case 'sync': {
+          const { incarnation, part, parts, endpoints, workers } = message.value;
+          if (part >= parts) throw new WireError('malformed', 'part');
+          return {
+            kind: 'sync',
+            incarnation: incarnationFrom(incarnation),
+            part,
+            parts,
+            endpoints: endpoints.map(endpointFrom),
+            workers: workers.map((id) => workerId(id)),
+          };
+        }
+        case 'usage': {
+          const { rows } = message.value;
+          const isTooLong = rows.some(({ subject }) => Buffer.byteLength(subject) > limits.rateSubjectChars);
+          if (rows.length > limits.rateUsageRows || isTooLong) throw new WireError('malformed', 'usage');
+          return { kind: 'usage', rows: usageFrom(rows) };
+        }
+        case 'demand': {
+          const { incarnation, seq, loads } = message.value;
+          return { kind: 'demand', incarnation: incarnationFrom(incarnation), seq, loads: loadsFrom(loads) };
+        }
+        default:
+          return unreachable(message, 'data-plane message');
       }
-      case 'demand': {
-        const { incarnation, seq, loads } = message.value;
-        return { kind: 'demand', incarnation: incarnationFrom(incarnation), seq, loads: loadsFrom(loads) };
-      }
-      default:
-        return unreachable(message, 'data-plane message');
-    }
-  });
+    },
+  );
 }
 
 function reportFrom(report: wire.DataPlaneReport): Extract<DataPlaneMessage, { kind: 'report' }> {

@@ -22,6 +22,7 @@ import type {
 import type { MetadataSnapshot } from '../core/metadata/metadata-state.ts';
 import { recordOfFormat1, specOfFormat1 } from './format-1.ts';
 import * as wire from './gen/baton/v1/metadata.ts';
+import { createKeyFrom, revokeKeyFrom, storedKeyFrom, storedKeyTo } from './key-codec.ts';
 import { knownSettingsFrom, settingsTo } from './settings-codec.ts';
 import {
   digestFrom,
@@ -59,6 +60,9 @@ export function commandVersionOf(command: ProposedCommand): number {
     case 'create-token':
     case 'revoke-token':
       return 3;
+    case 'create-key':
+    case 'revoke-key':
+      return 6;
     case 'restore-revision':
       return Math.max(3, versionOfKeys(command.revision.spec), versionWith(command.completes?.settings));
     default:
@@ -112,6 +116,10 @@ function commandTo(command: ProposedCommand): Command {
       return { $case: 'createToken', value: { ...command, token: tokenTo(command.token) } };
     case 'revoke-token':
       return { $case: 'revokeToken', value: command };
+    case 'create-key':
+      return { $case: 'createKey', value: { ...command, hash: digestTo(command.hash) } };
+    case 'revoke-key':
+      return { $case: 'revokeKey', value: command };
     case 'restore-revision': {
       const revision = { ...command.revision, id: 0, spec: specTo(command.revision.spec) };
       const completes = command.completes && {
@@ -179,6 +187,10 @@ export function decodeMetadataCommand(bytes: Uint8Array): MetadataCommand {
         return { kind: 'create-token', requestId, token: tokenFrom(required(command.value.token, 'token')) };
       case 'revokeToken':
         return { kind: 'revoke-token', requestId, name: command.value.name };
+      case 'createKey':
+        return createKeyFrom(command.value, requestId);
+      case 'revokeKey':
+        return revokeKeyFrom(command.value, requestId);
       case 'restoreRevision':
         return restoreFrom(command.value, requestId);
       default:
@@ -296,6 +308,12 @@ function outcomeTo(outcome: MetadataOutcome): Outcome {
       return { $case: 'tokenExists', value: {} };
     case 'too-many-tokens':
       return { $case: 'tooManyTokens', value: {} };
+    case 'no-key':
+      return { $case: 'noKey', value: {} };
+    case 'key-exists':
+      return { $case: 'keyExists', value: {} };
+    case 'too-many-keys':
+      return { $case: 'tooManyKeys', value: {} };
     case 'out-of-order':
       return { $case: 'outOfOrder', value: {} };
     case 'request-expired':
@@ -344,6 +362,12 @@ function outcomeFrom(outcome: Outcome): MetadataOutcome {
       return { kind: 'token-exists' };
     case 'tooManyTokens':
       return { kind: 'too-many-tokens' };
+    case 'noKey':
+      return { kind: 'no-key' };
+    case 'keyExists':
+      return { kind: 'key-exists' };
+    case 'tooManyKeys':
+      return { kind: 'too-many-keys' };
     case 'outOfOrder':
       return { kind: 'out-of-order' };
     case 'requestExpired':
@@ -360,10 +384,10 @@ const PART_ENTRIES = 50;
 
 /** Encodes a snapshot in parts, so that other work can run in between. Concatenated parts decode as one protobuf message. */
 export function* encodeMetadataSnapshotInParts(snapshot: MetadataSnapshot): Generator<Uint8Array, void> {
-  const { index, specIndex, functions, requests, evictedIndex, tokens, restoring } = snapshot;
+  const { index, specIndex, functions, requests, evictedIndex, tokens, restoring, keys = [] } = snapshot;
   const none = { index: 0, specIndex: 0, functions: [], requests: [], evictedIndex: 0, revised: [] };
   const encodePart = (part: Partial<wire.MetadataSnapshot>): Uint8Array =>
-    encode(wire.MetadataSnapshot, { ...none, tokens: [], restoring: [], ...part });
+    encode(wire.MetadataSnapshot, { ...none, tokens: [], restoring: [], keys: [], ...part });
   yield encodePart({ index, specIndex, lastId: snapshot.lastId });
   let some: FunctionRecord[] = [];
   let revisions = 0;
@@ -386,6 +410,8 @@ export function* encodeMetadataSnapshotInParts(snapshot: MetadataSnapshot): Gene
   yield encodePart({ evictedIndex });
   for (let at = 0; at < tokens.length; at += PART_ENTRIES)
     yield encodePart({ tokens: tokens.slice(at, at + PART_ENTRIES).map(tokenTo) });
+  for (let at = 0; at < keys.length; at += PART_ENTRIES)
+    yield encodePart({ keys: keys.slice(at, at + PART_ENTRIES).map(storedKeyTo) });
   for (const record of restoring) yield encodePart({ restoring: [recordTo(record)] });
 }
 
@@ -410,6 +436,7 @@ export function decodeMetadataSnapshot(bytes: Uint8Array): MetadataSnapshot {
     evictedIndex: message.evictedIndex,
     tokens: message.tokens.map(tokenFrom),
     restoring: message.restoring.map(recordFrom),
+    ...(message.keys.length > 0 && { keys: message.keys.map(storedKeyFrom) }),
     ...(message.lastId === undefined ? {} : { lastId: message.lastId }),
   }));
 }

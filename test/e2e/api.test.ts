@@ -302,7 +302,7 @@ describe('the responses of a cluster with real sandboxes', () => {
     const { leader } = await cluster.status();
     const base = cluster.view.replicas.find(({ id }) => (id === leader) === (role === 'leader'))?.http ?? '';
     const checker = new ReplyChecker(JSON.parse((await http(`${base}/openapi.json`)).body) as OpenApi);
-    const values: Record<string, string> = { '{name}': role, '{worker}': 'w1' };
+    const values: Record<string, string> = { '{name}': role, '{function}': role, '{worker}': 'w1' };
     const send = async (route: string, body?: object, status = 200): Promise<Record<string, unknown>> => {
       const [method = '', url = ''] = route.split(' ');
       const type = Buffer.isBuffer(body) ? 'application/octet-stream' : 'application/json';
@@ -345,6 +345,7 @@ describe('the responses of a cluster with real sandboxes', () => {
     await send('PUT /v1/functions/{name}/traffic', { traffic: { 1: 10, 2: 90 }, tags: { old: 1 } });
     await send('GET /v1/functions/{name}');
     await send('POST /v1/tokens', { name: role, role: 'view' });
+    await send('POST /v1/functions/{function}/keys', { name: role });
     for (const list of [
       'functions',
       'functions/{name}/revisions',
@@ -353,6 +354,7 @@ describe('the responses of a cluster with real sandboxes', () => {
       'data-planes',
       'events',
       'tokens',
+      'functions/{function}/keys',
       'routes',
     ])
       expect(await rows(`GET /v1/${list}`)).toBeGreaterThan(0);
@@ -366,6 +368,8 @@ describe('the responses of a cluster with real sandboxes', () => {
       'POST /v1/workers/{worker}/drain',
       'GET /v1/workers/{worker}/drain',
       'POST /v1/workers/{worker}/uncordon',
+      'POST /v1/vouchers',
+      'DELETE /v1/functions/{function}/keys/{name}',
       'DELETE /v1/tokens/{name}',
       'DELETE /v1/functions/{name}',
     ])

@@ -5,6 +5,7 @@ import { withoutDefaults } from '../../core/model/settings.ts';
 import { limits } from '../../lib/limits.ts';
 import { decodeEntry, encodeBackup } from '../resources/backup-file.ts';
 import { invalidField } from '../resources/invalid.ts';
+import { keyName } from '../resources/key-secret.ts';
 import { parseRequestId } from '../resources/request-id.ts';
 import { parseFunctionDocument, toFunctionDocument } from '../resources/spec.ts';
 import { demandTag } from '../resources/tags.ts';
@@ -50,6 +51,7 @@ export const restore: Call<'restore'> = {
       throw invalidField('entry', `over ${ENTRY_BYTES} bytes`, 'send one entry of a backup');
     const entry = decodeEntry(request.entry);
     if (entry.kind === 'create-token') parseToken(entry.token);
+    else if (entry.kind === 'create-key') keyName(entry.name);
     else demandValid(entry);
     await backend.backups.restore({ ...entry, requestId: parseRequestId(request.requestId, by) }, by);
     return {};

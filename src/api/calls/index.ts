@@ -5,6 +5,7 @@ import * as backups from './backups.ts';
 import type { AnyCall, Call } from './call.ts';
 import * as cluster from './cluster.ts';
 import * as functions from './functions.ts';
+import * as keys from './keys.ts';
 import * as monitoring from './monitoring.ts';
 import * as routes from './routes.ts';
 import * as tokens from './tokens.ts';
@@ -19,6 +20,7 @@ const CALLS: { readonly [M in Method]: Call<M> } = {
   ...workers,
   ...monitoring,
   ...tokens,
+  ...keys,
   ...backups,
 };
 
@@ -31,6 +33,7 @@ export const RESOURCES: Readonly<Record<string, object>> = {
   Workers: workers,
   Monitoring: monitoring,
   Tokens: tokens,
+  Keys: keys,
   Backups: backups,
 };
 

@@ -7,15 +7,16 @@ export { readBackup, type BackupContents } from '../resources/backup-file.ts';
 
 /** Functions restored at the same time, so that their commands share writes to the log. */
 const AT_ONCE = 8;
+const KEYS_AT_ONCE = 64;
 
 /**
- * @param onProgress called with the numbers of functions done and of bytes uploaded
+ * @param onProgress called with the numbers of functions done, of bytes uploaded and, at the end, of keys done
  * @throws BatonError `already-exists`, before anything is changed, if the cluster has what this backup did not bring
  */
 export async function restoreBackup(
   client: Pick<ApiClient, 'call' | 'upload' | 'restore'>,
-  { tokens, functions, artifacts }: BackupContents,
-  onProgress: (done: number, bytes: number) => void,
+  { tokens, functions, artifacts, keys }: BackupContents,
+  onProgress: (done: number, bytes: number, keysDone?: number) => void,
 ): Promise<void> {
   const oldTokens = (await client.call('listTokens', {})).rows;
   const old = new Set((await client.call('listFunctions', {})).rows.map(({ name }) => name));
@@ -63,16 +64,26 @@ export async function restoreBackup(
     [...functions.keys()].filter((name) => !old.has(name)),
     restoreFunction,
   );
+  let keysDone = 0;
+  const restoreKey = async (entry: BackupContents['keys'][number]): Promise<void> => {
+    await client.restore(entry.subarray());
+    onProgress(done, bytes, ++keysDone);
+  };
+  await inParallel(keys, restoreKey, KEYS_AT_ONCE);
 }
 
 /** After a failure nothing more is begun, and what was begun is waited for. */
-async function inParallel<T>(items: readonly T[], work: (item: T) => Promise<unknown>): Promise<void> {
+async function inParallel<T>(
+  items: readonly T[],
+  work: (item: T) => Promise<unknown>,
+  atOnce = AT_ONCE,
+): Promise<void> {
   const queue = items.values();
   const failures: unknown[] = [];
   const run = async (): Promise<void> => {
     for (const item of queue)
       if (failures.length === 0) await work(item).catch((error: unknown) => failures.push(error));
   };
-  await Promise.all(Array.from({ length: AT_ONCE }, run));
+  await Promise.all(Array.from({ length: atOnce }, run));
   if (failures.length > 0) throw failures[0];
 }

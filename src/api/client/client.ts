@@ -8,6 +8,7 @@ import { BatonError, isBatonError } from '../../lib/errors.ts';
 import type { Identity } from '../../tls/identity.ts';
 import type * as api from '../../wire/gen/baton/api/v1/api.ts';
 import { callOf } from '../calls/index.ts';
+import { newKeySecret } from '../resources/key-secret.ts';
 import { newSecret } from '../resources/token-secret.ts';
 import { writtenToWire } from '../resources/document.ts';
 import { GrpcChannel, type Uploaded } from './grpc-channel.ts';
@@ -166,6 +167,11 @@ export class ApiClient {
   /** The secret is generated here, so that a retry has the same one. */
   createToken(asked: Pick<api.Token, 'name' | 'role' | 'prefix'>): Promise<api.CreateTokenReply> {
     return this.mutate('createToken', { ...asked, token: newSecret() });
+  }
+
+  /** The client generates the secret, so that a retry is the same request. */
+  createKey(fn: string, name: string): Promise<api.CreateKeyReply> {
+    return this.mutate('createKey', { function: fn, name, key: newKeySecret() });
   }
 
   revokeToken(name: string): Promise<api.RevokeTokenReply> {

@@ -60,7 +60,8 @@ function head(kind: number, length: number): Buffer {
 /** @throws WireError */
 export function decodeEntry(bytes: Uint8Array): BackupEntry {
   const entry = decodeMetadataCommand(bytes);
-  if (entry.kind === 'create-token' || entry.kind === 'restore-revision') return entry;
+  if (entry.kind === 'create-token' || entry.kind === 'restore-revision' || entry.kind === 'create-key')
+    return entry;
   throw new WireError('malformed', 'entry');
 }
 
@@ -89,6 +90,8 @@ export interface BackupContents {
   readonly tokens: Map<string, Extent>;
   /** Entries by name, in their order, each with the digest of its artifact. */
   readonly functions: Map<string, { readonly entry: Extent; readonly artifact: string }[]>;
+  /** Entries of callers' keys. */
+  readonly keys: Extent[];
   /** By digest. */
   readonly artifacts: Map<string, Extent>;
 }
@@ -110,6 +113,7 @@ export async function readBackup(
     bytes: whole.length,
     tokens: new Map(),
     functions: new Map(),
+    keys: [],
     artifacts: new Map(),
   };
   const end = whole.length - SHA_BYTES;
@@ -128,7 +132,7 @@ export async function readBackup(
   return contents;
 }
 
-function addEntry({ tokens, functions }: BackupContents, content: Extent, path: string): void {
+function addEntry({ tokens, functions, keys }: BackupContents, content: Extent, path: string): void {
   let entry: BackupEntry;
   try {
     entry = decodeEntry(content.subarray());
@@ -136,6 +140,7 @@ function addEntry({ tokens, functions }: BackupContents, content: Extent, path: 
     throw error instanceof WireError ? newer(path) : error;
   }
   if (entry.kind === 'create-token') return void tokens.set(entry.token.name, content);
+  if (entry.kind === 'create-key') return void keys.push(content);
   const { artifact } = entry.revision.spec.sandbox;
   functions.set(entry.name, [...(functions.get(entry.name) ?? []), { entry: content, artifact }]);
 }

@@ -2,6 +2,7 @@
 import type { z } from 'zod';
 import { SETTING_NAMES, type FunctionSettings, type SettingName } from '../../core/model/settings.ts';
 import { limits } from '../../lib/limits.ts';
+import { access, cors, demandJwtWithAccess, jwt, maxBody, rateLimit } from './access-settings.ts';
 import { asyncKey } from './async-key.ts';
 import { hostRoutes } from './host-routes.ts';
 import { invalidField } from './invalid.ts';
@@ -13,6 +14,11 @@ import { invalidField } from './invalid.ts';
 export const settingSchemas: { readonly [Name in SettingName]-?: z.ZodType<FunctionSettings[Name]> } = {
   routes: hostRoutes.optional(),
   async: asyncKey.optional(),
+  access: access.optional(),
+  jwt: jwt.optional(),
+  cors: cors.optional(),
+  rateLimit: rateLimit.optional(),
+  maxBody: maxBody.optional(),
 };
 
 /** The settings among the keys of a parsed document. @throws BatonError `invalid-argument` if they do not fit a command */
@@ -20,6 +26,7 @@ export function settingsIn(
   document: { readonly [Name in SettingName]?: unknown },
   where: string,
 ): FunctionSettings {
+  demandJwtWithAccess(document, where);
   const names = SETTING_NAMES.filter((name) => document[name] !== undefined);
   const settings = Object.fromEntries(names.map((name) => [name, document[name]]));
   if (Buffer.byteLength(JSON.stringify(settings)) <= limits.settingsBytes) return settings;

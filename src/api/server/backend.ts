@@ -6,7 +6,14 @@ import type { Leader } from '../../core/leader/leader.ts';
 import type { DrainRow, ReconstructionView } from '../../core/leader/types.ts';
 import type { MetadataState } from '../../core/metadata/metadata-state.ts';
 import type { FunctionRecord, Revision } from '../../core/model/function.ts';
-import type { BackupEntry, PutFunction, RequestId, RouteFunction } from '../../core/model/metadata.ts';
+import type {
+  BackupEntry,
+  CreateKey,
+  PutFunction,
+  RequestId,
+  RevokeKey,
+  RouteFunction,
+} from '../../core/model/metadata.ts';
 import type { ApiToken } from '../../core/model/token.ts';
 import type { LogRecord } from '../../core/model/query.ts';
 import type { RaftStatus } from '../../core/raft/types.ts';
@@ -132,6 +139,17 @@ export interface TokenBackend {
   isOthersArtifact(prefix: string, digest: Digest): boolean;
 }
 
+/** Changes are for the leader only. They resolve with the live data planes that have not applied them in time. */
+export interface KeyBackend {
+  create(
+    key: Omit<CreateKey, 'kind' | 'createdMs'>,
+    by: ApiToken,
+  ): Promise<{ readonly laggards: readonly string[]; readonly access: string }>;
+  revoke(key: Omit<RevokeKey, 'kind'>, by: ApiToken): Promise<readonly string[]>;
+  /** A voucher for the holder of the token. */
+  vouch(by: ApiToken): string;
+}
+
 export type BackupPart =
   BackupEntry | (StoredArtifact & { readonly kind: 'artifact'; readonly content: AsyncIterable<Uint8Array> });
 
@@ -149,6 +167,7 @@ export interface ControlPlaneBackend {
   readonly members: readonly MemberView[];
   readonly self: MemberView;
   readonly tokens: TokenBackend;
+  readonly keys: KeyBackend;
   readonly backups: BackupBackend;
 
   /** The state of this replica only. */

@@ -19,6 +19,7 @@ import {
 import { ControlPlane } from '../../control-plane/control-plane.ts';
 import type { Logger } from '../../ports/system.ts';
 import type { Identity } from '../../tls/identity.ts';
+import { VoucherSigner } from '../../wire/voucher.ts';
 import { artifactDirectory, logDirectory } from './data-directory.ts';
 import { batonVersion } from '../version.ts';
 import { beginProcess } from './lifecycle.ts';
@@ -103,7 +104,8 @@ export async function serveReplica(
   },
 ): Promise<ServedReplica> {
   const { file, identity, logger, ports } = parts;
-  const controlPlane = new ControlPlane(config, ports);
+  const vouchers = new VoucherSigner(config.cluster, file.tokens.worker);
+  const controlPlane = new ControlPlane(config, { vouchers, ...ports });
   const forwarder = new Forwarder(file.tokens, identity);
   const version = batonVersion();
   const service = new ApiService(controlPlane, forwarder.forward, systemClock, {

@@ -5,6 +5,7 @@ import { Registry } from 'prom-client';
 import { SocketFront } from '../../proxy/server/front.ts';
 import { Certificates } from '../../proxy/server/tls.ts';
 import { SocketUpstream } from '../../proxy/client/upstream.ts';
+import { joseJwt } from '../../adapters/jwt/jose-jwt.ts';
 import { natsBus } from '../../adapters/nats/nats-bus.ts';
 import { systemClock } from '../../adapters/system/clock.ts';
 import { systemRandom } from '../../adapters/system/random.ts';
@@ -94,6 +95,8 @@ export async function runDataPlane(path: string): Promise<void> {
       adminFront: file.admin && new SocketFront({ portSetting: 'admin.port' }),
       upstream: new SocketUpstream({ idleMs: file.sandboxIdleMs, identity }),
       tableFile: new FileTable(join(file.stateDir, 'tables')),
+      jwt: joseJwt,
+      keySetFile: new FileTable(join(file.stateDir, 'key-sets')),
       logger,
       registry,
     },

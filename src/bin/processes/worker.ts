@@ -10,7 +10,6 @@ import { simulatedHttpServer } from '../../sandbox/simulated/http-server.ts';
 import { LoopbackServer } from '../../sandbox/simulated/loopback-server.ts';
 import { SimulatedDriver, type SimulatedServer } from '../../sandbox/simulated/simulated.ts';
 import { behindEntry } from '../../sandbox/tls-listener/behind-entry.ts';
-import { relayCalls } from '../../sandbox/tls-listener/caller-relay.ts';
 import { Entry } from '../../sandbox/tls-listener/entry.ts';
 import { artifactsAndImages } from '../../sandbox/images/artifacts-and-images.ts';
 import { ImageStore } from '../../sandbox/images/image-store.ts';
@@ -31,6 +30,7 @@ import type { WorkerStateFile } from '../../ports/worker-state.ts';
 import { workerDefaults } from '../../worker/config.ts';
 import { Worker } from '../../worker/worker.ts';
 import type { Identity } from '../../tls/identity.ts';
+import { callRelayFor } from './call-relay.ts';
 import { jailsFor } from './jails.ts';
 import { beginProcess } from './lifecycle.ts';
 import { identityOf } from './tls.ts';
@@ -143,18 +143,15 @@ function simulated(file: WorkerFile, server: SimulatedServer): SandboxDriver {
 /** Sandboxes listen and call on this host only; the worker speaks TLS for them. */
 async function driverWithTls(file: WorkerFile, identity: Identity, logger: Logger): Promise<SandboxDriver> {
   const { host, listenHost, entryPort: port } = file;
-  const callerUrl = file.callerUrl?.startsWith('tls:')
-    ? await relayCalls(file.callerUrl, identity)
-    : file.callerUrl;
-  const local = { ...file, callerUrl, host: undefined, listenHost: undefined };
-  if (host === undefined) return driverOf(local, logger);
+  const local = { ...file, host: undefined, listenHost: undefined };
+  if (host === undefined) return driverOf(local, logger, identity);
   const entry = new Entry({ identity, host, listenHost, port });
   await entry.listen();
   const hostPorts = withoutOwnPorts(file.hostPorts, [entry.port]);
-  return behindEntry(await driverOf({ ...local, hostPorts }, logger), entry);
+  return behindEntry(await driverOf({ ...local, hostPorts }, logger, identity), entry);
 }
 
-async function driverOf(file: WorkerFile, logger: Logger): Promise<SandboxDriver> {
+async function driverOf(file: WorkerFile, logger: Logger, identity?: Identity): Promise<SandboxDriver> {
   switch (file.runtime) {
     case 'process': {
       const options = {
@@ -164,7 +161,7 @@ async function driverOf(file: WorkerFile, logger: Logger): Promise<SandboxDriver
         ports: file.ports,
         host: file.host,
         listenHost: file.listenHost,
-        callerUrl: file.callerUrl,
+        relay: callRelayFor(file, identity),
         clock: systemClock,
         random: systemRandom(),
         logger,

@@ -83,8 +83,12 @@ async function restore(context: Context, path: string): Promise<void> {
   try {
     const contents = await readBackup(file.fd, path, (bytes) => progress(`${megabytes(bytes)} checked`));
     await context.withClient((client) =>
-      restoreBackup(client, contents, (done, bytes) =>
-        progress(`${done} of ${contents.functions.size} functions restored, ${megabytes(bytes)} uploaded`),
+      restoreBackup(client, contents, (done, bytes, keys) =>
+        progress(
+          keys === undefined
+            ? `${done} of ${contents.functions.size} functions restored, ${megabytes(bytes)} uploaded`
+            : `${keys} of ${contents.keys.length} keys restored`,
+        ),
       ),
     );
     report(context, path, contents, 'restored from');
@@ -110,6 +114,7 @@ function report(context: Context, file: string, contents: BackupContents, done: 
     revisions: [...contents.functions.values()].flat().length,
     artifacts: contents.artifacts.size,
     tokens: contents.tokens.size,
+    ...(contents.keys.length > 0 && { keys: contents.keys.length }),
   };
   const words = Object.entries(counts).map(([what, n]) => `${n} ${n === 1 ? what.slice(0, -1) : what}`);
   context.value({ file, ...counts, bytes: contents.bytes }, () => `${words.join(', ')} ${done} ${file}\n`);

@@ -6,6 +6,7 @@ import { addClusterCommands } from './cluster.ts';
 import { addCompletionCommands } from './completion.ts';
 import { addFunctionCommands } from './functions.ts';
 import { addInspectCommands } from './inspect.ts';
+import { addKeyCommands } from './key.ts';
 import { addOperateCommands } from './operate.ts';
 import { addTokenCommands } from './token.ts';
 
@@ -16,6 +17,7 @@ export function addPeoplesCommands(program: Command, terminal: Terminal, self: r
   addInspectCommands(program, terminal);
   addOperateCommands(program, terminal);
   addTokenCommands(program, terminal);
+  addKeyCommands(program, terminal);
   addBackupCommands(program, terminal);
   addCompletionCommands(program, terminal);
 }

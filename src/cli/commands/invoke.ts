@@ -1,9 +1,11 @@
 /** `baton invoke` calls a function through a data plane. */
 import { rootCertificates } from 'node:tls';
 import type { Command } from 'commander';
+import type { Dispatcher } from 'undici';
 import { urlOf } from '../../config/cluster.ts';
-import { BatonError } from '../../lib/errors.ts';
+import { BatonError, explain, isBatonError } from '../../lib/errors.ts';
 import { functionName } from '../../lib/ids.ts';
+import { VOUCHER_HEADER } from '../../lib/voucher-header.ts';
 import { Context } from '../context.ts';
 import { collect, usage } from '../flags.ts';
 import { readInput } from '../input.ts';
@@ -106,6 +108,17 @@ async function bodyOf(parts: readonly string[]): Promise<Uint8Array | undefined>
   return chunks.length === 0 ? undefined : Buffer.concat(chunks);
 }
 
+async function voucherOf(context: Context): Promise<string | undefined> {
+  try {
+    return (await context.withClient((client) => client.call('createVoucher', {}))).voucher;
+  } catch (error) {
+    // A cluster of an earlier release has no internal functions.
+    if (!isBatonError(error, 'unsupported'))
+      context.progress(`internal functions cannot be called: ${explain(error)}`);
+    return undefined;
+  }
+}
+
 async function invoke(context: Context, name: string, path: string, flags: InvokeFlags): Promise<void> {
   const bases = await dataPlaneUrls(context, flags.dataPlane);
   const headers = (flags.header ?? []).flatMap(headerOf);
@@ -116,16 +129,24 @@ async function invoke(context: Context, name: string, path: string, flags: Invok
   // Data planes may show callers a public certificate.
   const ca = context.identity()?.authorities;
   const dispatcher = new Agent(ca === undefined ? {} : { connect: { ca: [ca, ...rootCertificates] } });
-  const response = await firstAnswer(bases, (base) =>
-    request(`${base}${target}`, {
-      dispatcher,
-      method,
-      headers: [...headers],
-      body: body ?? null,
-      headersTimeout: 0,
-      bodyTimeout: 0,
-    }),
-  );
+  const send = (own: readonly string[]): Promise<Dispatcher.ResponseData> =>
+    firstAnswer(bases, (base) =>
+      request(`${base}${target}`, {
+        dispatcher,
+        method,
+        headers: [...own, ...headers],
+        body: body ?? null,
+        headersTimeout: 0,
+        bodyTimeout: 0,
+      }),
+    );
+  let response = await send([]);
+  // The function may be internal. Other calls need neither the API nor a token.
+  const voucher = response.headers['x-baton-error'] === 'unknown-function' && (await voucherOf(context));
+  if (typeof voucher === 'string') {
+    await response.body.dump();
+    response = await send([VOUCHER_HEADER, voucher]);
+  }
   if (flags.include === true) {
     context.terminal.out(`HTTP/1.1 ${response.statusCode}\n`);
     for (const [header, value = ''] of Object.entries(response.headers))

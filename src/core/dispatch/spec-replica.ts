@@ -1,5 +1,5 @@
 /**
- * A data plane's copy of the registered functions with their routes, tags and revisions.
+ * A data plane's copy of the registered functions with their routes, tags, revisions and keys.
  *
  *   SR1  a batch is applied only if it has the highest fence seen and starts at the table's index; other batches are ignored or lead to a
  *        snapshot pull;
@@ -12,6 +12,7 @@
  *   SR6  a function with a setting of a later release is kept, but no name, route or revision leads to it.
  */
 import type { FunctionName, FunctionUid, RevisionId } from '../../lib/ids.ts';
+import { KeyIndex } from '../access/key-index.ts';
 import { revisionAt, revisionOf, splitAddress } from '../model/address.ts';
 import type { SpecBatch, SpecSnapshot } from '../model/broadcast.ts';
 import type { LookupReply } from '../model/data-plane-report.ts';
@@ -33,6 +34,8 @@ export interface SpecUpdate {
   readonly fenced: boolean;
   /** The table is not from the leader's log, and the next snapshot replaces it (SR5). */
   readonly isOutdated?: true;
+  /** A key may have been revoked. */
+  readonly revokes?: true;
 }
 
 /** A revision, and the name of its function. */
@@ -47,6 +50,10 @@ const NOTHING: SpecUpdate = { changes: [], pull: false, fenced: false };
 const CONTRADICTIONS = 3;
 
 export class SpecReplica {
+  /** Changed only by batches and snapshots. */
+  keys: KeyIndex = new KeyIndex();
+  /** From the latest beacon that had one, or from the table file. */
+  voucherKey: string | undefined = undefined;
   readonly #byUid = new Map<FunctionUid, RoutedFunction>();
   readonly #byName = new Map<FunctionName, RoutedFunction>();
   readonly #byRevision = new Map<RevisionId, FunctionUid>();
@@ -112,6 +119,14 @@ export class SpecReplica {
     return id === undefined ? undefined : { name: fn.name, revision: revisionOf(fn, id) };
   }
 
+  /** The function that the address names, or one of whose revisions it names. */
+  functionAt(address: FunctionName): RoutedFunction | undefined {
+    const named = this.#byName.get(address);
+    if (named !== undefined) return named;
+    const called = this.findRevision(address);
+    return called && this.#byName.get(called.name);
+  }
+
   /** Whether the address names a known function or revision. */
   isKnown(address: FunctionName): boolean {
     return this.#byName.has(address) || this.findRevision(address) !== undefined;
@@ -120,13 +135,26 @@ export class SpecReplica {
   /** The snapshot has the fence under which the table was complete, which tells the epoch of its indexes. */
   save(): SpecSnapshot {
     const fence = this.#synced ? this.#fence : this.#syncedFence;
-    return { fence, specIndex: this.#specIndex, functions: [...this.#byUid.values()] };
+    const { keys, voucherKey } = this;
+    return {
+      fence,
+      specIndex: this.#specIndex,
+      functions: [...this.#byUid.values()],
+      ...(keys.size > 0 && { keys: keys.all() }),
+      ...(voucherKey !== undefined && { voucherKey }),
+    };
   }
 
   /** If the table is behind or from another log, a snapshot must be pulled. */
-  onBeacon(fence: Fence, specIndex: number, digest: number = this.#digest): SpecUpdate {
+  onBeacon(
+    fence: Fence,
+    specIndex: number,
+    digest: number = this.#digest,
+    keyDigest: number = this.keys.digest,
+  ): SpecUpdate {
     if (!this.#accepts(fence)) return { ...NOTHING, fenced: true };
-    const differs = specIndex < this.#specIndex || (specIndex === this.#specIndex && digest !== this.#digest);
+    const isSame = digest === this.#digest && keyDigest === this.keys.digest;
+    const differs = specIndex < this.#specIndex || (specIndex === this.#specIndex && !isSame);
     this.#contradictions = this.#synced && differs ? this.#contradictions + 1 : 0;
     if (this.#contradictions === CONTRADICTIONS) {
       this.#outdate();
@@ -142,7 +170,14 @@ export class SpecReplica {
     if (batch.prevSpecIndex !== this.#specIndex) return { ...NOTHING, pull: true };
     this.#specIndex = batch.specIndex;
     this.#noteRevisions(batch.put);
-    return { ...NOTHING, changes: this.#apply(batch.deleted, batch.put) };
+    const { keyChanges = [] } = batch;
+    for (const { key, isRevoked } of keyChanges) {
+      if (isRevoked) this.keys.remove(key);
+      else this.keys.add(key);
+    }
+    for (const uid of batch.deleted) for (const key of this.keys.of(uid)) this.keys.remove(key);
+    const revokes = keyChanges.some(({ isRevoked }) => isRevoked);
+    return { ...NOTHING, changes: this.#apply(batch.deleted, batch.put), ...(revokes && { revokes }) };
   }
 
   onSnapshot(snapshot: SpecSnapshot): SpecUpdate {
@@ -160,7 +195,12 @@ export class SpecReplica {
     }
     const changes = this.#apply(deleted, snapshot.functions);
     this.#outdated = new Set();
-    return { ...NOTHING, changes };
+    this.voucherKey ??= snapshot.voucherKey;
+    const earlier = this.keys;
+    this.keys = new KeyIndex();
+    for (const key of snapshot.keys ?? []) this.keys.add(key);
+    const revokes = earlier.size > 0 && earlier.digest !== this.keys.digest;
+    return { ...NOTHING, changes, ...(revokes && { revokes }) };
   }
 
   /** Applies the leader's answer about one address. If the address is unknown afterwards, there is no such function or revision. */

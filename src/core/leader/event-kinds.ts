@@ -29,6 +29,8 @@ export const EVENT_KINDS = [
   'transferred',
   'token-created',
   'token-revoked',
+  'key-created',
+  'key-revoked',
   'backup',
   'call-skipped',
 ] as const;

@@ -69,7 +69,7 @@ export class FunctionTable implements ReplicatedTable<Command, Snapshot> {
     return this.#lastId > 0;
   }
 
-  /** Index of the last command that changed a function. */
+  /** Index of the last command that changed a function or a key. */
   get specIndex(): number {
     return this.#specIndex;
   }
@@ -115,6 +115,11 @@ export class FunctionTable implements ReplicatedTable<Command, Snapshot> {
     if (settings?.routes === undefined) return undefined;
     const has = this.#byName.get(name)?.settings?.routes ?? [];
     return this.#claims.refusal({ name, has, wanted: settings.routes, prefix }, hostRoutes);
+  }
+
+  /** Another table has changed something that data planes receive with the functions. */
+  advance(specIndex: number): void {
+    this.#specIndex = specIndex;
   }
 
   apply(command: Command, index: number, bounds: MetadataLimits): Executed {

@@ -95,6 +95,7 @@ export class MetadataState {
     }
     const executed = table.apply(command, index, this.#limits);
     const { outcome } = executed;
+    if (outcome.kind === 'deleted') this.#tables.keys.onFunctionDeleted(outcome.uid);
     const request: RememberedRequest = { id: command.requestId, index, fingerprint, outcome };
     const evicted = this.#requests.remember(request);
     this.#addRequestHash(request);
@@ -118,9 +119,9 @@ export class MetadataState {
     return this.#appliedIndex;
   }
 
-  /** Entries of a snapshot: functions and remembered requests. */
+  /** Entries of a snapshot: functions, keys and remembered requests. */
   get entries(): number {
-    return this.size + this.#requests.size;
+    return this.size + this.#tables.keys.size + this.#requests.size;
   }
 
   /** The request was already applied; a retry gets the same outcome. */

@@ -1,6 +1,7 @@
 /** The interface of a replicated table. tables.ts lists the tables. */
 import type { FunctionUid } from '../../lib/ids.ts';
 import type { Lanes } from '../../lib/lanes.ts';
+import type { KeyChange } from '../model/access.ts';
 import type { FunctionRecord } from '../model/function.ts';
 import type { BackupEntry, MetadataCommand, MetadataOutcome, RequestId } from '../model/metadata.ts';
 import type { ApiToken } from '../model/token.ts';
@@ -55,4 +56,5 @@ export interface Executed {
   readonly outcome: MetadataOutcome;
   readonly change?: FunctionChange | undefined;
   readonly tokenChange?: TokenChange;
+  readonly keyChange?: KeyChange;
 }

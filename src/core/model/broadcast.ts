@@ -1,5 +1,6 @@
 /** What the leader publishes to everyone. */
 import type { FunctionUid, RevisionId, SandboxId } from '../../lib/ids.ts';
+import type { KeyChange, RateUsage, RoutedKey } from './access.ts';
 import type { Fence } from './fence.ts';
 import type { RoutedFunction } from './function.ts';
 import type { Endpoint, RevisionOwner } from './sandbox.ts';
@@ -22,6 +23,10 @@ export interface Beacon {
   readonly specDigest?: number | undefined;
   /** How long a data plane counts as live after a report. Undefined: the leader's release does not announce it. */
   readonly leaseMs?: number | undefined;
+  /** The same for the keys of callers. */
+  readonly keyDigest?: number | undefined;
+  /** The public key that verifies vouchers (wire/voucher.ts). */
+  readonly voucherKey?: string | undefined;
   /** Reconciliation has closed: snapshots are complete. */
   readonly complete: boolean;
   /** The leader's base URLs. */
@@ -69,12 +74,19 @@ export interface SpecBatch {
   readonly specIndex: number;
   readonly put: readonly RoutedFunction[];
   readonly deleted: readonly FunctionUid[];
+  /** In the order of the log. The keys of a deleted function are not listed. */
+  readonly keyChanges?: readonly KeyChange[] | undefined;
+  /** Passed on from one data plane, in a batch without changes. */
+  readonly usage?: { readonly dataPlane: string; readonly rows: readonly RateUsage[] } | undefined;
 }
 
 export interface SpecSnapshot {
   readonly fence: Fence;
   readonly specIndex: number;
   readonly functions: readonly RoutedFunction[];
+  readonly keys?: readonly RoutedKey[] | undefined;
+  /** Only in table files. */
+  readonly voucherKey?: string | undefined;
   /** Only in table files, and not in those of earlier releases. */
   readonly cluster?: string | undefined;
 }

@@ -1,5 +1,6 @@
 /** Messages from a data plane to the leader. The sender is identified by the NATS subject, never by the body. */
 import type { FunctionName, FunctionUid, RevisionId, SandboxId, WorkerId } from '../../lib/ids.ts';
+import type { RateUsage } from './access.ts';
 import type { Fence, Incarnation } from './fence.ts';
 import type { RoutedFunction } from './function.ts';
 import type { Endpoint } from './sandbox.ts';
@@ -64,6 +65,12 @@ export interface Demand {
 }
 
 export type DataPlaneMessage = DataPlaneReport | EndpointSync | Demand;
+
+/** The leader passes it on to all data planes, and keeps nothing of it. */
+export interface UsageMessage {
+  readonly kind: 'usage';
+  readonly rows: readonly RateUsage[];
+}
 
 /** Reply to {@link Demand}: the leader of this fence has counted it. */
 export interface DemandAck {

@@ -1,5 +1,5 @@
 /** The closed union of replicated commands, and their outcomes. */
-import type { FunctionName, FunctionUid, RevisionId } from '../../lib/ids.ts';
+import type { Digest, FunctionName, FunctionUid, RevisionId } from '../../lib/ids.ts';
 import type { FunctionSpec, Revision } from './function.ts';
 import type { FunctionSettings } from './settings.ts';
 import type { ApiToken } from './token.ts';
@@ -86,6 +86,20 @@ export interface RevokeToken {
   readonly name: string;
 }
 
+export interface CreateKey {
+  readonly kind: 'create-key';
+  readonly requestId: RequestId;
+  readonly function: FunctionName;
+  readonly name: string;
+  readonly hash: Digest;
+  /** Added by the leader. */
+  readonly createdMs: number;
+}
+
+export interface RevokeKey extends Pick<CreateKey, 'requestId' | 'function' | 'name'> {
+  readonly kind: 'revoke-key';
+}
+
 /** What a function has beside its revisions, which are given by number. */
 export interface RestoredFunction {
   readonly generation: number;
@@ -111,11 +125,12 @@ export interface RestoreRevision {
 }
 
 /** A backup holds the commands that make its state again. */
-export type BackupEntry = CreateToken | RestoreRevision;
+export type BackupEntry = CreateToken | RestoreRevision | CreateKey;
 
 export type FunctionCommand = PutFunction | RouteFunction | DeleteFunction;
 
-export type ProposedCommand = FunctionCommand | CreateToken | RevokeToken | RestoreRevision;
+export type ProposedCommand =
+  FunctionCommand | CreateToken | RevokeToken | RestoreRevision | CreateKey | RevokeKey;
 
 export type MetadataCommand =
   /** A new leader's first entry. Before it is applied, the leader answers, places, publishes and sweeps nothing. */
@@ -154,6 +169,9 @@ export type MetadataOutcome =
   | { readonly kind: 'done' }
   | { readonly kind: 'token-exists' }
   | { readonly kind: 'too-many-tokens' }
+  | { readonly kind: 'no-key' }
+  | { readonly kind: 'key-exists' }
+  | { readonly kind: 'too-many-keys' }
   /** A restored revision does not follow those that came before it. */
   | { readonly kind: 'out-of-order' }
   | { readonly kind: 'request-expired' }

@@ -3,11 +3,12 @@
  * leaves them as they are. CONTRIBUTING.md has the steps that add one.
  */
 import { canonical } from '../metadata/canonical.ts';
+import type { AccessSettings } from './access.ts';
 import type { AsyncSettings } from './call.ts';
 import type { HostRoute } from './host-route.ts';
 
 /** Each value is JSON, in the canonical form of its key in a function document. A setting at its default is absent. */
-export interface FunctionSettings {
+export interface FunctionSettings extends AccessSettings {
   readonly routes?: readonly HostRoute[];
   readonly async?: AsyncSettings;
 }
@@ -28,6 +29,11 @@ interface Setting<Value> {
 export const SETTINGS: { readonly [Name in SettingName]-?: Setting<FunctionSettings[Name]> } = {
   routes: { version: 6, default: [] },
   async: { version: 6, default: {} },
+  access: { version: 6, default: 'public', isSticky: true },
+  jwt: { version: 6, isSticky: true },
+  cors: { version: 6 },
+  rateLimit: { version: 6 },
+  maxBody: { version: 6 },
 };
 
 export const SETTING_NAMES = Object.keys(SETTINGS) as readonly SettingName[];
@@ -81,6 +87,8 @@ export function settingsAfter(
   { settings, percent }: { readonly settings?: FunctionSettings; readonly percent: number },
 ): FunctionSettings | undefined {
   if (settings === undefined) return current;
-  const kept = filtered(current, (name) => percent < 100 || SETTINGS[name].isSticky === true);
-  return withoutDefaults({ ...kept, ...settings });
+  // `jwt` is part of the access that it came with.
+  const stays = (name: SettingName): boolean =>
+    name === 'jwt' ? settings.access === undefined : percent < 100 || SETTINGS[name].isSticky === true;
+  return withoutDefaults({ ...filtered(current, stays), ...settings });
 }

@@ -13,7 +13,7 @@ import type { FunctionName } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
 import type { ByteSource } from '../../ports/byte-stream.ts';
 import { callerToTell } from '../caller.ts';
-import { requestHeaders } from '../headers.ts';
+import { CALLER_HEADER, requestHeaders } from '../headers.ts';
 import { wishesOf, type CallWishes } from './call-headers.ts';
 import type { CallsContext, Reply } from './context.ts';
 import { CALLS_PATH } from './statuses.ts';
@@ -99,9 +99,11 @@ export class Submissions {
     });
   }
 
-  #stored({ request }: Reply, { fn, address, target, prefix }: Submission, body: Uint8Array): CallRequest {
+  #stored({ request }: Reply, submission: Submission, body: Uint8Array): CallRequest {
+    const { fn, address, target, prefix } = submission;
     const caller = callerToTell(request, target, fn.name, this.#context.isTrustedProxy, prefix);
     const headers = requestHeaders(request.headers, caller, '').filter(([name]) => !NOT_STORED.has(name));
+    if (submission.caller !== undefined) headers.push([CALLER_HEADER, submission.caller]);
     return { address, method: request.method, target, headers, body };
   }
 

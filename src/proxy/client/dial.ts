@@ -1,16 +1,15 @@
 /** A connection for HTTP/1.1 to an address of any kind. */
 import type { Socket } from 'node:net';
 import type { SandboxAddress } from '../../core/model/sandbox.ts';
-import type { Identity } from '../../tls/identity.ts';
 import type { HostNames } from './host-names.ts';
 import { reset } from '../common/reset.ts';
 import { SandboxSocket } from './sandbox-socket.ts';
-import { dialTls, isTls } from './tls-dial.ts';
+import { dialTls, isTls, type TlsClient } from './tls-dial.ts';
 
 export interface DialOptions {
   readonly names: HostNames;
   /** For `tls:` addresses. */
-  readonly identity?: Identity | undefined;
+  readonly identity?: TlsClient | undefined;
 }
 
 /** @param onBytes gets a buffer that may be overwritten after the call */

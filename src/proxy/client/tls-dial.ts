@@ -22,12 +22,15 @@ export const NO_SANDBOX = 'the sandbox does not accept connections';
  */
 export const OVERLOADED = 'there is no room for a connection';
 
+/** Begins TLS on a connection, and logs failures. */
+export type TlsClient = Pick<Identity, 'secure' | 'tell'>;
+
 export const isTls = (address: SandboxAddress): boolean => address.startsWith('tls:');
 
 /** @param onOpen from then on, bytes are those of the sandbox or the data plane. Nothing has reached either if the socket closes before. */
 export function dialTls(
   address: SandboxAddress,
-  identity: Identity | undefined,
+  identity: TlsClient | undefined,
   lookup: LookupFunction,
   protocol: 'h2' | 'http/1.1',
   onOpen: () => void,

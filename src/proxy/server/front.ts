@@ -66,6 +66,7 @@ const QUIET_TURNS = 2;
 export class SocketFront implements HttpFront {
   readonly #options: FrontOptions;
   readonly #connections = new Map<Socket, Connection>();
+  readonly #windows = new H2Windows();
   readonly #sweepMs: number;
   readonly #clock: CoarseClock;
   #listening: { readonly server: Server; readonly callers: Callers } | undefined = undefined;
@@ -91,18 +92,8 @@ export class SocketFront implements HttpFront {
     address: { host: string; port: number },
     handler: (request: InboundRequest) => void,
   ): Promise<{ port: number }> {
-    const { maxConnections, portSetting, streamsPerConnection } = this.#options;
-    const callers: Callers = {
-      options: this.#options,
-      clock: this.#clock,
-      arrivals: new Arrivals(),
-      windows: new H2Windows(),
-      handler,
-      onHttp2: (socket) =>
-        void this.#connections.set(socket, new H2Connection(callers, socket, streamsPerConnection)),
-      onTunnel: (socket, tunnel) => void this.#connections.set(socket, tunnel),
-      isShut: false,
-    };
+    const { maxConnections, portSetting } = this.#options;
+    const callers = this.#callersOf(handler);
     const server = this.#createServer((socket) => this.#accept(callers, socket));
     server.on('connection', () => callers.arrivals.accepted());
     server.maxConnections = maxConnections;
@@ -125,6 +116,34 @@ export class SocketFront implements HttpFront {
         resolve({ port: (server.address() as AddressInfo).port });
       });
     });
+  }
+
+  /** Instead of {@link listen}: serves a connection that another listener has accepted. No timer runs while there is none. */
+  adopt(socket: Socket, handler: (request: InboundRequest) => void): void {
+    if (this.#connections.size === 0) {
+      this.#clock.tick();
+      this.#sweep(this.#sweepMs, (connection) => connection.check());
+    }
+    this.#accept(this.#callersOf(handler), socket);
+    socket.once('close', () => {
+      if (this.#connections.size === 0) clearInterval(this.#sweeping);
+    });
+  }
+
+  #callersOf(handler: (request: InboundRequest) => void): Callers {
+    const { streamsPerConnection } = this.#options;
+    const callers: Callers = {
+      options: this.#options,
+      clock: this.#clock,
+      arrivals: new Arrivals(),
+      windows: this.#windows,
+      handler,
+      onHttp2: (socket) =>
+        void this.#connections.set(socket, new H2Connection(callers, socket, streamsPerConnection)),
+      onTunnel: (socket, tunnel) => void this.#connections.set(socket, tunnel),
+      isShut: false,
+    };
+    return callers;
   }
 
   #createServer(onConnection: (socket: Socket) => void): Server {

@@ -1,10 +1,12 @@
 /** The answer by which the listener itself refuses a request. */
 import { randomUUID } from 'node:crypto';
 import type { HeaderList } from '../../ports/http-front.ts';
-import type { ProtocolError } from '../common/h1-head.ts';
 
 export function refusalOf(
-  { message, answer: { status, reason } }: ProtocolError,
+  {
+    message,
+    answer: { status, reason },
+  }: { readonly message: string; readonly answer: { readonly status: number; readonly reason: string } },
   component: string,
 ): { readonly status: number; readonly headers: HeaderList; readonly body: Buffer } {
   const callId = randomUUID();

@@ -49,6 +49,8 @@ export interface JailSite {
   /** The root for what is not an image. */
   readonly root: string;
   readonly cgroups: JailCgroups;
+  /** The function of each jail, by its address. */
+  readonly functionAt: Map<string, string>;
   /** Gives files to the users inside. In a jail the host's users are nobody, and nobody could write there. */
   own(directory: string): Promise<void>;
   /** Adds the files of packages that the host has installed since the last start. */
@@ -97,8 +99,9 @@ export class Jail implements Place {
     if (runtime.inheritsCgroup) this.#runtime.stdin?.write(cgroups.entry(this.#id));
   }
 
-  async bring({ artifactDir, spec }: StartRequest): Promise<void> {
-    const { keeper, networks } = this.#site;
+  async bring({ artifactDir, spec, name }: StartRequest): Promise<void> {
+    const { keeper, networks, functionAt } = this.#site;
+    if (!this.#isOver) functionAt.set(this.#network.address, name);
     const files = spec.runtime === 'image' ? join(artifactDir, ROOTFS) : artifactDir;
     if (spec.runtime !== 'image') {
       this.#site.updateEtc();
@@ -305,6 +308,7 @@ export class Jail implements Place {
 
   async close(): Promise<void> {
     this.thaw();
+    if (!this.#isOver) this.#site.functionAt.delete(this.#network.address);
     this.#isOver = true;
     const { keeper, cgroups, networks, runtime } = this.#site;
     const folder = quoted(this.#folder);

@@ -8,6 +8,7 @@
 import { chmodSync, mkdirSync, statSync } from 'node:fs';
 import { basename, delimiter, dirname, join } from 'node:path';
 import { hostPortsText } from '../../lib/host-ports.ts';
+import type { CallRelay, RelayListener } from '../process/call-relay.ts';
 import { Guardian, MARK } from '../process/guardian.ts';
 import type { Place, PlaceOptions, Places } from '../process/place.ts';
 import { PortCursor } from '../process/ports.ts';
@@ -16,6 +17,7 @@ import { findHome } from './cgroup-home.ts';
 import { JailCgroups } from './cgroups.ts';
 import { directoryInside, Jail, type JailSite } from './jail.ts';
 import { Keeper, quoted } from './keeper.ts';
+import { RELAY_HOST } from './network-relay.ts';
 import { REST_MS, SandboxNetworks, type NetworkSettings } from './network.ts';
 import { OciRuntime } from './oci-runtime.ts';
 import { PublicEtc } from './public-etc.ts';
@@ -46,7 +48,10 @@ export class JailedPlaces implements Places, JailSite {
   readonly networks: SandboxNetworks;
   readonly mounts: string;
   readonly cgroups: JailCgroups;
+  readonly functionAt: Map<string, string> = new Map();
   readonly #guardian: Guardian;
+  readonly #relay: CallRelay | undefined;
+  #relayListener: RelayListener | undefined;
   /** Artifacts whose files are being given to the users inside. */
   readonly #owning = new Map<string, Promise<unknown>>();
   #prepared: Promise<void> | undefined;
@@ -69,9 +74,10 @@ export class JailedPlaces implements Places, JailSite {
     this.runtime = new OciRuntime(options.runtime, join(this.mounts, 'state'));
     this.cgroups = new JailCgroups(this.keeper, home, this.#guardian.mark);
     this.host = options.host;
+    this.#relay = options.relay;
     this.networks = new SandboxNetworks({
       ...options,
-      callerUrl: options.callerUrl,
+      callerUrl: options.relay?.directUrl,
       listenHost: options.listenHost,
       keeper: this.keeper,
       keep: options.stemCells + SPARE_NETWORKS,
@@ -79,7 +85,8 @@ export class JailedPlaces implements Places, JailSite {
     });
   }
 
-  get callerUrl(): string | undefined {
+  async callerUrlFor(): Promise<string | undefined> {
+    await this.prepare();
     return this.networks.callerUrl;
   }
 
@@ -109,7 +116,8 @@ export class JailedPlaces implements Places, JailSite {
     );
     await this.cgroups.prepare();
     await this.cgroups.sweep(this.#guardian.endedIncarnations());
-    await this.networks.prepare();
+    this.#relayListener = await this.#relay?.listen(RELAY_HOST, (address) => this.functionAt.get(address));
+    await this.networks.prepare(this.#relayListener?.url);
     const path = [process.env['PATH'] ?? '', dirname(process.execPath)].join(delimiter);
     const { resolvConf, callerHosts } = this.networks;
     const addShim = `cp ${quoted(SHIM)} ${quoted(join(this.root, PROGRAMS))}`;
@@ -170,6 +178,7 @@ export class JailedPlaces implements Places, JailSite {
 
   async close(): Promise<void> {
     clearTimeout(this.#rest);
+    this.#relayListener?.close();
     await this.networks.close();
     await this.#spare;
     await this.#guardian.release();

@@ -127,15 +127,18 @@ export class SandboxNetworks {
     return this.#plan;
   }
 
-  /** @throws BatonError `unsupported` that says what the host lacks */
-  async prepare(): Promise<void> {
+  /**
+   * @param relayUrl the worker's relay for calls, which sandboxes then use instead of `callerUrl`
+   * @throws BatonError `unsupported` that says what the host lacks
+   */
+  async prepare(relayUrl?: string): Promise<void> {
     const { keeper } = this.#options;
     const missing = (await keeper.run(MISSING_PROGRAMS)).split('\n').filter(Boolean);
     if (missing.length > 0) {
       const hint = 'install iproute2, nftables and util-linux';
       throw new BatonError('unsupported', `sandbox networks need ${missing.join(', ')}`, { hint });
     }
-    await this.#loadRules(chooseAddresses(await keeper.run(ROUTES), this.#options.sandboxNetwork));
+    await this.#loadRules(chooseAddresses(await keeper.run(ROUTES), this.#options.sandboxNetwork), relayUrl);
     while (this.#ready.length < this.#options.keep) this.#ready.push(...(await this.#make(this.#lacking)));
   }
 
@@ -212,13 +215,13 @@ export class SandboxNetworks {
     } catch (error) {
       logger?.warn(
         { callerUrl, error: explain(error) },
-        'callerUrl has no IPv4 address; functions may be unable to reach it',
+        'callerUrl has no IPv4 address; functions reach it only through BATON_URL',
       );
       return { url: callerUrl, hosts: '', services: [] };
     }
   }
 
-  async #loadRules(addresses: Addresses): Promise<void> {
+  async #loadRules(addresses: Addresses, relayUrl: string | undefined): Promise<void> {
     const { keeper, ports, hostNetworks = [], nameServerPort, logger } = this.#options;
     const { gateway } = addresses;
     const resolvConf = nameServerPort === undefined ? await keeper.run('cat /etc/resolv.conf || true') : '';
@@ -226,11 +229,13 @@ export class SandboxNetworks {
     const dns = await openNameServers(servers, { gateway, port: nameServerPort ?? DNS_PORT });
     this.#resolvConf = servers.resolvConf;
     this.#relays = dns.relays;
-    this.#caller = await this.#findCaller(gateway);
+    const direct = await this.#findCaller(gateway);
+    const relayed = relayUrl === undefined ? undefined : await callerOf(relayUrl, gateway);
+    this.#caller = relayed === undefined ? direct : { ...relayed, hosts: direct?.hosts ?? '' };
     const hostPorts = await this.#supportedHostPorts(addresses);
     const rules = {
       addresses,
-      services: [...dns.services, ...(this.#caller?.services ?? [])],
+      services: [...dns.services, ...(direct?.services ?? []), ...(relayed?.services ?? [])],
       hostPorts: hostPorts ?? NO_HOST_PORTS,
       hostNetworks,
       ports: ports.range,

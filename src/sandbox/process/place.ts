@@ -4,6 +4,7 @@ import type { SandboxId } from '../../lib/ids.ts';
 import type { StartRequest } from '../../ports/sandbox-driver.ts';
 import type { Clock, Logger, Random } from '../../ports/system.ts';
 import type { ImageProgram } from '../images/image-program.ts';
+import type { CallRelay } from './call-relay.ts';
 import type { PortUse } from './connected-ports.ts';
 import type { PortChoice } from './port-choice.ts';
 import type { PortRange } from './ports.ts';
@@ -17,8 +18,8 @@ export interface PlaceOptions {
   readonly host: string | undefined;
   /** The one address on which sandboxes listen where `host` is given; undefined: all of this host's. */
   readonly listenHost?: string | undefined;
-  /** Where functions call each other; they have it as `BATON_URL`. */
-  readonly callerUrl?: string | undefined;
+  /** Serves `BATON_URL`. Undefined: functions do not get that variable. */
+  readonly relay?: CallRelay | undefined;
   /** $HOME of programs without a jail; undefined: the function's directory. */
   readonly home?: string | undefined;
   /** For people: why functions are not isolated, or a fault of the jails. */
@@ -36,8 +37,6 @@ export interface Places {
   readonly hostPorts?: string;
   /** By this variable and its value the worker knows its processes. */
   readonly mark: Readonly<Record<string, string>>;
-  /** Where functions call each other, as their processes reach it. */
-  readonly callerUrl: string | undefined;
   /** What they are told as $HOST. */
   readonly listenHost: string;
   /** As in {@link PlaceOptions}. */
@@ -46,6 +45,8 @@ export interface Places {
   prepare(): Promise<void>;
   /** A place for one sandbox. */
   open(): Promise<Place>;
+  /** The `BATON_URL` of one sandbox of this function, valid until `over` resolves. */
+  callerUrlFor(functionName: string, over: Promise<unknown>): Promise<string | undefined>;
   /** The path by which processes find this program of the worker. */
   programAt(file: string): string;
   /** Where the processes find the files of a function. */

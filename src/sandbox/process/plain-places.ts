@@ -6,6 +6,7 @@ import { setImmediate as turn } from 'node:timers/promises';
 import { assert } from '../../lib/assert.ts';
 import { BatonError } from '../../lib/errors.ts';
 import type { SandboxId } from '../../lib/ids.ts';
+import type { CallRelay } from './call-relay.ts';
 import { connectedPorts, type PortUse } from './connected-ports.ts';
 import { accepts } from './connecting.ts';
 import { Guardian, MARK } from './guardian.ts';
@@ -20,7 +21,6 @@ export class PlainPlaces implements Places {
   readonly isolates = false;
   readonly isolation: string;
   readonly mark: Readonly<Record<string, string>>;
-  readonly callerUrl: string | undefined;
   readonly host: string | undefined;
   readonly home: string | undefined;
   readonly listenHost: string;
@@ -28,11 +28,12 @@ export class PlainPlaces implements Places {
   readonly portHost: string;
   readonly guardian: Guardian;
   readonly ports: PortCursor;
+  readonly #relay: CallRelay | undefined;
   #connected: Promise<ReadonlyMap<number, PortUse>> | undefined;
   #processes: Promise<ReadonlyMap<string, readonly number[]>> | undefined;
 
   constructor(options: PlaceOptions) {
-    const { directory, ports, host, listenHost, callerUrl, clock, random, logger } = options;
+    const { directory, ports, host, listenHost, clock, random, logger } = options;
     this.isolation = options.isolation ?? 'none; programs use the host’s network';
     this.host = host;
     this.home = options.home;
@@ -41,7 +42,7 @@ export class PlainPlaces implements Places {
     this.guardian = new Guardian({ directory, logger });
     this.ports = new PortCursor(directory, ports, clock, random);
     this.mark = { [MARK]: this.guardian.mark };
-    this.callerUrl = callerUrl;
+    this.#relay = options.relay;
   }
 
   prepare(): Promise<void> {
@@ -50,6 +51,13 @@ export class PlainPlaces implements Places {
 
   open(): Promise<Place> {
     return Promise.resolve(new PlainPlace(this));
+  }
+
+  /** All sandboxes have the host's address, so each gets a port of its own. */
+  async callerUrlFor(functionName: string, over: Promise<unknown>): Promise<string | undefined> {
+    const listener = await this.#relay?.listen('127.0.0.1', () => functionName);
+    void over.then(() => listener?.close());
+    return listener?.url;
   }
 
   programAt(file: string): string {

@@ -172,7 +172,10 @@ export class ProcessDriver implements SandboxDriver {
       };
       timer = setTimeout(fail, startTimeoutMs);
     });
-    const work = isModule ? this.#startModule(request, running) : this.#startProgram(request, running);
+    const work = this.#places.callerUrlFor(request.name, running.lifecycle.over).then((callerUrl) => {
+      const placed = { callerUrl, ...request };
+      return isModule ? this.#startModule(placed, running) : this.#startProgram(placed, running);
+    });
     return Promise.race([work, running.ended, late]).finally(() => clearTimeout(timer));
   }
 
@@ -225,7 +228,7 @@ export class ProcessDriver implements SandboxDriver {
         running.port === undefined
           ? { path: socket.inside }
           : { host: this.#places.listenHost, port: running.port },
-      env: { ...callerVariable(this.#places), ...ownEnvironment({ ...request, artifactDir: directory }) },
+      env: { ...callerVariable(request), ...ownEnvironment({ ...request, artifactDir: directory }) },
       isLimited,
       function: name,
       sandbox,
@@ -413,6 +416,7 @@ export class ProcessDriver implements SandboxDriver {
     const lifecycles = [...this.#running.values()].map(({ lifecycle }) => lifecycle);
     for (const lifecycle of lifecycles) lifecycle.end('the worker stopped');
     await Promise.all(lifecycles.map(({ over }) => over));
+    await this.#options.relay?.close();
     await this.#places.close();
   }
 }

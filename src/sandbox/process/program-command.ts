@@ -28,14 +28,14 @@ export function environmentOf(
 ): Command['env'] {
   const inside = { ...request, artifactDir: places.home ?? places.directoryOf(request.artifactDir) };
   return fullEnvironment(inside, {
-    ...callerVariable(places),
+    ...callerVariable(request),
     ...tmpVariable(places),
     ...defaults,
     ...places.mark,
   });
 }
 
-export function callerVariable({ callerUrl }: Places): Command['env'] {
+export function callerVariable({ callerUrl }: StartRequest): Command['env'] {
   return callerUrl === undefined ? {} : { BATON_URL: callerUrl };
 }
 
@@ -70,7 +70,7 @@ function inImage(request: StartRequest, places: Places, port: number): Program {
   );
   const home = request.spec.env.find(({ name }) => name === 'HOME')?.value ?? own['HOME'] ?? '/';
   const env: Command['env'] = {
-    ...callerVariable(places),
+    ...callerVariable(request),
     ...(usesHost && { HOST: places.listenHost }),
     ...own,
     ...ownEnvironment({ ...request, artifactDir: home }),

@@ -18,6 +18,18 @@ const document = { name: 'hello', artifact: 'a'.repeat(64), entry: 'index.mjs' }
 
 /** Every key, and no default. */
 const everything: FunctionDocument = {
+  access: 'jwt',
+  jwt: { issuer: 'https://login.example.com', audience: 'shop', jwksUrl: 'https://login.example.com/keys' },
+  cors: {
+    origins: ['https://a.example'],
+    methods: ['PUT'],
+    headers: ['x-a'],
+    exposeHeaders: ['x-b'],
+    credentials: true,
+    maxAgeSeconds: 5,
+  },
+  rateLimit: { requests: 5, windowMs: 60_000, per: 'key' },
+  maxBody: 1_000,
   routes: ['shop.example.com', { route: 'shop.example.com/api', stripPrefix: true }],
   async: { attempts: 3, backoffMs: 500, onFailure: 'alert' },
   name: 'hello',

@@ -33,7 +33,7 @@ function reporting(
   const link = {
     hasLeader: true,
     leaseMs: undefined as number | undefined,
-    tell: (_kind: string, bytes: Uint8Array) => told.push(decodeDataPlaneMessage(bytes)),
+    tell: (_kind: string, bytes: Uint8Array) => told.push(decodeDataPlaneMessage(bytes) as DataPlaneMessage),
   };
   const loads = [{ revision: revisionId(1), inFlight: 1, queued: 0 }];
   const options = {

@@ -177,9 +177,12 @@ export const API_ERRORS: Readonly<Record<ErrorCode, ErrorEntry>> = {
 const NOT_RUN = 'Safe. The function did not receive the request.';
 const MAY_HAVE_RUN = 'Only if the request is idempotent. The function may have processed it.';
 
-export const INVOCATION_ERRORS: Readonly<Record<ErrorReason | ErrorAnswer['reason'], ErrorEntry>> = {
+export const INVOCATION_ERRORS: Readonly<
+  Record<ErrorReason | ErrorAnswer['reason'] | 'no-data-plane', ErrorEntry>
+> = {
   'unknown-function': {
-    meaning: 'No function, revision or tag has this name.',
+    meaning:
+      'No function, revision or tag has this name, or the function is [internal](../functions/access.md#internal-functions).',
     retry: NOT_AS_IS,
     remedy: 'Check the name with `baton get functions` or `baton revisions NAME`.',
   },
@@ -245,15 +248,50 @@ export const INVOCATION_ERRORS: Readonly<Record<ErrorReason | ErrorAnswer['reaso
   },
   'too-large': {
     meaning:
-      'The body of an asynchronous call exceeds 1 MiB, or a chunk size line, with its extensions, exceeds its [limit](limits.md#requests).',
+      'The request body exceeds the function’s `maxBody`, that of an asynchronous call exceeds 1 MiB, or a chunk size line with its extensions exceeds its [limit](limits.md#requests).',
     retry: NOT_AS_IS,
-    remedy: 'Send a smaller body, or remove the chunk extensions.',
+    remedy: 'Send less, raise `maxBody`, or remove the chunk extensions.',
   },
   'request-timeout': {
     meaning: 'The caller sent its headers too slowly, or paused too long in the body.',
     retry: 'Only if the request is idempotent. The function may have read part of the body.',
     remedy:
       'Send the request without long pauses, or raise `callerIdleMs` on the data plane for slow bodies.',
+  },
+  'missing-credential': {
+    meaning: 'The function has `access: key` or `access: jwt`, and the request has no credential.',
+    retry: NOT_AS_IS,
+    remedy: 'Send `Authorization: Bearer …`, or a key in `X-Api-Key`.',
+  },
+  'invalid-credential': {
+    meaning:
+      'The key is wrong, revoked or for another function, or the JWT is not accepted. The message names the cause.',
+    retry: NOT_AS_IS,
+    remedy:
+      'Check `baton key list NAME`, or get a new token for the issuer and audience in the function’s `jwt`.',
+  },
+  'issuer-unavailable': {
+    meaning: 'The data plane has never been able to fetch the key set of the function’s JWT issuer.',
+    retry: NOT_RUN,
+    remedy:
+      'The data plane’s log has the cause. Check `jwt.issuer` and `jwt.jwksUrl`, and that data planes can reach them.',
+  },
+  'no-data-plane': {
+    meaning:
+      'A function called `BATON_URL`, and its worker got no response from its `callerUrl`. The `component` is `worker`.',
+    retry: MAY_HAVE_RUN,
+    remedy:
+      'Check the worker’s `callerUrl` and the data planes. Point it at a load balancer in front of several.',
+  },
+  'origin-not-allowed': {
+    meaning: 'A CORS preflight came from an origin that the function does not allow.',
+    retry: NOT_AS_IS,
+    remedy: 'Add the origin to the function’s `cors`.',
+  },
+  'rate-limited': {
+    meaning: 'The function’s `rateLimit` is exceeded.',
+    retry: NOT_RUN,
+    remedy: 'Wait for the seconds in `Retry-After`, or raise `rateLimit`.',
   },
   'queue-full': {
     meaning: "The revision's queue is full, or too many requests are waiting for the leader.",

@@ -4,6 +4,7 @@ import { httpStatusOf, toGrpc } from '../../../src/api/errors.ts';
 import { ANSWERS } from '../../../src/data-plane/answers.ts';
 import { BatonError, type ErrorCode } from '../../../src/lib/errors.ts';
 import { REFUSALS } from '../../../src/proxy/common/h1-head.ts';
+import { NO_DATA_PLANE } from '../../../src/sandbox/process/call-relay.ts';
 import { API_ERRORS, INVOCATION_ERRORS, type ErrorEntry } from './error-entries.ts';
 import { formatted, pagePath } from './generated.ts';
 
@@ -49,7 +50,7 @@ const grpc = (code: number | undefined): string => `gRPC \`${grpcStatus[code ?? 
 
 function invocationStatuses(code: string): string {
   const answer = Object.entries(ANSWERS).find(([reason]) => reason === code)?.[1];
-  const refusals = Object.values(REFUSALS).filter(({ reason }) => reason === code);
+  const refusals = [...Object.values(REFUSALS), NO_DATA_PLANE].filter(({ reason }) => reason === code);
   const http = new Set([...(answer === undefined ? [] : [answer]), ...refusals].map(({ status }) => status));
   const wait = answer?.retryAfterSeconds;
   const text = `HTTP ${[...http].join(' or ')}${wait === undefined ? '' : ` with \`Retry-After: ${wait}\``}`;

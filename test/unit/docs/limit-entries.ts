@@ -4,6 +4,7 @@ import type { limits } from '../../../src/lib/limits.ts';
 export const SECTIONS = [
   'Functions and deployments',
   'Requests',
+  'Access',
   'Asynchronous calls',
   'Sandboxes',
   'Images',
@@ -16,7 +17,7 @@ type Section = (typeof SECTIONS)[number];
 /** `setting` is a key that changes the limit. */
 type LimitEntry = readonly [section: Section, limit: string, beyond: string, setting?: string];
 
-const [FUNCTIONS, REQUESTS, CALLS, SANDBOXES, IMAGES, LOGS, CLUSTER, INTERNAL] = SECTIONS;
+const [FUNCTIONS, REQUESTS, ACCESS, CALLS, SANDBOXES, IMAGES, LOGS, CLUSTER, INTERNAL] = SECTIONS;
 
 const error = (code: string): string => `Rejected with \`${code}\`.`;
 const INVALID = error('invalid-argument');
@@ -174,6 +175,46 @@ export const LIMIT_ENTRIES: Readonly<Record<keyof typeof limits, LimitEntry>> = 
     '503 `queue-full`.',
   ],
 
+  keys: [ACCESS, 'Keys of callers per cluster', NO_CAPACITY],
+  corsEntries: [ACCESS, 'Entries in each list of `cors`', INVALID],
+  rateBuckets: [
+    ACCESS,
+    'Keys and client addresses whose rate one data plane tracks',
+    'Those unused for longest start again with a full bucket.',
+  ],
+  rateUsageMs: [
+    ACCESS,
+    'Interval at which a data plane shares its usage of rate limits',
+    'Until then, the other data planes do not count it.',
+  ],
+  rateUsageRows: [
+    ACCESS,
+    'Buckets whose usage a data plane shares per interval',
+    'The least used are counted only by this data plane.',
+  ],
+  rateSubjectChars: [
+    ACCESS,
+    'Part of a caller’s identity by which a rate limit counts',
+    'Callers that differ only later share a limit.',
+  ],
+  jwtChars: [ACCESS, 'Length of a JWT', '401 `invalid-credential`.'],
+  jwtVerifications: [ACCESS, 'JWTs of one issuer that a data plane verifies at a time', '503 `overloaded`.'],
+  rememberedTokens: [
+    ACCESS,
+    'Verified JWTs that a data plane caches; separately, vouchers',
+    'Those unused for longest are verified again.',
+  ],
+  keySets: [ACCESS, 'Key sets of JWT issuers per data plane', 'Those unused for longest are fetched again.'],
+  keySetBytes: [ACCESS, 'Size of a key set', 'The last key set stays in use.'],
+  keySetFetchMs: [ACCESS, 'Time to fetch a key set', 'The last key set stays in use.'],
+  keySetAgeMs: [ACCESS, 'Age of a key set', 'The next request fetches it again.'],
+  keySetPauseMs: [
+    ACCESS,
+    'Time between fetches of a key set, after three at once',
+    'A token with an unknown key gets 401 without a fetch.',
+  ],
+  voucherMs: [ACCESS, 'Lifetime of a voucher for internal functions', 'Its holder counts as an outsider.'],
+
   sandboxesPerWorker: [
     SANDBOXES,
     'Sandboxes per worker, at most',
@@ -217,7 +258,7 @@ export const LIMIT_ENTRIES: Readonly<Record<keyof typeof limits, LimitEntry>> = 
   workerTlsConnections: [SANDBOXES, "Connections to a worker's TLS listener", CLOSED],
   relayConnections: [
     SANDBOXES,
-    "Connections from a worker's functions to a `tls://` `callerUrl`; separately, relayed ones to DNS servers, and those to ::1",
+    "Connections from a worker's functions to `BATON_URL`, of which one function may have half; separately, relayed ones to DNS servers, and those to ::1",
     CLOSED,
   ],
   relayedPerSandbox: [

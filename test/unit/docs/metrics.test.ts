@@ -86,6 +86,8 @@ describe('docs/reference/metrics.md', () => {
       endpoints: zero,
       unconfirmed: zero,
       functions: zero,
+      keys: () => 0,
+      rateBuckets: () => 0,
       unfollowed: zero,
       endpointSeq: zero,
       specIndex: zero,

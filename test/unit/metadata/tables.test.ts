@@ -2,6 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Mutation, ReplicatedTable } from '../../../src/core/metadata/table.ts';
 import { Tables } from '../../../src/core/metadata/tables.ts';
+import { functionName } from '../../../src/lib/ids.ts';
 import { limits } from '../../../src/lib/limits.ts';
 import { artifactOf, put, remove } from './commands.ts';
 
@@ -9,6 +10,7 @@ type Table = ReplicatedTable<Mutation, object>;
 
 const requestId = { base: 0, nonce: 'a' };
 const token = { name: 'ci', role: 'view', prefix: '', hash: artifactOf(1), createdMs: 1 } as const;
+const key = { requestId, function: functionName('shop'), name: 'billing' };
 
 /** For each table a command that adds a row, and one that removes it. */
 const SAMPLES: Record<keyof Tables, readonly [add: Mutation, remove: Mutation]> = {
@@ -17,9 +19,19 @@ const SAMPLES: Record<keyof Tables, readonly [add: Mutation, remove: Mutation]> 
     { kind: 'revoke-token', requestId, name: 'ci' },
   ],
   functions: [put('shop'), remove('shop')],
+  keys: [
+    { kind: 'create-key', ...key, hash: artifactOf(1), createdMs: 1 },
+    { kind: 'revoke-key', ...key },
+  ],
 };
 const NAMES = Object.keys(SAMPLES) as (keyof Tables)[];
-const empty = (name: keyof Tables): Table => new Tables()[name];
+
+function empty(name: keyof Tables): Table {
+  const tables = new Tables();
+  // A key needs its function.
+  if (name === 'keys') (tables.functions as Table).apply(put('shop'), 1, limits);
+  return tables[name];
+}
 
 describe.each(NAMES)('the table of %s', (name) => {
   const [add, drop] = SAMPLES[name];

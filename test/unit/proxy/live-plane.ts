@@ -102,7 +102,7 @@ export async function liveParts(
   });
   const callers = new SocketFront({ lastCallMs: 0, ...front });
   const upstream = new SocketUpstream(upstreamOptions);
-  const identity = upstreamOptions?.identity;
+  const identity = upstreamOptions?.identity as Identity | undefined;
   const registry = new Registry();
   const plane = new DataPlane(
     {

@@ -26,6 +26,7 @@ export function encodeSnapshotOfFormat1({ functions, ...rest }: SnapshotOfFormat
     evictedIndex: 0,
     tokens: [],
     restoring: [],
+    keys: [],
     revised: [],
   });
   // Messages that follow one another are one message.

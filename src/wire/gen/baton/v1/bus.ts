@@ -280,11 +280,27 @@ export interface Demand {
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
+/** Requests that one data plane has admitted under rate limits since its last such message. */
+export interface RateUsage {
+  readonly rows: readonly RateUsageRow[];
+  /** Added by the leader, from the subject. */
+  readonly dataPlane?: string | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface RateUsageRow {
+  readonly uid: number;
+  readonly subject: string;
+  readonly count: number;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
 export interface DataPlaneMessage {
   readonly message:
     | { readonly $case: "report"; readonly value: DataPlaneReport }
     | { readonly $case: "sync"; readonly value: EndpointSync }
     | { readonly $case: "demand"; readonly value: Demand }
+    | { readonly $case: "usage"; readonly value: RateUsage }
     | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
@@ -349,7 +365,15 @@ export interface Beacon {
     | number
     | undefined;
   /** How long a data plane counts as live after a report. Absent: the leader's release does not announce it. */
-  readonly leaseMs?: number | undefined;
+  readonly leaseMs?:
+    | number
+    | undefined;
+  /** The same for the keys of callers. */
+  readonly keyDigest?:
+    | number
+    | undefined;
+  /** The public key that verifies vouchers, in base64url. */
+  readonly voucherKey?: string | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -417,6 +441,12 @@ export interface SpecBatch {
   readonly deleted: readonly number[];
   /** Functions with settings. A data plane that would ignore the settings skips this field, and finds the functions under `deleted`. */
   readonly withSettings: readonly RoutedFunction[];
+  /** In the order of the log (wire/key-codec.ts). */
+  readonly keyChanges?:
+    | string
+    | undefined;
+  /** Only in a batch without changes. */
+  readonly usage?: RateUsage | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -432,6 +462,11 @@ export interface SpecSnapshot {
     | undefined;
   /** As in SpecBatch. */
   readonly withSettings: readonly RoutedFunction[];
+  readonly keys?:
+    | string
+    | undefined;
+  /** Only in table files, as in Beacon. */
+  readonly voucherKey?: string | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -3024,6 +3059,163 @@ export const Demand: MessageFns<Demand> = {
   },
 };
 
+function createBaseRateUsage(): RateUsage {
+  return { rows: [], dataPlane: undefined, _unknownFields: {} };
+}
+
+export const RateUsage: MessageFns<RateUsage> = {
+  encode(message: RateUsage, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.rows) {
+      RateUsageRow.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message.dataPlane !== undefined) {
+      writer.uint32(18).string(message.dataPlane);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RateUsage {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRateUsage() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.rows.push(RateUsageRow.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.dataPlane = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseRateUsageRow(): RateUsageRow {
+  return { uid: 0, subject: "", count: 0, _unknownFields: {} };
+}
+
+export const RateUsageRow: MessageFns<RateUsageRow> = {
+  encode(message: RateUsageRow, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.uid !== 0) {
+      writer.uint32(8).uint64(message.uid);
+    }
+    if (message.subject !== "") {
+      writer.uint32(18).string(message.subject);
+    }
+    if (message.count !== 0) {
+      writer.uint32(24).uint32(message.count);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RateUsageRow {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRateUsageRow() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.uid = longToNumber(reader.uint64());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.subject = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.count = reader.uint32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
 function createBaseDataPlaneMessage(): DataPlaneMessage {
   return { message: undefined, _unknownFields: {} };
 }
@@ -3039,6 +3231,9 @@ export const DataPlaneMessage: MessageFns<DataPlaneMessage> = {
         break;
       case "demand":
         Demand.encode(message.message.value, writer.uint32(26).fork()).join();
+        break;
+      case "usage":
+        RateUsage.encode(message.message.value, writer.uint32(962).fork()).join();
         break;
     }
     if (message._unknownFields !== undefined) {
@@ -3087,6 +3282,14 @@ export const DataPlaneMessage: MessageFns<DataPlaneMessage> = {
             }
 
             message.message = { $case: "demand", value: Demand.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 120: {
+            if (tag !== 962) {
+              break;
+            }
+
+            message.message = { $case: "usage", value: RateUsage.decode(reader, reader.uint32()) };
             continue;
           }
         }
@@ -3633,6 +3836,8 @@ function createBaseBeacon(): Beacon {
     grpc: "",
     specDigest: undefined,
     leaseMs: undefined,
+    keyDigest: undefined,
+    voucherKey: undefined,
     _unknownFields: {},
   };
 }
@@ -3665,6 +3870,12 @@ export const Beacon: MessageFns<Beacon> = {
     }
     if (message.leaseMs !== undefined) {
       writer.uint32(1600).uint32(message.leaseMs);
+    }
+    if (message.keyDigest !== undefined) {
+      writer.uint32(965).fixed32(message.keyDigest);
+    }
+    if (message.voucherKey !== undefined) {
+      writer.uint32(970).string(message.voucherKey);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -3760,6 +3971,22 @@ export const Beacon: MessageFns<Beacon> = {
             }
 
             message.leaseMs = reader.uint32();
+            continue;
+          }
+          case 120: {
+            if (tag !== 965) {
+              break;
+            }
+
+            message.keyDigest = reader.fixed32();
+            continue;
+          }
+          case 121: {
+            if (tag !== 970) {
+              break;
+            }
+
+            message.voucherKey = reader.string();
             continue;
           }
         }
@@ -4341,6 +4568,8 @@ function createBaseSpecBatch(): SpecBatch {
     put: [],
     deleted: [],
     withSettings: [],
+    keyChanges: undefined,
+    usage: undefined,
     _unknownFields: {},
   };
 }
@@ -4368,6 +4597,12 @@ export const SpecBatch: MessageFns<SpecBatch> = {
     }
     for (const v of message.withSettings) {
       RoutedFunction.encode(v!, writer.uint32(802).fork()).join();
+    }
+    if (message.keyChanges !== undefined) {
+      writer.uint32(962).string(message.keyChanges);
+    }
+    if (message.usage !== undefined) {
+      RateUsage.encode(message.usage, writer.uint32(970).fork()).join();
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -4451,6 +4686,22 @@ export const SpecBatch: MessageFns<SpecBatch> = {
             message.withSettings.push(RoutedFunction.decode(reader, reader.uint32()));
             continue;
           }
+          case 120: {
+            if (tag !== 962) {
+              break;
+            }
+
+            message.keyChanges = reader.string();
+            continue;
+          }
+          case 121: {
+            if (tag !== 970) {
+              break;
+            }
+
+            message.usage = RateUsage.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4480,6 +4731,8 @@ function createBaseSpecSnapshot(): SpecSnapshot {
     routed: [],
     cluster: undefined,
     withSettings: [],
+    keys: undefined,
+    voucherKey: undefined,
     _unknownFields: {},
   };
 }
@@ -4503,6 +4756,12 @@ export const SpecSnapshot: MessageFns<SpecSnapshot> = {
     }
     for (const v of message.withSettings) {
       RoutedFunction.encode(v!, writer.uint32(802).fork()).join();
+    }
+    if (message.keys !== undefined) {
+      writer.uint32(962).string(message.keys);
+    }
+    if (message.voucherKey !== undefined) {
+      writer.uint32(970).string(message.voucherKey);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -4574,6 +4833,22 @@ export const SpecSnapshot: MessageFns<SpecSnapshot> = {
             }
 
             message.withSettings.push(RoutedFunction.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 120: {
+            if (tag !== 962) {
+              break;
+            }
+
+            message.keys = reader.string();
+            continue;
+          }
+          case 121: {
+            if (tag !== 970) {
+              break;
+            }
+
+            message.voucherKey = reader.string();
             continue;
           }
         }

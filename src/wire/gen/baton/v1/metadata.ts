@@ -178,6 +178,31 @@ export interface RestoreRevision {
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
+export interface CreateKey {
+  readonly requestId: RequestId | undefined;
+  readonly function: string;
+  readonly name: string;
+  /** SHA-256 of the secret. */
+  readonly hash: Uint8Array;
+  readonly createdMs: number;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface RevokeKey {
+  readonly requestId: RequestId | undefined;
+  readonly function: string;
+  readonly name: string;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface CallerKey {
+  readonly uid: number;
+  readonly name: string;
+  readonly hash: Uint8Array;
+  readonly createdMs: number;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
 /** An unknown command halts application; it is never skipped. */
 export interface MetadataCommand {
   readonly command:
@@ -188,6 +213,8 @@ export interface MetadataCommand {
     | { readonly $case: "createToken"; readonly value: CreateToken }
     | { readonly $case: "revokeToken"; readonly value: RevokeToken }
     | { readonly $case: "restoreRevision"; readonly value: RestoreRevision }
+    | { readonly $case: "createKey"; readonly value: CreateKey }
+    | { readonly $case: "revokeKey"; readonly value: RevokeKey }
     | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
@@ -250,6 +277,9 @@ export interface MetadataOutcome {
     | { readonly $case: "routeTaken"; readonly value: RouteTakenOutcome }
     | { readonly $case: "hostClosed"; readonly value: HostClosedOutcome }
     | { readonly $case: "tooManyRoutes"; readonly value: Nothing }
+    | { readonly $case: "noKey"; readonly value: Nothing }
+    | { readonly $case: "keyExists"; readonly value: Nothing }
+    | { readonly $case: "tooManyKeys"; readonly value: Nothing }
     | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
@@ -279,6 +309,7 @@ export interface MetadataSnapshot {
   readonly restoring: readonly FunctionMessage[];
   /** The last revision id that came from a leader's clock. */
   readonly lastId?: number | undefined;
+  readonly keys: readonly CallerKey[];
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -1971,6 +2002,291 @@ export const RestoreRevision: MessageFns<RestoreRevision> = {
   },
 };
 
+function createBaseCreateKey(): CreateKey {
+  return { requestId: undefined, function: "", name: "", hash: new Uint8Array(0), createdMs: 0, _unknownFields: {} };
+}
+
+export const CreateKey: MessageFns<CreateKey> = {
+  encode(message: CreateKey, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.requestId !== undefined) {
+      RequestId.encode(message.requestId, writer.uint32(10).fork()).join();
+    }
+    if (message.function !== "") {
+      writer.uint32(18).string(message.function);
+    }
+    if (message.name !== "") {
+      writer.uint32(26).string(message.name);
+    }
+    if (message.hash.length !== 0) {
+      writer.uint32(34).bytes(message.hash);
+    }
+    if (message.createdMs !== 0) {
+      writer.uint32(40).uint64(message.createdMs);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): CreateKey {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseCreateKey() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.requestId = RequestId.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.function = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.hash = reader.bytes();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.createdMs = longToNumber(reader.uint64());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseRevokeKey(): RevokeKey {
+  return { requestId: undefined, function: "", name: "", _unknownFields: {} };
+}
+
+export const RevokeKey: MessageFns<RevokeKey> = {
+  encode(message: RevokeKey, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.requestId !== undefined) {
+      RequestId.encode(message.requestId, writer.uint32(10).fork()).join();
+    }
+    if (message.function !== "") {
+      writer.uint32(18).string(message.function);
+    }
+    if (message.name !== "") {
+      writer.uint32(26).string(message.name);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RevokeKey {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRevokeKey() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.requestId = RequestId.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.function = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseCallerKey(): CallerKey {
+  return { uid: 0, name: "", hash: new Uint8Array(0), createdMs: 0, _unknownFields: {} };
+}
+
+export const CallerKey: MessageFns<CallerKey> = {
+  encode(message: CallerKey, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.uid !== 0) {
+      writer.uint32(8).uint64(message.uid);
+    }
+    if (message.name !== "") {
+      writer.uint32(18).string(message.name);
+    }
+    if (message.hash.length !== 0) {
+      writer.uint32(26).bytes(message.hash);
+    }
+    if (message.createdMs !== 0) {
+      writer.uint32(32).uint64(message.createdMs);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): CallerKey {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseCallerKey() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.uid = longToNumber(reader.uint64());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.hash = reader.bytes();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.createdMs = longToNumber(reader.uint64());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
 function createBaseMetadataCommand(): MetadataCommand {
   return { command: undefined, _unknownFields: {} };
 }
@@ -1998,6 +2314,12 @@ export const MetadataCommand: MessageFns<MetadataCommand> = {
         break;
       case "restoreRevision":
         RestoreRevision.encode(message.command.value, writer.uint32(58).fork()).join();
+        break;
+      case "createKey":
+        CreateKey.encode(message.command.value, writer.uint32(962).fork()).join();
+        break;
+      case "revokeKey":
+        RevokeKey.encode(message.command.value, writer.uint32(970).fork()).join();
         break;
     }
     if (message._unknownFields !== undefined) {
@@ -2078,6 +2400,22 @@ export const MetadataCommand: MessageFns<MetadataCommand> = {
             }
 
             message.command = { $case: "restoreRevision", value: RestoreRevision.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 120: {
+            if (tag !== 962) {
+              break;
+            }
+
+            message.command = { $case: "createKey", value: CreateKey.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 121: {
+            if (tag !== 970) {
+              break;
+            }
+
+            message.command = { $case: "revokeKey", value: RevokeKey.decode(reader, reader.uint32()) };
             continue;
           }
         }
@@ -2645,6 +2983,15 @@ export const MetadataOutcome: MessageFns<MetadataOutcome> = {
       case "tooManyRoutes":
         Nothing.encode(message.outcome.value, writer.uint32(818).fork()).join();
         break;
+      case "noKey":
+        Nothing.encode(message.outcome.value, writer.uint32(962).fork()).join();
+        break;
+      case "keyExists":
+        Nothing.encode(message.outcome.value, writer.uint32(970).fork()).join();
+        break;
+      case "tooManyKeys":
+        Nothing.encode(message.outcome.value, writer.uint32(978).fork()).join();
+        break;
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -2798,6 +3145,30 @@ export const MetadataOutcome: MessageFns<MetadataOutcome> = {
             message.outcome = { $case: "tooManyRoutes", value: Nothing.decode(reader, reader.uint32()) };
             continue;
           }
+          case 120: {
+            if (tag !== 962) {
+              break;
+            }
+
+            message.outcome = { $case: "noKey", value: Nothing.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 121: {
+            if (tag !== 970) {
+              break;
+            }
+
+            message.outcome = { $case: "keyExists", value: Nothing.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 122: {
+            if (tag !== 978) {
+              break;
+            }
+
+            message.outcome = { $case: "tooManyKeys", value: Nothing.decode(reader, reader.uint32()) };
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2925,6 +3296,7 @@ function createBaseMetadataSnapshot(): MetadataSnapshot {
     tokens: [],
     restoring: [],
     lastId: undefined,
+    keys: [],
     _unknownFields: {},
   };
 }
@@ -2957,6 +3329,9 @@ export const MetadataSnapshot: MessageFns<MetadataSnapshot> = {
     }
     if (message.lastId !== undefined) {
       writer.uint32(72).uint64(message.lastId);
+    }
+    for (const v of message.keys) {
+      CallerKey.encode(v!, writer.uint32(962).fork()).join();
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -3052,6 +3427,14 @@ export const MetadataSnapshot: MessageFns<MetadataSnapshot> = {
             }
 
             message.lastId = longToNumber(reader.uint64());
+            continue;
+          }
+          case 120: {
+            if (tag !== 962) {
+              break;
+            }
+
+            message.keys.push(CallerKey.decode(reader, reader.uint32()));
             continue;
           }
         }

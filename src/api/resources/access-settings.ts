@@ -1,0 +1,146 @@
+/** The schemas of the settings that decide who may call a function (docs/functions/access.md). */
+import { z } from 'zod';
+import {
+  ACCESS_MODES,
+  RATE_SCOPES,
+  type AccessMode,
+  type CorsRule,
+  type JwtRule,
+  type RateLimit,
+} from '../../core/model/access.ts';
+import { limits } from '../../lib/limits.ts';
+import { mebibytesOf, millisecondsOf } from '../../lib/quantities.ts';
+import { invalidField } from './invalid.ts';
+
+const DAY_MS = 86_400_000;
+const MIB = 1_048_576;
+const RATE = /^\s*(\d+)\s*\/\s*(\d*)\s*([a-z]+)(?:\s+per\s+(\S+))?\s*$/;
+const RATE_HINT = 'write REQUESTS/TIME, such as 100/s or "1000/h per key"';
+/** RFC 9110, section 5.6.2, without `*`. */
+const TOKEN = /^[\w!#$%&'+.^`|~-]{1,128}$/;
+
+const isMap = (value: unknown): value is Readonly<Record<string, unknown>> =>
+  typeof value === 'object' && value !== null && !Array.isArray(value);
+const numeric = (value: unknown): unknown =>
+  typeof value === 'string' && /^\s*\d+\s*$/.test(value) ? Number(value) : value;
+const logical = (value: unknown): unknown =>
+  value === 'true' || value === 'false' ? value === 'true' : value;
+const whole = (min: number, max: number): z.ZodType<number> =>
+  z.preprocess(numeric, z.int().min(min).max(max));
+
+/** A list, or text with commas. */
+function listOf(item: z.ZodType<string>): z.ZodType<string[]> {
+  const split = (value: unknown): unknown =>
+    typeof value === 'string' ? value.split(',').map((part) => part.trim()) : value;
+  return z.preprocess(split, z.array(item).max(limits.corsEntries));
+}
+
+/** `*` means any, as does an empty list. */
+function namesOrAny(spelled: (name: string) => string): z.ZodType<string[]> {
+  return listOf(z.string().refine((name) => name === '*' || TOKEN.test(name), 'not a valid name'))
+    .transform((names) => (names.includes('*') ? [] : names.map(spelled)))
+    .default([]);
+}
+
+const isHttpUrl = (text: string): boolean => {
+  const url = URL.canParse(text) ? new URL(text) : undefined;
+  return /^https?:\/\//.test(text) && url?.username === '' && url.password === '';
+};
+const claim = z.string().min(1).max(limits.pathChars);
+
+export const access: z.ZodType<AccessMode> = z.enum(ACCESS_MODES);
+
+export const jwt: z.ZodType<JwtRule> = z
+  .strictObject({
+    issuer: claim,
+    audience: claim,
+    jwksUrl: claim.refine(isHttpUrl, 'write an http:// or https:// URL without a password').optional(),
+  })
+  .refine(({ issuer, jwksUrl }) => jwksUrl !== undefined || isHttpUrl(issuer), {
+    path: ['issuer'],
+    message: 'write the URL of the issuer, or also set jwksUrl',
+  });
+
+/** As a browser serializes it. Undefined: it is not an origin. */
+function originOf(text: string): string | undefined {
+  if (text === '*') return text;
+  const [, scheme, wildcard = '', authority] =
+    /^([a-z][a-z0-9+.-]*):\/\/(\*\.)?([^\s/?#@*\\]+)\/?$/i.exec(text) ?? [];
+  if (authority === undefined || !URL.canParse(`${scheme}://${authority}`)) return undefined;
+  const { protocol, host } = new URL(`${scheme}://${authority}`);
+  return `${protocol}//${wildcard}${host.toLowerCase()}`;
+}
+
+const origin = z
+  .string()
+  .max(limits.pathChars)
+  .refine(
+    (text) => originOf(text) !== undefined,
+    'write "*", or an origin without a path: https://app.example.com',
+  )
+  .transform((text) => originOf(text) ?? text);
+
+export const cors: z.ZodType<CorsRule> = z.preprocess(
+  (value) => (isMap(value) ? value : { origins: value }),
+  z
+    .strictObject({
+      origins: listOf(origin).refine((origins) => origins.length > 0, 'name at least one origin'),
+      methods: namesOrAny((name) => name.toUpperCase()),
+      headers: namesOrAny((name) => name.toLowerCase()),
+      exposeHeaders: listOf(z.string().regex(TOKEN, 'not a header name').toLowerCase()).default([]),
+      credentials: z.preprocess(logical, z.boolean()).default(false),
+      maxAgeSeconds: whole(0, 86_400).default(600),
+    })
+    .refine(({ origins, credentials }) => !credentials || !origins.includes('*'), {
+      path: ['credentials'],
+      message: 'browsers refuse credentials with the origin "*"; list the origins',
+    }),
+);
+
+/** Expands `100/s per key`, which may also be the `rate` of a map. */
+function expandRate(value: unknown, context: z.RefinementCtx): unknown {
+  const { rate, ...others } = isMap(value) ? value : { rate: value };
+  if (rate === undefined) return others;
+  const [, requests, count = '', unit = '', per] = (typeof rate === 'string' && RATE.exec(rate)) || [];
+  const windowMs = /^(d|days?)$/.test(unit)
+    ? Number(count || 1) * DAY_MS
+    : millisecondsOf(`${count || 1}${unit}`);
+  if (requests === undefined || windowMs === undefined)
+    context.addIssue({ code: 'custom', message: RATE_HINT });
+  return { ...others, requests, windowMs, ...(per !== undefined && { per }) };
+}
+
+export const rateLimit: z.ZodType<RateLimit> = z.preprocess(
+  expandRate,
+  z.strictObject({
+    requests: whole(1, 1_000_000_000),
+    windowMs: whole(1_000, DAY_MS),
+    per: z.enum(RATE_SCOPES).default('function'),
+  }),
+);
+
+function bytesOf(value: unknown): unknown {
+  if (typeof value !== 'string') return value;
+  const [, bytes] = /^\s*(\d+)\s*B?\s*$/.exec(value) ?? [];
+  if (bytes !== undefined) return Number(bytes);
+  // mebibytesOf rounds to six digits, which is less than a byte's precision.
+  const [, amount, unit] = /^\s*(\d+(?:\.\d+)?)(\D+)$/.exec(value) ?? [];
+  const unitMiB = mebibytesOf(`1024${unit ?? ''}`);
+  return unitMiB === undefined ? value : Math.floor((Number(amount) * unitMiB * MIB) / 1_024);
+}
+
+export const maxBody: z.ZodType<number> = z.preprocess(
+  bytesOf,
+  z.int('write a number of bytes, or a size such as 64Ki or 10Mi').min(0),
+);
+
+/** @throws BatonError `invalid-argument` unless `jwt` and `access: jwt` come together */
+export function demandJwtWithAccess(
+  settings: { readonly access?: unknown; readonly jwt?: unknown },
+  where: string,
+): void {
+  if (settings.access === 'jwt' && settings.jwt === undefined)
+    throw invalidField(`${where}jwt`, 'required with access: jwt', 'set jwt.issuer and jwt.audience');
+  if (settings.access !== 'jwt' && settings.jwt !== undefined)
+    throw invalidField(`${where}jwt`, 'has no effect without access: jwt', 'set access to jwt, or omit jwt');
+}

@@ -1,0 +1,17 @@
+import { systemClock } from '../../adapters/system/clock.ts';
+import type { WorkerFile } from '../../config/worker.ts';
+import { CallRelay } from '../../sandbox/process/call-relay.ts';
+import type { Identity } from '../../tls/identity.ts';
+import { VoucherSigner } from '../../wire/voucher.ts';
+
+/** The relay behind a worker's `BATON_URL`. Undefined: the worker has no `callerUrl`. */
+export function callRelayFor(
+  { cluster, callerUrl, tokens }: Pick<WorkerFile, 'cluster' | 'callerUrl' | 'tokens'>,
+  identity?: Identity,
+): CallRelay | undefined {
+  if (callerUrl === undefined) return undefined;
+  let signer: VoucherSigner | undefined;
+  const vouch = (name: string): string =>
+    (signer ??= new VoucherSigner(cluster, tokens.worker)).sign('function', name, '', systemClock.wall());
+  return new CallRelay({ callerUrl, identity, clock: systemClock, vouch });
+}

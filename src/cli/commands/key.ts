@@ -1,0 +1,75 @@
+/** `baton key create|list|revoke`: the keys with which callers reach a function (docs/functions/access.md). */
+import type { Command } from 'commander';
+import { BatonError } from '../../lib/errors.ts';
+import { Context } from '../context.ts';
+import { ageText, type Column } from '../output.ts';
+import type { Terminal } from '../terminal.ts';
+
+const HELP = `
+Examples:
+  baton deploy hook.ts --access key
+  KEY=$(baton key create hook billing)
+  curl -H "Authorization: Bearer $KEY" http://127.0.0.1:8080/function/hook
+  baton key revoke hook billing
+`;
+
+const columns: readonly Column<{ readonly name: string; readonly createdMs: number }>[] = [
+  { title: 'NAME', value: ({ name }) => name },
+  { title: 'AGE', value: ({ createdMs }) => ageText(Date.now() - createdMs) },
+];
+
+export function addKeyCommands(program: Command, terminal: Terminal): void {
+  const key = program
+    .command('key')
+    .description('create, list and revoke keys for callers of a function')
+    .addHelpText('afterAll', HELP);
+  key
+    .command('create')
+    .description('create a key and print its secret, once')
+    .argument('<function>', 'function name')
+    .argument('<name>', 'key name; the function receives it as the caller')
+    .action((fn: string, name: string, _flags: object, command: Command) =>
+      create(new Context(terminal, command), fn, name),
+    );
+  key
+    .command('list')
+    .description('list the keys of a function, without their secrets')
+    .argument('<function>', 'function name')
+    .action(async (fn: string, _flags: object, command: Command) => {
+      const context = new Context(terminal, command);
+      const { rows } = await context.withClient((client) => client.call('listKeys', { function: fn }));
+      if (context.format === 'json' || context.format === 'yaml') context.value({ rows }, () => '');
+      else context.rows(rows, columns, `no keys; create one: baton key create ${fn} NAME`);
+    });
+  key
+    .command('revoke')
+    .description('revoke a key; returns when all live data planes refuse it')
+    .argument('<function>', 'function name')
+    .argument('<name>', 'key name')
+    .action((fn: string, name: string, _flags: object, command: Command) =>
+      revoke(new Context(terminal, command), fn, name),
+    );
+}
+
+async function create(context: Context, fn: string, name: string): Promise<void> {
+  const reply = await context.withClient((client) => client.createKey(fn, name));
+  context.value(reply, () => `${reply.key}\n`);
+  context.progress(`key ${name} of ${fn} created; its secret is not shown again`);
+  if (reply.access !== 'key')
+    context.progress(`${fn} does not check keys: its access is ${reply.access}; deploy it with --access key`);
+  if (reply.laggards.length > 0)
+    context.progress(`these data planes may not accept it yet: ${reply.laggards.join(', ')}`);
+}
+
+async function revoke(context: Context, fn: string, name: string): Promise<void> {
+  const reply = await context.withClient((client) => client.mutate('revokeKey', { function: fn, name }));
+  context.value(reply, () => `key ${name} of ${fn} revoked\n`);
+  if (reply.laggards.length > 0)
+    throw new BatonError(
+      'timeout',
+      `these data planes may still accept the key: ${reply.laggards.join(', ')}`,
+      {
+        hint: 'check them with baton status, and stop them if they do not catch up',
+      },
+    );
+}

@@ -1,0 +1,28 @@
+/** The address by which a rate limit counts a client. */
+
+const WITH_PORT = /^(?:\[([^\]]*)\]|([\d.]+))(?::\d+)?$/;
+const MAPPED_IPV4 = /^::ffff:(?=\d+\.)/i;
+/** The longest IPv6 address. A proxy may pass on any text. */
+const ADDRESS_CHARS = 45;
+
+/**
+ * The last address that is not a trusted proxy. A client can write the earlier ones itself.
+ * @param forwardedFor the addresses that the proxies have added, separated by commas
+ */
+export function clientBehindProxies(forwardedFor: string, isTrusted: (address: string) => boolean): string {
+  const addresses = forwardedFor.split(',').map((text) => {
+    const [, bracketed, plain] = WITH_PORT.exec(text.trim()) ?? [];
+    return (bracketed ?? plain ?? text.trim()).replace(/[^!-~]/g, '').slice(0, ADDRESS_CHARS);
+  });
+  return addresses.findLast((address) => !isTrusted(address)) ?? addresses[0] ?? '';
+}
+
+/** An IPv6 host chooses any address of its /64 (RFC 8981), so that counts as one client. */
+export function clientNetwork(address: string): string {
+  if (!address.includes(':')) return address;
+  if (MAPPED_IPV4.test(address)) return address.replace(MAPPED_IPV4, '');
+  const [head = [], tail = []] = address.split('::').map((part) => (part === '' ? [] : part.split(':')));
+  const zeros = Array.from({ length: 8 - head.length - tail.length }, () => '0');
+  const groups = [...head, ...zeros, ...tail].slice(0, 4);
+  return `${groups.map((group) => Number.parseInt(group, 16).toString(16)).join(':')}::/64`;
+}

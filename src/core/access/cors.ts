@@ -1,0 +1,54 @@
+/** The response headers of the CORS protocol (https://fetch.spec.whatwg.org/#http-cors-protocol). */
+import type { CorsRule } from '../model/access.ts';
+
+type Header = readonly [name: string, value: string];
+
+/** Scripts need these to handle baton's own errors. */
+const ALWAYS_EXPOSED = ['x-call-id', 'x-baton-error', 'retry-after'];
+const SUBDOMAINS = /^[a-z0-9-]+(?:\.[a-z0-9-]+)*$/;
+
+export function allowsOrigin({ origins }: CorsRule, origin: string): boolean {
+  return origins.some((allowed) => {
+    if (allowed === '*' || allowed === origin) return true;
+    const [before = '', after] = allowed.split('*');
+    if (after === undefined || !origin.startsWith(before) || !origin.endsWith(after)) return false;
+    return SUBDOMAINS.test(origin.slice(before.length, origin.length - after.length));
+  });
+}
+
+/** With `*` the response is the same for every request, with or without an origin, so caches need no `Vary`. */
+function originHeaders(rule: CorsRule, origin: string | undefined): Header[] {
+  if (rule.origins.includes('*')) return [['access-control-allow-origin', '*']];
+  const headers: Header[] = [['vary', 'Origin']];
+  if (origin === undefined || !allowsOrigin(rule, origin)) return headers;
+  headers.push(['access-control-allow-origin', origin]);
+  if (rule.credentials) headers.push(['access-control-allow-credentials', 'true']);
+  return headers;
+}
+
+/** Replaces the function's own CORS headers: a browser rejects a response with two allowed origins. */
+export function withCors(headers: readonly Header[], rule: CorsRule, origin: string | undefined): Header[] {
+  const own = headers.filter(([name]) => !name.startsWith('access-control-allow-'));
+  const added = originHeaders(rule, origin);
+  if (added.some(([name]) => name === 'access-control-allow-origin'))
+    added.push(['access-control-expose-headers', [...rule.exposeHeaders, ...ALWAYS_EXPOSED].join(', ')]);
+  return [...own, ...added];
+}
+
+export interface Preflight {
+  readonly origin: string;
+  readonly method: string;
+  readonly headers: string;
+}
+
+/** Repeats the requested method and headers where any are allowed: `*` covers neither `Authorization` nor requests with credentials. */
+export function preflightHeaders(rule: CorsRule, asked: Preflight): Header[] {
+  const headers = rule.headers.length === 0 ? asked.headers : rule.headers.join(', ');
+  return [
+    ...originHeaders(rule, asked.origin).filter(([name]) => name !== 'vary'),
+    ['access-control-allow-methods', rule.methods.length === 0 ? asked.method : rule.methods.join(', ')],
+    ...(headers === '' ? [] : [['access-control-allow-headers', headers] as const]),
+    ['access-control-max-age', String(rule.maxAgeSeconds)],
+    ['vary', 'Origin, Access-Control-Request-Method, Access-Control-Request-Headers'],
+  ];
+}

@@ -1,0 +1,54 @@
+/** Keys by function and hash, on replicas and on data planes. Each change takes constant time. */
+import type { Digest, FunctionUid } from '../../lib/ids.ts';
+import { hashLane } from '../../lib/lanes.ts';
+import type { RoutedKey } from '../model/access.ts';
+
+export class KeyIndex<Key extends RoutedKey = RoutedKey> {
+  readonly #byFunction = new Map<FunctionUid, Map<Digest, Key>>();
+  #size = 0;
+  #digest = 0;
+
+  get size(): number {
+    return this.#size;
+  }
+
+  /** Independent of the order of changes; 0 without keys. Data planes compare theirs with the leader's. */
+  get digest(): number {
+    return this.#digest;
+  }
+
+  find(uid: FunctionUid, hash: Digest): Key | undefined {
+    return this.#byFunction.get(uid)?.get(hash);
+  }
+
+  of(uid: FunctionUid): Key[] {
+    return [...(this.#byFunction.get(uid)?.values() ?? [])];
+  }
+
+  all(): Key[] {
+    const all: Key[] = [];
+    for (const keys of this.#byFunction.values()) for (const key of keys.values()) all.push(key);
+    return all;
+  }
+
+  add(key: Key): void {
+    this.remove(key);
+    const keys = this.#byFunction.get(key.uid) ?? new Map<Digest, Key>();
+    this.#byFunction.set(key.uid, keys.set(key.hash, key));
+    this.#count(key, 1);
+  }
+
+  remove({ uid, hash }: RoutedKey): void {
+    const keys = this.#byFunction.get(uid);
+    const key = keys?.get(hash);
+    if (keys === undefined || key === undefined) return;
+    keys.delete(hash);
+    if (keys.size === 0) this.#byFunction.delete(uid);
+    this.#count(key, -1);
+  }
+
+  #count({ uid, name, hash }: RoutedKey, sign: 1 | -1): void {
+    this.#size += sign;
+    this.#digest = (this.#digest + sign * hashLane(`${uid} ${name} ${hash}`)) >>> 0;
+  }
+}

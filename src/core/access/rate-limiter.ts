@@ -1,0 +1,79 @@
+/**
+ * The token buckets of one data plane. A bucket is stored as the time at which it is full again (GCRA).
+ *
+ *   RB1  each data plane holds the whole limit, and subtracts the requests that the others have admitted. So its share follows the traffic;
+ *   RB2  requests that several data planes admitted at the same time become a debt, which later requests repay;
+ *   RB3  callers cannot evict the bucket of a whole function.
+ */
+import type { FunctionUid } from '../../lib/ids.ts';
+import { limits } from '../../lib/limits.ts';
+import type { RateLimit, RateUsage } from '../model/access.ts';
+import { RecentMap } from './recent-map.ts';
+
+/** RB2: a debt is at most one window, or this. A data plane that was paused receives much old usage at once. */
+const DEBT_MS = 5_000;
+/** Absorbs rounding errors, which would refuse the last request of a burst. */
+const ROUNDING = 0.01;
+
+interface Bucket {
+  readonly uid: FunctionUid;
+  readonly subject: string;
+  readonly requests: number;
+  readonly windowMs: number;
+  fullAtMs: number;
+  unreported: number;
+}
+
+export class RateLimiter {
+  readonly #ofFunctions = new RecentMap<FunctionUid, Bucket>(2 * limits.functions);
+  readonly #ofCallers = new RecentMap<string, Bucket>(limits.rateBuckets);
+  #unreported: Bucket[] = [];
+
+  get size(): number {
+    return this.#ofFunctions.size + this.#ofCallers.size;
+  }
+
+  /** @returns 0 if the request is admitted, otherwise the time until the next one is */
+  take(uid: FunctionUid, subject: string, limit: RateLimit, nowMs: number): number {
+    const bucket = this.#bucket(uid, subject, limit);
+    const stepMs = limit.windowMs / limit.requests;
+    const fullAtMs = Math.max(bucket.fullAtMs, nowMs) + stepMs;
+    const waitMs = fullAtMs - nowMs - limit.windowMs;
+    if (waitMs > Math.min(stepMs, 1) * ROUNDING) return waitMs;
+    bucket.fullAtMs = fullAtMs;
+    if (bucket.unreported++ === 0) this.#unreported.push(bucket);
+    return 0;
+  }
+
+  /** RB1: subtracts the usage of another data plane. */
+  subtract({ uid, subject, count }: RateUsage, limit: RateLimit, nowMs: number): void {
+    const { windowMs, requests } = limit;
+    const bucket = this.#bucket(uid, subject, limit);
+    const fullAtMs = Math.max(bucket.fullAtMs, nowMs) + (count * windowMs) / requests;
+    bucket.fullAtMs = Math.min(fullAtMs, nowMs + windowMs + Math.max(windowMs, DEBT_MS));
+  }
+
+  /** The usage since the last call. If there are too many buckets, the least used are left out. */
+  takeUsage(): RateUsage[] {
+    const usage = this.#unreported.map(({ uid, subject, unreported }) => ({
+      uid,
+      subject,
+      count: unreported,
+    }));
+    for (const bucket of this.#unreported) bucket.unreported = 0;
+    this.#unreported = [];
+    if (usage.length <= limits.rateUsageRows) return usage;
+    return usage.sort((a, b) => b.count - a.count).slice(0, limits.rateUsageRows);
+  }
+
+  /** A changed limit starts with a full bucket. */
+  #bucket(uid: FunctionUid, subject: string, { requests, windowMs }: RateLimit): Bucket {
+    const key = subject === '' ? undefined : `${uid} ${subject}`;
+    const known = key === undefined ? this.#ofFunctions.get(uid) : this.#ofCallers.get(key);
+    if (known?.requests === requests && known.windowMs === windowMs) return known;
+    const bucket = { uid, subject, requests, windowMs, fullAtMs: Number.NEGATIVE_INFINITY, unreported: 0 };
+    if (key === undefined) this.#ofFunctions.set(uid, bucket);
+    else this.#ofCallers.set(key, bucket);
+    return bucket;
+  }
+}

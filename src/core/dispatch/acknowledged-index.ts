@@ -1,0 +1,50 @@
+/**
+ * The spec index that a data plane reports. A change that refuses callers is reported only once it is in the table file, so that a restart
+ * without a leader cannot undo it.
+ */
+import { canonical } from '../metadata/canonical.ts';
+import type { RoutedFunction } from '../model/function.ts';
+import type { SpecReplica, SpecUpdate } from './spec-replica.ts';
+
+export class AcknowledgedIndex {
+  readonly #specs: Pick<SpecReplica, 'specIndex'>;
+  /** The index before the first such change that is not in the file. */
+  #heldAt: number | undefined = undefined;
+  #holds = 0;
+
+  constructor(specs: Pick<SpecReplica, 'specIndex'>) {
+    this.#specs = specs;
+  }
+
+  get specIndex(): number {
+    return Math.min(this.#specs.specIndex, this.#heldAt ?? Number.POSITIVE_INFINITY);
+  }
+
+  get isHeld(): boolean {
+    return this.#heldAt !== undefined;
+  }
+
+  onUpdate({ changes, revokes }: SpecUpdate, indexBefore: number): void {
+    const restricts = changes.some(
+      ({ before, after }) => before && after && rulesOf(before) !== rulesOf(after),
+    );
+    if (revokes !== true && !restricts) return;
+    this.#heldAt ??= indexBefore;
+    this.#holds++;
+  }
+
+  /** Call this when a write of the file begins. @returns the function to call when it has ended */
+  onWrite(): () => void {
+    const holds = this.#holds;
+    const { specIndex } = this.#specs;
+    return () => {
+      this.#heldAt = this.#holds === holds ? undefined : specIndex;
+    };
+  }
+}
+
+function rulesOf({ settings }: RoutedFunction): string {
+  if (settings === undefined) return '{}';
+  const { access, jwt, cors, rateLimit, maxBody } = settings;
+  return canonical({ access, jwt, cors, rateLimit, maxBody });
+}

@@ -1,0 +1,72 @@
+/** The settings that decide who may call a function, and the keys of callers (docs/functions/access.md). */
+import type { Digest, FunctionUid } from '../../lib/ids.ts';
+
+export const ACCESS_MODES = ['public', 'internal', 'key', 'jwt'] as const;
+export type AccessMode = (typeof ACCESS_MODES)[number];
+
+export interface JwtRule {
+  readonly issuer: string;
+  readonly audience: string;
+  /** Undefined: the issuer's OpenID configuration has it. */
+  readonly jwksUrl?: string | undefined;
+}
+
+export interface CorsRule {
+  /** `*`, an origin, or an origin whose host begins with `*.`. */
+  readonly origins: readonly string[];
+  /** Empty: any. */
+  readonly methods: readonly string[];
+  /** Empty: any. */
+  readonly headers: readonly string[];
+  readonly exposeHeaders: readonly string[];
+  readonly credentials: boolean;
+  readonly maxAgeSeconds: number;
+}
+
+export const RATE_SCOPES = ['function', 'key', 'client'] as const;
+
+export interface RateLimit {
+  /** In one window, and also the largest burst. */
+  readonly requests: number;
+  readonly windowMs: number;
+  readonly per: (typeof RATE_SCOPES)[number];
+}
+
+export interface AccessSettings {
+  readonly access?: AccessMode;
+  /** Only with the access `jwt`. */
+  readonly jwt?: JwtRule;
+  readonly cors?: CorsRule;
+  readonly rateLimit?: RateLimit;
+  /** In bytes. */
+  readonly maxBody?: number;
+}
+
+/** The value of `X-Baton-Caller`. The name is percent-encoded. */
+export type CallerIdentity = `${'function' | 'token' | 'key' | 'jwt'}:${string}`;
+
+/** The part of a key that data planes receive. */
+export interface RoutedKey {
+  readonly uid: FunctionUid;
+  readonly name: string;
+  /** SHA-256 of the secret. */
+  readonly hash: Digest;
+}
+
+export interface CallerKey extends RoutedKey {
+  /** Wall clock of the leader that proposed it. */
+  readonly createdMs: number;
+}
+
+export interface KeyChange {
+  readonly key: RoutedKey;
+  readonly isRevoked: boolean;
+}
+
+/** Requests that one data plane has admitted under a rate limit since its last message. */
+export interface RateUsage {
+  readonly uid: FunctionUid;
+  /** A caller's identity or address; empty for the limit of a whole function. */
+  readonly subject: string;
+  readonly count: number;
+}

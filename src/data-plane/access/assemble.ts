@@ -1,0 +1,47 @@
+/** Connects the gate and its parts to a data plane's ports and tables. */
+import type { SpecReplica } from '../../core/dispatch/spec-replica.ts';
+import type { JwtPort } from '../../ports/jwt.ts';
+import { encodeRateUsage } from '../../wire/data-plane-codec.ts';
+import type { DataPlaneConfig, DataPlanePorts } from '../config.ts';
+import type { LeaderLink } from '../leader-link.ts';
+import type { DataPlaneMetrics } from '../metrics.ts';
+import { Gate } from './gate.ts';
+import { JwtCheck } from './jwt-check.ts';
+import { KeySets } from './key-sets.ts';
+import { RateLimits } from './rate-limits.ts';
+import { Vouchers } from './vouchers.ts';
+
+export interface Access {
+  readonly gate: Gate;
+  readonly keySets: KeySets;
+  readonly rateLimits: RateLimits;
+}
+
+const NO_ISSUERS: JwtPort = {
+  fetchKeySet: () => Promise.reject(new Error('this data plane has no JWT port')),
+  verify: () => Promise.resolve({ kind: 'unknown-key' }),
+};
+
+export function assembleAccess(
+  { id, isTrustedProxy }: DataPlaneConfig,
+  { clock, logger, jwt = NO_ISSUERS, keySetFile }: DataPlanePorts,
+  { specs, link, metrics }: { specs: SpecReplica; link: LeaderLink; metrics: DataPlaneMetrics },
+): Access {
+  const keySets = new KeySets({
+    clock,
+    logger,
+    jwt,
+    file: keySetFile,
+    onFetch: (result) => metrics.keySetFetches.inc({ result }),
+  });
+  const rateLimits = new RateLimits({
+    self: id,
+    clock,
+    isTrustedProxy,
+    limitOf: (uid) => specs.get(uid)?.settings?.rateLimit,
+    send: (usage) => link.tell('report', encodeRateUsage(usage)),
+  });
+  const vouchers = new Vouchers(clock, logger);
+  const gate = new Gate({ specs, vouchers, jwt: new JwtCheck(clock, jwt, keySets), rateLimits, metrics });
+  return { gate, keySets, rateLimits };
+}

@@ -1,0 +1,219 @@
+/**
+ * Decides whether a request may reach its function, before it is buffered or queued (docs/functions/access.md).
+ *
+ *   GA1  the order is: visibility, preflight, credential, body size, rate limit. So only callers with a credential use up a limit;
+ *   GA2  an outsider gets nothing from an internal function's settings: no CORS header, no 413 and no 429;
+ *   GA3  the decision needs only this data plane's tables and, for a JWT, the issuer's last key set.
+ */
+import { hash } from 'node:crypto';
+import { allowsOrigin, preflightHeaders } from '../../core/access/cors.ts';
+import type { SpecReplica } from '../../core/dispatch/spec-replica.ts';
+import type { AccessSettings, CallerIdentity, CorsRule } from '../../core/model/access.ts';
+import type { RoutedFunction } from '../../core/model/function.ts';
+import { unreachable } from '../../lib/assert.ts';
+import type { Digest } from '../../lib/ids.ts';
+import { VOUCHER_HEADER } from '../../lib/voucher-header.ts';
+import type { HeaderList, InboundRequest } from '../../ports/http-front.ts';
+import { respondError, type ErrorReason } from '../answers.ts';
+import { headerOf } from '../headers.ts';
+import type { DataPlaneMetrics } from '../metrics.ts';
+import { GuardedRequest } from './guarded-request.ts';
+import type { JwtCheck } from './jwt-check.ts';
+import type { RateLimits } from './rate-limits.ts';
+import type { Vouchers } from './vouchers.ts';
+
+export interface Admission {
+  /** Use it instead of the original request. It lacks the caller's key, enforces `maxBody`, and adds CORS headers to the response. */
+  readonly request: InboundRequest;
+  /** Undefined: an anonymous caller of a public function. */
+  readonly caller: CallerIdentity | undefined;
+}
+
+export interface GateOptions {
+  readonly specs: Pick<SpecReplica, 'keys' | 'voucherKey'>;
+  readonly vouchers: Vouchers;
+  readonly jwt: JwtCheck;
+  readonly rateLimits: RateLimits;
+  readonly metrics: DataPlaneMetrics;
+}
+
+/** A request at the gate. */
+interface Entrant {
+  readonly request: InboundRequest;
+  readonly callId: string;
+  readonly fn: RoutedFunction;
+  readonly settings: AccessSettings;
+  readonly onAdmitted: (admission: Admission) => void;
+}
+
+const NO_SETTINGS: AccessSettings = {};
+const BEARER = /^bearer +/i;
+const KEY_HEADER = 'x-api-key';
+/** RFC 6750, section 3. */
+const CHALLENGES: Partial<Record<ErrorReason, HeaderList>> = {
+  'missing-credential': [['www-authenticate', 'Bearer']],
+  'invalid-credential': [['www-authenticate', 'Bearer error="invalid_token"']],
+};
+
+export class Gate {
+  readonly #options: GateOptions;
+
+  constructor(options: GateOptions) {
+    this.#options = options;
+  }
+
+  /** {@link admit} would pass the request on unchanged, without a caller. */
+  isOpen({ settings }: RoutedFunction, request: InboundRequest): boolean {
+    const { access, cors, rateLimit, maxBody } = settings ?? NO_SETTINGS;
+    const isPlain = (access ?? cors ?? rateLimit ?? maxBody) === undefined;
+    return isPlain && headerOf(request.headers, VOUCHER_HEADER) === undefined;
+  }
+
+  /** GA2: the request must be handled as if the function did not exist. */
+  hides(fn: RoutedFunction, request: InboundRequest): boolean {
+    return fn.settings?.access === 'internal' && this.#vouchedFor(fn, request) === undefined;
+  }
+
+  /** Responds to a preflight or a refused request. Otherwise calls `onAdmitted`: at once, unless a JWT must be verified. */
+  admit(
+    fn: RoutedFunction,
+    request: InboundRequest,
+    callId: string,
+    onAdmitted: Entrant['onAdmitted'],
+  ): void {
+    const settings = fn.settings ?? NO_SETTINGS;
+    const entrant = { request, callId, fn, settings, onAdmitted };
+    if (this.hides(fn, request))
+      return this.#refuse(
+        { ...entrant, settings: NO_SETTINGS },
+        'unknown-function',
+        `function ${fn.name} not found`,
+      );
+    if (settings.cors !== undefined && this.#answersPreflight(entrant, settings.cors)) return;
+    switch (settings.access) {
+      case undefined:
+      case 'public':
+      case 'internal':
+        return this.#limit(entrant, this.#vouchedFor(fn, request), request.headers);
+      case 'key':
+        return this.#checkKey(entrant);
+      case 'jwt':
+        return this.#checkJwt(entrant);
+      default:
+        return unreachable(settings.access, 'access');
+    }
+  }
+
+  #vouchedFor({ name }: RoutedFunction, { headers }: InboundRequest): CallerIdentity | undefined {
+    const text = headerOf(headers, VOUCHER_HEADER);
+    if (text === undefined) return undefined;
+    const voucher = this.#options.vouchers.read(text, this.#options.specs.voucherKey);
+    return voucher !== undefined && name.startsWith(voucher.prefix) ? voucher.caller : undefined;
+  }
+
+  /** Browsers send no credential with a preflight. */
+  #answersPreflight(entrant: Entrant, cors: CorsRule): boolean {
+    const { request, callId } = entrant;
+    if (request.method !== 'OPTIONS') return false;
+    const origin = headerOf(request.headers, 'origin');
+    const method = headerOf(request.headers, 'access-control-request-method');
+    if (origin === undefined || method === undefined) return false;
+    if (allowsOrigin(cors, origin)) {
+      const headers = headerOf(request.headers, 'access-control-request-headers') ?? '';
+      this.#options.metrics.requests.inc({ outcome: 'preflight' });
+      request.respond(
+        204,
+        [...preflightHeaders(cors, { origin, method, headers }), ['x-call-id', callId]],
+        undefined,
+      );
+    } else this.#refuse(entrant, 'origin-not-allowed');
+    return true;
+  }
+
+  /** With `X-Api-Key`, the `Authorization` header is the function's own. Hashes are compared, so the time reveals nothing about a key. */
+  #checkKey(entrant: Entrant): void {
+    const { headers } = entrant.request;
+    const apiKey = headerOf(headers, KEY_HEADER);
+    const secret = apiKey ?? bearerOf(headers);
+    if (secret === undefined)
+      return this.#refuse(entrant, 'missing-credential', 'send a key as a bearer token or in X-Api-Key');
+    const key = this.#options.specs.keys.find(entrant.fn.uid, hash('sha256', secret) as Digest);
+    if (key === undefined)
+      return this.#refuse(entrant, 'invalid-credential', 'the key is not valid for this function');
+    const others = headers.filter(
+      ([name, value]) => name !== KEY_HEADER && !(name === 'authorization' && value.endsWith(secret)),
+    );
+    this.#limit(entrant, `key:${key.name}`, others);
+  }
+
+  #checkJwt(entrant: Entrant): void {
+    const { request, settings } = entrant;
+    const { jwt, metrics } = this.#options;
+    const token = bearerOf(request.headers);
+    if (token === undefined || settings.jwt === undefined)
+      return this.#refuse(entrant, 'missing-credential', 'send a JWT as a bearer token');
+    // The function may read the claims without verifying them, so it must not find a second token.
+    if (
+      request.headers.findLast(([name]) => name === 'authorization')?.[1] !==
+      headerOf(request.headers, 'authorization')
+    )
+      return this.#refuse(entrant, 'invalid-credential', 'send only one Authorization header');
+    const caller = jwt.recall(token, settings.jwt);
+    if (caller !== undefined) return this.#limit(entrant, caller, request.headers);
+    let isGone = false;
+    request.onGone((how) => {
+      isGone = true;
+      if (how === 'stalled') this.#refuse(entrant, 'request-timeout');
+      else metrics.requests.inc({ outcome: 'client-left' });
+    });
+    metrics.jwtVerifications.inc();
+    void jwt.verify(token, settings.jwt).then((verdict) => {
+      if (isGone) return undefined;
+      request.onGone(() => undefined);
+      return typeof verdict === 'string'
+        ? this.#limit(entrant, verdict, request.headers)
+        : this.#refuse(entrant, verdict.reason, verdict.message);
+    });
+  }
+
+  #limit(entrant: Entrant, caller: CallerIdentity | undefined, headers: HeaderList): void {
+    const { request, fn, settings, onAdmitted } = entrant;
+    const { maxBody, rateLimit, cors } = settings;
+    if (maxBody !== undefined && (request.contentLength ?? 0) > maxBody)
+      return this.#refuse(
+        entrant,
+        'too-large',
+        `the request body exceeds the function's maxBody of ${maxBody} bytes`,
+      );
+    const waitMs =
+      rateLimit === undefined ? 0 : this.#options.rateLimits.take(fn.uid, rateLimit, request, caller);
+    if (waitMs > 0)
+      return this.#refuse(entrant, 'rate-limited', undefined, [
+        ['retry-after', `${Math.ceil(waitMs / 1_000)}`],
+      ]);
+    const isUnchanged = cors === undefined && maxBody === undefined && headers === request.headers;
+    onAdmitted({ request: isUnchanged ? request : new GuardedRequest(request, settings, headers), caller });
+  }
+
+  #refuse(
+    { request, callId, settings }: Entrant,
+    reason: ErrorReason,
+    message?: string,
+    headers?: HeaderList,
+  ): void {
+    this.#options.metrics.requests.inc({ outcome: reason });
+    respondError(
+      new GuardedRequest(request, settings),
+      callId,
+      reason,
+      message,
+      headers ?? CHALLENGES[reason],
+    );
+  }
+}
+
+function bearerOf(headers: HeaderList): string | undefined {
+  const value = headerOf(headers, 'authorization') ?? '';
+  const scheme = BEARER.exec(value)?.[0];
+  return scheme === undefined ? undefined : value.slice(scheme.length);
+}

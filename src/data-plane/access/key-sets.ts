@@ -1,0 +1,120 @@
+/**
+ * The public keys of JWT issuers.
+ *
+ *   KS1  callers cannot make a data plane fetch a key set more often than `FETCHES` allows;
+ *   KS2  a failed fetch leaves the last key set in use, also after a restart.
+ */
+import { RecentMap } from '../../core/access/recent-map.ts';
+import type { JwtRule } from '../../core/model/access.ts';
+import { explain } from '../../lib/errors.ts';
+import { limits } from '../../lib/limits.ts';
+import type { JwtPort, KeySet } from '../../ports/jwt.ts';
+import type { Clock, Logger } from '../../ports/system.ts';
+import type { TableFile } from '../../ports/table-file.ts';
+
+/** KS1: this many at once, then one per `limits.keySetPauseMs`. */
+const FETCHES = 3;
+
+export interface KeySetsOptions {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly jwt: JwtPort;
+  readonly file: TableFile | undefined;
+  readonly onFetch: (result: 'ok' | 'failed') => void;
+}
+
+/** The keys of one issuer. */
+export interface Source {
+  /** The same object until the issuer changes its keys. Undefined: no fetch has succeeded. */
+  keySet: KeySet | undefined;
+  refreshAtMs: number;
+  /** KS1: when all of `FETCHES` are available again. */
+  restedAtMs: number;
+  fetching: Promise<void> | undefined;
+  hasFailed: boolean;
+}
+
+export class KeySets {
+  readonly #options: KeySetsOptions;
+  readonly #sources = new RecentMap<string, Source>(limits.keySets);
+  #saving: Promise<void> = Promise.resolve();
+
+  constructor(options: KeySetsOptions) {
+    this.#options = options;
+  }
+
+  /** KS2. A damaged file is ignored. */
+  async load(): Promise<void> {
+    const { file, logger } = this.#options;
+    try {
+      const stored = await file?.load();
+      if (stored === undefined) return;
+      for (const [url, json] of JSON.parse(new TextDecoder().decode(stored.bytes)) as [string, string][])
+        this.#at(url).keySet = { json };
+    } catch (error) {
+      logger.warn({ error: explain(error) }, 'the file of JWT key sets is ignored');
+    }
+  }
+
+  /** Refreshes an old key set in the background. */
+  of(rule: JwtRule): Source {
+    const source = this.#at(rule.jwksUrl ?? rule.issuer);
+    if (this.#options.clock.now() >= source.refreshAtMs) void this.refresh(source, rule);
+    return source;
+  }
+
+  /** Resolves at once if KS1 forbids a fetch. Never rejects. */
+  refresh(source: Source, rule: JwtRule): Promise<void> {
+    if (source.fetching !== undefined) return source.fetching;
+    const now = this.#options.clock.now();
+    const restedAtMs = Math.max(source.restedAtMs, now) + limits.keySetPauseMs;
+    if (restedAtMs - now > FETCHES * limits.keySetPauseMs) return Promise.resolve();
+    source.restedAtMs = restedAtMs;
+    source.fetching = this.#fetch(source, rule).finally(() => (source.fetching = undefined));
+    return source.fetching;
+  }
+
+  async #fetch(source: Source, rule: JwtRule): Promise<void> {
+    const { jwt, clock, logger, onFetch } = this.#options;
+    try {
+      const keySet = await jwt.fetchKeySet(rule);
+      source.refreshAtMs = clock.now() + limits.keySetAgeMs;
+      source.hasFailed = false;
+      onFetch('ok');
+      if (keySet.json === source.keySet?.json) return;
+      source.keySet = keySet;
+      await (this.#saving = this.#saving.then(() => this.#save()));
+    } catch (error) {
+      source.refreshAtMs = clock.now() + limits.keySetPauseMs;
+      source.hasFailed = true;
+      onFetch('failed');
+      logger.warn({ issuer: rule.issuer, error: explain(error) }, 'cannot fetch the key set of a JWT issuer');
+    }
+  }
+
+  async #save(): Promise<void> {
+    const { file, logger } = this.#options;
+    const rows = this.#sources.entries().flatMap(([url, { keySet }]) => (keySet ? [[url, keySet.json]] : []));
+    try {
+      await file?.save([new TextEncoder().encode(JSON.stringify(rows))], 0);
+    } catch (error) {
+      logger.warn({ error: explain(error) }, 'cannot write the file of JWT key sets');
+    }
+  }
+
+  #at(url: string): Source {
+    let source = this.#sources.get(url);
+    if (source === undefined) {
+      const never = Number.NEGATIVE_INFINITY;
+      source = {
+        keySet: undefined,
+        refreshAtMs: never,
+        restedAtMs: never,
+        fetching: undefined,
+        hasFailed: false,
+      };
+      this.#sources.set(url, source);
+    }
+    return source;
+  }
+}
