@@ -92,8 +92,8 @@ export const metadata: readonly Mutant[] = [
     edits: [
       {
         file: FUNCTIONS,
-        find: 'return hashLane(canonical(asked));',
-        replace: 'return hashLane(canonical({ ...asked, deployment: _by }));',
+        find: 'withoutDefaults(settings), ...asked }));',
+        replace: 'withoutDefaults(settings), ...asked, deployment: _by }));',
       },
     ],
     checks: ['tests'],

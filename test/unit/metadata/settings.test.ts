@@ -75,6 +75,14 @@ describe('settings', () => {
     expect(state.get(F)).not.toHaveProperty('settings');
   });
 
+  it('that are sticky stay until a deployment names their default', () => {
+    const state = new MetadataState();
+    apply(state, putWith({ ...SHOP, access: 'key' }), putWith({}));
+    expect(state.get(F)?.settings).toEqual({ access: 'key' });
+    apply(state, putWith({ access: 'public' }));
+    expect(state.get(F)).not.toHaveProperty('settings');
+  });
+
   it('leave a retry a retry if its leader omits the empty settings', () => {
     const command = putWith({ routes: [] }, { version: 2 });
     const { settings: _empty, ...retry } = command;
