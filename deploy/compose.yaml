@@ -113,19 +113,28 @@ services:
     build: { context: .., dockerfile: deploy/Containerfile }
     depends_on: [n1]
     secrets: [{ source: r1, target: /etc/baton/control-plane.json }]
-    volumes: ['r1:/var/lib/baton', '${BATON_FILES:-../.baton/compose}/tls/r1:/etc/baton/tls/control-plane:ro']
+    volumes:
+      - r1:/var/lib/baton
+      - ${BATON_FILES:-../.baton/compose}/tls/r1:/etc/baton/tls/control-plane:ro
+      - ${BATON_FILES:-../.baton/compose}/keys:/etc/baton/keys:ro
     ports: ['127.0.0.1:7101:7100', '127.0.0.1:7201:7200']
   r2:
     <<: *control-plane
     depends_on: [n2]
     secrets: [{ source: r2, target: /etc/baton/control-plane.json }]
-    volumes: ['r2:/var/lib/baton', '${BATON_FILES:-../.baton/compose}/tls/r2:/etc/baton/tls/control-plane:ro']
+    volumes:
+      - r2:/var/lib/baton
+      - ${BATON_FILES:-../.baton/compose}/tls/r2:/etc/baton/tls/control-plane:ro
+      - ${BATON_FILES:-../.baton/compose}/keys:/etc/baton/keys:ro
     ports: ['127.0.0.1:7102:7100', '127.0.0.1:7202:7200']
   r3:
     <<: *control-plane
     depends_on: [n3]
     secrets: [{ source: r3, target: /etc/baton/control-plane.json }]
-    volumes: ['r3:/var/lib/baton', '${BATON_FILES:-../.baton/compose}/tls/r3:/etc/baton/tls/control-plane:ro']
+    volumes:
+      - r3:/var/lib/baton
+      - ${BATON_FILES:-../.baton/compose}/tls/r3:/etc/baton/tls/control-plane:ro
+      - ${BATON_FILES:-../.baton/compose}/keys:/etc/baton/keys:ro
     ports: ['127.0.0.1:7103:7100', '127.0.0.1:7203:7200']
 
   dp1:

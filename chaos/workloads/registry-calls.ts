@@ -42,6 +42,7 @@ async function send(client: ApiClient, call: RegistryCall, timeoutMs: number): P
         env: { VERSION: input.version },
         command: [],
         args: [],
+        secrets: [],
         hostPorts: [],
         resources: undefined,
         selector: {},

@@ -11,6 +11,7 @@ import { isLabel } from '../../src/lib/ids.ts';
 import { addClient, makeCertificates, renewCertificates, type Layout } from './certificates.ts';
 import { composeFiles, kubernetesFiles, siteFiles } from './files.ts';
 import { hostsFiles, hostsSite } from './hosts.ts';
+import { writeKeys } from './keys.ts';
 import { composeSite, kubernetesSite, type Site } from './site.ts';
 
 const USAGE = `hosts HOST HOST HOST… [--replicas 3|5]               generate files for hosts (deploy/systemd)
@@ -18,13 +19,14 @@ compose|kubernetes [--data-planes N] [--workers N]   generate files for containe
     both: [--out DIR] [--cluster NAME] [--no-tls] [--isolation jail|auto|none]
 renew --out DIR                                      renew the certificates with the same CA
 client NAME --out DIR                                issue another client certificate for the API
+key --out DIR [--new]                                create the key for secrets; --new adds one for a rotation
 `;
 
 const FILES = { hosts: hostsFiles, compose: composeFiles, kubernetes: kubernetesFiles } as const;
 const MAX_OF_A_KIND = 256;
 const LABEL_HINT = 'use 1 to 63 characters from a-z, 0-9 and "-"';
 /** They stand beside the hosts' folders. */
-const OWN_NAMES: ReadonlySet<string> = new Set(['authority', 'clients', 'api-token']);
+const OWN_NAMES: ReadonlySet<string> = new Set(['authority', 'clients', 'keys', 'api-token']);
 
 interface Flags {
   readonly cluster: string;
@@ -86,6 +88,7 @@ async function writeSite(directory: string, layout: Layout, site: Site): Promise
       // Containers read the files as a user of their own: access is restricted by the folder, not by the files.
       writeFileSync(join(directory, name), text, { mode: layout === 'hosts' ? 0o600 : 0o444 });
     }
+    writeKeys(directory, false);
     const { cluster, certificates } = site;
     if (certificates.length > 0) await makeCertificates(directory, cluster, { layout, certificates });
   } catch (error) {
@@ -110,6 +113,7 @@ export async function makeFiles(
       workers: { type: 'string' },
       isolation: { type: 'string' },
       'no-tls': { type: 'boolean', default: false },
+      new: { type: 'boolean', default: false },
     },
   });
   const [kind, ...names] = positionals;
@@ -122,6 +126,7 @@ export async function makeFiles(
   }
   const directory = resolve(values.out ?? '.');
   if (kind === 'renew' && names.length === 0) return { directory, files: await renewCertificates(directory) };
+  if (kind === 'key' && names.length === 0) return { directory, files: writeKeys(directory, values.new) };
   if (kind !== 'client')
     throw wrong('LAYOUT', 'use hosts, compose or kubernetes; run with --help for details');
   const name = names.join(' ');

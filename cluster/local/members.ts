@@ -3,6 +3,7 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { NODE_FLAGS, type LocalCluster } from '../../src/config/cluster.ts';
+import { addKey } from '../../src/config/key-file.ts';
 import { fleetIds } from '../../src/config/worker.ts';
 import { BatonError } from '../../src/lib/errors.ts';
 import { renderNatsConf } from '../nats/render.ts';
@@ -31,6 +32,9 @@ export interface Member {
 
 const CONFIG_FILE = 'config.json';
 const NATS_FILE = 'nats.conf';
+
+/** All replicas read this file. */
+export const localKeyFile = (root: string): string => join(root, 'secrets.key');
 
 /** In the order in which they are started. */
 export function membersOf(root: string, cluster: LocalCluster): Member[] {
@@ -78,6 +82,8 @@ export function prepareMember(member: Member, cluster: LocalCluster, natsServer:
     };
   }
   const queue = queueKeysOf(member.kind, loadQueueFile(dirname(member.directory)));
+  const keyFile = localKeyFile(dirname(member.directory));
+  if (member.kind === 'replica' && !existsSync(keyFile)) addKey(keyFile);
   const config = write(
     CONFIG_FILE,
     `${JSON.stringify({ ...configOf(member, cluster, tls), ...queue, tls }, null, 2)}\n`,
@@ -165,6 +171,7 @@ function configOf(member: Member, cluster: LocalCluster, tls: TlsFiles | undefin
         cluster: cluster.cluster,
         replica: member.id,
         dataDir: 'data',
+        secretsKeyFile: localKeyFile('..'),
         members: cluster.replicas.map(({ id, grpc, http }) => ({
           id,
           grpc: `${host}:${grpc}`,

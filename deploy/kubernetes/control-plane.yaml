@@ -146,6 +146,7 @@ spec:
                 readOnly: true,
               }
             - { name: tls, mountPath: /etc/baton/tls/control-plane, readOnly: true }
+            - { name: keys, mountPath: /etc/baton/keys, readOnly: true }
             - { name: data, mountPath: /var/lib/baton }
             - { name: tmp, mountPath: /tmp }
       volumes:
@@ -160,6 +161,8 @@ spec:
           secret: { secretName: nats-tls, defaultMode: 288, optional: true }
         - name: tls
           secret: { secretName: control-plane-tls, defaultMode: 288, optional: true }
+        - name: keys
+          secret: { secretName: secrets-key, defaultMode: 288, optional: true }
         - name: tmp
           emptyDir: { sizeLimit: 256Mi }
   volumeClaimTemplates:

@@ -118,3 +118,17 @@ export function unauthorized(): BatonError {
     hint: 'pass --token or set BATON_TOKEN; over HTTP: Authorization: Bearer TOKEN',
   });
 }
+
+export function missingSecrets(
+  missing: readonly { readonly name: string; readonly key: string }[],
+): BatonError {
+  const names = missing.map(({ name, key }) => `${key} of ${name}`).join(', ');
+  return new BatonError(
+    'not-found',
+    `required ${missing.length === 1 ? 'secret' : 'secrets'} not set: ${names}`,
+    {
+      fields: { path: 'secrets' },
+      hint: `run ${missing.map(({ name, key }) => `baton secret set ${name} ${key}`).join(' && ')}`,
+    },
+  );
+}

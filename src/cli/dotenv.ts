@@ -4,6 +4,7 @@ import { dirname, join, relative } from 'node:path';
 import { readTextFile } from '../config/text.ts';
 import { parseVariables } from './env-file.ts';
 import type { Described } from './functions-file.ts';
+import { listedSecrets } from './required-secrets.ts';
 
 type Variables = Readonly<Record<string, string>>;
 
@@ -25,7 +26,12 @@ export function untakenVariables(functions: readonly Described[]): ReadonlyMap<s
   const files = new Set(functions.flatMap(dotenvFiles));
   const untaken = [...files].map((file) => {
     const beside = functions.filter((described) => dotenvFiles(described).includes(file));
-    const taken = new Set(beside.flatMap(({ document }) => Object.keys(document['env'] ?? {})));
+    const taken = new Set(
+      beside.flatMap(({ document }) => [
+        ...Object.keys(document['env'] ?? {}),
+        ...(listedSecrets(document) ?? []),
+      ]),
+    );
     const names = Object.keys(readIfValid(file)).filter((name) => !taken.has(name));
     return [relative('.', file), names] as const;
   });

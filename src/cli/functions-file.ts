@@ -22,6 +22,8 @@ export interface Described {
   readonly base: string | undefined;
   /** Absolute paths of the files that its key `envFile` names. The document has their variables. */
   readonly envFiles?: readonly string[];
+  /** The variables in those files, with the listed secrets, which the document omits. */
+  readonly fileVariables?: Readonly<Record<string, string>>;
   /** All files that it was read from. They are not packaged unasked. */
   readonly settingFiles?: readonly string[];
   /** Prefix that names the place in errors. */
@@ -123,7 +125,7 @@ function describe(content: unknown, where: string, base: string, ownPath: string
   return { document: { name: defaultName(path), ...document }, path, base, where: `${where}: ` };
 }
 
-/** Replaces the key `envFile` by the variables in its files. Later files override earlier ones, and `env` overrides all. */
+/** Replaces the key `envFile` by the variables in its files. Later files override earlier ones, and `env` overrides all. Listed secrets are left out. */
 function withEnvFiles(described: Described, base: string): Described {
   const { envFile, ...document } = described.document;
   if (envFile === undefined) return described;
@@ -136,8 +138,11 @@ function withEnvFiles(described: Described, base: string): Described {
     throw usage(key, `there is no file ${name}`, 'create it, or give its path relative to this file');
   });
   const variables = envFiles.map((file) => parseVariables(readTextFile(file), relative('.', file)));
-  const env: unknown = Object.assign({}, ...variables, document['env']);
-  return { ...described, document: { ...document, env }, envFiles };
+  const fileVariables = Object.assign({}, ...variables) as Record<string, string>;
+  const secrets = new Set<unknown>([document['secrets']].flat());
+  const plain = Object.entries(fileVariables).filter(([name]) => !secrets.has(name));
+  const env = { ...Object.fromEntries(plain), ...(document['env'] as object | undefined) };
+  return { ...described, document: { ...document, env }, envFiles, fileVariables };
 }
 
 /** Keys for anchors and notes, as in Compose files. */

@@ -5,6 +5,8 @@
  *   CC2  ids and addresses of members are distinct, and their number is odd: 1 (development), 3 or 5;
  *   CC3  a listener on an address that is not loopback demands `tokens.api`.
  */
+import { existsSync } from 'node:fs';
+import { join, sep } from 'node:path';
 import * as z from 'zod';
 import { PLACEMENT_STRATEGIES, type PlacementStrategy } from '../core/model/function.ts';
 import type { ClusterId, ReplicaId } from '../lib/ids.ts';
@@ -29,6 +31,7 @@ import {
   type LogSettings,
   type NatsClient,
 } from './common.ts';
+import { DEFAULT_KEY_FILE } from './key-file.ts';
 import { load, type ParseContext } from './parse.ts';
 import { queueField, type QueueSettings } from './queue.ts';
 
@@ -50,6 +53,8 @@ export interface ControlPlaneFile {
   readonly replica: ReplicaId;
   /** Raft's log, metadata and artifacts; relative to this file. Only `baton bootstrap` initializes it. */
   readonly dataDir: string;
+  /** The keys that encrypt secrets; the same on each replica. It may be missing until the first secret is set. */
+  readonly secretsKeyFile: string;
   /** All replicas, the same list in the file of each. */
   readonly members: readonly Member[];
   readonly nats: NatsClient & {
@@ -115,6 +120,7 @@ export function controlPlaneSchema(context: ParseContext): z.ZodType<ControlPlan
       cluster: clusterField,
       replica: replicaField,
       dataDir: pathField(context),
+      secretsKeyFile: pathField(context).prefault(DEFAULT_KEY_FILE),
       members: z.array(memberField).min(1),
       nats: z.strictObject({ ...natsShape, system: orUndefined(systemUserField) }),
       queue: queueField(context),
@@ -175,6 +181,14 @@ function relations(file: ControlPlaneFile, context: z.core.$RefinementCtx): void
       ['replica'],
       `${file.replica} is not among the members`,
       `members: ${members.map((m) => m.id).join(', ')}`,
+    );
+  // The default lies there if dataDir is the file's own directory, and such a replica must still start.
+  if (file.secretsKeyFile.startsWith(join(file.dataDir, sep)) && existsSync(file.secretsKeyFile))
+    complain(
+      context,
+      ['secretsKeyFile'],
+      'inside dataDir',
+      'move it: a copy of the data must not contain its key',
     );
   const seen = new Set<string>();
   members.forEach((member, i) => {

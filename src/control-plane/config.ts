@@ -7,6 +7,7 @@ import type { ArtifactStore } from '../ports/artifact-store.ts';
 import type { Bus } from '../ports/bus.ts';
 import type { CallStore } from '../ports/call-store.ts';
 import type { LogStore } from '../ports/log-store.ts';
+import type { SecretCipher } from '../ports/secret-crypto.ts';
 import type { Clock, Logger, Random } from '../ports/system.ts';
 import type { VoucherSigner } from '../wire/voucher.ts';
 
@@ -60,6 +61,8 @@ export interface ControlPlanePorts {
   readonly peers: ArtifactPeers;
   /** Undefined: nobody can call internal functions. */
   readonly vouchers?: VoucherSigner;
+  /** Undefined: it can neither store nor deliver secrets. */
+  readonly cipher?: SecretCipher;
   readonly logger: Logger;
   /** Distinguishes two processes that claim the same incarnation. */
   readonly nonce: number;

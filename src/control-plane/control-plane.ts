@@ -41,6 +41,7 @@ import { transferLeadership } from './leadership-transfer.ts';
 import { replicaMetrics } from './metrics.ts';
 import { refusal, Registrations } from './registrations.ts';
 import { Replica } from './replica.ts';
+import { Secrets } from './secrets.ts';
 import { Tokens } from './tokens.ts';
 import { replicateByLeader } from './upload.ts';
 import { workerLogs } from './worker-logs.ts';
@@ -54,6 +55,7 @@ export class ControlPlane implements ControlPlaneBackend {
   readonly self: MemberView;
   readonly tokens: Tokens;
   readonly keys: Keys;
+  readonly secrets: Secrets;
   readonly backups: Backups;
   readonly #config: ControlPlaneConfig;
   readonly #ports: ControlPlanePorts;
@@ -96,8 +98,10 @@ export class ControlPlane implements ControlPlaneBackend {
       artifacts: this.#artifacts,
       driver: () => replica.driver(),
       leading: () => replica.leading(),
+      until: (timeoutMs, condition) => replica.until(timeoutMs, condition),
       commit: (command, by) => replica.commit(command, by),
     });
+    this.secrets = new Secrets(replica, this.#registrations, ports);
     this.tokens = new Tokens(replica, ports.clock);
     this.keys = new Keys(replica, ports);
     this.backups = new Backups(replica, this.#artifacts);

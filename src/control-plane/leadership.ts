@@ -41,6 +41,7 @@ import { FunctionFeed } from './function-feed.ts';
 import { newLeader } from './new-leader.ts';
 import { Pending } from './pending.ts';
 import type { RaftDriver } from './raft-driver.ts';
+import { SecretDelivery } from './secret-delivery.ts';
 import { Snapshots } from './snapshots.ts';
 import type { TurnLoop } from './turn-loop.ts';
 
@@ -64,6 +65,7 @@ export class Leadership {
   #firstCreated: SandboxId | undefined;
   readonly leader: Leader;
   readonly calls: LeaderCalls;
+  readonly secrets: SecretDelivery;
   readonly #subscriptions: BusSubscription[] = [];
   /** For ticks and beacons: at rest, one wake-up does both. */
   readonly #alarm: Alarm;
@@ -102,6 +104,7 @@ export class Leadership {
     const { fence, leader } = this;
     const event = this.#say.bind(this);
     this.calls = new LeaderCalls({ config, ports, subjects, raft, drops, fence, leader, event });
+    this.secrets = new SecretDelivery(raft.state, this.leader, ports);
     this.#functions = new FunctionFeed(this.fence, raft.state);
     this.#snapshots = new Snapshots({
       specs: {
@@ -291,9 +294,11 @@ export class Leadership {
     const { bus } = this.#ports;
     const self = this.#config.replica;
     switch (effect.kind) {
-      case 'command':
+      case 'command': {
         this.#noteCreated(effect.envelope.command);
-        return bus.publish(this.#subjects.command(effect.worker, self), encodeCommand(effect.envelope));
+        const envelope = this.secrets.seal(effect.envelope, effect.worker);
+        return bus.publish(this.#subjects.command(effect.worker, self), encodeCommand(envelope));
+      }
       case 'notice':
         return bus.publish(this.#subjects.notice(effect.worker, self), encodeNotice(effect.notice));
       case 'endpoints':

@@ -30,6 +30,7 @@ export function newLeader(
       trialTimeoutMs: config.trialTimeoutMs,
       followTimeoutMs: FOLLOW_TIMEOUT_MS,
       placement: config.placement,
+      secretsStampOf: (name) => state.tables.secrets.stampOf(name),
       artifactSources: config.members.map((member) => member.http),
     },
     state.records(),

@@ -19,6 +19,7 @@ import type {
   RouteFunction,
 } from '../core/model/metadata.ts';
 import { settingsAfter, withoutDefaults } from '../core/model/settings.ts';
+import { differingKeys, nextSecrets, stampOf, withSecretsStamp } from '../core/model/secret.ts';
 import type { ApiToken } from '../core/model/token.ts';
 import type { Clock } from '../ports/system.ts';
 import type { Artifacts } from './artifacts.ts';
@@ -26,6 +27,7 @@ import type { ControlPlaneConfig } from './config.ts';
 import type { Leadership } from './leadership.ts';
 import { isTooNew } from './proposal-errors.ts';
 import type { RaftDriver } from './raft-driver.ts';
+import { demandListedSecrets, untilSecretsReplaced } from './secret-rollout.ts';
 import { demandEffective } from './setting-checks.ts';
 
 /** No function reaches this generation: each put adds one. */
@@ -34,8 +36,11 @@ const GENERATION_OF_NONE = Number.MAX_SAFE_INTEGER;
 /** Of deployments that never take over. */
 const MOST_KEPT = 100;
 
+/** A deployment waits this long for the next sandbox with staged secrets, as it does for data planes. */
+const SECRETS_STALL_MS = 5_000;
+
 /** A put that may be proposed, under the leadership that prepared it. */
-interface Prepared {
+export interface Prepared {
   readonly leadership: Leadership;
   /** The trial's sandbox, if there was a trial. */
   readonly sandbox: SandboxId | undefined;
@@ -53,6 +58,7 @@ export interface RegisteringReplica {
   readonly driver: () => RaftDriver;
   /** @throws BatonError `not-leader` */
   readonly leading: () => Leadership;
+  readonly until: (timeoutMs: number, condition: () => boolean) => Promise<boolean>;
   readonly commit: (command: ProposedCommand, by: ApiToken) => Promise<MetadataOutcome>;
 }
 
@@ -77,7 +83,7 @@ export class Registrations {
       prepared = await this.#prepare(request);
     } catch (error) {
       // If the state machine has already decided about this request id, that decision is the answer.
-      if (!isRefusal(error) || (await this.#spend(request, by))) throw error;
+      if (!isRefusal(error) || (await this.spend(request, by))) throw error;
       prepared = { leadership: this.#replica.leading(), sandbox: undefined, skipped: '' };
     }
     const { leadership, sandbox, skipped } = prepared;
@@ -93,6 +99,8 @@ export class Registrations {
       ...settingsToPropose(before, request, by),
       deployment,
     } as const;
+    const secrets = this.#replica.driver().state.tables.secrets.of(request.name);
+    const stagedSecrets = differingKeys(secrets.live, nextSecrets(secrets));
     let outcome: MetadataOutcome;
     this.#count(request.name, 1);
     try {
@@ -104,17 +112,25 @@ export class Registrations {
       // If the command took effect, the leader has adopted the trial already.
       if (sandbox !== undefined) leadership.endTrial(sandbox);
     }
-    if (outcome.kind === 'request-id-reused' && (await this.#spend(request, by)))
+    if (outcome.kind === 'request-id-reused' && (await this.spend(request, by)))
       throw refusedBefore(request.name);
     const result = await this.#followed(leadership, outcome, request.name);
     const { record } = result;
+    if (stagedSecrets.length > 0) await untilSecretsReplaced(this.#replica, record.uid, SECRETS_STALL_MS);
     const { generation } = record;
     const number = (outcome.kind === 'put' ? outcome.revision : undefined) ?? generation;
     const { spec, origin } = request;
     // The revision is not kept any more: this is a retry of a request that was answered before.
     const gone = { id: revisionId(0), number, generation, createdMs: 0, origin, spec };
     const revision = record.revisions.find((one) => one.number === number) ?? gone;
-    return { ...result, before, revision, trialSkipped: skipped, trialStartMs: prepared.bootMs };
+    return {
+      ...result,
+      before,
+      revision,
+      stagedSecrets,
+      trialSkipped: skipped,
+      trialStartMs: prepared.bootMs,
+    };
   }
 
   /** Refuses before a trial is run. The state machine decides about routes again. */
@@ -192,6 +208,10 @@ export class Registrations {
   /** Runs before the revision is proposed: secures its artifact on a majority and, if the caller wants it, runs a trial. */
   async #prepare(request: PutRequest): Promise<Prepared> {
     this.#replica.leading();
+    if (request.spec.sandbox.secrets !== undefined) {
+      await this.#replica.driver().readIndex();
+      demandListedSecrets(this.#replica.driver().state, request.name, request.spec);
+    }
     const artifact = keptArtifact(request.spec.sandbox);
     if (artifact !== undefined) await this.#replica.artifacts.secure(artifact);
     // Without a trial, the state machine alone checks the precondition, and no read round is needed.
@@ -199,7 +219,7 @@ export class Registrations {
     // Read now: another term may have begun while members were asked.
     const leadership = this.#replica.leading();
     if (plan === undefined) return { leadership, sandbox: undefined, skipped: '' };
-    return this.#trial(leadership, plan);
+    return this.trial(leadership, plan);
   }
 
   /**
@@ -209,7 +229,7 @@ export class Registrations {
    * its precondition, and it would take effect without a trial.
    * @returns false when the id was taken, or is too old to tell: the put can then be proposed: it gets the earlier outcome and has no second effect
    */
-  async #spend({ name, requestId }: PutRequest, by: ApiToken): Promise<boolean> {
+  async spend({ name, requestId }: Pick<PutRequest, 'name' | 'requestId'>, by: ApiToken): Promise<boolean> {
     const outcome = await this.#replica.commit(
       {
         kind: 'delete-function',
@@ -225,7 +245,7 @@ export class Registrations {
   /**
    * Checks preconditions before a trial is run. The generation is that of the read, at which the refusal is
    * linearized.
-   * @returns what to try; undefined: this request was decided before, or makes no revision
+   * @returns what to try; undefined: this request was decided before, or makes no revision and has no staged secrets
    */
   async #planOf({ name, spec, requestId, ifGeneration }: PutRequest): Promise<TrialPlan | undefined> {
     await this.#replica.driver().readIndex();
@@ -235,12 +255,21 @@ export class Registrations {
     const generation = record?.generation ?? 0;
     if (ifGeneration !== undefined && generation !== ifGeneration)
       throw refusal({ kind: 'generation-mismatch', generation }, name);
-    if (record !== undefined && revisionInUse(record, { spec }) !== undefined) return undefined;
+    const secrets = state.tables.secrets.of(name);
+    const known = record && revisionInUse(record, { spec });
+    if (known !== undefined && secrets.staged === undefined) return undefined;
     const uid = record?.uid ?? functionUid(0);
-    return { uid, name, number: nextNumber(record), generation: generation + 1, spec };
+    const tried = withSecretsStamp(spec, stampOf(nextSecrets(secrets)));
+    return {
+      uid,
+      name,
+      number: known?.number ?? nextNumber(record),
+      generation: generation + 1,
+      spec: tried,
+    };
   }
 
-  async #trial(leadership: Leadership, plan: TrialPlan): Promise<Prepared> {
+  async trial(leadership: Leadership, plan: TrialPlan): Promise<Prepared> {
     const schedulable = leadership.leader
       .workers()
       .some((worker) => worker.state === 'alive' && !worker.cordoned);
@@ -407,6 +436,10 @@ export function refusal(
     case 'too-many-tokens':
       return new BatonError('no-capacity', `the cluster has ${limits.tokens} tokens, which is the limit`, {
         hint: 'revoke unused tokens',
+      });
+    case 'too-many-secrets':
+      return new BatonError('too-large', `the secrets of ${name} would exceed their limits`, {
+        hint: `a function may have ${limits.secrets} secrets and ${limits.secretsBytes / 1_024} KiB; delete some`,
       });
     case 'out-of-order':
       return new BatonError(

@@ -4,6 +4,7 @@ import { unauthorized } from '../api/errors.ts';
 import type { MetadataOutcome, ProposedCommand } from '../core/model/metadata.ts';
 import { ROOT, type ApiToken } from '../core/model/token.ts';
 import type { Applied } from '../core/metadata/metadata-state.ts';
+import type { SecretsChange } from '../core/metadata/table.ts';
 import type { RaftStatus } from '../core/raft/types.ts';
 import { subjects, type Subjects } from '../wire/subjects.ts';
 import type { ControlPlaneConfig, ControlPlanePorts } from './config.ts';
@@ -144,9 +145,10 @@ export class Replica {
     this.#ports.onFatal(error instanceof Error ? error : new Error(String(error)));
   }
 
-  #onApplied({ change, tokenChange, keyChange }: Applied, token: string | undefined): void {
+  #onApplied({ change, tokenChange, keyChange, secretsChange }: Applied, token: string | undefined): void {
     const leadership = this.#leadership;
     if (leadership === undefined) return;
+    if (secretsChange !== undefined) this.#onSecrets(leadership, secretsChange, token);
     if (change !== undefined) leadership.applied(change, token);
     if (keyChange !== undefined) leadership.keyApplied(keyChange, token);
     if (tokenChange === undefined) return;
@@ -159,6 +161,17 @@ export class Replica {
       message,
       token,
     });
+  }
+
+  #onSecrets(
+    { leader, fence }: Leadership,
+    { name, keys, isLive }: SecretsChange,
+    token: string | undefined,
+  ): void {
+    const record = this.driver().state.get(name);
+    if (isLive && record !== undefined) leader.secretsChanged(record.uid, this.#ports.clock.now());
+    const message = isLive ? keys.join(', ') : `staged: ${keys.join(', ')}`;
+    this.events.add(fence.term, { kind: 'secrets-changed', subject: name, function: name, message, token });
   }
 
   #onChanged(status: RaftStatus): void {

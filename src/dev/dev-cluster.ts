@@ -14,12 +14,14 @@ import { FileLogStore } from '../adapters/log-file/log-file.ts';
 import { MemoryCallStore } from '../adapters/memory-call-store/memory-call-store.ts';
 import { MemoryBroker } from '../adapters/memory-bus/broker.ts';
 import { processDriver } from '../sandbox/process/process-driver.ts';
+import { secretOpener } from '../adapters/secret-crypto/secret-crypto.ts';
 import { freePort } from '../adapters/system/free-port.ts';
 import { systemClock } from '../adapters/system/clock.ts';
 import { systemNonce, systemRandom } from '../adapters/system/random.ts';
 import { FileTable } from '../adapters/table-file/file.ts';
 import { workerStateFile } from '../adapters/worker-state/worker-state.ts';
 import { withinRanges } from '../config/address-range.ts';
+import { addKey } from '../config/key-file.ts';
 import { controlPlaneDefaults } from '../control-plane/config.ts';
 import { DATA_PLANE_DEFAULTS } from '../data-plane/config.ts';
 import { DataPlane } from '../data-plane/data-plane.ts';
@@ -29,8 +31,8 @@ import type { Logger } from '../ports/system.ts';
 import { workerDefaults } from '../worker/config.ts';
 import { Worker } from '../worker/worker.ts';
 import { callRelayFor } from '../bin/processes/call-relay.ts';
-import { serveReplica } from '../bin/processes/control-plane.ts';
 import { ROUTE_ALIAS_SUFFIX } from './dev-routes.ts';
+import { cipherWith, serveReplica } from '../bin/processes/control-plane.ts';
 import { withInPlace } from './in-place.ts';
 
 const HOST = '127.0.0.1';
@@ -98,6 +100,8 @@ async function startReplica(
     ...{ cluster: CLUSTER, replica: id, epoch: 1, incarnationMs: 0, voter: true, votesAboveTerm: 0 },
   });
   await blank.close();
+  const keyFile = join(directory, 'secrets.key');
+  addKey(keyFile);
   const grpc = `${HOST}:${grpcPort}`;
   const members = [{ id, grpc, http: `http://${HOST}:${httpPort}` }];
   const replica = await serveReplica(
@@ -114,6 +118,7 @@ async function startReplica(
         store: new FileLogStore(log),
         artifacts: new FileArtifactStore(join(directory, 'artifacts')),
         peers,
+        cipher: cipherWith(keyFile),
         logger,
         nonce: systemNonce(),
         onFatal,
@@ -161,6 +166,7 @@ function devWorker(
         inPlace,
       ),
       state: workerStateFile(join(own, 'worker.state')),
+      opener: secretOpener(),
       logger,
       nonce: systemNonce(),
       onFatal,

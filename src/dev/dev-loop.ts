@@ -10,6 +10,7 @@ import type { DevCluster } from './dev-cluster.ts';
 import { followLogs } from './dev-output.ts';
 import type { DevPlan } from './dev-plan.ts';
 import { localRouteUrl, releaseRoutes } from './dev-routes.ts';
+import { stageSecrets, type DevFunction } from './dev-secrets.ts';
 import { ErrorNews } from './error-news.ts';
 import { ProgramFiles } from './in-place.ts';
 import { SourceWatch } from './source-watch.ts';
@@ -23,6 +24,8 @@ interface Watched {
   sources: Sources;
   /** Its last generation; 0: none yet. */
   generation: number;
+  /** The secrets that it runs with, as JSON. */
+  secrets?: string;
   readonly news: ErrorNews;
   readonly files: ProgramFiles;
   /** The URLs of its routes, and those that were printed. */
@@ -60,7 +63,7 @@ export class DevLoop {
 
   async #round(changed: readonly string[]): Promise<void> {
     const notes: string[] = [];
-    let functions: readonly Described[] = [];
+    let functions: readonly DevFunction[] = [];
     let isBroken = !(await this.#attempt('', changed, async (watched) => {
       try {
         functions = await releaseRoutes(this.#cluster.client, await this.#plan.read(), (name) =>
@@ -85,9 +88,14 @@ export class DevLoop {
           );
           this.#tell(notes);
         }
+        await stageSecrets(this.#cluster.client, described);
+        const secrets = JSON.stringify(described.secrets);
         const generation = await (packaged?.directory === undefined
           ? this.#put(document, packaged?.content)
-          : this.#putInPlace(watched, document, packaged.directory));
+          : this.#putInPlace(watched, document, packaged.directory, secrets));
+        if (generation === watched.generation && secrets !== watched.secrets)
+          this.#terminal.err(`${name}: restarted with the new secrets\n`);
+        watched.secrets = secrets;
         this.#serve(name, watched, generation, changed);
       });
       isBroken ||= !isDone;
@@ -114,10 +122,15 @@ export class DevLoop {
   }
 
   /** A start may write files, so even a failed one is repeated only after an edit. */
-  async #putInPlace(watched: Watched, described: Described['document'], directory: string): Promise<number> {
+  async #putInPlace(
+    watched: Watched,
+    described: Described['document'],
+    directory: string,
+    secrets: string,
+  ): Promise<number> {
     const { files, last } = watched;
     const hasChanged = files.hasChanged(watched.sources, last?.error !== undefined);
-    const text = JSON.stringify(described);
+    const text = JSON.stringify([described, secrets]);
     if (!hasChanged && text === last?.document) {
       if (last.error !== undefined) throw last.error;
       return watched.generation;

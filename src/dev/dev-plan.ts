@@ -3,12 +3,14 @@ import { relative, resolve } from 'node:path';
 import type { Command } from 'commander';
 import { defaultName } from '../cli/default-name.ts';
 import { dotenvFiles, readDotenv } from '../cli/dotenv.ts';
-import type { Described } from '../cli/functions-file.ts';
+import { functionsIn, type Described } from '../cli/functions-file.ts';
 import { placeholderWarnings } from '../cli/placeholders.ts';
 import { overridden, pathAndCommand, projectFunctions, targetOf, type Overrides } from '../cli/project.ts';
+import { listedSecrets } from '../cli/required-secrets.ts';
 import type { SettingFlags } from '../cli/setting-flags.ts';
 import { changedSettings, changesOf, variableChanges } from '../cli/settings.ts';
 import { renderError } from '../cli/terminal.ts';
+import { withSecrets, type DevFunction } from './dev-secrets.ts';
 
 /** Keys about other revisions and about workers, of which there is one. A fixed port needs a jail. */
 const WITHOUT_EFFECT = ['traffic', 'tag', 'selector', 'port'];
@@ -35,7 +37,7 @@ export class DevPlan {
   }
 
   /** @throws BatonError as `baton deploy` does */
-  async read(): Promise<readonly Described[]> {
+  async read(): Promise<readonly DevFunction[]> {
     const { name, envFile = [] } = this.#flags;
     const { path, command } = this.#words;
     const target = targetOf(path);
@@ -72,6 +74,10 @@ export class DevPlan {
       }
     });
     this.#notes = [...images, ...taken];
+    // Also those of functions that --name leaves out.
+    const project =
+      target.kind === 'project' && name !== undefined ? await functionsIn(target.file) : described;
+    const allSecrets = new Set(project.flatMap(({ document }) => listedSecrets(document) ?? []));
     return functions.map((one) => {
       // A file that the key envFile names keeps the precedence that it has in a deployment.
       const beside = dotenvFiles(one)
@@ -89,7 +95,7 @@ export class DevPlan {
           `${one.document.name}: port is ignored: under baton dev a program must listen on $PORT`,
         ];
       for (const key of WITHOUT_EFFECT) delete document[key];
-      return { ...one, document };
+      return withSecrets(one, document, allSecrets);
     });
   }
 }

@@ -14,11 +14,11 @@ export function localRouteUrl(url: string): string {
 }
 
 /** Deletes the functions that have routes and have left the project, as after a change of name. @returns the others, in order of deployment */
-export async function releaseRoutes(
+export async function releaseRoutes<Fn extends Described>(
   client: ApiClient,
-  functions: readonly Described[],
+  functions: readonly Fn[],
   onDeleted: (name: string) => void,
-): Promise<readonly Described[]> {
+): Promise<readonly Fn[]> {
   const names = new Set(functions.map(({ document }) => document.name));
   const { rows } = await client.call('listRoutes', {});
   for (const name of new Set(rows.map((row) => row.function))) {

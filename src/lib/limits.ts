@@ -13,7 +13,7 @@ export const limits = {
   /** Payload bytes in one chunk of a chunked transfer (Raft snapshot, inventory, specs, endpoints). */
   chunkBytes: 393_216,
   /** Largest single Raft command, so that an append with its framing always fits a message. */
-  commandBytes: 262_144,
+  commandBytes: 327_680,
 
   functions: 100_000,
   /** Tags of one function: each keeps a revision alive, and all are sent to data planes. */
@@ -92,6 +92,19 @@ export const limits = {
   unnamedBytes: 67_108_864,
   envVars: 256,
   envBytes: 65_536,
+  /** Of one function. */
+  secrets: 100,
+  /** One value. The kernel allows 128 KiB for a variable (MAX_ARG_STRLEN in execve(2)). */
+  secretBytes: 65_536,
+  /** All values of one function. */
+  secretsBytes: 262_144,
+  secretKeyChars: 128,
+  /** A shorter value is not masked in output: it would match ordinary text. */
+  maskedBytes: 4,
+  /** A change of secrets reports a timeout when no sandbox was replaced for this long, plus the function's `startTimeoutMs`. */
+  secretsStallMs: 60_000,
+  /** Each rotation of the key adds one. */
+  dataKeys: 2_000,
   /** Size of a program's argv. */
   commandLineBytes: 65_536,
   commandWords: 64,
@@ -261,6 +274,14 @@ assert(limits.fleet <= limits.workers, 'a fleet is of workers');
 assert(
   limits.envBytes + limits.commandLineBytes + limits.settingsBytes + 64 * 1024 <= limits.commandBytes,
   'a specification must fit a command, with room for all that is short',
+);
+assert(
+  limits.secretsBytes + 64 * 1024 <= limits.commandBytes,
+  'the secrets of a function must fit a command',
+);
+assert(
+  limits.secretsBytes + limits.envBytes + limits.commandLineBytes + 64 * 1024 <= limits.messageBytes,
+  'a specification and its sealed secrets must fit a message',
 );
 assert(limits.commandWindow < limits.commandBacklog, 'the backlog is behind the window');
 assert(limits.logLineBytes <= limits.exitLogBytes, 'the last words must fit one line at least');

@@ -5,6 +5,7 @@
 import type { SandboxId } from '../lib/ids.ts';
 import type { CreateSandbox } from '../core/model/command.ts';
 import type { SandboxAddress, StartStage } from '../core/model/sandbox.ts';
+import type { SecretValue } from '../core/model/secret.ts';
 import type { HostMemory } from '../core/worker/types.ts';
 
 export interface StartRequest extends Pick<
@@ -15,6 +16,8 @@ export interface StartRequest extends Pick<
   readonly artifactDir: string;
   /** The sandbox's `BATON_URL`. The driver adds it. */
   readonly callerUrl?: string | undefined;
+  /** The driver writes them to no disk and no command line, and masks them in the output. Undefined: there are none. */
+  readonly secrets?: readonly SecretValue[] | undefined;
   /** Called when the driver queues the start behind others, every few seconds while it waits, and when it begins. */
   readonly onQueued?: (() => void) | undefined;
 }

@@ -48,6 +48,7 @@ export function statusFrom(status: wire.SandboxStatus): SandboxStatus {
     log: status.log,
     startStages: status.startStages.map(({ name, micros }) => ({ name, micros })),
     ...(status.resumes !== undefined && { resumes: sandboxId(status.resumes) }),
+    ...(status.secretsStamp !== undefined && { secretsStamp: status.secretsStamp }),
   };
 }
 

@@ -25,6 +25,14 @@ import * as wire from './gen/baton/v1/metadata.ts';
 import { createKeyFrom, revokeKeyFrom, storedKeyFrom, storedKeyTo } from './key-codec.ts';
 import { knownSettingsFrom, settingsTo } from './settings-codec.ts';
 import {
+  dataKeyFrom,
+  dataKeyTo,
+  functionSecretsFrom,
+  functionSecretsTo,
+  secretCommandFrom,
+  secretCommandTo,
+} from './secret-codec.ts';
+import {
   digestFrom,
   digestTo,
   routesFrom,
@@ -62,6 +70,9 @@ export function commandVersionOf(command: ProposedCommand): number {
       return 3;
     case 'create-key':
     case 'revoke-key':
+    case 'put-secrets':
+    case 'restore-secrets':
+    case 'put-data-keys':
       return 6;
     case 'restore-revision':
       return Math.max(3, versionOfKeys(command.revision.spec), versionWith(command.completes?.settings));
@@ -77,6 +88,7 @@ function versionWith(settings: FunctionSettings | undefined): number {
 
 /** The lowest command version that knows the keys of the specification. */
 export function versionOfKeys({ sandbox, routing }: FunctionSpec): number {
+  if (sandbox.secrets !== undefined) return 6;
   if (specVersionOf(sandbox) === 2 || routing.bufferBodyMiB !== undefined) return 5;
   if (routing.loadBalancing === 'cookie' || sandbox.keepPausedMs !== undefined) return 5;
   if (specVersionOf(sandbox) === 1) return 4;
@@ -120,6 +132,10 @@ function commandTo(command: ProposedCommand): Command {
       return { $case: 'createKey', value: { ...command, hash: digestTo(command.hash) } };
     case 'revoke-key':
       return { $case: 'revokeKey', value: command };
+    case 'put-secrets':
+    case 'restore-secrets':
+    case 'put-data-keys':
+      return secretCommandTo(command);
     case 'restore-revision': {
       const revision = { ...command.revision, id: 0, spec: specTo(command.revision.spec) };
       const completes = command.completes && {
@@ -191,6 +207,10 @@ export function decodeMetadataCommand(bytes: Uint8Array): MetadataCommand {
         return createKeyFrom(command.value, requestId);
       case 'revokeKey':
         return revokeKeyFrom(command.value, requestId);
+      case 'putSecrets':
+      case 'restoreSecrets':
+      case 'putDataKeys':
+        return secretCommandFrom(command, requestId);
       case 'restoreRevision':
         return restoreFrom(command.value, requestId);
       default:
@@ -314,6 +334,8 @@ function outcomeTo(outcome: MetadataOutcome): Outcome {
       return { $case: 'keyExists', value: {} };
     case 'too-many-keys':
       return { $case: 'tooManyKeys', value: {} };
+    case 'too-many-secrets':
+      return { $case: 'tooManySecrets', value: {} };
     case 'out-of-order':
       return { $case: 'outOfOrder', value: {} };
     case 'request-expired':
@@ -368,6 +390,8 @@ function outcomeFrom(outcome: Outcome): MetadataOutcome {
       return { kind: 'key-exists' };
     case 'tooManyKeys':
       return { kind: 'too-many-keys' };
+    case 'tooManySecrets':
+      return { kind: 'too-many-secrets' };
     case 'outOfOrder':
       return { kind: 'out-of-order' };
     case 'requestExpired':
@@ -387,7 +411,15 @@ export function* encodeMetadataSnapshotInParts(snapshot: MetadataSnapshot): Gene
   const { index, specIndex, functions, requests, evictedIndex, tokens, restoring, keys = [] } = snapshot;
   const none = { index: 0, specIndex: 0, functions: [], requests: [], evictedIndex: 0, revised: [] };
   const encodePart = (part: Partial<wire.MetadataSnapshot>): Uint8Array =>
-    encode(wire.MetadataSnapshot, { ...none, tokens: [], restoring: [], keys: [], ...part });
+    encode(wire.MetadataSnapshot, {
+      ...none,
+      tokens: [],
+      restoring: [],
+      keys: [],
+      dataKeys: [],
+      secrets: [],
+      ...part,
+    });
   yield encodePart({ index, specIndex, lastId: snapshot.lastId });
   let some: FunctionRecord[] = [];
   let revisions = 0;
@@ -413,6 +445,8 @@ export function* encodeMetadataSnapshotInParts(snapshot: MetadataSnapshot): Gene
   for (let at = 0; at < keys.length; at += PART_ENTRIES)
     yield encodePart({ keys: keys.slice(at, at + PART_ENTRIES).map(storedKeyTo) });
   for (const record of restoring) yield encodePart({ restoring: [recordTo(record)] });
+  if (snapshot.dataKeys.length > 0) yield encodePart({ dataKeys: snapshot.dataKeys.map(dataKeyTo) });
+  for (const secrets of snapshot.secrets) yield encodePart({ secrets: [functionSecretsTo(secrets)] });
 }
 
 export function encodeMetadataSnapshot(snapshot: MetadataSnapshot): Uint8Array {
@@ -437,6 +471,8 @@ export function decodeMetadataSnapshot(bytes: Uint8Array): MetadataSnapshot {
     tokens: message.tokens.map(tokenFrom),
     restoring: message.restoring.map(recordFrom),
     ...(message.keys.length > 0 && { keys: message.keys.map(storedKeyFrom) }),
+    dataKeys: message.dataKeys.map(dataKeyFrom),
+    secrets: message.secrets.map(functionSecretsFrom),
     ...(message.lastId === undefined ? {} : { lastId: message.lastId }),
   }));
 }

@@ -47,6 +47,7 @@ export function sandboxSpecTo(spec: SandboxSpec): wire.SandboxSpec {
     scratchMib: spec.scratchMiB,
     ...spec,
     args: spec.args ?? [],
+    secrets: spec.secrets ?? [],
     hostPorts: spec.hostPorts ?? [],
     ...(spec.hostPorts?.length === 0 && { noHostPorts: true }),
     artifact: digestTo(spec.artifact),
@@ -68,6 +69,8 @@ export function sandboxSpecFrom(message: wire.SandboxSpec | undefined): SandboxS
     noHostPorts,
     user,
     keepPausedMs,
+    secrets,
+    secretsStamp,
     ...spec
   } = fieldsOf(required(message, 'sandbox'));
   if (spec.env.length > limits.envVars) throw new WireError('malformed', 'sandbox.env');
@@ -89,6 +92,8 @@ export function sandboxSpecFrom(message: wire.SandboxSpec | undefined): SandboxS
     ...(hostPorts.length === 0 && noHostPorts !== true ? {} : { hostPorts }),
     ...(user === undefined ? {} : { user }),
     ...(keepPausedMs === undefined ? {} : { keepPausedMs }),
+    ...(secrets.length === 0 ? {} : { secrets }),
+    ...(secretsStamp === undefined ? {} : { secretsStamp }),
   };
 }
 

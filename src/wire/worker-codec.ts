@@ -52,6 +52,8 @@ function commandFrom(command: Command): WorkerCommand {
         trial: value.trial,
         owner: sandboxOwnerFrom(value.owner),
         artifactSources: value.artifactSources,
+        ...(value.sealedSecrets !== undefined && { sealedSecrets: value.sealedSecrets }),
+        ...(value.secretsError !== undefined && { secretsError: value.secretsError }),
       };
     }
     case 'adopt': {
@@ -162,6 +164,7 @@ function heartbeatFrom(message: wire.WorkerHeartbeat): WorkerHeartbeat {
     artifactsAdded: artifactsFrom(message.artifactsAdded),
     artifactsRemoved: artifactsFrom(message.artifactsRemoved),
     ...(message.specVersion === undefined ? {} : { specVersion: message.specVersion }),
+    ...(message.sealingKey === undefined ? {} : { sealingKey: message.sealingKey }),
   };
 }
 

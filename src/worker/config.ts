@@ -5,6 +5,7 @@ import type { WorkerCapacity } from '../core/model/worker-report.ts';
 import type { Bus } from '../ports/bus.ts';
 import type { OutputFile } from '../ports/output-file.ts';
 import type { SandboxDriver } from '../ports/sandbox-driver.ts';
+import type { SecretOpener } from '../ports/secret-crypto.ts';
 import type { Clock, Logger, Random } from '../ports/system.ts';
 import type { UnpackedArtifacts } from '../ports/unpacked-artifacts.ts';
 import type { WorkerStateFile } from '../ports/worker-state.ts';
@@ -36,6 +37,8 @@ export interface WorkerPorts {
   readonly state: WorkerStateFile;
   /** Undefined: the output of sandboxes goes with this process. */
   readonly output?: OutputFile;
+  /** Undefined: a sandbox with secrets fails to start. */
+  readonly opener?: SecretOpener;
   readonly logger: Logger;
   /** Distinguishes two processes that claim the same incarnation. */
   readonly nonce: number;

@@ -5,9 +5,11 @@ import { limits } from '../lib/limits.ts';
 import type { CreateSandbox } from '../core/model/command.ts';
 import { needsIsolation } from '../core/model/function.ts';
 import { QUEUED, type StartStage } from '../core/model/sandbox.ts';
+import type { SecretValue } from '../core/model/secret.ts';
 import type { LogBuffer } from '../core/worker/log-buffer.ts';
 import type { WorkerCore } from '../core/worker/worker-core.ts';
 import type { WantedArtifact, WantedImage } from '../ports/unpacked-artifacts.ts';
+import { decodeSecretValues } from '../wire/secret-codec.ts';
 import type { WorkerPorts } from './config.ts';
 
 const LOG_TAIL_CHARACTERS = 8_000;
@@ -57,7 +59,12 @@ export class SandboxRunner {
       };
       // Only a trial has a deadline in the leader.
       const onQueued = create.trial ? (): void => this.#progress(sandbox, QUEUED) : undefined;
-      const started = await driver.start({ artifactDir, onQueued, ...create });
+      const started = await driver.start({
+        artifactDir,
+        onQueued,
+        secrets: this.#secretsOf(create),
+        ...create,
+      });
       artifacts.onSandbox(artifactDir, 'started');
       core.onStarted(sandbox, { ...started, stages: [artifactStage, ...started.stages] });
       if (core.isWanted(sandbox)) logger.debug({ sandbox, pid: started.pid }, 'sandbox ready');
@@ -101,6 +108,19 @@ export class SandboxRunner {
       core.onResumeFailed(create);
     }
     this.#host.onChanged();
+  }
+
+  #secretsOf({
+    sandbox,
+    spec,
+    sealedSecrets,
+    secretsError,
+  }: CreateSandbox): readonly SecretValue[] | undefined {
+    const { opener } = this.#ports;
+    if (spec.secretsStamp === undefined) return undefined;
+    if (sealedSecrets === undefined || opener === undefined)
+      throw new BatonError('unavailable', `the leader sent no secrets: ${secretsError ?? 'no reason given'}`);
+    return decodeSecretValues(opener.open(sandbox, sealedSecrets));
   }
 
   #wantedBy({ sandbox, spec }: CreateSandbox): WantedArtifact | WantedImage {

@@ -99,6 +99,7 @@ export class Worker {
         isolation: driver.isolation,
         isolates: driver.isolates,
         hostPorts: driver.hostPorts,
+        sealingKey: this.#ports.opener?.sealingKey,
         labels: this.#config.labels,
         heartbeatMs: this.#config.heartbeatMs,
         trialLifetimeMs: this.#config.trialLifetimeMs,

@@ -181,12 +181,12 @@ describe('the API', () => {
       400,
       expect.objectContaining({ fields: { path: 'entry' } }),
     ]);
-    expect((await put('fine', { artifact: 'a'.repeat(64), entry: 'x', secrets: [] })).status).toBe(501);
+    expect((await put('fine', { artifact: 'a'.repeat(64), entry: 'x', quota: [] })).status).toBe(501);
     const method = await http(`${base()}/v1/functions`, { method: 'POST' });
     expect([method.status, method.headers['allow']]).toEqual([405, 'GET']);
     expect((await http(`${base()}/v1/functions/nobody`)).status).toBe(404);
     expect((await http(`${base()}/v1/functions/x/rollback`, { method: 'POST' })).status).toBe(404);
-    expect((await http(`${base()}/v1/secrets`)).status).toBe(501);
+    expect((await http(`${base()}/v1/quotas`)).status).toBe(501);
     expect((await http(`${base()}/v1/status`, { headers: { host: 'rebound.example' } })).status).toBe(401);
     expect(
       (
@@ -302,11 +302,16 @@ describe('the responses of a cluster with real sandboxes', () => {
     const { leader } = await cluster.status();
     const base = cluster.view.replicas.find(({ id }) => (id === leader) === (role === 'leader'))?.http ?? '';
     const checker = new ReplyChecker(JSON.parse((await http(`${base}/openapi.json`)).body) as OpenApi);
-    const values: Record<string, string> = { '{name}': role, '{function}': role, '{worker}': 'w1' };
+    const values: Record<string, string> = {
+      '{name}': role,
+      '{function}': role,
+      '{worker}': 'w1',
+      '{key}': 'A',
+    };
     const send = async (route: string, body?: object, status = 200): Promise<Record<string, unknown>> => {
       const [method = '', url = ''] = route.split(' ');
       const type = Buffer.isBuffer(body) ? 'application/octet-stream' : 'application/json';
-      const response = await fetch(base + url.replace(/\{\w+\}/, (name) => values[name] ?? ''), {
+      const response = await fetch(base + url.replaceAll(/\{\w+\}/g, (name) => values[name] ?? ''), {
         method,
         ...(body && {
           headers: { 'content-type': type },
@@ -344,6 +349,10 @@ describe('the responses of a cluster with real sandboxes', () => {
     });
     await send('PUT /v1/functions/{name}/traffic', { traffic: { 1: 10, 2: 90 }, tags: { old: 1 } });
     await send('GET /v1/functions/{name}');
+    await send('PUT /v1/functions/{name}/secrets/{key}?stage=true', { value: 'one' });
+    await send('POST /v1/functions/{name}/secrets?stage=true', {
+      secrets: { B: { base64: 'AA==', asFile: true } },
+    });
     await send('POST /v1/tokens', { name: role, role: 'view' });
     await send('POST /v1/functions/{function}/keys', { name: role });
     for (const list of [
@@ -355,6 +364,8 @@ describe('the responses of a cluster with real sandboxes', () => {
       'events',
       'tokens',
       'functions/{function}/keys',
+      'secrets',
+      'functions/{name}/secrets',
       'routes',
     ])
       expect(await rows(`GET /v1/${list}`)).toBeGreaterThan(0);
@@ -363,6 +374,9 @@ describe('the responses of a cluster with real sandboxes', () => {
       'GET /v1/replica',
       'GET /v1/caller',
       'GET /v1/backup',
+      'GET /v1/secrets-key',
+      'POST /v1/secrets-key/rotate',
+      'DELETE /v1/functions/{name}/secrets/{key}',
       'POST /v1/functions/{name}/rollback',
       'POST /v1/workers/{worker}/cordon',
       'POST /v1/workers/{worker}/drain',

@@ -107,9 +107,10 @@ export class Run {
     const hardState = { term: disk.log.term - 1 + moreTerms, vote: '', commit: 0 };
     await this.#startReplicas({ hardState, entries: [], snapshot: undefined }, 1);
     for (const entry of entries)
-      await this.#retry((leader, nonce) =>
-        leader.controlPlane?.backups.restore({ ...entry, requestId: { base: 0, nonce } }, ROOT),
-      );
+      if (entry.kind === 'create-token' || entry.kind === 'restore-revision')
+        await this.#retry((leader, nonce) =>
+          leader.controlPlane?.backups.restore({ ...entry, requestId: { base: 0, nonce } }, ROOT),
+        );
   }
 
   async rename(): Promise<void> {

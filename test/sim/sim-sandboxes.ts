@@ -18,6 +18,8 @@ export interface SimReply {
   /** As its environment says. */
   readonly version: string;
   readonly sandbox: string;
+  /** Values by key. Undefined: it has no secrets. */
+  readonly secrets?: Readonly<Record<string, string>> | undefined;
 }
 
 export class SimSandboxes {
@@ -74,12 +76,14 @@ export class SimSandboxes {
     });
   }
 
-  #serve({ sandbox, name, number, generation, spec }: StartRequest, random: Prng): Served {
+  #serve({ sandbox, name, number, generation, spec, secrets: values }: StartRequest, random: Prng): Served {
+    const secrets =
+      values && Object.fromEntries(values.map(({ key, value }) => [key, Buffer.from(value).toString()]));
     const { leastMs, spreadMs } = this.answers;
     const version = versionOf(spec);
     let inFlight = 0;
     return {
-      body: JSON.stringify({ name, number, generation, version, sandbox } satisfies SimReply),
+      body: JSON.stringify({ name, number, generation, version, sandbox, secrets } satisfies SimReply),
       takesMs: leastMs + random.float() * spreadMs,
       arrive: (request) => {
         inFlight++;

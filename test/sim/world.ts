@@ -1,5 +1,6 @@
 /** The simulated cluster: production roles, simulated ports. What outlives a process (disks, files) lives here. */
 import { FenceWitness } from '../../chaos/verifiers/fence.ts';
+import { KeyFileCipher, secretOpener } from '../../src/adapters/secret-crypto/secret-crypto.ts';
 import { ApiService } from '../../src/api/server/service.ts';
 import { controlPlaneDefaults } from '../../src/control-plane/config.ts';
 import { ControlPlane } from '../../src/control-plane/control-plane.ts';
@@ -39,6 +40,12 @@ const http = (id: string): string => `http://${id}`;
 const isOfDisk = (error: unknown): boolean =>
   [NO_SPACE, BAD_DISK].some((what) => explain(error).includes(what));
 
+/** Seeded bytes for the keys and nonces of one process. */
+function bytesFor(seed: number, incarnation: number): (length: number) => Uint8Array {
+  const random = prng(`${seed}/crypto/${incarnation}`);
+  return (length) => Uint8Array.from({ length }, () => random.below(256));
+}
+
 export class World {
   readonly options: SimOptions;
   /** In the configuration of the processes that start from now on. */
@@ -54,6 +61,8 @@ export class World {
   /** For the processes that start from now on. */
   callStore: SimCallStore | undefined;
   readonly violations: string[] = [];
+  /** The key file of all replicas, newest key first. */
+  readonly keys: { id: string; bytes: Uint8Array }[] = [{ id: 'first', bytes: new Uint8Array(32) }];
   /** Of machines, whichever process runs there. */
   readonly skews: Map<string, Skew> = new Map();
   readonly #fences = new FenceWitness((what) => this.violation(`FENCE: ${what}`));
@@ -227,6 +236,10 @@ export class World {
         store: this.#store(replica, process, random.fork('disk')),
         artifacts: new SimArtifactStore(replica.disk),
         peers: new SimArtifactPeers(disks, (address) => this.#reaches(replica.id, address)),
+        cipher: new KeyFileCipher(
+          { path: 'secrets.key', read: () => this.keys },
+          bytesFor(this.options.seed, nonce),
+        ),
         logger: this.#logger(replica.id),
         nonce,
         onFatal: this.#fatal(replica.id, process),
@@ -339,6 +352,7 @@ export class World {
               });
             }),
         },
+        opener: secretOpener(bytesFor(this.options.seed, nonce)),
         logger: this.#logger(entry.id),
         nonce,
         onFatal: this.#fatal(entry.id, process),

@@ -2,10 +2,12 @@
 import { canonical } from '../../core/metadata/canonical.ts';
 import type { RestoreRevision } from '../../core/model/metadata.ts';
 import { withoutDefaults } from '../../core/model/settings.ts';
+import { secretKeyProblem } from '../../core/model/secret.ts';
 import { limits } from '../../lib/limits.ts';
 import { decodeEntry, encodeBackup } from '../resources/backup-file.ts';
 import { invalidField } from '../resources/invalid.ts';
 import { keyName } from '../resources/key-secret.ts';
+import { keysOfReplicas } from '../resources/replica-keys.ts';
 import { parseRequestId } from '../resources/request-id.ts';
 import { parseFunctionDocument, toFunctionDocument } from '../resources/spec.ts';
 import { demandTag } from '../resources/tags.ts';
@@ -46,14 +48,28 @@ export const restore: Call<'restore'> = {
   needsAllNames: true,
   mutates: true,
   http: [],
-  async handle(request, { backend, by }) {
+  async handle(request, context) {
+    const { backend, by } = context;
     if (request.entry.length > ENTRY_BYTES)
       throw invalidField('entry', `over ${ENTRY_BYTES} bytes`, 'send one entry of a backup');
-    const entry = decodeEntry(request.entry);
+    const entry = { ...decodeEntry(request.entry), requestId: parseRequestId(request.requestId, by) };
+    if (entry.kind === 'put-data-keys') {
+      await backend.secrets.keys.restore(entry, () => keysOfReplicas(context), by);
+      return {};
+    }
+    if (entry.kind === 'restore-secrets') {
+      const problem = entry.secrets
+        .map(({ key }) => secretKeyProblem(key))
+        .find((text) => text !== undefined);
+      if (problem !== undefined)
+        throw invalidField(`${entry.name}.secrets`, 'not a valid name for a secret', problem);
+      await backend.secrets.restore(entry, by);
+      return {};
+    }
     if (entry.kind === 'create-token') parseToken(entry.token);
     else if (entry.kind === 'create-key') keyName(entry.name);
     else demandValid(entry);
-    await backend.backups.restore({ ...entry, requestId: parseRequestId(request.requestId, by) }, by);
+    await backend.backups.restore(entry, by);
     return {};
   },
 };

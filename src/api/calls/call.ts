@@ -61,6 +61,8 @@ type ListField<Reply> = {
 export interface HttpRoute<Request, Reply> {
   readonly route: `${'GET' | 'PUT' | 'POST' | 'DELETE'} /v1/${string}`;
   readonly summary: string;
+  /** Its id in OpenAPI, if the name of the call and the path do not give a unique one. */
+  readonly operation?: string;
   /** Query parameters, by the field that each one sets. */
   readonly query?: { readonly [Field in keyof Request]?: Parameter<Request[Field]> };
   readonly body?: Body<Partial<Request>>;

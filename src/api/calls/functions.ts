@@ -138,7 +138,7 @@ export const putFunction: Call<'putFunction'> = {
       },
       by,
     );
-    const { record, revision, isUnchanged, laggards, trialSkipped, trialStartMs } = result;
+    const { record, revision, isUnchanged, laggards, trialSkipped, trialStartMs, stagedSecrets } = result;
     const callers = callersOf(backend.leading());
     return {
       name,
@@ -152,6 +152,7 @@ export const putFunction: Call<'putFunction'> = {
       keptSettings: Object.keys(record.settings ?? {}).filter((key) => !Object.hasOwn(settings, key)),
       laggards,
       trialSkipped,
+      stagedSecrets,
       trialStartMs: trialStartMs && Math.round(trialStartMs),
       revision: revision.number,
       unchanged: isUnchanged,

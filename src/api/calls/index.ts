@@ -8,6 +8,7 @@ import * as functions from './functions.ts';
 import * as keys from './keys.ts';
 import * as monitoring from './monitoring.ts';
 import * as routes from './routes.ts';
+import * as secrets from './secrets.ts';
 import * as tokens from './tokens.ts';
 import * as workers from './workers.ts';
 
@@ -16,6 +17,7 @@ const CALLS: { readonly [M in Method]: Call<M> } = {
   ...cluster,
   ...functions,
   ...routes,
+  ...secrets,
   ...artifacts,
   ...workers,
   ...monitoring,
@@ -29,6 +31,7 @@ export const RESOURCES: Readonly<Record<string, object>> = {
   Cluster: cluster,
   Functions: functions,
   Routes: routes,
+  Secrets: secrets,
   Artifacts: artifacts,
   Workers: workers,
   Monitoring: monitoring,

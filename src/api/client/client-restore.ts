@@ -11,11 +11,12 @@ const KEYS_AT_ONCE = 64;
 
 /**
  * @param onProgress called with the numbers of functions done, of bytes uploaded and, at the end, of keys done
- * @throws BatonError `already-exists`, before anything is changed, if the cluster has what this backup did not bring
+ * @throws BatonError `already-exists`, before anything is changed, if the cluster has what this backup did not bring; `not-found` if it
+ *   lacks the key of the secrets
  */
 export async function restoreBackup(
   client: Pick<ApiClient, 'call' | 'upload' | 'restore'>,
-  { tokens, functions, artifacts, keys }: BackupContents,
+  { tokens, functions, artifacts, keys, dataKeys, secrets }: BackupContents,
   onProgress: (done: number, bytes: number, keysDone?: number) => void,
 ): Promise<void> {
   const oldTokens = (await client.call('listTokens', {})).rows;
@@ -59,6 +60,19 @@ export async function restoreBackup(
     oldTokens.flatMap(({ name }) => tokens.get(name) ?? []),
     (entry) => client.restore(entry.subarray()),
   );
+  if (dataKeys !== undefined) {
+    const restoreSecrets = async (name: string): Promise<void> => {
+      for (const { entry } of secrets.get(name) ?? []) await client.restore(entry.subarray());
+    };
+    const present = new Set((await client.call('listSecrets', { name: '' })).rows.map(({ name }) => name));
+    await inParallel([...present], restoreSecrets);
+    // The first change: without the right key, the restore ends here.
+    await client.restore(dataKeys.entry.subarray());
+    await inParallel(
+      [...secrets.keys()].filter((name) => !present.has(name)),
+      restoreSecrets,
+    );
+  }
   await inParallel([...tokens.values()], (entry) => client.restore(entry.subarray()));
   await inParallel(
     [...functions.keys()].filter((name) => !old.has(name)),

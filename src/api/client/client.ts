@@ -20,6 +20,7 @@ import { allPages } from '../resources/pages.ts';
 export type { Uploaded };
 export { isSettingName, SETTINGS, type SettingName } from '../../core/model/settings.ts';
 export { documentFromWire } from '../resources/document.ts';
+export { missingSecrets } from '../errors.ts';
 export { obstacleToNewerKeys } from './newer-keys.ts';
 export { withoutUnknown } from '../resources/plain.ts';
 export { changedKeys } from '../resources/spec-changes.ts';

@@ -16,6 +16,7 @@ const NEWER_KEYS = [
   'user',
   'bufferBodyMiB',
   'keepPausedMs',
+  'secrets',
 ];
 
 /**

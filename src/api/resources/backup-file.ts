@@ -62,6 +62,7 @@ export function decodeEntry(bytes: Uint8Array): BackupEntry {
   const entry = decodeMetadataCommand(bytes);
   if (entry.kind === 'create-token' || entry.kind === 'restore-revision' || entry.kind === 'create-key')
     return entry;
+  if (entry.kind === 'put-data-keys' || entry.kind === 'restore-secrets') return entry;
   throw new WireError('malformed', 'entry');
 }
 
@@ -92,6 +93,10 @@ export interface BackupContents {
   readonly functions: Map<string, { readonly entry: Extent; readonly artifact: string }[]>;
   /** Entries of callers' keys. */
   readonly keys: Extent[];
+  /** The entry of the data keys, and the ids of the keys that open it. Undefined: there are no secrets. */
+  dataKeys: { readonly entry: Extent; readonly needs: readonly string[] } | undefined;
+  /** Entries by the function's name, in their order, each with the keys of its secrets. */
+  readonly secrets: Map<string, { readonly entry: Extent; readonly keys: readonly string[] }[]>;
   /** By digest. */
   readonly artifacts: Map<string, Extent>;
 }
@@ -114,6 +119,8 @@ export async function readBackup(
     tokens: new Map(),
     functions: new Map(),
     keys: [],
+    dataKeys: undefined,
+    secrets: new Map(),
     artifacts: new Map(),
   };
   const end = whole.length - SHA_BYTES;
@@ -132,7 +139,8 @@ export async function readBackup(
   return contents;
 }
 
-function addEntry({ tokens, functions, keys }: BackupContents, content: Extent, path: string): void {
+function addEntry(contents: BackupContents, content: Extent, path: string): void {
+  const { tokens, functions, secrets } = contents;
   let entry: BackupEntry;
   try {
     entry = decodeEntry(content.subarray());
@@ -140,7 +148,15 @@ function addEntry({ tokens, functions, keys }: BackupContents, content: Extent, 
     throw error instanceof WireError ? newer(path) : error;
   }
   if (entry.kind === 'create-token') return void tokens.set(entry.token.name, content);
-  if (entry.kind === 'create-key') return void keys.push(content);
+  if (entry.kind === 'create-key') return void contents.keys.push(content);
+  if (entry.kind === 'put-data-keys') {
+    contents.dataKeys = { entry: content, needs: [...new Set(entry.keys.map(({ wrappedBy }) => wrappedBy))] };
+    return;
+  }
+  if (entry.kind === 'restore-secrets') {
+    const keys = entry.secrets.map(({ key }) => key);
+    return void secrets.set(entry.name, [...(secrets.get(entry.name) ?? []), { entry: content, keys }]);
+  }
   const { artifact } = entry.revision.spec.sandbox;
   functions.set(entry.name, [...(functions.get(entry.name) ?? []), { entry: content, artifact }]);
 }

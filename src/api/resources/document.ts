@@ -13,6 +13,7 @@ export function documentFromWire(message: api.FunctionDocument): Record<string, 
     scratchMib: scratchMiB,
     bufferBodyMib: bufferBodyMiB,
     args,
+    secrets,
     hostPorts,
     noHostPorts,
     settings,
@@ -23,6 +24,7 @@ export function documentFromWire(message: api.FunctionDocument): Record<string, 
   for (const [key, value] of Object.entries({ ...rest, memoryLimitMiB, scratchMiB, bufferBodyMiB }))
     if (value !== undefined) document[key] = value;
   if (args.length > 0) document['args'] = args;
+  if (secrets.length > 0) document['secrets'] = secrets;
   if (hostPorts.length > 0 || noHostPorts === true) document['hostPorts'] = hostPorts;
   if (resources !== undefined) {
     const { cpuMillis, memoryMib } = resources;
@@ -61,6 +63,7 @@ export function documentToWire(document: WrittenDocument): api.FunctionDocument 
     bufferBodyMiB,
     hostPorts,
     args = [],
+    secrets = [],
     command = [],
     env = {},
     selector = {},
@@ -78,6 +81,7 @@ export function documentToWire(document: WrittenDocument): api.FunctionDocument 
     ...(hostPorts?.length === 0 && { noHostPorts: true }),
     command,
     args,
+    secrets,
     env,
     selector,
     resources: resources && { cpuMillis: resources.cpuMillis, memoryMib: resources.memoryMiB },

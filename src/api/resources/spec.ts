@@ -13,6 +13,7 @@ import {
   type FunctionSpec,
 } from '../../core/model/function.ts';
 import type { FunctionSettings } from '../../core/model/settings.ts';
+import { secretKeyProblem } from '../../core/model/secret.ts';
 import { BatonError } from '../../lib/errors.ts';
 import { isLabel, isLabelKey, isLabelValue, LABEL_KEY_HINT, LABEL_VALUE_HINT } from '../../lib/ids.ts';
 import { parseImageName, pinnedImage } from '../../sandbox/images/image-name.ts';
@@ -24,7 +25,6 @@ import { demandTag } from './tags.ts';
 
 /** Keys of planned features. They get an error that names the feature. */
 const LATER: Readonly<Record<string, string>> = {
-  secrets: 'secrets',
   quota: 'quotas',
   triggers: 'triggers',
   namespace: 'namespaces',
@@ -86,6 +86,7 @@ const sandbox = {
     .regex(/^[\w.$-]{1,32}(:[\w.$-]{1,32})?$/, 'write USER or USER:GROUP, by name or number')
     .optional(),
   keepPausedMs: whole(0, 604_800_000).optional(),
+  secrets: z.array(z.string()).max(limits.secrets).optional(),
 };
 
 /** The part for the leader. */
@@ -184,10 +185,14 @@ export function parseFunctionDocument(document: unknown, where = ''): FunctionDe
       'document',
       'docs/reference/function-keys.md lists the keys, their ranges and defaults',
     );
-  // The wire does not distinguish an empty list of arguments from none.
-  const { args } = result.data;
-  const parsed = { ...result.data, args: args?.length === 0 ? undefined : args };
-  const problem = problemOf(parsed) ?? startProblemOf(parsed);
+  // The wire does not distinguish an empty list from none.
+  const { args, secrets = [] } = result.data;
+  const parsed = {
+    ...result.data,
+    args: args?.length === 0 ? undefined : args,
+    secrets: secrets.length === 0 ? undefined : [...new Set(secrets)].sort(),
+  };
+  const problem = problemOf(parsed) ?? startProblemOf(parsed) ?? secretsProblemOf(parsed);
   if (problem !== undefined) throw invalidField(`${where}${problem[0]}`, problem[1], problem[2]);
   const { tag, traffic } = parsed;
   const name = parsed.name as FunctionName;
@@ -298,6 +303,20 @@ function startProblemOf(parsed: Parsed): Problem | undefined {
     `${scratchMiB} is above memoryLimitMiB ${memoryLimitMiB}`,
     'raise memoryLimitMiB: files in a jail count as memory',
   ];
+}
+
+function secretsProblemOf({ secrets = [], env }: Parsed): Problem | undefined {
+  for (const key of secrets) {
+    const problem = secretKeyProblem(key);
+    if (problem !== undefined) return ['secrets', 'list only the names of secrets', problem];
+    if (env.some(({ name }) => name === key))
+      return [
+        `env.${key}`,
+        'is also listed in secrets',
+        'remove the variable: its value would be stored in clear',
+      ];
+  }
+  return undefined;
 }
 
 /** The inverse of {@link parseFunctionDocument}: the output of `get -o yaml` can be applied again. */

@@ -84,6 +84,7 @@ function canonicalValue(value: unknown, key: string, known: KeySchema, path: str
     case 'string':
       return textOf(value, path);
     case 'array':
+      if (key === 'secrets') return namesOf(value, path);
       return known.items?.type === 'integer' ? numbersOf(value, key, path) : wordsOf(value, path);
     case 'object': {
       const { properties } = known;
@@ -188,6 +189,17 @@ function numbersOf(value: unknown, key: string, path: string): unknown {
   return [items]
     .flat()
     .map((item: unknown, i) => canonicalValue(item, key, { type: 'integer' }, `${path}.${i}`));
+}
+
+/** A list, or names with commas between them. The error quotes nothing: a map here holds values. */
+function namesOf(value: unknown, path: string): unknown {
+  if (isMap(value) || (Array.isArray(value) && value.some(isMap)))
+    throw invalidField(
+      path,
+      'not a list of names',
+      'write secrets: [A, B], and set the values with baton secret set',
+    );
+  return wordsOf(typeof value === 'string' ? (value.match(/[^\s,[\]]+/g) ?? []) : value, path);
 }
 
 function wordsOf(value: unknown, path: string): unknown {

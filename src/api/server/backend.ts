@@ -9,11 +9,15 @@ import type { FunctionRecord, Revision } from '../../core/model/function.ts';
 import type {
   BackupEntry,
   CreateKey,
+  PutDataKeys,
   PutFunction,
   RequestId,
+  RestoreSecrets,
   RevokeKey,
   RouteFunction,
+  SecretCommand,
 } from '../../core/model/metadata.ts';
+import type { FunctionSecrets, SecretValue } from '../../core/model/secret.ts';
 import type { ApiToken } from '../../core/model/token.ts';
 import type { LogRecord } from '../../core/model/query.ts';
 import type { RaftStatus } from '../../core/raft/types.ts';
@@ -42,6 +46,8 @@ export interface PutResult extends RouteResult {
   /** The function just before the deployment. Undefined: it is new. */
   readonly before?: FunctionRecord | undefined;
   readonly revision: Revision;
+  /** Keys of the staged secrets that took effect. */
+  readonly stagedSecrets: readonly string[];
   readonly trialSkipped: string;
   /** Undefined: there was no trial. */
   readonly trialStartMs?: number | undefined;
@@ -149,6 +155,50 @@ export interface KeyBackend {
   /** A voucher for the holder of the token. */
   vouch(by: ApiToken): string;
 }
+export interface SecretsRequest {
+  readonly requestId: RequestId;
+  readonly name: FunctionName;
+  readonly set: readonly SecretValue[];
+  readonly remove: readonly string[];
+  readonly stage: boolean;
+  readonly trial: boolean;
+}
+
+export interface SecretsResult {
+  /** After the change. */
+  readonly secrets: FunctionSecrets;
+  readonly isUnchanged: boolean;
+  /** A function of this name exists. */
+  readonly isDeployed: boolean;
+  readonly trialSkipped: string;
+}
+
+export interface ReplicaKeys {
+  readonly id: string;
+  readonly isReachable: boolean;
+  /** The ids of the keys in its key file, newest first. */
+  readonly keys: readonly string[];
+  /** Why it has no keys; empty if it has some. */
+  readonly problem: string;
+}
+
+/** Reads the key ids of the replicas that must have a key before it is used. */
+export type KeyCheck = () => Promise<readonly ReplicaKeys[]>;
+
+export interface SecretKeysBackend {
+  /** On any replica. */
+  here(): Omit<ReplicaKeys, 'id'>;
+  // Leader only.
+  rotate(requestId: RequestId, check: KeyCheck, by: ApiToken): Promise<{ key: string; unchanged: boolean }>;
+  restore(entry: PutDataKeys, check: KeyCheck, by: ApiToken): Promise<void>;
+}
+
+export interface SecretsBackend {
+  readonly keys: SecretKeysBackend;
+  // Leader only.
+  change(request: SecretsRequest, check: KeyCheck, by: ApiToken): Promise<SecretsResult>;
+  restore(entry: RestoreSecrets, by: ApiToken): Promise<void>;
+}
 
 export type BackupPart =
   BackupEntry | (StoredArtifact & { readonly kind: 'artifact'; readonly content: AsyncIterable<Uint8Array> });
@@ -159,7 +209,7 @@ export interface BackupBackend {
   /** On any replica: one state, at this index or a later one. An artifact comes before the first entry that names it. */
   read(index: number): AsyncIterable<BackupPart>;
   /** Leader only. What is there already is left as it is. @throws BatonError `already-exists` if it differs */
-  restore(entry: BackupEntry, by: ApiToken): Promise<void>;
+  restore(entry: Exclude<BackupEntry, SecretCommand>, by: ApiToken): Promise<void>;
 }
 
 export interface ControlPlaneBackend {
@@ -168,6 +218,7 @@ export interface ControlPlaneBackend {
   readonly self: MemberView;
   readonly tokens: TokenBackend;
   readonly keys: KeyBackend;
+  readonly secrets: SecretsBackend;
   readonly backups: BackupBackend;
 
   /** The state of this replica only. */

@@ -22,7 +22,8 @@ const ERROR = {
 };
 
 /** If several routes call one method, the last part of the path distinguishes them. */
-function operationId({ calls, path }: Route): string {
+function operationId({ calls, path, operation: named }: Route): string {
+  if (named !== undefined) return named;
   const last = path.split('/').at(-1) ?? '';
   return callOf(calls).http.length === 1 || last.startsWith('{') ? calls : last;
 }

@@ -8,9 +8,11 @@ import { FileArtifactStore } from '../../adapters/artifact-file/artifact-file.ts
 import { artifactHttp } from '../../adapters/artifact-http/artifact-http.ts';
 import { FileLogStore } from '../../adapters/log-file/log-file.ts';
 import { natsBus } from '../../adapters/nats/nats-bus.ts';
+import { KeyFileCipher } from '../../adapters/secret-crypto/secret-crypto.ts';
 import { systemClock } from '../../adapters/system/clock.ts';
 import { systemNonce, systemRandom } from '../../adapters/system/random.ts';
 import { loadControlPlaneFile, type ControlPlaneFile } from '../../config/control-plane.ts';
+import { readKeyFile } from '../../config/key-file.ts';
 import {
   controlPlaneDefaults,
   type ControlPlaneConfig,
@@ -59,6 +61,7 @@ export async function runControlPlane(path: string): Promise<void> {
       store: new FileLogStore(logDirectory(file.dataDir)),
       artifacts: new FileArtifactStore(artifactDirectory(file.dataDir)),
       peers: artifacts,
+      cipher: cipherWith(file.secretsKeyFile),
       logger,
       nonce: systemNonce(),
       onFatal,
@@ -69,6 +72,11 @@ export async function runControlPlane(path: string): Promise<void> {
     await Promise.allSettled([raftBus.close(), bus.close(), callStore.close(), artifacts.close()]);
   });
   process.exit(0);
+}
+
+/** The file is read when a key is needed, so a replica notices a new key without a restart. */
+export function cipherWith(keyFile: string): KeyFileCipher {
+  return new KeyFileCipher({ path: keyFile, read: () => readKeyFile(keyFile) });
 }
 
 function configOf(file: ControlPlaneFile): ControlPlaneConfig {

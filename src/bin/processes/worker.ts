@@ -15,6 +15,7 @@ import { artifactsAndImages } from '../../sandbox/images/artifacts-and-images.ts
 import { ImageStore } from '../../sandbox/images/image-store.ts';
 import { outputFile } from '../../adapters/output-file/output-file.ts';
 import { sharedBus } from '../../adapters/shared-bus/shared-bus.ts';
+import { secretOpener } from '../../adapters/secret-crypto/secret-crypto.ts';
 import { systemClock } from '../../adapters/system/clock.ts';
 import { systemNonce, systemRandom } from '../../adapters/system/random.ts';
 import { FleetStateFile } from '../../adapters/worker-state/fleet-state.ts';
@@ -49,6 +50,7 @@ export async function runWorker(path: string, labels: readonly string[]): Promis
   const selves = loopback === undefined ? [await aloneIn(file, identity, logger)] : fleetOf(file, loopback);
   const own = loopback === undefined ? bus : sharedBus(bus, systemClock, isUrgent);
   const images = new ImageStore({ directory: join(file.stateDir, 'images'), source: artifacts, logger });
+  const opener = secretOpener();
   const workers = selves.map(
     ({ id, driver, state, output, directory }) =>
       new Worker(
@@ -75,6 +77,7 @@ export async function runWorker(path: string, labels: readonly string[]): Promis
           ),
           state,
           ...(output && { output }),
+          opener,
           logger,
           nonce: systemNonce(),
           onFatal,

@@ -20,7 +20,11 @@ export function versionText(reply: PutFunctionReply): string {
   const changes = unchanged ? '' : changesText(reply);
   const what = changes === '' ? '' : ` (${changes})`;
   const share = traffic[revision] === 100 ? 'all traffic' : `traffic ${pairsText(traffic)}`;
-  return changedText(name, generation, unchanged, `revision ${revision}${what}, ${share}`);
+  const staged =
+    reply.stagedSecrets.length === 0
+      ? ''
+      : `  staged secrets took effect: ${keysText(reply.stagedSecrets)}\n`;
+  return changedText(name, generation, unchanged, `revision ${revision}${what}, ${share}`) + staged;
 }
 
 /** `added env.A; removed env.B`. An older cluster does not report the kinds. */

@@ -1,4 +1,4 @@
-/** `baton backup` and `baton restore`: functions, artifacts and tokens in one file (docs/operate/backup.md). */
+/** `baton backup` and `baton restore`: functions, artifacts, secrets and tokens in one file (docs/operate/backup.md). */
 import { randomUUID } from 'node:crypto';
 import { existsSync, realpathSync, rmSync, statSync } from 'node:fs';
 import { open, rename } from 'node:fs/promises';
@@ -16,15 +16,19 @@ const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 export function addBackupCommands(program: Command, terminal: Terminal): void {
   program
     .command('backup')
-    .description('back up functions, their code and API tokens to a file')
+    .description('back up functions, their code, encrypted secrets and API tokens to a file')
     .argument('<file>', 'output file, replaced when the backup is complete; contains environment variables')
     .action((path: string, _flags: object, command: Command) => backup(new Context(terminal, command), path));
   program
     .command('restore')
     .description('restore a backup into a new cluster; safe to run again')
     .argument('<file>', 'a file written by baton backup')
-    .action((path: string, _flags: object, command: Command) =>
-      restore(new Context(terminal, command), path),
+    .option(
+      '--without-secrets',
+      'restore everything except the secrets, which need the key of the old cluster',
+    )
+    .action((path: string, flags: { withoutSecrets?: boolean }, command: Command) =>
+      restore(new Context(terminal, command), path, flags.withoutSecrets !== true),
     );
 }
 
@@ -44,6 +48,10 @@ async function backup(context: Context, path: string): Promise<void> {
     const folder = await open(dirname(target));
     await folder.sync().finally(() => folder.close());
     report(context, path, contents, 'written to');
+    if (contents.dataKeys !== undefined)
+      context.progress(
+        `restoring the secrets needs key ${contents.dataKeys.needs.join(', ')}, which is not in the backup: keep a copy of the key file`,
+      );
   } catch (cause) {
     throw isBatonError(cause) ? cause : new BatonError('io', `cannot write ${path}`, { cause });
   } finally {
@@ -75,13 +83,14 @@ async function download(context: Context, path: string): Promise<BackupContents>
   }
 }
 
-async function restore(context: Context, path: string): Promise<void> {
+async function restore(context: Context, path: string, withSecrets: boolean): Promise<void> {
   demandFile(path);
   if (!existsSync(path)) throw usage('FILE', `no file ${path}`, 'pass a file written by baton backup');
   const progress = nowAndThen(context);
   const file = await open(path);
   try {
-    const contents = await readBackup(file.fd, path, (bytes) => progress(`${megabytes(bytes)} checked`));
+    const all = await readBackup(file.fd, path, (bytes) => progress(`${megabytes(bytes)} checked`));
+    const contents = withSecrets ? all : { ...all, dataKeys: undefined, secrets: new Map() };
     await context.withClient((client) =>
       restoreBackup(client, contents, (done, bytes, keys) =>
         progress(
@@ -92,6 +101,10 @@ async function restore(context: Context, path: string): Promise<void> {
       ),
     );
     report(context, path, contents, 'restored from');
+    for (const name of withSecrets ? [] : all.secrets.keys())
+      context.progress(
+        `${name}: secrets not restored: ${secretKeys(all, name).join(', ')}; baton secret set ${name} KEY sets one`,
+      );
   } finally {
     await file.close();
   }
@@ -108,14 +121,24 @@ function demandFile(path: string): void {
 
 const megabytes = (bytes: number): string => `${Math.round(bytes / 1e6)} MB`;
 
+function secretKeys({ secrets }: BackupContents, name: string): string[] {
+  return [...new Set(secrets.get(name)?.flatMap(({ keys }) => keys))];
+}
+
 function report(context: Context, file: string, contents: BackupContents, done: string): void {
+  const secrets = [...contents.secrets.keys()].flatMap((name) => secretKeys(contents, name)).length;
   const counts = {
     functions: contents.functions.size,
     revisions: [...contents.functions.values()].flat().length,
     artifacts: contents.artifacts.size,
     tokens: contents.tokens.size,
     ...(contents.keys.length > 0 && { keys: contents.keys.length }),
+    ...(secrets > 0 && { secrets }),
   };
   const words = Object.entries(counts).map(([what, n]) => `${n} ${n === 1 ? what.slice(0, -1) : what}`);
-  context.value({ file, ...counts, bytes: contents.bytes }, () => `${words.join(', ')} ${done} ${file}\n`);
+  const needs = contents.dataKeys && { secretsKeys: contents.dataKeys.needs };
+  context.value(
+    { file, ...counts, bytes: contents.bytes, ...needs },
+    () => `${words.join(', ')} ${done} ${file}\n`,
+  );
 }

@@ -204,8 +204,12 @@ function tell(context: Context, reply: PutFunctionReply, { document }: Described
     context.progress(`${name}: this revision gets all traffic, because it is the only one`);
 }
 
-type Answer = Omit<PutFunctionReply, 'specIndex' | 'trialSkipped' | 'trialStartMs' | 'keptSettings'> & {
+type Answer = Omit<
+  PutFunctionReply,
+  'specIndex' | 'stagedSecrets' | 'trialSkipped' | 'trialStartMs' | 'keptSettings'
+> & {
   readonly tagUrls: readonly string[];
+  readonly stagedSecrets?: readonly string[];
   readonly hostUrls: readonly string[];
 };
 
@@ -243,6 +247,7 @@ function answerOf({ reply, described }: Deployed): Answer {
     hostUrls,
     routeUrls: reply.routeUrls,
     laggards,
+    ...(reply.stagedSecrets.length > 0 && { stagedSecrets: reply.stagedSecrets }),
   };
 }
 

@@ -9,6 +9,7 @@ import { addDeployCommand } from './deploy.ts';
 import { addInvokeCommand } from './invoke.ts';
 import { addLogsCommand } from './logs.ts';
 import { addRevisionCommands } from './revisions.ts';
+import { noteKeptSecrets } from './secret.ts';
 
 export function addFunctionCommands(program: Command, terminal: Terminal): void {
   addDeployCommand(program, terminal);
@@ -28,7 +29,11 @@ function addDeleteCommand(program: Command, terminal: Terminal): void {
       const context = new Context(terminal, command);
       const wanted = names.map((name) => ({ name: functionName(name), where: '' }));
       const rows = await context.withClient((client) =>
-        oneByOne(wanted, 'deleted', ({ name }) => client.deleteFunction(name)),
+        oneByOne(wanted, 'deleted', async ({ name }) => {
+          const reply = await client.deleteFunction(name);
+          await noteKeptSecrets(context, client, name);
+          return reply;
+        }),
       );
       for (const { name, laggards } of rows) warnLaggards(context, name, laggards);
       context.value(

@@ -8,12 +8,14 @@ import { addFunctionCommands } from './functions.ts';
 import { addInspectCommands } from './inspect.ts';
 import { addKeyCommands } from './key.ts';
 import { addOperateCommands } from './operate.ts';
+import { addSecretCommands } from './secret.ts';
 import { addTokenCommands } from './token.ts';
 
 /** @param self argv that runs this program again */
 export function addPeoplesCommands(program: Command, terminal: Terminal, self: readonly string[]): void {
   addClusterCommands(program, terminal, self);
   addFunctionCommands(program, terminal);
+  addSecretCommands(program, terminal);
   addInspectCommands(program, terminal);
   addOperateCommands(program, terminal);
   addTokenCommands(program, terminal);

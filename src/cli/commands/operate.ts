@@ -6,7 +6,6 @@ import type { Terminal } from '../terminal.ts';
 import { addDrainCommand } from './drain.ts';
 
 const LATER: readonly (readonly [name: string, feature: string])[] = [
-  ['secret', 'secrets'],
   ['quota', 'quotas'],
   ['dashboard', 'the dashboard'],
   ['calls', 'asynchronous invocation'],

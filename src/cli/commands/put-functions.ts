@@ -12,6 +12,7 @@ import { placeholderWarnings } from '../placeholders.ts';
 import { prepare, type Prepared } from '../prepare.ts';
 import { byteProgress, upload } from '../progress.ts';
 import { confirmRemovals } from '../removed-variables.ts';
+import { demandSecrets } from '../required-secrets.ts';
 import type { Change } from '../settings.ts';
 import { oneByOne, tellNotices } from './answers.ts';
 import { currentFunction, demandRevisions } from './current.ts';
@@ -70,6 +71,7 @@ export async function putFunctions(
   changes: readonly Change[] = [],
 ): Promise<readonly Deployed[]> {
   const prepared = await inRouteOrder(client, listed);
+  await demandSecrets(client, prepared);
   for (const { document } of prepared)
     tellNotices(context, String(document.name), await localPortWarnings(client, document));
   for (const item of prepared) await demandReplaceable(context, client, item, flags, changes);

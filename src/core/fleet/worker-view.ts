@@ -52,6 +52,7 @@ export class WorkerView {
   isolates = false;
   hostPorts: string | undefined;
   specVersion = 0;
+  sealingKey: string | undefined;
   labels: readonly Label[] = [];
   natsServer = '';
   /** Ready and starting by revision, from the hello; used until the inventory arrives. */
@@ -137,6 +138,7 @@ export class WorkerView {
       this.isolates = heartbeat.isolates;
       this.hostPorts = heartbeat.hostPorts;
       this.specVersion = heartbeat.specVersion ?? 0;
+      this.sealingKey = heartbeat.sealingKey;
       this.labels = heartbeat.labels;
       this.natsServer = heartbeat.natsServer;
     }

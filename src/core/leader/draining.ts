@@ -1,5 +1,6 @@
 /**
- * Drained workers: their sandboxes are replaced elsewhere before they stop. Sandboxes that refuse connections are moved the same way (refusals.ts).
+ * Drained workers: their sandboxes are replaced elsewhere before they stop. Sandboxes that refuse connections (refusals.ts) or have
+ * earlier secrets (outdated.ts) are moved the same way.
  *
  *   DR1  a sandbox there is withdrawn once enough others are ready elsewhere, in the same batch that publishes the last of those: a
  *        function at its maximum never serves from more;
@@ -21,14 +22,18 @@ const NONE: readonly Placed[] = [];
 const isStarting = ({ state }: Placed): boolean => state === 'pending' || state === 'starting';
 
 export const isToMove = (s: LeaderState, placed: Placed): boolean =>
-  placed.worker.view.draining || s.refusing.has(placed);
+  placed.worker.view.draining || s.refusing.has(placed) || s.outdated.has(placed);
+
+export const hasMoves = (s: LeaderState): boolean => s.draining.size + s.refusing.size + s.outdated.size > 0;
 
 /** Sandboxes that are to be moved and are not being withdrawn yet. */
 export function leavingOf(s: LeaderState, node: RevisionNode): readonly Placed[] {
-  if (s.draining.size + s.refusing.size === 0) return NONE;
+  if (!hasMoves(s)) return NONE;
+  // The rollout withdraws the outdated sandboxes of a revision that it replaces. Its code may not work with the new secrets.
+  const isReplaced = s.rollouts.has(node.record.uid) && node.percent === 0;
   let leaving: Placed[] | undefined;
   for (const placed of node.placed) {
-    if (!isToMove(s, placed)) continue;
+    if (!isToMove(s, placed) || (isReplaced && s.outdated.has(placed))) continue;
     if (placed.state === 'withdrawing' || placed.state === 'draining' || isForeign(s, node, placed)) continue;
     (leaving ??= []).push(placed);
   }
@@ -87,7 +92,12 @@ export function release(s: LeaderState, node: RevisionNode, leaving: readonly Pl
   for (const placed of inOrder.slice(0, superfluous)) {
     const { id, view } = placed.worker;
     const why = view.draining ? `worker ${id} is draining` : `it is unreachable on worker ${id}`;
-    withdraw(s, placed, node.spec.routing.timeoutMs, why);
+    withdraw(
+      s,
+      placed,
+      node.spec.routing.timeoutMs,
+      s.outdated.has(placed) ? 'its secrets have changed' : why,
+    );
   }
 }
 

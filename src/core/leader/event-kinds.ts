@@ -27,6 +27,8 @@ export const EVENT_KINDS = [
   'refused',
   'cordon',
   'transferred',
+  'secrets-changed',
+  'key-rotated',
   'token-created',
   'token-revoked',
   'key-created',

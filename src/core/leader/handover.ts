@@ -55,7 +55,7 @@ export function isRoomToCome(s: LeaderState, { record }: RevisionNode): boolean 
 }
 
 /** Whether the revision would fit on this worker without these sandboxes. */
-function wouldFit({ spec }: RevisionNode, worker: WorkerNode, without: readonly Placed[]): boolean {
+export function wouldFit({ spec }: RevisionNode, worker: WorkerNode, without: readonly Placed[]): boolean {
   const { capacity, availability, labels, isolates, specVersion } = worker;
   const allocated = { ...worker.allocated };
   for (const placed of without) if (placed.worker === worker) take(allocated, placed.resources, -1);

@@ -12,6 +12,7 @@ import { limits } from '../../lib/limits.ts';
 import { advanceWaits, checkDataPlanes, observeMore, onDemand, onSync, onReport } from './data-planes.ts';
 import { drainOf, tellDraining } from './draining.ts';
 import { shutOutOutdated } from './outdated-data-planes.ts';
+import { countOutdated, dataPlanesBehind, secretsChanged } from './outdated.ts';
 import { evictUnused } from './pausing.ts';
 import { reasonOf, scaleView } from './reason.ts';
 import { close, mayClose } from './reconstruction.ts';
@@ -62,6 +63,24 @@ export class Leader {
     s.functionEvent('registered', record.name, `generation ${record.generation}`, token);
     putFunction(s, record);
     shutOutOutdated(s, before, record);
+  }
+
+  /** The function's live secrets have changed. Call this before {@link applied} if one command changed both. */
+  secretsChanged(uid: FunctionUid, nowMs: number): void {
+    secretsChanged(this.#at(nowMs), uid);
+  }
+
+  /** Undefined: not all sandboxes are known yet. */
+  outdatedSandboxes(uid: FunctionUid): number | undefined {
+    return countOutdated(this.#s, uid);
+  }
+
+  dataPlanesBehind(endpointSeq: number): string[] {
+    return dataPlanesBehind(this.#s, endpointSeq);
+  }
+
+  sealingKeyOf(worker: WorkerId): string | undefined {
+    return this.#s.workers.get(worker)?.view.sealingKey;
   }
 
   workerReport(from: WorkerId, report: WorkerReport, nowMs: number): void {

@@ -23,6 +23,7 @@ import {
 } from '../model/function.ts';
 import type { Label, ResourceSpec } from '../model/resources.ts';
 import type { SandboxOwner, SandboxStatus } from '../model/sandbox.ts';
+import { withSecretsStamp } from '../model/secret.ts';
 import type { WorkerCapacity } from '../model/worker-report.ts';
 import type { Candidate, FitRequest } from '../placement/filter.ts';
 import type { Turn } from '../placement/placement.ts';
@@ -216,11 +217,13 @@ export class RevisionNode {
   /** The last event about a lack of room; empty once there is room. */
   noRoom = '';
   noRoomSaidMs: number = Number.NEGATIVE_INFINITY;
+  #spec: FunctionSpec;
   #sinceMs: number;
   #scaler: RevisionScaler | undefined;
 
   constructor(revision: Revision, record: FunctionRecord, turn: Turn, nowMs: number) {
     this.revision = revision;
+    this.#spec = revision.spec;
     this.record = record;
     this.turn = turn;
     this.#sinceMs = nowMs;
@@ -234,8 +237,13 @@ export class RevisionNode {
     return this.record.name;
   }
 
+  /** The revision's, with the stamp of its function's present secrets. */
   get spec(): FunctionSpec {
-    return this.revision.spec;
+    return this.#spec;
+  }
+
+  setSecretsStamp(stamp: number): void {
+    this.#spec = withSecretsStamp(this.revision.spec, stamp);
   }
 
   get isLimited(): boolean {

@@ -4,13 +4,14 @@
  *   PA1  only a healthy sandbox that was scaled away is paused, and only while its revision has traffic or a tag;
  *   PA2  a paused sandbox keeps its address. So it is paused only if every data plane that may know the address has acknowledged the
  *        withdrawal: its owner above all, or two data planes would dispatch to it after a resume (OW1);
- *   PA3  paused sandboxes of a revision without traffic or tag are evicted, but not before reconciliation closes (SC1).
+ *   PA3  paused sandboxes of a revision without traffic or tag, and those with earlier secrets, are evicted, but not before reconciliation closes (SC1).
  */
 import { limits } from '../../lib/limits.ts';
 import { isInUse } from '../model/function.ts';
 import { bootMsOf, isSameOwner, type SandboxStatus } from '../model/sandbox.ts';
 import { fits, type Candidate } from '../placement/filter.ts';
 import { fitRequestOf, type Placed, type RevisionNode, type WorkerNode } from './nodes.ts';
+import type { PausedSandbox } from './paused-index.ts';
 import type { LeaderState } from './state.ts';
 
 /** PA1, PA2. Call this when every live data plane has acknowledged the withdrawal. */
@@ -19,7 +20,7 @@ export function isToPause(s: LeaderState, placed: Placed): boolean {
   if (!node?.spec.sandbox.keepPausedMs || !isInUse(node.record, node)) return false;
   const { id, worker, owner, readySinceMs = Number.NEGATIVE_INFINITY } = placed;
   const hasRefused = s.confirmed.has(placed) || worker.rechecked.has(id);
-  if (hasRefused || worker.view.draining) return false;
+  if (hasRefused || worker.view.draining || s.outdated.has(placed)) return false;
   for (const { live, heardMs } of s.dataPlanes.values())
     if (!live && heardMs + s.options.leaseMs >= readySinceMs) return false;
   if (owner === undefined) return true;
@@ -70,8 +71,11 @@ export function evictUnused(s: LeaderState): void {
   if (!s.closed) return;
   for (const revision of s.paused.unchecked) {
     const node = s.revisions.get(revision);
-    const unused =
-      node !== undefined && isInUse(node.record, node) ? [] : [...s.paused.of(revision).values()];
+    const isUseful = ({ id, worker }: PausedSandbox): boolean =>
+      node !== undefined &&
+      isInUse(node.record, node) &&
+      worker.view.sandboxes.get(id)?.secretsStamp === node.spec.sandbox.secretsStamp;
+    const unused = [...s.paused.of(revision).values()].filter((paused) => !isUseful(paused));
     for (const paused of unused) {
       const command = { kind: 'drain', sandbox: paused.id, graceMs: limits.evictionGraceMs } as const;
       paused.isEnding ||= s.command(paused.worker, command) > 0;

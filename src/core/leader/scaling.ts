@@ -12,6 +12,7 @@
 import { assert } from '../../lib/assert.ts';
 import type { RevisionId } from '../../lib/ids.ts';
 import { withdrawUseless, isToMove, leavingOf, movesLeft, release, withoutMoves } from './draining.ts';
+import { withdrawOutdated } from './outdated.ts';
 import { ensureOwner, foreign, isOrphaned, ownerOfNew } from './ownership.ts';
 import { workerToResume } from './pausing.ts';
 import { noRoomToMove, whyOf } from './reason.ts';
@@ -128,7 +129,9 @@ function relocate(s: LeaderState, node: RevisionNode, total: number, leaving: re
   if (lacking > 0) grow(s, node, lacking);
   if (missing < 0) shrink(s, node, -missing);
   else if (node.obstacle === undefined) move(s, node, missing - lacking);
-  if (node.obstacle?.kind !== 'move' || !withdrawUseless(s, node, leaving)) release(s, node, leaving);
+  const isStuck = node.obstacle?.kind === 'move';
+  if (isStuck && (withdrawUseless(s, node, leaving) || withdrawOutdated(s, node, leaving))) return;
+  release(s, node, leaving);
 }
 
 /** Starts replacements for sandboxes that are to be moved. */

@@ -71,6 +71,8 @@ export class LeaderState {
   readonly confirmed: Map<Placed, { readonly atMs: number; readonly seq: number }> = new Map();
   /** Sandboxes that refused again after that, and whom: to be replaced. */
   readonly refusing: Map<Placed, Set<DataPlaneId>> = new Map();
+  /** Sandboxes with earlier secrets: to be replaced (outdated.ts). */
+  readonly outdated: Set<Placed> = new Set();
   /** Revisions that need not wait for the next tick: room was made for them, or a sandbox became ready while others are to be moved. */
   readonly arrived: Set<RevisionId> = new Set();
   /** A cache of idle.ts. */
@@ -125,10 +127,11 @@ export class LeaderState {
     this.writer = new EndpointWriter(options.fence);
     const { epoch, term } = options.fence;
     this.placer = new Placer(prng(`placement ${epoch} ${term}`));
-    this.revisions = new Revisions(
-      functions,
-      (revision, record) => new RevisionNode(revision, record, this.placer.newTurn(), this.startedMs),
-    );
+    this.revisions = new Revisions(functions, (revision, record) => {
+      const node = new RevisionNode(revision, record, this.placer.newTurn(), this.startedMs);
+      node.setSecretsStamp(options.secretsStampOf?.(record.name) ?? 0);
+      return node;
+    });
     for (const record of functions)
       for (const { id, spec } of record.revisions)
         if (spec.scaling.min > 0 && percentOf(record, id) > 0) this.active.add(id);
@@ -256,6 +259,7 @@ export class LeaderState {
     this.moves.delete(placed);
     this.confirmed.delete(placed);
     this.refusing.delete(placed);
+    this.outdated.delete(placed);
     this.starts.take(placed.id);
     take(placed.worker.reserved, placed.resources, -1);
     this.active.add(placed.revision);

@@ -146,13 +146,13 @@ export function adoptTrial(s: LeaderState, node: RevisionNode): void {
   s.deciding.add(revision);
 }
 
-/** The trial was started with the revision's number and generation. */
+/** The trial was started with the revision's number, generation and secrets. */
 function isOf(
   { name, number, generation, spec }: TrialPlan,
-  { name: wanted, revision }: RevisionNode,
+  { name: wanted, revision, spec: present }: RevisionNode,
 ): boolean {
   if (name !== wanted || number !== revision.number || generation !== revision.generation) return false;
-  return canonicalSpec(spec) === canonicalSpec(revision.spec);
+  return canonicalSpec(spec) === canonicalSpec(present);
 }
 
 /** Its deployment has ended: the trial will not be adopted. */

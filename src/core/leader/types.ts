@@ -32,6 +32,8 @@ export interface LeaderOptions {
   readonly artifactSources: readonly string[];
   /** For functions that choose none. */
   readonly placement: PlacementStrategy;
+  /** The stamp of a function's live secrets; 0: it has none. Undefined: no function has any. */
+  readonly secretsStampOf?: (name: FunctionName) => number;
 }
 
 export type TrialResult =

@@ -19,11 +19,12 @@ import { CommandSession } from '../fleet/command-session.ts';
 import { WorkerView, type SandboxChange } from '../fleet/worker-view.ts';
 import type { SandboxStatus } from '../model/sandbox.ts';
 import type { WorkerHeartbeat, WorkerReport } from '../model/worker-report.ts';
-import { noteDraining } from './draining.ts';
+import { hasMoves, noteDraining } from './draining.ts';
 import { confirm } from './refusals.ts';
 import { publish } from './handover.ts';
 import { endedByItself, startFailed, withNextTry } from './failures.ts';
 import { newPlaced, type Placed, type WorkerNode } from './nodes.ts';
+import { noteSecrets } from './outdated.ts';
 import { notePaused, notePauseEnded, noteResumed } from './pausing.ts';
 import { NO_RESOURCES, type LeaderState } from './state.ts';
 import { proceed, settleTrial } from './trials.ts';
@@ -231,6 +232,7 @@ function adoptStatus(s: LeaderState, node: WorkerNode, placed: Placed, status: S
   else node.starting.delete(placed);
   placed.pid = status.pid;
   placed.owner = status.owner;
+  noteSecrets(s, placed, status);
   if (placed.state === 'withdrawing' || placed.state === 'draining') return;
   switch (status.state) {
     case 'starting':
@@ -257,7 +259,7 @@ function adoptStatus(s: LeaderState, node: WorkerNode, placed: Placed, status: S
         return;
       }
       publish(s, revision, placed);
-      if (s.draining.size + s.refusing.size > 0) s.arrived.add(placed.revision);
+      if (hasMoves(s)) s.arrived.add(placed.revision);
       return;
     }
     case 'paused':

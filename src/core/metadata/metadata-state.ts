@@ -101,7 +101,9 @@ export class MetadataState {
     this.#addRequestHash(request);
     if (evicted !== undefined)
       this.#requestLanes = subtractLanes(this.#requestLanes, hashText(canonical(evicted)));
-    return { ...executed, change: executed.change };
+    const isDeployed = command.kind === 'put-function' && outcome.kind === 'put';
+    const unstaged = isDeployed && this.#tables.secrets.applyDeployment(command.name);
+    return { ...executed, ...unstaged, change: executed.change };
   }
 
   /** A command kind that no table lists does not compile. */

@@ -1,5 +1,5 @@
 /** The interface of a replicated table. tables.ts lists the tables. */
-import type { FunctionUid } from '../../lib/ids.ts';
+import type { FunctionName, FunctionUid } from '../../lib/ids.ts';
 import type { Lanes } from '../../lib/lanes.ts';
 import type { KeyChange } from '../model/access.ts';
 import type { FunctionRecord } from '../model/function.ts';
@@ -51,10 +51,18 @@ export interface TokenChange {
   readonly token: ApiToken;
 }
 
+export interface SecretsChange {
+  readonly name: FunctionName;
+  readonly keys: readonly string[];
+  /** False: only the staged secrets have changed. */
+  readonly isLive: boolean;
+}
+
 /** The result of a command. The leader uses the changes to update data planes and to record events. */
 export interface Executed {
   readonly outcome: MetadataOutcome;
   readonly change?: FunctionChange | undefined;
   readonly tokenChange?: TokenChange;
   readonly keyChange?: KeyChange;
+  readonly secretsChange?: SecretsChange;
 }

@@ -1,11 +1,13 @@
 /** The list of replicated tables. Command dispatch, snapshots, the state hash and backups are derived from it. */
 import { FunctionTable } from './function-table.ts';
 import { KeyTable } from './key-table.ts';
+import { SecretTable } from './secret-table.ts';
 import { TokenTable } from './token-table.ts';
 
 /** One line for each table, in the order of a backup. */
 export class Tables {
   readonly tokens: TokenTable = new TokenTable();
+  readonly secrets: SecretTable = new SecretTable();
   readonly functions: FunctionTable = new FunctionTable();
   readonly keys: KeyTable = new KeyTable(this.functions);
 }
@@ -24,5 +26,8 @@ export type TableSnapshots = { [Name in keyof Tables]: Tables[Name]['restore'] }
 
 /** The tables without the methods that change them. */
 export type ReadonlyTables = {
-  readonly [Name in keyof Tables]: Omit<Tables[Name], 'apply' | 'restore' | 'advance' | 'onFunctionDeleted'>;
+  readonly [Name in keyof Tables]: Omit<
+    Tables[Name],
+    'apply' | 'applyDeployment' | 'restore' | 'advance' | 'onFunctionDeleted'
+  >;
 };

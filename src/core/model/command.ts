@@ -28,6 +28,10 @@ export interface CreateSandbox extends SandboxIdentity {
   readonly owner: SandboxOwner | undefined;
   /** Base URLs of replicas that hold the artifact. */
   readonly artifactSources: readonly string[];
+  /** With `spec.secretsStamp`: the values, encrypted for this worker and this sandbox. They are added when the command is sent. */
+  readonly sealedSecrets?: Uint8Array | undefined;
+  /** Instead of `sealedSecrets`: why the leader could not decrypt them. */
+  readonly secretsError?: string | undefined;
 }
 
 /** The worker persists this. */

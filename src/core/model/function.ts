@@ -85,13 +85,18 @@ export interface SandboxSpec {
   readonly user?: string | undefined;
   /** A sandbox that is scaled away stays paused for up to this long. Undefined or 0: it is stopped. */
   readonly keepPausedMs?: number | undefined;
+  /** Keys of the secrets that its deployment requires. Sorted, and never empty. */
+  readonly secrets?: readonly string[] | undefined;
+  /** Identifies the values of a sandbox's secrets. The leader adds it to create commands; it is never stored. Undefined: there are none. */
+  readonly secretsStamp?: number | undefined;
 }
 
 /** Workers announce this. Rises with each release that adds keys to {@link SandboxSpec}: an older worker would ignore them. */
-export const SPEC_VERSION = 2;
+export const SPEC_VERSION = 3;
 
 /** The lowest {@link SPEC_VERSION} of a worker that can run it. */
 export function specVersionOf(spec: SandboxSpec): number {
+  if (spec.secrets !== undefined || spec.secretsStamp !== undefined) return 3;
   const { port, args, startTimeoutMs, scratchMiB, hostPorts, user, keepPausedMs = 0 } = spec;
   if (hostPorts !== undefined || user !== undefined || keepPausedMs > 0) return 2;
   return [port, args, startTimeoutMs, scratchMiB].some((value) => value !== undefined) ? 1 : 0;

@@ -2,6 +2,7 @@
 import type { Digest, FunctionName, FunctionUid, RevisionId } from '../../lib/ids.ts';
 import type { FunctionSpec, Revision } from './function.ts';
 import type { FunctionSettings } from './settings.ts';
+import type { DataKey, Secret, SecretsEdit } from './secret.ts';
 import type { ApiToken } from './token.ts';
 import type { FunctionSpecOfFormat1 } from './format-1.ts';
 
@@ -124,13 +125,41 @@ export interface RestoreRevision {
   readonly completes: RestoredFunction | undefined;
 }
 
+export interface PutSecrets extends SecretsEdit {
+  readonly kind: 'put-secrets';
+  readonly requestId: RequestId;
+  readonly name: FunctionName;
+  /** A keyed hash of the values. It stands for them in the fingerprint. */
+  readonly digest: number;
+}
+
+/** The live or the staged secrets of one function, from a backup. Together they may not fit one command. */
+export interface RestoreSecrets {
+  readonly kind: 'restore-secrets';
+  readonly requestId: RequestId;
+  readonly name: FunctionName;
+  readonly stage: boolean;
+  readonly secrets: readonly Secret[];
+}
+
+/** Adds data keys, or replaces those with the same ids. */
+export interface PutDataKeys {
+  readonly kind: 'put-data-keys';
+  readonly requestId: RequestId;
+  readonly keys: readonly DataKey[];
+  /** The ids of data keys to remove. */
+  readonly retired: readonly string[];
+}
+
+export type SecretCommand = PutSecrets | RestoreSecrets | PutDataKeys;
+
 /** A backup holds the commands that make its state again. */
-export type BackupEntry = CreateToken | RestoreRevision | CreateKey;
+export type BackupEntry = CreateToken | RestoreRevision | CreateKey | RestoreSecrets | PutDataKeys;
 
 export type FunctionCommand = PutFunction | RouteFunction | DeleteFunction;
 
 export type ProposedCommand =
-  FunctionCommand | CreateToken | RevokeToken | RestoreRevision | CreateKey | RevokeKey;
+  FunctionCommand | CreateToken | RevokeToken | RestoreRevision | CreateKey | RevokeKey | SecretCommand;
 
 export type MetadataCommand =
   /** A new leader's first entry. Before it is applied, the leader answers, places, publishes and sweeps nothing. */
@@ -172,6 +201,7 @@ export type MetadataOutcome =
   | { readonly kind: 'no-key' }
   | { readonly kind: 'key-exists' }
   | { readonly kind: 'too-many-keys' }
+  | { readonly kind: 'too-many-secrets' }
   /** A restored revision does not follow those that came before it. */
   | { readonly kind: 'out-of-order' }
   | { readonly kind: 'request-expired' }

@@ -50,6 +50,8 @@ export interface SandboxStatus {
   readonly startStages: readonly StartStage[];
   /** The paused sandbox whose processes it continues. Undefined: it has its own. */
   readonly resumes?: SandboxId | undefined;
+  /** As in the specification that it was started with. */
+  readonly secretsStamp?: number | undefined;
 }
 
 export interface Endpoint {

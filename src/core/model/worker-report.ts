@@ -35,6 +35,8 @@ export interface WorkerHeartbeat {
   readonly hostPorts?: string;
   /** Its `SPEC_VERSION`. Undefined: 0. */
   readonly specVersion?: number;
+  /** The public key for which the leader seals secrets. Undefined: the worker is older. */
+  readonly sealingKey?: string | undefined;
   /** Functions select workers by these. Sorted by name. */
   readonly labels: readonly Label[];
   /** Highest fence that this worker has seen. It is persisted before the worker acts under it. */

@@ -162,7 +162,8 @@ export class Reporter {
     changes: readonly SandboxStatus[],
     { added: artifactsAdded, removed: artifactsRemoved }: ArtifactChanges,
   ): WorkerHeartbeat {
-    const { incarnation, capacity, driver, isolation, isolates, hostPorts, labels } = this.#options;
+    const { incarnation, capacity, driver, isolation, isolates, hostPorts, sealingKey, labels } =
+      this.#options;
     return {
       kind: 'heartbeat',
       incarnation,
@@ -175,6 +176,7 @@ export class Reporter {
       isolation,
       isolates,
       ...(hostPorts === undefined ? {} : { hostPorts }),
+      ...(sealingKey === undefined ? {} : { sealingKey }),
       specVersion: SPEC_VERSION,
       labels,
       fence: this.#worker.fence,

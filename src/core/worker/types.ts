@@ -13,6 +13,7 @@ export interface WorkerCoreOptions {
   readonly isolation: string;
   readonly isolates: boolean;
   readonly hostPorts?: string | undefined;
+  readonly sealingKey?: string | undefined;
   readonly labels: readonly Label[];
   readonly heartbeatMs: number;
   /** A trial that was not adopted in this time is killed: its leader is gone. */

@@ -305,6 +305,7 @@ export class WorkerCore {
 
   #create(create: CreateSandbox, nowMs: number): void {
     const { sandbox, revision, trial, owner } = create;
+    const { secretsStamp } = create.spec;
     if (this.#sandboxes.has(sandbox)) return;
     const status: SandboxStatus = {
       id: sandbox,
@@ -318,6 +319,7 @@ export class WorkerCore {
       reason: '',
       log: '',
       startStages: [],
+      ...(secretsStamp !== undefined && { secretsStamp }),
     };
     const paused = this.#cache.create(create);
     if (paused !== undefined) this.#forgetPaused(paused, '');

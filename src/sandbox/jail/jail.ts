@@ -1,6 +1,6 @@
 /** The jail of one sandbox, from its empty file system to its removal. */
 import type { ChildProcess } from 'node:child_process';
-import { chmodSync, chownSync, readFileSync, writeFileSync } from 'node:fs';
+import { chmodSync, chownSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { constants as system } from 'node:os';
 import { dirname, join } from 'node:path';
 import { assert } from '../../lib/assert.ts';
@@ -14,6 +14,7 @@ import { accepts } from '../process/connecting.ts';
 import type { Command, Hints, Place } from '../process/place.ts';
 import type { PortChoice } from '../process/port-choice.ts';
 import { textOf } from '../process/proc.ts';
+import { writeSecretFiles } from '../process/secrets.ts';
 import { bundleOf, type Surroundings } from './bundle.ts';
 import type { JailCgroups } from './cgroups.ts';
 import type { Freezer } from './freezer.ts';
@@ -25,6 +26,8 @@ import { JAIL_USERS } from './jail-users.ts';
 
 /** Where the function's files are, inside. */
 const APP = '/app';
+/** Where its secret files are, inside and in the bundle, whose `run` is a tmpfs. */
+export const SECRETS = '/run/secrets';
 /** Until a stem cell has its function. */
 const UNUSED = { memoryLimitMiB: MEMORY_LIMIT_MIB, cpuMillis: 50 };
 /** The status of a shell or a runtime whose process was ended by a signal is that signal's number and this. */
@@ -71,6 +74,7 @@ export class Jail implements Place {
   /** A shell that becomes the runtime, which waits for the jail's first process and ends with its status. */
   #runtime: ChildProcess | undefined;
   #hasRun = false;
+  #hasSecretFiles = false;
   #memoryLimitMiB = MEMORY_LIMIT_MIB;
   #ports: PortChoice | undefined;
   #freezer: Freezer | undefined;
@@ -99,9 +103,12 @@ export class Jail implements Place {
     if (runtime.inheritsCgroup) this.#runtime.stdin?.write(cgroups.entry(this.#id));
   }
 
-  async bring({ artifactDir, spec, name }: StartRequest): Promise<void> {
+  async bring(request: StartRequest): Promise<void> {
+    const { artifactDir, spec, name } = request;
     const { keeper, networks, functionAt } = this.#site;
     if (!this.#isOver) functionAt.set(this.#network.address, name);
+    // No code of the function has run yet, so nothing in `run` can redirect these writes.
+    this.#hasSecretFiles = writeSecretFiles(request, this.#own(SECRETS));
     const files = spec.runtime === 'image' ? join(artifactDir, ROOTFS) : artifactDir;
     if (spec.runtime !== 'image') {
       this.#site.updateEtc();
@@ -171,6 +178,19 @@ export class Jail implements Place {
     return shell;
   }
 
+  /** crun keeps a copy of the bundle's file, and reads it again when it deletes the jail. */
+  eraseVariables(): void {
+    const { keeper, runtime } = this.#site;
+    const files = [
+      this.#own('config.json'),
+      keeper.fromOutside(join(runtime.state, this.#id, 'config.json')),
+    ];
+    for (const file of files.filter((path) => existsSync(path))) {
+      const bundle = JSON.parse(readFileSync(file, 'utf8')) as { process: object };
+      writeFileSync(file, JSON.stringify({ ...bundle, process: { ...bundle.process, env: [] } }));
+    }
+  }
+
   #surroundings(image: ImageProgram | undefined): Surroundings {
     const { root, cgroups, runtime } = this.#site;
     const common = {
@@ -196,7 +216,8 @@ export class Jail implements Place {
     const names = ['hosts', 'hostname', 'resolv.conf'].map((name) => [`/etc/${name}`, this.#copyOfEtc(name)]);
     // gVisor gives the limit as the size of its memory.
     const limits = !runtime.isGvisor && cgroups.share(this.#id);
-    const shared = { ...memory, ...limits, ...Object.fromEntries(names) };
+    const secrets = this.#hasSecretFiles && { [SECRETS]: join(this.#folder, SECRETS) };
+    const shared = { ...memory, ...limits, ...secrets, ...Object.fromEntries(names) };
     return { ...common, root: this.#files, isRootWritable: true, shared };
   }
 

@@ -15,7 +15,7 @@ import { PortCursor } from '../process/ports.ts';
 import { SHIM } from '../process/stem-cells.ts';
 import { findHome } from './cgroup-home.ts';
 import { JailCgroups } from './cgroups.ts';
-import { directoryInside, Jail, type JailSite } from './jail.ts';
+import { directoryInside, Jail, SECRETS, type JailSite } from './jail.ts';
 import { Keeper, quoted } from './keeper.ts';
 import { RELAY_HOST } from './network-relay.ts';
 import { REST_MS, SandboxNetworks, type NetworkSettings } from './network.ts';
@@ -161,6 +161,10 @@ export class JailedPlaces implements Places, JailSite {
 
   directoryOf(): string {
     return directoryInside(this.runtime);
+  }
+
+  secretsOf(): string {
+    return SECRETS;
   }
 
   updateEtc(): void {

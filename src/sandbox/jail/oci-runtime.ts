@@ -15,6 +15,7 @@ export class OciRuntime {
    * before the start. Only crun allows that.
    */
   readonly inheritsCgroup: boolean;
+  readonly state: string;
   readonly #words: readonly string[];
 
   /** @param program a name on the PATH, or a file @param state the folder for what it knows of its jails */
@@ -22,6 +23,7 @@ export class OciRuntime {
     this.isGvisor = basename(program).startsWith('runsc');
     this.inheritsCgroup = basename(program).startsWith('crun');
     const flags = this.isGvisor ? GVISOR_FLAGS : this.inheritsCgroup ? ['--cgroup-manager=disabled'] : [];
+    this.state = state;
     this.#words = [program, '--root', state, ...flags];
   }
 

@@ -10,7 +10,7 @@
  */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { createHash, randomBytes } from 'node:crypto';
-import { mkdirSync, readdirSync, rmSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import type { Logger } from '../../ports/system.ts';
@@ -20,9 +20,11 @@ import { commandLines, killWhere } from './proc.ts';
 export const MARK = 'BATON_WORKER_LIFE';
 /** Short, because a mark and a sandbox's id of up to 63 characters have to follow it in a socket's path. */
 const SOCKETS = tmpdir().length > 9 ? '/tmp' : tmpdir();
+/** A tmpfs on Linux hosts and in containers. */
+const MEMORY = '/dev/shm';
 
 /**
- * $1 mark, $2 cgroup folder or "", $3 folder of sockets. It ignores signals that a terminal sends to the whole group. A process between
+ * $1 mark, $2 cgroup folder or "", $3 folder of sockets, $4 folder of secret files. It ignores signals that a terminal sends to the whole group. A process between
  * fork and exec does not have its mark yet, so the search ends only after it finds nothing twice. A cgroup can be removed only after the
  * last of its processes has been reaped.
  */
@@ -42,7 +44,7 @@ while [ $rounds -lt 200 ] && [ $quiet -lt 2 ]; do
     kill -9 $pids 2>/dev/null
   fi
 done
-rm -rf "$3"
+rm -rf "$3" "$4"
 rounds=0
 while [ -d "$2" ] && [ $rounds -lt 100 ] && ! rmdir "$2" 2>/dev/null; do
   rounds=$((rounds+1))
@@ -63,6 +65,8 @@ export class Guardian {
   readonly mark: string;
   /** Folder of this incarnation's sockets, removed at its end. Its name is short: paths of sockets are limited to about a hundred bytes. */
   readonly sockets: string;
+  /** Folder for the secret files of sandboxes without a jail. It is created when needed, and removed like the sockets. */
+  readonly memory: string;
   readonly #options: GuardianOptions;
   readonly #directoryMark: string;
   readonly #cgroup: string | undefined;
@@ -77,6 +81,7 @@ export class Guardian {
     this.#directoryMark = createHash('sha256').update(resolve(options.directory)).digest('hex').slice(0, 10);
     this.mark = `${this.#directoryMark}.${randomBytes(4).toString('hex')}`;
     this.sockets = join(SOCKETS, `baton-${this.mark}`);
+    this.memory = join(MEMORY, `baton-${this.mark}`);
     this.#cgroup = makeCgroup(`baton-${this.mark}`);
     this.#shell = this.#watch();
     mkdirSync(this.sockets, { mode: 0o700 });
@@ -104,9 +109,10 @@ export class Guardian {
       for (const pid of cgroupMembers(folder)) killOne(pid);
       removeCgroup(folder);
     }
-    for (const name of readdirSync(SOCKETS))
-      if (name.startsWith('baton-') && isOver(name.slice('baton-'.length)))
-        rmSync(join(SOCKETS, name), { recursive: true, force: true });
+    for (const parent of [SOCKETS, MEMORY].filter((folder) => existsSync(folder)))
+      for (const name of readdirSync(parent))
+        if (name.startsWith('baton-') && isOver(name.slice('baton-'.length)))
+          rmSync(join(parent, name), { recursive: true, force: true });
   }
 
   /**
@@ -147,7 +153,8 @@ export class Guardian {
   }
 
   #watch(): ChildProcess {
-    const shell = spawn('/bin/sh', ['-c', SCRIPT, GUARDIAN, this.mark, this.#cgroup ?? '', this.sockets], {
+    const folders = [this.#cgroup ?? '', this.sockets, this.memory];
+    const shell = spawn('/bin/sh', ['-c', SCRIPT, GUARDIAN, this.mark, ...folders], {
       stdio: ['pipe', 'ignore', 'ignore'],
       detached: true,
       cwd: '/',

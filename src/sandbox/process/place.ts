@@ -51,6 +51,8 @@ export interface Places {
   programAt(file: string): string;
   /** Where the processes find the files of a function. */
   directoryOf(artifactDir: string): string;
+  /** The directory in which the processes of a sandbox find its secret files. */
+  secretsOf(sandbox: SandboxId): string;
   /** Removes everything, and kills what is left. */
   close(): Promise<void>;
 }
@@ -75,10 +77,12 @@ export interface Hints {
 }
 
 export interface Place {
-  /** Brings the files of a function, and limits what it uses. A process that waits for its function runs already. */
+  /** Brings the files of a function and of its secrets, and limits what it uses. A process that waits for its function runs already. */
   bring(request: StartRequest): Promise<void>;
   /** Called once. */
   run(command: Command): ChildProcess;
+  /** After the start: removes the variables from the files through which the process got them. */
+  eraseVariables?(): void;
   /** The path of a unix socket: as its process sees it, and as data planes do once the process runs. */
   socket(sandbox: SandboxId): { readonly inside: string; readonly outside: string };
   /** One port for this sandbox alone. */

@@ -1,12 +1,13 @@
 /** Plain processes of this host. Nothing keeps them from it but the operating system's users. */
 import { spawn, type ChildProcess } from 'node:child_process';
-import { rmSync } from 'node:fs';
+import { mkdirSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { setImmediate as turn } from 'node:timers/promises';
 import { assert } from '../../lib/assert.ts';
 import { BatonError } from '../../lib/errors.ts';
 import type { SandboxId } from '../../lib/ids.ts';
 import type { CallRelay } from './call-relay.ts';
+import type { StartRequest } from '../../ports/sandbox-driver.ts';
 import { connectedPorts, type PortUse } from './connected-ports.ts';
 import { accepts } from './connecting.ts';
 import { Guardian, MARK } from './guardian.ts';
@@ -14,6 +15,7 @@ import { isLoopback, listensOnLoopbackAlone } from './listeners.ts';
 import type { Command, Place, PlaceOptions, Places } from './place.ts';
 import { PortCursor } from './ports.ts';
 import { pidsBy, send } from './proc.ts';
+import { writeSecretFiles } from './secrets.ts';
 
 const EVERYWHERE = '0.0.0.0';
 
@@ -68,6 +70,10 @@ export class PlainPlaces implements Places {
     return artifactDir;
   }
 
+  secretsOf(sandbox: SandboxId): string {
+    return join(this.guardian.memory, sandbox);
+  }
+
   /** Sandboxes that ask in the same turn share one look. One that has begun may miss their latest connections. */
   connected(): Promise<ReadonlyMap<number, PortUse>> {
     this.#connected ??= turn().then(() => {
@@ -97,6 +103,8 @@ class PlainPlace implements Place {
   readonly #places: PlainPlaces;
   #child: ChildProcess | undefined;
   #port: number | undefined;
+  /** The directory of its secret files, if it has any. */
+  #secrets: string | undefined;
   /** The processes that were stopped besides its process group. Undefined: it is not frozen. */
   #stopped: readonly number[] | undefined;
 
@@ -104,8 +112,15 @@ class PlainPlace implements Place {
     this.#places = places;
   }
 
-  bring(): Promise<void> {
-    return Promise.resolve();
+  async bring(request: StartRequest): Promise<void> {
+    if (request.secrets?.some(({ asFile }) => asFile) !== true) return;
+    const { memory } = this.#places.guardian;
+    mkdirSync(memory, { recursive: true, mode: 0o700 });
+    // Every user can create directories in /dev/shm.
+    if (statSync(memory).uid !== process.getuid?.())
+      throw new BatonError('io', `${memory} belongs to another user`);
+    this.#secrets = this.#places.secretsOf(request.sandbox);
+    writeSecretFiles(request, this.#secrets);
   }
 
   run({ argv, env, cwd, hasChannel }: Command): ChildProcess {
@@ -181,6 +196,7 @@ class PlainPlace implements Place {
       await this.#places.guardian.sweepSandbox(sandbox);
       rmSync(this.socket(sandbox).outside, { force: true });
     }
+    if (this.#secrets !== undefined) rmSync(this.#secrets, { recursive: true, force: true });
     if (this.#port !== undefined) this.#places.ports.release(this.#port);
   }
 }

@@ -24,6 +24,7 @@ import type {
   StartRequest,
 } from '../../ports/sandbox-driver.ts';
 import { commonEnvironment, needsFreshProcess, ownEnvironment } from './environment.ts';
+import { maskOf, type Mask } from './masking.ts';
 import { MemoryWatch } from './memory-watch.ts';
 import { listenersOf } from './listeners.ts';
 import { freezeWhenIdle, thawAndCheck } from './pausing.ts';
@@ -32,6 +33,7 @@ import { PlainPlaces } from './plain-places.ts';
 import { callerVariable, environmentOf, programOf, tmpVariable } from './program-command.ts';
 import { isReady, statusAt } from './readiness.ts';
 import { SandboxLifecycle } from './sandbox-lifecycle.ts';
+import { withSecretVariables } from './secrets.ts';
 import { StartGate } from './start-gate.ts';
 import { SHIM, StemCells, type Cell } from './stem-cells.ts';
 
@@ -137,13 +139,17 @@ export class ProcessDriver implements SandboxDriver {
   }
 
   /** If the start fails, its exit is reported before the rejection, with the same reason. */
-  async start(request: StartRequest): Promise<StartedSandbox> {
-    const running = this.#begin(request.sandbox);
+  async start(wanted: StartRequest): Promise<StartedSandbox> {
+    const { sandbox, secrets } = wanted;
+    const request = secrets ? withSecretVariables(wanted, this.#places.secretsOf(sandbox)) : wanted;
+    const mask = secrets && maskOf(secrets);
+    const running = this.#begin(sandbox, mask);
     const { lifecycle, ended } = running;
     try {
       const queuedMs = await Promise.race([this.#gate.enter(request, () => lifecycle.pid), ended]);
       const started = await this.#startInTime(request, running);
       running.started = started;
+      if (secrets) running.place?.eraseVariables?.();
       if (queuedMs === 0) return started;
       const queue: StartStage = { name: QUEUE_STAGE, micros: Math.round(queuedMs * 1_000) };
       return { ...started, stages: [queue, ...started.stages] };
@@ -152,7 +158,7 @@ export class ProcessDriver implements SandboxDriver {
       const { log } = await lifecycle.over;
       const code = error instanceof BatonError ? error.code : 'trial-failed';
       const message = error instanceof Error ? error.message : String(error);
-      throw new BatonError(code, message, { fields: { log } });
+      throw new BatonError(code, mask?.(message) ?? message, { fields: { log } });
     } finally {
       this.#gate.leave(request);
       this.#cells.refill();
@@ -179,10 +185,10 @@ export class ProcessDriver implements SandboxDriver {
     return Promise.race([work, running.ended, late]).finally(() => clearTimeout(timer));
   }
 
-  #begin(id: SandboxId): Running {
+  #begin(id: SandboxId, mask: Mask | undefined): Running {
     assert(!this.#running.has(id), 'a sandbox is started once');
     const { clock } = this.#options;
-    const lifecycle = new SandboxLifecycle(id, { clock, onLog: (line) => this.#onLog(line) });
+    const lifecycle = new SandboxLifecycle(id, { clock, mask, onLog: (line) => this.#onLog(line) });
     const ended = lifecycle.over.then(({ reason }): never => {
       const code = lifecycle.wasEnded ? 'canceled' : 'trial-failed';
       throw new BatonError(code, `the function exited during startup: ${reason}`);

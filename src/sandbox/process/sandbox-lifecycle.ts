@@ -6,6 +6,7 @@ import type { SandboxId } from '../../lib/ids.ts';
 import type { LogLine, SandboxExit } from '../../ports/sandbox-driver.ts';
 import type { Clock } from '../../ports/system.ts';
 import { eachLine, eachLineOfShim, Tail } from '../../runtime/lines.ts';
+import type { Mask } from './masking.ts';
 import type { Hints, Place } from './place.ts';
 
 /** How long to wait for output that a process outside the sandbox still holds open. */
@@ -13,6 +14,8 @@ const LAST_WORDS_MS = 500;
 
 export interface LifecycleOptions {
   readonly clock: Clock;
+  /** Applied to its output, and to the reason of its end, which may quote an error. */
+  readonly mask?: Mask | undefined;
   readonly onLog: (line: LogLine) => void;
 }
 
@@ -118,7 +121,8 @@ export class SandboxLifecycle {
     this.#killTimer.unref();
   }
 
-  #log(stream: LogLine['stream'], text: string): void {
+  #log(stream: LogLine['stream'], line: string): void {
+    const text = this.#options.mask?.(line) ?? line;
     this.#tail.add(text);
     this.#options.onLog({ sandbox: this.id, wallMs: this.#options.clock.wall(), stream, text });
   }
@@ -152,6 +156,10 @@ export class SandboxLifecycle {
       if (this.#why === '' || this.#hasFailed) await this.#hints?.flush();
     }
     const reason = this.#why === '' ? how : this.#why;
-    this.#report({ sandbox: this.id, reason, log: this.#tail.toString() });
+    this.#report({
+      sandbox: this.id,
+      reason: this.#options.mask?.(reason) ?? reason,
+      log: this.#tail.toString(),
+    });
   }
 }

@@ -65,6 +65,8 @@ it.each([
   [5, { keepPausedMs: 60_000 }],
   [5, { keepPausedMs: 0 }],
   [5, { loadBalancing: 'cookie' }],
+  [1, { secrets: [] }],
+  [6, { secrets: ['A'] }],
 ])('a command has version %i with %o', (version, more) => {
   const document = { name: 'a', artifact: 'a'.repeat(64), runtime: 'program', command: ['a'], ...more };
   const { name, spec } = parseFunctionDocument(document);

@@ -208,6 +208,8 @@ const SNAPSHOT_OF_FORMAT_1: MetadataSnapshot = {
   evictedIndex: 19,
   tokens: [],
   restoring: [],
+  dataKeys: [],
+  secrets: [],
 };
 
 const deployed = { kind: 'put', uid: functionUid(7), generation: 5, specIndex: 400 } as const;
@@ -221,6 +223,8 @@ const SNAPSHOTS: Record<string, MetadataSnapshot> = {
     evictedIndex: 0,
     tokens: [],
     restoring: [],
+    dataKeys: [],
+    secrets: [],
   },
   'snapshot-revisions': {
     ...SNAPSHOT_OF_FORMAT_1,
@@ -264,6 +268,8 @@ const SNAPSHOTS: Record<string, MetadataSnapshot> = {
     evictedIndex: 0,
     tokens: [],
     restoring: [],
+    dataKeys: [],
+    secrets: [],
   },
 };
 

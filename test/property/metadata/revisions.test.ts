@@ -202,6 +202,8 @@ class ReplicaOfFormat1 {
       evictedIndex: 0,
       tokens: [],
       restoring: [],
+      dataKeys: [],
+      secrets: [],
     });
   }
 }

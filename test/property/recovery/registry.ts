@@ -77,7 +77,8 @@ export class Registry {
     if (command.kind === 'no-op' || outcome === undefined) return true;
     const id = textOf(command.requestId);
     if (!this.#decided.has(id)) this.#decided.set(id, outcome);
-    if (change === undefined || command.kind === 'create-token') return true;
+    if (change === undefined || command.kind === 'create-token' || command.kind === 'put-data-keys')
+      return true;
     const name = command.kind === 'put-function-1' ? command.spec.name : command.name;
     const { record } = change;
     this.#versions.set(name, [...(this.#versions.get(name) ?? [NOTHING]), { index, record }]);

@@ -72,7 +72,7 @@ export async function startReplica(): Promise<TestReplica> {
       const text = JSON.stringify(request.spec);
       const revision = result.record.revisions.findLast(({ spec }) => JSON.stringify(spec) === text);
       assert(revision !== undefined, 'it has the revision that was deployed');
-      return { ...result, revision, trialSkipped: '' };
+      return { ...result, revision, stagedSecrets: [], trialSkipped: '' };
     },
     route: async (request: RouteRequest) => decide({ kind: 'route-function', ...request }),
     read: async () => state,

@@ -49,6 +49,7 @@ const everything: FunctionDocument = {
   startTimeoutMs: 30_000,
   scratchMiB: 256,
   hostPorts: [5_432],
+  secrets: ['DB_PASSWORD'],
   user: 'app:app',
   bufferBodyMiB: 2,
   keepPausedMs: 3_600_000,
@@ -143,7 +144,9 @@ describe('a function document', () => {
     [{ tag: 'a--b' }, 'tag: "a--b" is not a valid tag'],
     [{ tag: 'latest' }, 'tag: "latest" is always the last revision'],
     [{ tag: 'a'.repeat(60) }, 'is longer than 63 characters'],
-    [{ secrets: [] }, 'secrets: secrets are not supported yet'],
+    [{ quota: [] }, 'quota: quotas are not supported yet'],
+    [{ secrets: ['A=b'] }, 'secrets: list only the names of secrets'],
+    [{ secrets: ['A'], env: { A: 'b' } }, 'env.A: is also listed in secrets'],
     [
       { command: Array.from({ length: 64 }, () => 'a'.repeat(4_096)) },
       `command: more than ${limits.commandLineBytes} bytes`,

@@ -12,11 +12,25 @@ const requestId = { base: 0, nonce: 'a' };
 const token = { name: 'ci', role: 'view', prefix: '', hash: artifactOf(1), createdMs: 1 } as const;
 const key = { requestId, function: functionName('shop'), name: 'billing' };
 
+const edit = {
+  kind: 'put-secrets',
+  requestId,
+  name: functionName('shop'),
+  stage: false,
+  set: [],
+  remove: [],
+  digest: 0,
+} as const;
+
 /** For each table a command that adds a row, and one that removes it. */
 const SAMPLES: Record<keyof Tables, readonly [add: Mutation, remove: Mutation]> = {
   tokens: [
     { kind: 'create-token', requestId, token },
     { kind: 'revoke-token', requestId, name: 'ci' },
+  ],
+  secrets: [
+    { ...edit, set: [{ key: 'A', updatedMs: 1, asFile: false, bytes: 1, dataKey: 'k', ciphertext: 'AAAA' }] },
+    { ...edit, remove: ['A'] },
   ],
   functions: [put('shop'), remove('shop')],
   keys: [

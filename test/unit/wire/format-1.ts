@@ -27,6 +27,8 @@ export function encodeSnapshotOfFormat1({ functions, ...rest }: SnapshotOfFormat
     tokens: [],
     restoring: [],
     keys: [],
+    dataKeys: [],
+    secrets: [],
     revised: [],
   });
   // Messages that follow one another are one message.

@@ -109,6 +109,18 @@ const token = fc.record({
   createdMs: uint64,
 });
 
+const base64 = bytes.map((data) => Buffer.from(data).toString('base64'));
+const dataKey = fc.record({ id: text, wrappedBy: text, wrapped: base64 });
+const encrypted = {
+  key: text,
+  updatedMs: uint64,
+  asFile: fc.boolean(),
+  bytes: uint32,
+  dataKey: text,
+  ciphertext: base64,
+};
+const secret = fc.record({ ...encrypted, version: uint32 });
+
 export const metadataCommand: Arbitrary<ProposedCommand> = fc.oneof(
   fc.record({
     kind: fc.constant('put-function' as const),
@@ -135,6 +147,28 @@ export const metadataCommand: Arbitrary<ProposedCommand> = fc.oneof(
   fc.record({ kind: fc.constant('delete-function' as const), requestId, name, ifGeneration }),
   fc.record({ kind: fc.constant('create-token' as const), requestId, token }),
   fc.record({ kind: fc.constant('revoke-token' as const), requestId, name: text }),
+  fc.record({
+    kind: fc.constant('put-secrets' as const),
+    requestId,
+    name,
+    stage: fc.boolean(),
+    set: few(fc.record(encrypted)),
+    remove: few(text),
+    digest: uint32,
+  }),
+  fc.record({
+    kind: fc.constant('restore-secrets' as const),
+    requestId,
+    name,
+    stage: fc.boolean(),
+    secrets: few(secret),
+  }),
+  fc.record({
+    kind: fc.constant('put-data-keys' as const),
+    requestId,
+    keys: few(dataKey),
+    retired: few(text),
+  }),
   fc.record({
     kind: fc.constant('restore-revision' as const),
     requestId,
@@ -184,6 +218,7 @@ const outcome: Arbitrary<MetadataOutcome> = fc.oneof(
       'done' as const,
       'token-exists' as const,
       'too-many-tokens' as const,
+      'too-many-secrets' as const,
       'out-of-order' as const,
       'request-expired' as const,
       'request-id-reused' as const,
@@ -199,6 +234,8 @@ export const metadataSnapshot: Arbitrary<MetadataSnapshot> = fc.record({
   evictedIndex: uint64,
   tokens: few(token),
   restoring: few(record),
+  dataKeys: few(dataKey),
+  secrets: few(fc.record({ name, live: few(secret), staged: fc.option(few(secret), { nil: undefined }) })),
 });
 
 /** Those of an append follow one another. */

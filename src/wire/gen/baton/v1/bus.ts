@@ -56,7 +56,27 @@ export interface CreateSandbox {
   readonly isLimited: boolean;
   readonly trial: boolean;
   readonly artifactSources: readonly string[];
-  readonly owner: SandboxOwner | undefined;
+  readonly owner:
+    | SandboxOwner
+    | undefined;
+  /** SecretValues, encrypted for the worker's sealing_key: the leader's X25519 public key, a nonce, the ciphertext and its tag. */
+  readonly sealedSecrets?:
+    | Uint8Array
+    | undefined;
+  /** Instead of sealed_secrets: why the leader could not decrypt them. */
+  readonly secretsError?: string | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface SecretValue {
+  readonly key: string;
+  readonly asFile: boolean;
+  readonly value: Uint8Array;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface SecretValues {
+  readonly values: readonly SecretValue[];
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -160,7 +180,11 @@ export interface WorkerHeartbeat {
     | number
     | undefined;
   /** The host ports that its jails may reach, as in the API's Worker. */
-  readonly hostPorts?: string | undefined;
+  readonly hostPorts?:
+    | string
+    | undefined;
+  /** The X25519 public key of this process, in base64url. */
+  readonly sealingKey?: string | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -510,6 +534,8 @@ function createBaseCreateSandbox(): CreateSandbox {
     trial: false,
     artifactSources: [],
     owner: undefined,
+    sealedSecrets: undefined,
+    secretsError: undefined,
     _unknownFields: {},
   };
 }
@@ -548,6 +574,12 @@ export const CreateSandbox: MessageFns<CreateSandbox> = {
     }
     if (message.owner !== undefined) {
       SandboxOwner.encode(message.owner, writer.uint32(90).fork()).join();
+    }
+    if (message.sealedSecrets !== undefined) {
+      writer.uint32(1122).bytes(message.sealedSecrets);
+    }
+    if (message.secretsError !== undefined) {
+      writer.uint32(1130).string(message.secretsError);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -659,6 +691,168 @@ export const CreateSandbox: MessageFns<CreateSandbox> = {
             }
 
             message.owner = SandboxOwner.decode(reader, reader.uint32());
+            continue;
+          }
+          case 140: {
+            if (tag !== 1122) {
+              break;
+            }
+
+            message.sealedSecrets = reader.bytes();
+            continue;
+          }
+          case 141: {
+            if (tag !== 1130) {
+              break;
+            }
+
+            message.secretsError = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseSecretValue(): SecretValue {
+  return { key: "", asFile: false, value: new Uint8Array(0), _unknownFields: {} };
+}
+
+export const SecretValue: MessageFns<SecretValue> = {
+  encode(message: SecretValue, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.key !== "") {
+      writer.uint32(10).string(message.key);
+    }
+    if (message.asFile !== false) {
+      writer.uint32(16).bool(message.asFile);
+    }
+    if (message.value.length !== 0) {
+      writer.uint32(26).bytes(message.value);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SecretValue {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSecretValue() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.key = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.asFile = reader.bool();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.value = reader.bytes();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseSecretValues(): SecretValues {
+  return { values: [], _unknownFields: {} };
+}
+
+export const SecretValues: MessageFns<SecretValues> = {
+  encode(message: SecretValues, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.values) {
+      SecretValue.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SecretValues {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSecretValues() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.values.push(SecretValue.decode(reader, reader.uint32()));
             continue;
           }
         }
@@ -1536,6 +1730,7 @@ function createBaseWorkerHeartbeat(): WorkerHeartbeat {
     isolates: false,
     specVersion: undefined,
     hostPorts: undefined,
+    sealingKey: undefined,
     _unknownFields: {},
   };
 }
@@ -1598,6 +1793,9 @@ export const WorkerHeartbeat: MessageFns<WorkerHeartbeat> = {
     }
     if (message.hostPorts !== undefined) {
       writer.uint32(194).string(message.hostPorts);
+    }
+    if (message.sealingKey !== undefined) {
+      writer.uint32(1122).string(message.sealingKey);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -1773,6 +1971,14 @@ export const WorkerHeartbeat: MessageFns<WorkerHeartbeat> = {
             }
 
             message.hostPorts = reader.string();
+            continue;
+          }
+          case 140: {
+            if (tag !== 1122) {
+              break;
+            }
+
+            message.sealingKey = reader.string();
             continue;
           }
         }

@@ -156,7 +156,13 @@ export interface SandboxSpec {
     | undefined;
   /** True: host_ports is an empty list, not absent. */
   readonly noHostPorts?: boolean | undefined;
-  readonly keepPausedMs?: number | undefined;
+  readonly keepPausedMs?:
+    | number
+    | undefined;
+  /** Keys of the secrets that a deployment requires. */
+  readonly secrets: readonly string[];
+  /** Only in create commands: identifies the values of the sandbox's secrets. */
+  readonly secretsStamp?: number | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -257,7 +263,11 @@ export interface SandboxStatus {
     | boolean
     | undefined;
   /** The paused sandbox that it continues. */
-  readonly resumes?: string | undefined;
+  readonly resumes?:
+    | string
+    | undefined;
+  /** As in the SandboxSpec that it was started with. */
+  readonly secretsStamp?: number | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -956,6 +966,8 @@ function createBaseSandboxSpec(): SandboxSpec {
     user: undefined,
     noHostPorts: undefined,
     keepPausedMs: undefined,
+    secrets: [],
+    secretsStamp: undefined,
     _unknownFields: {},
   };
 }
@@ -1022,6 +1034,12 @@ export const SandboxSpec: MessageFns<SandboxSpec> = {
     }
     if (message.keepPausedMs !== undefined) {
       writer.uint32(216).uint32(message.keepPausedMs);
+    }
+    for (const v of message.secrets) {
+      writer.uint32(1122).string(v!);
+    }
+    if (message.secretsStamp !== undefined) {
+      writer.uint32(1128).uint64(message.secretsStamp);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -1207,6 +1225,22 @@ export const SandboxSpec: MessageFns<SandboxSpec> = {
             }
 
             message.keepPausedMs = reader.uint32();
+            continue;
+          }
+          case 140: {
+            if (tag !== 1122) {
+              break;
+            }
+
+            message.secrets.push(reader.string());
+            continue;
+          }
+          case 141: {
+            if (tag !== 1128) {
+              break;
+            }
+
+            message.secretsStamp = longToNumber(reader.uint64());
             continue;
           }
         }
@@ -2108,6 +2142,7 @@ function createBaseSandboxStatus(): SandboxStatus {
     owner: undefined,
     paused: undefined,
     resumes: undefined,
+    secretsStamp: undefined,
     _unknownFields: {},
   };
 }
@@ -2152,6 +2187,9 @@ export const SandboxStatus: MessageFns<SandboxStatus> = {
     }
     if (message.resumes !== undefined) {
       writer.uint32(170).string(message.resumes);
+    }
+    if (message.secretsStamp !== undefined) {
+      writer.uint32(1120).uint64(message.secretsStamp);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -2279,6 +2317,14 @@ export const SandboxStatus: MessageFns<SandboxStatus> = {
             }
 
             message.resumes = reader.string();
+            continue;
+          }
+          case 140: {
+            if (tag !== 1120) {
+              break;
+            }
+
+            message.secretsStamp = longToNumber(reader.uint64());
             continue;
           }
         }

@@ -203,6 +203,63 @@ export interface CallerKey {
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
+export interface DataKey {
+  readonly id: string;
+  /** The id of the key in the key file that encrypts it. */
+  readonly wrappedBy: string;
+  readonly wrapped: Uint8Array;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface Secret {
+  readonly key: string;
+  /** 0 in PutSecrets. */
+  readonly version: number;
+  readonly updatedMs: number;
+  readonly asFile: boolean;
+  /** Size of the value. */
+  readonly bytes: number;
+  readonly dataKey: string;
+  /** AES-256-GCM: nonce, ciphertext and tag. */
+  readonly ciphertext: Uint8Array;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface FunctionSecrets {
+  readonly name: string;
+  readonly live: readonly Secret[];
+  /** True: the next deployment replaces live by staged, which may be empty. */
+  readonly isStaged: boolean;
+  readonly staged: readonly Secret[];
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface PutSecrets {
+  readonly requestId: RequestId | undefined;
+  readonly name: string;
+  readonly stage: boolean;
+  readonly set: readonly Secret[];
+  readonly remove: readonly string[];
+  /** A keyed hash of the values, which is the same in a retry. */
+  readonly digest: number;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface RestoreSecrets {
+  readonly requestId: RequestId | undefined;
+  readonly name: string;
+  readonly stage: boolean;
+  readonly secrets: readonly Secret[];
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface PutDataKeys {
+  readonly requestId: RequestId | undefined;
+  readonly keys: readonly DataKey[];
+  readonly retired: readonly string[];
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
 /** An unknown command halts application; it is never skipped. */
 export interface MetadataCommand {
   readonly command:
@@ -215,6 +272,9 @@ export interface MetadataCommand {
     | { readonly $case: "restoreRevision"; readonly value: RestoreRevision }
     | { readonly $case: "createKey"; readonly value: CreateKey }
     | { readonly $case: "revokeKey"; readonly value: RevokeKey }
+    | { readonly $case: "putSecrets"; readonly value: PutSecrets }
+    | { readonly $case: "restoreSecrets"; readonly value: RestoreSecrets }
+    | { readonly $case: "putDataKeys"; readonly value: PutDataKeys }
     | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
@@ -274,6 +334,7 @@ export interface MetadataOutcome {
     | { readonly $case: "tokenExists"; readonly value: Nothing }
     | { readonly $case: "tooManyTokens"; readonly value: Nothing }
     | { readonly $case: "outOfOrder"; readonly value: Nothing }
+    | { readonly $case: "tooManySecrets"; readonly value: Nothing }
     | { readonly $case: "routeTaken"; readonly value: RouteTakenOutcome }
     | { readonly $case: "hostClosed"; readonly value: HostClosedOutcome }
     | { readonly $case: "tooManyRoutes"; readonly value: Nothing }
@@ -310,6 +371,8 @@ export interface MetadataSnapshot {
   /** The last revision id that came from a leader's clock. */
   readonly lastId?: number | undefined;
   readonly keys: readonly CallerKey[];
+  readonly dataKeys: readonly DataKey[];
+  readonly secrets: readonly FunctionSecrets[];
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -2287,6 +2350,618 @@ export const CallerKey: MessageFns<CallerKey> = {
   },
 };
 
+function createBaseDataKey(): DataKey {
+  return { id: "", wrappedBy: "", wrapped: new Uint8Array(0), _unknownFields: {} };
+}
+
+export const DataKey: MessageFns<DataKey> = {
+  encode(message: DataKey, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.id !== "") {
+      writer.uint32(10).string(message.id);
+    }
+    if (message.wrappedBy !== "") {
+      writer.uint32(18).string(message.wrappedBy);
+    }
+    if (message.wrapped.length !== 0) {
+      writer.uint32(26).bytes(message.wrapped);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): DataKey {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseDataKey() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.id = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.wrappedBy = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.wrapped = reader.bytes();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseSecret(): Secret {
+  return {
+    key: "",
+    version: 0,
+    updatedMs: 0,
+    asFile: false,
+    bytes: 0,
+    dataKey: "",
+    ciphertext: new Uint8Array(0),
+    _unknownFields: {},
+  };
+}
+
+export const Secret: MessageFns<Secret> = {
+  encode(message: Secret, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.key !== "") {
+      writer.uint32(10).string(message.key);
+    }
+    if (message.version !== 0) {
+      writer.uint32(16).uint32(message.version);
+    }
+    if (message.updatedMs !== 0) {
+      writer.uint32(24).uint64(message.updatedMs);
+    }
+    if (message.asFile !== false) {
+      writer.uint32(32).bool(message.asFile);
+    }
+    if (message.bytes !== 0) {
+      writer.uint32(40).uint32(message.bytes);
+    }
+    if (message.dataKey !== "") {
+      writer.uint32(50).string(message.dataKey);
+    }
+    if (message.ciphertext.length !== 0) {
+      writer.uint32(58).bytes(message.ciphertext);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Secret {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSecret() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.key = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.version = reader.uint32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.updatedMs = longToNumber(reader.uint64());
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.asFile = reader.bool();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.bytes = reader.uint32();
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.dataKey = reader.string();
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.ciphertext = reader.bytes();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseFunctionSecrets(): FunctionSecrets {
+  return { name: "", live: [], isStaged: false, staged: [], _unknownFields: {} };
+}
+
+export const FunctionSecrets: MessageFns<FunctionSecrets> = {
+  encode(message: FunctionSecrets, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    for (const v of message.live) {
+      Secret.encode(v!, writer.uint32(18).fork()).join();
+    }
+    if (message.isStaged !== false) {
+      writer.uint32(24).bool(message.isStaged);
+    }
+    for (const v of message.staged) {
+      Secret.encode(v!, writer.uint32(34).fork()).join();
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): FunctionSecrets {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseFunctionSecrets() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.live.push(Secret.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.isStaged = reader.bool();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.staged.push(Secret.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBasePutSecrets(): PutSecrets {
+  return { requestId: undefined, name: "", stage: false, set: [], remove: [], digest: 0, _unknownFields: {} };
+}
+
+export const PutSecrets: MessageFns<PutSecrets> = {
+  encode(message: PutSecrets, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.requestId !== undefined) {
+      RequestId.encode(message.requestId, writer.uint32(10).fork()).join();
+    }
+    if (message.name !== "") {
+      writer.uint32(18).string(message.name);
+    }
+    if (message.stage !== false) {
+      writer.uint32(24).bool(message.stage);
+    }
+    for (const v of message.set) {
+      Secret.encode(v!, writer.uint32(34).fork()).join();
+    }
+    for (const v of message.remove) {
+      writer.uint32(42).string(v!);
+    }
+    if (message.digest !== 0) {
+      writer.uint32(53).fixed32(message.digest);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): PutSecrets {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBasePutSecrets() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.requestId = RequestId.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.stage = reader.bool();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.set.push(Secret.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.remove.push(reader.string());
+            continue;
+          }
+          case 6: {
+            if (tag !== 53) {
+              break;
+            }
+
+            message.digest = reader.fixed32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseRestoreSecrets(): RestoreSecrets {
+  return { requestId: undefined, name: "", stage: false, secrets: [], _unknownFields: {} };
+}
+
+export const RestoreSecrets: MessageFns<RestoreSecrets> = {
+  encode(message: RestoreSecrets, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.requestId !== undefined) {
+      RequestId.encode(message.requestId, writer.uint32(10).fork()).join();
+    }
+    if (message.name !== "") {
+      writer.uint32(18).string(message.name);
+    }
+    if (message.stage !== false) {
+      writer.uint32(24).bool(message.stage);
+    }
+    for (const v of message.secrets) {
+      Secret.encode(v!, writer.uint32(34).fork()).join();
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RestoreSecrets {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRestoreSecrets() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.requestId = RequestId.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.stage = reader.bool();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.secrets.push(Secret.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBasePutDataKeys(): PutDataKeys {
+  return { requestId: undefined, keys: [], retired: [], _unknownFields: {} };
+}
+
+export const PutDataKeys: MessageFns<PutDataKeys> = {
+  encode(message: PutDataKeys, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.requestId !== undefined) {
+      RequestId.encode(message.requestId, writer.uint32(10).fork()).join();
+    }
+    for (const v of message.keys) {
+      DataKey.encode(v!, writer.uint32(18).fork()).join();
+    }
+    for (const v of message.retired) {
+      writer.uint32(26).string(v!);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): PutDataKeys {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBasePutDataKeys() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.requestId = RequestId.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.keys.push(DataKey.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.retired.push(reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
 function createBaseMetadataCommand(): MetadataCommand {
   return { command: undefined, _unknownFields: {} };
 }
@@ -2320,6 +2995,15 @@ export const MetadataCommand: MessageFns<MetadataCommand> = {
         break;
       case "revokeKey":
         RevokeKey.encode(message.command.value, writer.uint32(970).fork()).join();
+        break;
+      case "putSecrets":
+        PutSecrets.encode(message.command.value, writer.uint32(1122).fork()).join();
+        break;
+      case "restoreSecrets":
+        RestoreSecrets.encode(message.command.value, writer.uint32(1130).fork()).join();
+        break;
+      case "putDataKeys":
+        PutDataKeys.encode(message.command.value, writer.uint32(1138).fork()).join();
         break;
     }
     if (message._unknownFields !== undefined) {
@@ -2416,6 +3100,30 @@ export const MetadataCommand: MessageFns<MetadataCommand> = {
             }
 
             message.command = { $case: "revokeKey", value: RevokeKey.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 140: {
+            if (tag !== 1122) {
+              break;
+            }
+
+            message.command = { $case: "putSecrets", value: PutSecrets.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 141: {
+            if (tag !== 1130) {
+              break;
+            }
+
+            message.command = { $case: "restoreSecrets", value: RestoreSecrets.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 142: {
+            if (tag !== 1138) {
+              break;
+            }
+
+            message.command = { $case: "putDataKeys", value: PutDataKeys.decode(reader, reader.uint32()) };
             continue;
           }
         }
@@ -2974,6 +3682,9 @@ export const MetadataOutcome: MessageFns<MetadataOutcome> = {
       case "outOfOrder":
         Nothing.encode(message.outcome.value, writer.uint32(106).fork()).join();
         break;
+      case "tooManySecrets":
+        Nothing.encode(message.outcome.value, writer.uint32(1122).fork()).join();
+        break;
       case "routeTaken":
         RouteTakenOutcome.encode(message.outcome.value, writer.uint32(802).fork()).join();
         break;
@@ -3119,6 +3830,14 @@ export const MetadataOutcome: MessageFns<MetadataOutcome> = {
             }
 
             message.outcome = { $case: "outOfOrder", value: Nothing.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 140: {
+            if (tag !== 1122) {
+              break;
+            }
+
+            message.outcome = { $case: "tooManySecrets", value: Nothing.decode(reader, reader.uint32()) };
             continue;
           }
           case 100: {
@@ -3297,6 +4016,8 @@ function createBaseMetadataSnapshot(): MetadataSnapshot {
     restoring: [],
     lastId: undefined,
     keys: [],
+    dataKeys: [],
+    secrets: [],
     _unknownFields: {},
   };
 }
@@ -3332,6 +4053,12 @@ export const MetadataSnapshot: MessageFns<MetadataSnapshot> = {
     }
     for (const v of message.keys) {
       CallerKey.encode(v!, writer.uint32(962).fork()).join();
+    }
+    for (const v of message.dataKeys) {
+      DataKey.encode(v!, writer.uint32(1122).fork()).join();
+    }
+    for (const v of message.secrets) {
+      FunctionSecrets.encode(v!, writer.uint32(1130).fork()).join();
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -3435,6 +4162,22 @@ export const MetadataSnapshot: MessageFns<MetadataSnapshot> = {
             }
 
             message.keys.push(CallerKey.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 140: {
+            if (tag !== 1122) {
+              break;
+            }
+
+            message.dataKeys.push(DataKey.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 141: {
+            if (tag !== 1130) {
+              break;
+            }
+
+            message.secrets.push(FunctionSecrets.decode(reader, reader.uint32()));
             continue;
           }
         }

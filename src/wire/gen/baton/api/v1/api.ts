@@ -199,7 +199,11 @@ export interface FunctionDocument {
    * The keys that belong to the function and not to a revision, such as `routes`, with their values as in JSON. In JSON and YAML they are
    * keys of the document itself. Absent in a deployment: all stay as they are.
    */
-  readonly settings?: { readonly [key: string]: any } | undefined;
+  readonly settings?:
+    | { readonly [key: string]: any }
+    | undefined;
+  /** Keys of the secrets that must be set for the deployment to succeed. */
+  readonly secrets: readonly string[];
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -263,6 +267,8 @@ export interface PutFunctionReply {
   readonly routeUrls: readonly string[];
   /** Settings that the request omitted, and that stay in force. */
   readonly keptSettings: readonly string[];
+  /** Keys of the staged secrets that took effect with this deployment. */
+  readonly stagedSecrets: readonly string[];
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -786,6 +792,117 @@ export interface NoteUploadRequest {
 }
 
 export interface NoteUploadReply {
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface SecretInput {
+  /** The name of the variable. */
+  readonly key: string;
+  readonly value: Uint8Array;
+  /** The variable holds the path of a file with the value. Otherwise the value must be UTF-8 without NUL. */
+  readonly asFile: boolean;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface SetSecretsRequest {
+  /** Of the function. */
+  readonly name: string;
+  /** As in PutFunctionRequest. */
+  readonly requestId: string;
+  readonly secrets: readonly SecretInput[];
+  /** Keep the change for the next deployment. */
+  readonly stage: boolean;
+  /** Start each revision with traffic once with the change before it is stored. Absent: true. */
+  readonly trial?: boolean | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface DeleteSecretRequest {
+  readonly name: string;
+  /** As in PutFunctionRequest. */
+  readonly requestId: string;
+  readonly key: string;
+  /** As in SetSecretsRequest. */
+  readonly stage: boolean;
+  readonly trial?: boolean | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface Secret {
+  /** Of the function. */
+  readonly name: string;
+  readonly key: string;
+  /** Rises by one with each new value. */
+  readonly version: number;
+  readonly updatedMs: number;
+  readonly asFile: boolean;
+  /** live; staged: it takes effect with the next deployment; staged-delete: the next deployment deletes it. */
+  readonly state: string;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface ChangeSecretsReply {
+  readonly name: string;
+  /** The secrets that the request has set. */
+  readonly rows: readonly Secret[];
+  /** True if the request changed nothing. */
+  readonly unchanged: boolean;
+  /** False: there is no function of this name yet. */
+  readonly deployed: boolean;
+  /** The reason if a requested trial was skipped; empty otherwise. */
+  readonly trialSkipped: string;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface ListSecretsRequest {
+  /** Empty: all functions. */
+  readonly name: string;
+  readonly pageSize?: number | undefined;
+  readonly pageToken?: string | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface ListSecretsReply {
+  /** A key with a staged change has two rows. */
+  readonly rows: readonly Secret[];
+  readonly nextPageToken?: string | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface GetSecretsKeyRequest {
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface ReplicaKeys {
+  readonly id: string;
+  readonly isReachable: boolean;
+  /** The ids of the keys in its key file, newest first. */
+  readonly keys: readonly string[];
+  /** Why it has no keys; empty if it has some. */
+  readonly problem: string;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface SecretsKey {
+  /** The id of the key in use. Empty: no secret was set yet. */
+  readonly key: string;
+  readonly replicas: readonly ReplicaKeys[];
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface RotateSecretsKeyRequest {
+  /** As in PutFunctionRequest. */
+  readonly requestId: string;
+  /** Do not check the key files of replicas that are down. */
+  readonly skipUnreachable: boolean;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface RotateSecretsKeyReply {
+  /** The id of the key in use. */
+  readonly key: string;
+  /** True if the first key of the key file was in use already. */
+  readonly unchanged: boolean;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -1828,6 +1945,7 @@ function createBaseFunctionDocument(): FunctionDocument {
     bufferBodyMib: undefined,
     keepPausedMs: undefined,
     settings: undefined,
+    secrets: [],
     _unknownFields: {},
   };
 }
@@ -1969,6 +2087,9 @@ export const FunctionDocument: MessageFns<FunctionDocument> = {
     }
     if (message.settings !== undefined) {
       Struct.encode(Struct.wrap(message.settings), writer.uint32(802).fork()).join();
+    }
+    for (const v of message.secrets) {
+      writer.uint32(1122).string(v!);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -2362,6 +2483,14 @@ export const FunctionDocument: MessageFns<FunctionDocument> = {
             message.settings = Struct.unwrap(Struct.decode(reader, reader.uint32()));
             continue;
           }
+          case 140: {
+            if (tag !== 1122) {
+              break;
+            }
+
+            message.secrets.push(reader.string());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2661,6 +2790,7 @@ function createBasePutFunctionReply(): PutFunctionReply {
     trialStartMs: undefined,
     routeUrls: [],
     keptSettings: [],
+    stagedSecrets: [],
     _unknownFields: {},
   };
 }
@@ -2717,6 +2847,9 @@ export const PutFunctionReply: MessageFns<PutFunctionReply> = {
     }
     for (const v of message.keptSettings) {
       writer.uint32(810).string(v!);
+    }
+    for (const v of message.stagedSecrets) {
+      writer.uint32(1122).string(v!);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -2879,6 +3012,14 @@ export const PutFunctionReply: MessageFns<PutFunctionReply> = {
             }
 
             message.keptSettings.push(reader.string());
+            continue;
+          }
+          case 140: {
+            if (tag !== 1122) {
+              break;
+            }
+
+            message.stagedSecrets.push(reader.string());
             continue;
           }
         }
@@ -8250,6 +8391,1047 @@ export const NoteUploadReply: MessageFns<NoteUploadReply> = {
   },
 };
 
+function createBaseSecretInput(): SecretInput {
+  return { key: "", value: new Uint8Array(0), asFile: false, _unknownFields: {} };
+}
+
+export const SecretInput: MessageFns<SecretInput> = {
+  encode(message: SecretInput, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.key !== "") {
+      writer.uint32(10).string(message.key);
+    }
+    if (message.value.length !== 0) {
+      writer.uint32(18).bytes(message.value);
+    }
+    if (message.asFile !== false) {
+      writer.uint32(24).bool(message.asFile);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SecretInput {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSecretInput() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.key = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.value = reader.bytes();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.asFile = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseSetSecretsRequest(): SetSecretsRequest {
+  return { name: "", requestId: "", secrets: [], stage: false, trial: undefined, _unknownFields: {} };
+}
+
+export const SetSecretsRequest: MessageFns<SetSecretsRequest> = {
+  encode(message: SetSecretsRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.requestId !== "") {
+      writer.uint32(18).string(message.requestId);
+    }
+    for (const v of message.secrets) {
+      SecretInput.encode(v!, writer.uint32(26).fork()).join();
+    }
+    if (message.stage !== false) {
+      writer.uint32(32).bool(message.stage);
+    }
+    if (message.trial !== undefined) {
+      writer.uint32(40).bool(message.trial);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SetSecretsRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSetSecretsRequest() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.requestId = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.secrets.push(SecretInput.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.stage = reader.bool();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.trial = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseDeleteSecretRequest(): DeleteSecretRequest {
+  return { name: "", requestId: "", key: "", stage: false, trial: undefined, _unknownFields: {} };
+}
+
+export const DeleteSecretRequest: MessageFns<DeleteSecretRequest> = {
+  encode(message: DeleteSecretRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.requestId !== "") {
+      writer.uint32(18).string(message.requestId);
+    }
+    if (message.key !== "") {
+      writer.uint32(26).string(message.key);
+    }
+    if (message.stage !== false) {
+      writer.uint32(32).bool(message.stage);
+    }
+    if (message.trial !== undefined) {
+      writer.uint32(40).bool(message.trial);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): DeleteSecretRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseDeleteSecretRequest() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.requestId = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.key = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.stage = reader.bool();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.trial = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseSecret(): Secret {
+  return { name: "", key: "", version: 0, updatedMs: 0, asFile: false, state: "", _unknownFields: {} };
+}
+
+export const Secret: MessageFns<Secret> = {
+  encode(message: Secret, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.key !== "") {
+      writer.uint32(18).string(message.key);
+    }
+    if (message.version !== 0) {
+      writer.uint32(24).uint32(message.version);
+    }
+    if (message.updatedMs !== 0) {
+      writer.uint32(33).double(message.updatedMs);
+    }
+    if (message.asFile !== false) {
+      writer.uint32(40).bool(message.asFile);
+    }
+    if (message.state !== "") {
+      writer.uint32(50).string(message.state);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Secret {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSecret() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.key = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.version = reader.uint32();
+            continue;
+          }
+          case 4: {
+            if (tag !== 33) {
+              break;
+            }
+
+            message.updatedMs = reader.double();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.asFile = reader.bool();
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.state = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseChangeSecretsReply(): ChangeSecretsReply {
+  return { name: "", rows: [], unchanged: false, deployed: false, trialSkipped: "", _unknownFields: {} };
+}
+
+export const ChangeSecretsReply: MessageFns<ChangeSecretsReply> = {
+  encode(message: ChangeSecretsReply, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    for (const v of message.rows) {
+      Secret.encode(v!, writer.uint32(18).fork()).join();
+    }
+    if (message.unchanged !== false) {
+      writer.uint32(24).bool(message.unchanged);
+    }
+    if (message.deployed !== false) {
+      writer.uint32(32).bool(message.deployed);
+    }
+    if (message.trialSkipped !== "") {
+      writer.uint32(42).string(message.trialSkipped);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ChangeSecretsReply {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseChangeSecretsReply() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.rows.push(Secret.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.unchanged = reader.bool();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.deployed = reader.bool();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.trialSkipped = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseListSecretsRequest(): ListSecretsRequest {
+  return { name: "", pageSize: undefined, pageToken: undefined, _unknownFields: {} };
+}
+
+export const ListSecretsRequest: MessageFns<ListSecretsRequest> = {
+  encode(message: ListSecretsRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.pageSize !== undefined) {
+      writer.uint32(16).uint32(message.pageSize);
+    }
+    if (message.pageToken !== undefined) {
+      writer.uint32(26).string(message.pageToken);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListSecretsRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListSecretsRequest() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.pageSize = reader.uint32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.pageToken = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseListSecretsReply(): ListSecretsReply {
+  return { rows: [], nextPageToken: undefined, _unknownFields: {} };
+}
+
+export const ListSecretsReply: MessageFns<ListSecretsReply> = {
+  encode(message: ListSecretsReply, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.rows) {
+      Secret.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message.nextPageToken !== undefined) {
+      writer.uint32(18).string(message.nextPageToken);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListSecretsReply {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListSecretsReply() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.rows.push(Secret.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.nextPageToken = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseGetSecretsKeyRequest(): GetSecretsKeyRequest {
+  return { _unknownFields: {} };
+}
+
+export const GetSecretsKeyRequest: MessageFns<GetSecretsKeyRequest> = {
+  encode(message: GetSecretsKeyRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): GetSecretsKeyRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseGetSecretsKeyRequest() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseReplicaKeys(): ReplicaKeys {
+  return { id: "", isReachable: false, keys: [], problem: "", _unknownFields: {} };
+}
+
+export const ReplicaKeys: MessageFns<ReplicaKeys> = {
+  encode(message: ReplicaKeys, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.id !== "") {
+      writer.uint32(10).string(message.id);
+    }
+    if (message.isReachable !== false) {
+      writer.uint32(16).bool(message.isReachable);
+    }
+    for (const v of message.keys) {
+      writer.uint32(26).string(v!);
+    }
+    if (message.problem !== "") {
+      writer.uint32(34).string(message.problem);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ReplicaKeys {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseReplicaKeys() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.id = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.isReachable = reader.bool();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.keys.push(reader.string());
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.problem = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseSecretsKey(): SecretsKey {
+  return { key: "", replicas: [], _unknownFields: {} };
+}
+
+export const SecretsKey: MessageFns<SecretsKey> = {
+  encode(message: SecretsKey, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.key !== "") {
+      writer.uint32(10).string(message.key);
+    }
+    for (const v of message.replicas) {
+      ReplicaKeys.encode(v!, writer.uint32(18).fork()).join();
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SecretsKey {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSecretsKey() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.key = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.replicas.push(ReplicaKeys.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseRotateSecretsKeyRequest(): RotateSecretsKeyRequest {
+  return { requestId: "", skipUnreachable: false, _unknownFields: {} };
+}
+
+export const RotateSecretsKeyRequest: MessageFns<RotateSecretsKeyRequest> = {
+  encode(message: RotateSecretsKeyRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.requestId !== "") {
+      writer.uint32(10).string(message.requestId);
+    }
+    if (message.skipUnreachable !== false) {
+      writer.uint32(16).bool(message.skipUnreachable);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RotateSecretsKeyRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRotateSecretsKeyRequest() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.requestId = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.skipUnreachable = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseRotateSecretsKeyReply(): RotateSecretsKeyReply {
+  return { key: "", unchanged: false, _unknownFields: {} };
+}
+
+export const RotateSecretsKeyReply: MessageFns<RotateSecretsKeyReply> = {
+  encode(message: RotateSecretsKeyReply, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.key !== "") {
+      writer.uint32(10).string(message.key);
+    }
+    if (message.unchanged !== false) {
+      writer.uint32(16).bool(message.unchanged);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RotateSecretsKeyReply {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRotateSecretsKeyReply() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.key = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.unchanged = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
 function createBaseToken(): Token {
   return { name: "", role: "", prefix: "", createdMs: 0, _unknownFields: {} };
 }
@@ -9919,6 +11101,66 @@ export const BatonService = {
     responseSerialize: (value: DeleteFunctionReply): Buffer => Buffer.from(DeleteFunctionReply.encode(value).finish()),
     responseDeserialize: (value: Buffer): DeleteFunctionReply => DeleteFunctionReply.decode(value),
   },
+  /** Sets secrets of a function, which need not exist yet. Returns when no request gets the earlier values. */
+  setSecrets: {
+    path: "/baton.api.v1.Baton/SetSecrets" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: SetSecretsRequest): Buffer => Buffer.from(SetSecretsRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): SetSecretsRequest => SetSecretsRequest.decode(value),
+    responseSerialize: (value: ChangeSecretsReply): Buffer => Buffer.from(ChangeSecretsReply.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ChangeSecretsReply => ChangeSecretsReply.decode(value),
+  },
+  deleteSecret: {
+    path: "/baton.api.v1.Baton/DeleteSecret" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: DeleteSecretRequest): Buffer => Buffer.from(DeleteSecretRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): DeleteSecretRequest => DeleteSecretRequest.decode(value),
+    responseSerialize: (value: ChangeSecretsReply): Buffer => Buffer.from(ChangeSecretsReply.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ChangeSecretsReply => ChangeSecretsReply.decode(value),
+  },
+  /** No call returns the value of a secret. */
+  listSecrets: {
+    path: "/baton.api.v1.Baton/ListSecrets" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ListSecretsRequest): Buffer => Buffer.from(ListSecretsRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ListSecretsRequest => ListSecretsRequest.decode(value),
+    responseSerialize: (value: ListSecretsReply): Buffer => Buffer.from(ListSecretsReply.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ListSecretsReply => ListSecretsReply.decode(value),
+  },
+  /** The key that encrypts secrets: docs/operate/secrets-key.md. */
+  getSecretsKey: {
+    path: "/baton.api.v1.Baton/GetSecretsKey" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: GetSecretsKeyRequest): Buffer => Buffer.from(GetSecretsKeyRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): GetSecretsKeyRequest => GetSecretsKeyRequest.decode(value),
+    responseSerialize: (value: SecretsKey): Buffer => Buffer.from(SecretsKey.encode(value).finish()),
+    responseDeserialize: (value: Buffer): SecretsKey => SecretsKey.decode(value),
+  },
+  rotateSecretsKey: {
+    path: "/baton.api.v1.Baton/RotateSecretsKey" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: RotateSecretsKeyRequest): Buffer =>
+      Buffer.from(RotateSecretsKeyRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): RotateSecretsKeyRequest => RotateSecretsKeyRequest.decode(value),
+    responseSerialize: (value: RotateSecretsKeyReply): Buffer =>
+      Buffer.from(RotateSecretsKeyReply.encode(value).finish()),
+    responseDeserialize: (value: Buffer): RotateSecretsKeyReply => RotateSecretsKeyReply.decode(value),
+  },
+  /** Between replicas: the ids of the keys in this replica's key file. */
+  getReplicaKeys: {
+    path: "/baton.api.v1.Baton/GetReplicaKeys" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: GetSecretsKeyRequest): Buffer => Buffer.from(GetSecretsKeyRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): GetSecretsKeyRequest => GetSecretsKeyRequest.decode(value),
+    responseSerialize: (value: ReplicaKeys): Buffer => Buffer.from(ReplicaKeys.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ReplicaKeys => ReplicaKeys.decode(value),
+  },
   getFunction: {
     path: "/baton.api.v1.Baton/GetFunction" as const,
     requestStream: false as const,
@@ -10185,6 +11427,16 @@ export interface BatonServer extends UntypedServiceImplementation {
   /** Gives all traffic to an earlier revision. */
   rollbackFunction: handleUnaryCall<RollbackFunctionRequest, RouteFunctionReply>;
   deleteFunction: handleUnaryCall<DeleteFunctionRequest, DeleteFunctionReply>;
+  /** Sets secrets of a function, which need not exist yet. Returns when no request gets the earlier values. */
+  setSecrets: handleUnaryCall<SetSecretsRequest, ChangeSecretsReply>;
+  deleteSecret: handleUnaryCall<DeleteSecretRequest, ChangeSecretsReply>;
+  /** No call returns the value of a secret. */
+  listSecrets: handleUnaryCall<ListSecretsRequest, ListSecretsReply>;
+  /** The key that encrypts secrets: docs/operate/secrets-key.md. */
+  getSecretsKey: handleUnaryCall<GetSecretsKeyRequest, SecretsKey>;
+  rotateSecretsKey: handleUnaryCall<RotateSecretsKeyRequest, RotateSecretsKeyReply>;
+  /** Between replicas: the ids of the keys in this replica's key file. */
+  getReplicaKeys: handleUnaryCall<GetSecretsKeyRequest, ReplicaKeys>;
   getFunction: handleUnaryCall<GetFunctionRequest, FunctionMessage>;
   listFunctions: handleUnaryCall<ListFunctionsRequest, ListFunctionsReply>;
   /** The routes of all functions, ordered by host and path. */
@@ -10323,6 +11575,100 @@ export interface BatonClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: DeleteFunctionReply) => void,
+  ): ClientUnaryCall;
+  /** Sets secrets of a function, which need not exist yet. Returns when no request gets the earlier values. */
+  setSecrets(
+    request: SetSecretsRequest,
+    callback: (error: ServiceError | null, response: ChangeSecretsReply) => void,
+  ): ClientUnaryCall;
+  setSecrets(
+    request: SetSecretsRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: ChangeSecretsReply) => void,
+  ): ClientUnaryCall;
+  setSecrets(
+    request: SetSecretsRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: ChangeSecretsReply) => void,
+  ): ClientUnaryCall;
+  deleteSecret(
+    request: DeleteSecretRequest,
+    callback: (error: ServiceError | null, response: ChangeSecretsReply) => void,
+  ): ClientUnaryCall;
+  deleteSecret(
+    request: DeleteSecretRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: ChangeSecretsReply) => void,
+  ): ClientUnaryCall;
+  deleteSecret(
+    request: DeleteSecretRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: ChangeSecretsReply) => void,
+  ): ClientUnaryCall;
+  /** No call returns the value of a secret. */
+  listSecrets(
+    request: ListSecretsRequest,
+    callback: (error: ServiceError | null, response: ListSecretsReply) => void,
+  ): ClientUnaryCall;
+  listSecrets(
+    request: ListSecretsRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: ListSecretsReply) => void,
+  ): ClientUnaryCall;
+  listSecrets(
+    request: ListSecretsRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: ListSecretsReply) => void,
+  ): ClientUnaryCall;
+  /** The key that encrypts secrets: docs/operate/secrets-key.md. */
+  getSecretsKey(
+    request: GetSecretsKeyRequest,
+    callback: (error: ServiceError | null, response: SecretsKey) => void,
+  ): ClientUnaryCall;
+  getSecretsKey(
+    request: GetSecretsKeyRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: SecretsKey) => void,
+  ): ClientUnaryCall;
+  getSecretsKey(
+    request: GetSecretsKeyRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: SecretsKey) => void,
+  ): ClientUnaryCall;
+  rotateSecretsKey(
+    request: RotateSecretsKeyRequest,
+    callback: (error: ServiceError | null, response: RotateSecretsKeyReply) => void,
+  ): ClientUnaryCall;
+  rotateSecretsKey(
+    request: RotateSecretsKeyRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: RotateSecretsKeyReply) => void,
+  ): ClientUnaryCall;
+  rotateSecretsKey(
+    request: RotateSecretsKeyRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: RotateSecretsKeyReply) => void,
+  ): ClientUnaryCall;
+  /** Between replicas: the ids of the keys in this replica's key file. */
+  getReplicaKeys(
+    request: GetSecretsKeyRequest,
+    callback: (error: ServiceError | null, response: ReplicaKeys) => void,
+  ): ClientUnaryCall;
+  getReplicaKeys(
+    request: GetSecretsKeyRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: ReplicaKeys) => void,
+  ): ClientUnaryCall;
+  getReplicaKeys(
+    request: GetSecretsKeyRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: ReplicaKeys) => void,
   ): ClientUnaryCall;
   getFunction(
     request: GetFunctionRequest,

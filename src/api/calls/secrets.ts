@@ -1,0 +1,269 @@
+/** API calls for the secrets of functions, and for the key that encrypts them. No reply and no error contains a value. */
+import { isUtf8 } from 'node:buffer';
+import { z } from 'zod';
+import {
+  differingKeys,
+  findSecret,
+  nextSecrets,
+  secretKeyProblem,
+  type FunctionSecrets,
+  type SecretValue,
+} from '../../core/model/secret.ts';
+import { reaches } from '../../core/model/token.ts';
+import { BatonError } from '../../lib/errors.ts';
+import { limits } from '../../lib/limits.ts';
+import * as api from '../../wire/gen/baton/api/v1/api.ts';
+import { invalidField } from '../resources/invalid.ts';
+import { bytesOf, pageOf } from '../resources/pages.ts';
+import { keysOfReplicas } from '../resources/replica-keys.ts';
+import { parseRequestId } from '../resources/request-id.ts';
+import { reachedName } from '../resources/rights.ts';
+import type { SecretsRequest } from '../server/backend.ts';
+import type { Call, CallContext } from './call.ts';
+import { flag, jsonBody, type Body } from './http-input.ts';
+
+const query = {
+  stage: flag('keeps the change for the next deployment', false),
+  trial: flag('starts each revision with traffic once with the change before it is stored', true),
+};
+
+interface WrittenValue {
+  readonly value?: string | undefined;
+  readonly base64?: string | undefined;
+  readonly asFile: boolean;
+}
+
+const valueShape = (): {
+  value: z.ZodOptional<z.ZodString>;
+  base64: z.ZodOptional<z.ZodBase64>;
+  asFile: z.ZodDefault<z.ZodBoolean>;
+} => ({
+  value: z.string().optional().describe('the value as text'),
+  base64: z.base64().optional().describe('instead of `value`: any bytes'),
+  asFile: z.boolean().default(false).describe('the variable holds the path of a file with the value'),
+});
+
+/** The error of JSON.parse quotes the text around a mistake, which may be a value. */
+function valuesBody<Parsed>(
+  body: Body<Parsed>,
+  secretsOf: (parsed: Parsed, key: string) => Readonly<Record<string, WrittenValue>>,
+): Body<Partial<api.SetSecretsRequest>> {
+  return {
+    ...body,
+    decode: (json) => {
+      try {
+        return JSON.parse(json) as unknown;
+      } catch {
+        throw invalidField('body', 'not JSON', 'send a JSON object');
+      }
+    },
+    parse: (json, path) => ({
+      secrets: Object.entries(secretsOf(body.parse(json, path), path['key'] ?? '')).map(inputOf),
+    }),
+  };
+}
+
+function inputOf([key, { value, base64, asFile }]: [string, WrittenValue]): api.SecretInput {
+  if ((value === undefined) === (base64 === undefined))
+    throw invalidField('value', 'missing, or given twice', 'send either value or base64');
+  return {
+    key,
+    asFile,
+    value: value === undefined ? Buffer.from(base64 ?? '', 'base64') : Buffer.from(value),
+  };
+}
+
+export const setSecrets: Call<'setSecrets'> = {
+  role: 'deploy',
+  action: 'set secrets',
+  mutates: true,
+  timeoutMs: limits.imageDeploymentMs,
+  http: [
+    {
+      route: 'PUT /v1/functions/{name}/secrets/{key}',
+      operation: 'setSecret',
+      summary: 'Sets a secret, and responds when no request gets the earlier value',
+      query,
+      body: valuesBody(jsonBody('required', 'send {"value": "…"}', valueShape), (one, key) => ({
+        [key]: one,
+      })),
+    },
+    {
+      route: 'POST /v1/functions/{name}/secrets',
+      operation: 'setSecrets',
+      summary: 'Sets several secrets in one rollout; the others stay',
+      query,
+      body: valuesBody(
+        jsonBody('required', 'send {"secrets": {"KEY": {"value": "…"}}}', () => ({
+          secrets: z.record(z.string(), z.strictObject(valueShape())).describe('values by key'),
+        })),
+        ({ secrets }) => secrets,
+      ),
+    },
+  ],
+  handle(request, context) {
+    const name = reachedName(context.by, request.name);
+    return change(request, { name, set: parseValues(request.secrets), remove: [] }, context);
+  },
+};
+
+export const deleteSecret: Call<'deleteSecret'> = {
+  role: 'deploy',
+  action: 'delete secrets',
+  mutates: true,
+  timeoutMs: limits.imageDeploymentMs,
+  http: [{ route: 'DELETE /v1/functions/{name}/secrets/{key}', summary: 'Deletes a secret', query }],
+  handle(request, context) {
+    const name = reachedName(context.by, request.name);
+    demandKey(request.key);
+    return change(request, { name, set: [], remove: [request.key] }, context);
+  },
+};
+
+export const listSecrets: Call<'listSecrets'> = {
+  role: 'view',
+  paged: ['rows'],
+  http: [
+    {
+      route: 'GET /v1/functions/{name}/secrets',
+      operation: 'listSecrets',
+      summary: 'Lists the secrets of a function, without values',
+    },
+    {
+      route: 'GET /v1/secrets',
+      operation: 'listAllSecrets',
+      summary: 'Lists the secrets of all functions, without values',
+    },
+  ],
+  async handle(request, { backend, by }) {
+    const wanted = request.name === '' ? undefined : reachedName(by, request.name);
+    const { secrets } = (await backend.read()).tables;
+    const all =
+      wanted === undefined ? secrets.list().filter(({ name }) => reaches(by, name)) : [secrets.of(wanted)];
+    return pageOf(
+      all.flatMap(rowsOf),
+      request,
+      ({ name, key, state }) => `${name} ${key} ${state}`,
+      (row) => bytesOf(api.Secret, row),
+    );
+  },
+};
+
+export const getSecretsKey: Call<'getSecretsKey'> = {
+  role: 'operate',
+  action: 'read the key ids',
+  needsAllNames: true,
+  http: [
+    {
+      route: 'GET /v1/secrets-key',
+      summary: 'Returns the id of the key in use, and the key ids of each replica',
+    },
+  ],
+  async handle(_request, context) {
+    const key = (await context.backend.read()).tables.secrets.dataKeys.at(-1)?.wrappedBy ?? '';
+    return { key, replicas: await keysOfReplicas(context) };
+  },
+};
+
+export const getReplicaKeys: Call<'getReplicaKeys'> = {
+  role: 'operate',
+  action: 'read the key ids',
+  needsAllNames: true,
+  isBetweenReplicas: true,
+  http: [],
+  isLocal: () => true,
+  handle: (_request, { backend }) => ({ id: backend.self.id, ...backend.secrets.keys.here() }),
+};
+
+export const rotateSecretsKey: Call<'rotateSecretsKey'> = {
+  role: 'operate',
+  action: 'rotate the key',
+  needsAllNames: true,
+  mutates: true,
+  http: [
+    {
+      route: 'POST /v1/secrets-key/rotate',
+      summary: 'Encrypts the secrets with the first key of the key file',
+      query: { skipUnreachable: flag('does not check the key files of replicas that are down', false) },
+    },
+  ],
+  handle({ requestId, skipUnreachable }, context) {
+    const { backend, by } = context;
+    const check = async (): Promise<api.ReplicaKeys[]> =>
+      (await keysOfReplicas(context)).filter(({ isReachable }) => isReachable || !skipUnreachable);
+    return backend.secrets.keys.rotate(parseRequestId(requestId, by), check, by);
+  },
+};
+
+async function change(
+  { requestId, stage, trial = true }: Pick<api.SetSecretsRequest, 'requestId' | 'stage' | 'trial'>,
+  edit: Pick<SecretsRequest, 'name' | 'set' | 'remove'>,
+  context: CallContext,
+): Promise<api.ChangeSecretsReply> {
+  const { backend, by } = context;
+  const request = { ...edit, requestId: parseRequestId(requestId, by), stage, trial };
+  const result = await backend.secrets.change(request, () => keysOfReplicas(context), by);
+  const rows = rowsOf(result.secrets);
+  return {
+    name: edit.name,
+    rows: edit.set.flatMap(({ key }) => rows.findLast((row) => row.key === key) ?? []),
+    unchanged: result.isUnchanged,
+    deployed: result.isDeployed,
+    trialSkipped: result.trialSkipped,
+  };
+}
+
+/** A key with a staged change has two rows. */
+function rowsOf(secrets: FunctionSecrets): api.Secret[] {
+  const { name, live } = secrets;
+  const next = nextSecrets(secrets);
+  const pending = differingKeys(live, next).flatMap((key) => {
+    const staged = findSecret(next, key);
+    const secret = staged ?? findSecret(live, key);
+    return secret === undefined ? [] : [{ ...secret, state: staged ? 'staged' : 'staged-delete' }];
+  });
+  return [...live.map((secret) => ({ ...secret, state: 'live' })), ...pending]
+    .map(({ key, version, updatedMs, asFile, state }) => ({ name, key, version, updatedMs, asFile, state }))
+    .sort((a, b) => Number(a.key > b.key) - Number(a.key < b.key));
+}
+
+/** The error does not quote the key: a mistyped command may have put the value there. */
+function demandKey(key: string): void {
+  const problem = secretKeyProblem(key);
+  if (problem !== undefined) throw invalidField('key', 'not a valid name for a secret', problem);
+}
+
+/** @returns the values, sorted by key */
+function parseValues(secrets: readonly api.SecretInput[]): SecretValue[] {
+  if (secrets.length === 0) throw invalidField('secrets', 'empty', 'send at least one secret');
+  if (secrets.length > limits.secrets)
+    throw new BatonError(
+      'too-large',
+      `secrets: more than ${limits.secrets}, which is the limit for a function`,
+      {
+        fields: { path: 'secrets' },
+        hint: 'combine several values in one secret',
+      },
+    );
+  const sorted = secrets.toSorted((a, b) => (a.key < b.key ? -1 : 1));
+  return sorted.map(({ key, asFile, value }, i) => {
+    demandKey(key);
+    if (key === sorted[i - 1]?.key) throw invalidField(key, 'given twice', 'remove one of them');
+    if (value.length > limits.secretBytes)
+      throw new BatonError(
+        'too-large',
+        `${key}: over ${limits.secretBytes / 1_024} KiB, which is the limit`,
+        {
+          fields: { path: key },
+          hint: 'deploy the data encrypted with the function, and set its key as the secret',
+        },
+      );
+    if (!asFile && (value.includes(0) || !isUtf8(value)))
+      throw invalidField(
+        key,
+        'a variable holds only UTF-8 text without NUL',
+        'pass --as-file, or asFile in the API',
+      );
+    return { key, asFile, value };
+  });
+}

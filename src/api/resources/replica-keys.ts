@@ -1,0 +1,27 @@
+/** Collects the ids of the keys in the key file of each replica. */
+import { isBatonError } from '../../lib/errors.ts';
+import type { CallContext } from '../calls/call.ts';
+import type { MemberView, ReplicaKeys } from '../server/backend.ts';
+
+/** A busy replica may miss one timeout, which is short. */
+const ATTEMPTS = 4;
+
+export function keysOfReplicas(context: CallContext): Promise<ReplicaKeys[]> {
+  return Promise.all(context.backend.members.map((member) => keysOf(member, context)));
+}
+
+async function keysOf(member: MemberView, { backend, callReplica }: CallContext): Promise<ReplicaKeys> {
+  const { id } = member;
+  if (id === backend.self.id) return { id, ...backend.secrets.keys.here() };
+  for (let attempt = 1; attempt <= ATTEMPTS; attempt++) {
+    try {
+      const { isReachable, keys, problem } = await callReplica(member, 'getReplicaKeys', {});
+      return { id, isReachable, keys, problem };
+    } catch (error) {
+      if (!isBatonError(error)) throw error;
+      if (error.code === 'unsupported')
+        return { id, isReachable: true, keys: [], problem: 'its version of baton has no secrets' };
+    }
+  }
+  return { id, isReachable: false, keys: [], problem: 'unreachable' };
+}

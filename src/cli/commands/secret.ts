@@ -1,0 +1,208 @@
+/** `baton secret set|list|delete` (docs/functions/secrets.md), and `key|rotate-key` (docs/operate/secrets-key.md). */
+import type { Command } from 'commander';
+import { localKeyFile } from '../../../cluster/local/members.ts';
+import type { ApiClient, ChangeSecretsReply, ReplicaKeys, Secret } from '../../api/client/client.ts';
+import { addKey } from '../../config/key-file.ts';
+import { BatonError, isBatonError } from '../../lib/errors.ts';
+import { functionName } from '../../lib/ids.ts';
+import { Context } from '../context.ts';
+import { usage } from '../flags.ts';
+import { renderTable, type Column } from '../output.ts';
+import { readSecrets, type ValueFlags } from '../secret-input.ts';
+import type { Terminal } from '../terminal.ts';
+import { keysText } from './answers.ts';
+
+const HELP = `
+Examples:
+  baton secret set api DB_PASSWORD
+  openssl rand -hex 32 | baton secret set api SESSION_KEY
+  baton secret set api TLS_KEY --from-file tls.key --as-file
+  baton secret set api --from-env-file .env.production --stage
+`;
+/** A change that takes longer gets a line of progress. */
+const SLOW_MS = 2_000;
+
+interface ChangeFlags {
+  readonly stage?: boolean;
+  readonly trial: boolean;
+}
+
+const columns: readonly Column<Secret>[] = [
+  { title: 'FUNCTION', value: ({ name }) => name },
+  { title: 'KEY', value: ({ key }) => key },
+  { title: 'VERSION', value: ({ version }) => version },
+  { title: 'AS', value: ({ asFile }) => (asFile ? 'file' : 'variable') },
+  { title: 'STATE', value: ({ state }) => state },
+  { title: 'UPDATED', value: ({ updatedMs }) => new Date(updatedMs).toISOString().replace(/\.\d+/, '') },
+];
+
+const keyColumns: readonly Column<ReplicaKeys>[] = [
+  { title: 'REPLICA', value: ({ id }) => id },
+  { title: 'KEYS', value: ({ keys, problem }) => keys.join(' ') || problem },
+];
+
+export function addSecretCommands(program: Command, terminal: Terminal): void {
+  const secret = program
+    .command('secret')
+    .description('set, list and delete the secrets of functions')
+    .addHelpText('afterAll', HELP);
+  const contextOf = (command: Command): Context => new Context(terminal, command);
+  withChangeOptions(
+    secret
+      .command('set')
+      .description('set a secret from standard input, a hidden prompt or a file, and roll it out')
+      .argument('<function>', 'function name; it need not be deployed yet')
+      .argument('[key]', 'name of the variable')
+      // Commander would quote a value that was passed as an argument.
+      .allowExcessArguments()
+      .option('--from-file <file>', 'read the value from this file')
+      .option('--from-env-file <file>', 'set every NAME=VALUE of this file; - is standard input')
+      .option('--as-file', 'give the sandbox a file in memory, and its path in the variable'),
+  ).action((name: string, key: string | undefined, flags: ValueFlags & ChangeFlags, command: Command) => {
+    if (command.args.length > 2 || key?.includes('=') === true)
+      throw usage(
+        'KEY',
+        'a value on the command line is visible to other users',
+        'pass it on standard input',
+      );
+    return set(contextOf(command), name, key, flags);
+  });
+  secret
+    .command('list')
+    .description('list secrets with their versions and dates, without their values')
+    .argument('[function]', 'function name (default: all)')
+    .action((name: string | undefined, _flags: object, command: Command) => list(contextOf(command), name));
+  withChangeOptions(
+    secret
+      .command('delete')
+      .description('delete a secret, and roll that out')
+      .argument('<function>', 'function name')
+      .argument('<key>', 'name of the variable'),
+  ).action((name: string, key: string, flags: ChangeFlags, command: Command) =>
+    remove(contextOf(command), name, key, flags),
+  );
+  secret
+    .command('key')
+    .description('show the id of the key that encrypts secrets, and the keys of each replica')
+    .action((_flags: object, command: Command) => showKey(contextOf(command)));
+  secret
+    .command('rotate-key')
+    .description('switch to the first key of the replicas’ key file; a local cluster gets a new one')
+    .option('--skip-unreachable', 'do not check the key files of replicas that are down')
+    .action((flags: { skipUnreachable?: boolean }, command: Command) =>
+      rotateKey(contextOf(command), flags.skipUnreachable === true),
+    );
+}
+
+function withChangeOptions(command: Command): Command {
+  return command
+    .option('--stage', 'keep the change for the next deployment')
+    .option('--no-trial', 'skip the trial start, which checks that the function starts with the change');
+}
+
+async function set(
+  context: Context,
+  text: string,
+  key: string | undefined,
+  flags: ValueFlags & ChangeFlags,
+): Promise<void> {
+  const name = functionName(text);
+  const { stage = false, trial } = flags;
+  const secrets = await readSecrets(key, flags);
+  const reply = await change(context, name, (client) =>
+    client.mutate('setSecrets', { name, secrets, stage, trial }),
+  );
+  const lines = reply.rows.map(
+    (row) => `${name}: ${row.key}, version ${row.version}${row.asFile ? ', as a file' : ''}\n`,
+  );
+  context.value(reply, () => `${lines.join('')}  ${effectOf(reply, stage)}\n`);
+}
+
+async function remove(
+  context: Context,
+  text: string,
+  key: string,
+  { stage = false, trial }: ChangeFlags,
+): Promise<void> {
+  const name = functionName(text);
+  const reply = await change(context, name, (client) =>
+    client.mutate('deleteSecret', { name, key, stage, trial }),
+  );
+  context.value(
+    reply,
+    () => `${name}: ${key} deleted\n${reply.deployed ? `  ${effectOf(reply, stage)}\n` : ''}`,
+  );
+}
+
+async function change(
+  context: Context,
+  name: string,
+  call: (client: ApiClient) => Promise<ChangeSecretsReply>,
+): Promise<ChangeSecretsReply> {
+  const timer = setTimeout(
+    () => context.progress(`${name}: starting sandboxes with the new secrets …`),
+    SLOW_MS,
+  );
+  const reply = await withSupport(context, call).finally(() => clearTimeout(timer));
+  if (reply.trialSkipped !== '')
+    context.progress(`${name}: stored without a trial start: ${reply.trialSkipped}`);
+  return reply;
+}
+
+function effectOf({ unchanged, deployed }: ChangeSecretsReply, stage: boolean): string {
+  if (unchanged) return 'unchanged';
+  if (!deployed) return 'takes effect with the first deployment';
+  return stage ? 'staged for the next deployment' : 'rolled out';
+}
+
+async function list(context: Context, text: string | undefined): Promise<void> {
+  const name = text === undefined ? '' : functionName(text);
+  const { rows } = await withSupport(context, (client) => client.call('listSecrets', { name }));
+  if (context.format === 'json' || context.format === 'yaml') context.value({ rows }, () => '');
+  else context.rows(rows, columns, `no secrets; set one: baton secret set ${name || 'FUNCTION'} KEY`);
+}
+
+async function showKey(context: Context): Promise<void> {
+  const reply = await withSupport(context, (client) => client.call('getSecretsKey', {}));
+  const inUse = reply.key === '' ? 'no key is in use yet' : `key in use: ${reply.key}`;
+  context.value(reply, () => `${inUse}\n${renderTable(reply.replicas, keyColumns, false)}`);
+}
+
+/** The replicas of a local cluster share one file, so one that is down has the new key too. */
+async function rotateKey(context: Context, skipUnreachable: boolean): Promise<void> {
+  const file = context.localCluster() && localKeyFile(context.directory);
+  const reply = await withSupport(context, async (client) => {
+    // This call comes first, so that the file is left alone if the token may not rotate, or the cluster is down.
+    await client.call('getSecretsKey', {});
+    if (file !== undefined) addKey(file);
+    return client.mutate('rotateSecretsKey', { skipUnreachable: skipUnreachable || file !== undefined });
+  });
+  if (reply.unchanged)
+    throw new BatonError('conflict', `key ${reply.key} is the first in the key file, and is in use already`, {
+      hint: 'first add a new key on every replica (docs/operate/secrets-key.md)',
+    });
+  context.value(reply, () => `secrets are encrypted with key ${reply.key}\n`);
+  context.progress(
+    `keep a copy of ${file ?? 'the key file'}: backups need the key that was in use when they were made`,
+  );
+}
+
+/** An older replica reports only that it does not implement the call. */
+function withSupport<T>(context: Context, work: (client: ApiClient) => Promise<T>): Promise<T> {
+  return context.withClient(work).catch((error: unknown) => {
+    if (!isBatonError(error, 'unsupported')) throw error;
+    throw new BatonError('unsupported', 'a replica runs a version of baton without secrets', {
+      hint: 'upgrade all replicas first',
+    });
+  });
+}
+
+/** Secrets belong to the name, so they outlast the function. */
+export async function noteKeptSecrets(context: Context, client: ApiClient, name: string): Promise<void> {
+  const { rows } = await client.call('listSecrets', { name }).catch(() => ({ rows: [] }));
+  const keys = [...new Set(rows.map(({ key }) => key))];
+  if (keys.length > 0)
+    context.progress(
+      `${name}: its secrets are kept (${keysText(keys)}); baton secret delete ${name} KEY deletes one`,
+    );
+}

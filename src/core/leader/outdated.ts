@@ -1,0 +1,77 @@
+/**
+ * Sandboxes that were started with other secrets than their function has now (docs/internals/adr/0036-secrets.md).
+ *
+ *   OU1  workers report the stamp of each sandbox's secrets, so a new leader finds the outdated ones by itself;
+ *   OU2  they are moved as from a drained worker (draining.ts): each serves until its replacement is ready;
+ *   OU3  where no worker has room for a replacement, they are withdrawn one at a time to make room;
+ *   OU4  an outdated sandbox is never paused, and a paused one is evicted.
+ */
+import type { FunctionUid } from '../../lib/ids.ts';
+import { compareFence } from '../model/fence.ts';
+import type { SandboxStatus } from '../model/sandbox.ts';
+import { wouldFit } from './handover.ts';
+import type { Placed, RevisionNode } from './nodes.ts';
+import type { LeaderState } from './state.ts';
+import { withdraw } from './withdrawal.ts';
+
+export function secretsChanged(s: LeaderState, uid: FunctionUid): void {
+  const record = s.revisions.function(uid);
+  if (record === undefined) return;
+  const stamp = s.options.secretsStampOf?.(record.name) ?? 0;
+  s.paused.recheck(record.revisions);
+  for (const node of s.revisions.touchedOf(record)) {
+    node.setSecretsStamp(stamp);
+    // The previous values may have been the reason why starts failed.
+    node.startFailures = 0;
+    node.backoffUntilMs = 0;
+    for (const placed of node.placed) {
+      const status = placed.worker.view.sandboxes.get(placed.id);
+      if (status !== undefined) noteSecrets(s, placed, status);
+      else if (placed.state === 'pending') s.outdated.add(placed);
+    }
+    s.active.add(node.id);
+    s.deciding.add(node.id);
+  }
+}
+
+/** OU1. */
+export function noteSecrets(s: LeaderState, placed: Placed, { secretsStamp }: SandboxStatus): void {
+  const node = s.revisions.get(placed.revision);
+  if (node !== undefined && node.spec.sandbox.secretsStamp !== secretsStamp) s.outdated.add(placed);
+  else s.outdated.delete(placed);
+}
+
+/** OU3. @returns false: none was withdrawn */
+export function withdrawOutdated(s: LeaderState, node: RevisionNode, leaving: readonly Placed[]): boolean {
+  if (s.outdated.size === 0 || [...node.placed].some(({ state }) => state !== 'ready')) return false;
+  const first = leaving.find((placed) => s.outdated.has(placed) && wouldFit(node, placed.worker, [placed]));
+  if (first === undefined) return false;
+  withdraw(
+    s,
+    first,
+    node.spec.routing.timeoutMs,
+    'its capacity is needed for a sandbox with the new secrets',
+  );
+  return true;
+}
+
+/** Counts the function's sandboxes that are not withdrawn and may have earlier secrets. Undefined: not all sandboxes are known yet. */
+export function countOutdated(s: LeaderState, uid: FunctionUid): number | undefined {
+  if (!s.closed || !s.oldLeasesOver) return undefined;
+  const record = s.revisions.function(uid);
+  const placed =
+    record === undefined ? [] : s.revisions.touchedOf(record).flatMap((node) => [...node.placed]);
+  return placed.filter(
+    (one) =>
+      one.state === 'unconfirmed' ||
+      (s.outdated.has(one) && one.state !== 'withdrawing' && one.state !== 'draining'),
+  ).length;
+}
+
+/** The live data planes that have not applied the endpoint batch of this number. */
+export function dataPlanesBehind(s: LeaderState, seq: number): string[] {
+  return s
+    .liveDataPlanes()
+    .filter(({ fence, endpointSeq }) => compareFence(fence, s.options.fence) !== 0 || endpointSeq < seq)
+    .map(({ id }) => id);
+}

@@ -1,0 +1,240 @@
+/** Secrets in a real cluster: with jails where the machine allows them. */
+import { randomBytes } from 'node:crypto';
+import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { connect, type NatsConnection } from 'nats';
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
+import type { ApiClient } from '../../src/api/client/client.ts';
+import { routes } from '../../src/api/server/http-routes.ts';
+import { limits } from '../../src/lib/limits.ts';
+import { http, TestCluster, until } from './harness.ts';
+import { clientOf, hashOf, REPORTER, reportOf, setSecret } from './secret-cluster.ts';
+
+const cluster = new TestCluster();
+const captured: Buffer[] = [];
+let capture: NatsConnection;
+let client: ApiClient;
+let code: { artifact: string; entry: string };
+
+const random = (): string => randomBytes(18).toString('base64url');
+const deploy = (name: string, more: object = {}): Promise<unknown> =>
+  client.putFunction({ name, ...code, ...more }, { ifGeneration: undefined, trial: true });
+const set = (name: string, values: Record<string, string | Buffer>, stage = false): Promise<unknown> => {
+  const secrets = Object.entries(values).map(([key, value]) => ({
+    key,
+    value: Buffer.from(value),
+    asFile: key.endsWith('_FILE'),
+  }));
+  return client.mutate('setSecrets', { name, secrets, stage });
+};
+const hashAt = async (address: string, key = 'PASSWORD'): Promise<string> =>
+  (await reportOf(cluster, address, key)).hash;
+
+/** Adds a NATS user that may read every subject of the cluster's account. */
+async function captureBus(): Promise<NatsConnection> {
+  const [server] = cluster.view.nats;
+  if (server === undefined) throw new Error('no NATS server');
+  const { dir, pid, url } = server;
+  const conf = readFileSync(join(dir, 'nats.conf'), 'utf8');
+  const at = conf.lastIndexOf('{', conf.search(/user: "?replica-r1\b/));
+  writeFileSync(
+    join(dir, 'nats.conf'),
+    `${conf.slice(0, at)}{ user: capture, password: capture }\n${conf.slice(at)}`,
+  );
+  process.kill(pid, 'SIGHUP');
+  const connection = await until('the reload', () =>
+    connect({ servers: url, user: 'capture', pass: 'capture' }).catch(() => undefined),
+  );
+  connection.subscribe('>', { callback: (_error, { data }) => void captured.push(Buffer.from(data)) });
+  await connection.flush();
+  return connection;
+}
+
+beforeAll(async () => {
+  await cluster.up('--workers', '1', '--data-planes', '1');
+  client = clientOf(cluster);
+  capture = await captureBus();
+  const { digest, entry } = await cluster.upload(REPORTER);
+  code = { artifact: digest, entry };
+});
+afterAll(async () => {
+  client?.close();
+  await capture?.close();
+  await cluster.close();
+});
+
+function filesIn(directory: string): Buffer[] {
+  return readdirSync(directory, { recursive: true, withFileTypes: true })
+    .filter((entry) => entry.isFile())
+    .map((entry) => bytesOf(join(entry.parentPath, entry.name)));
+}
+
+/** Empty if the file has gone meanwhile. */
+function bytesOf(path: string): Buffer {
+  try {
+    return readFileSync(path);
+  } catch {
+    return Buffer.alloc(0);
+  }
+}
+
+/** The configuration in the bundle of each jail, and the runtime's copy. They exist only in the runtime's mount namespace. */
+async function bundles(): Promise<Buffer[]> {
+  const { rows } = await client.call('listSandboxes', {});
+  return rows.flatMap(({ pid }) => {
+    const argv = bytesOf(`/proc/${pid}/cmdline`).toString().split('\0');
+    if (!argv.includes('--bundle')) return [];
+    const after = (flag: string): string => join(`/proc/${pid}/root`, argv[argv.indexOf(flag) + 1] ?? '');
+    return [bytesOf(join(after('--bundle'), 'config.json')), ...filesIn(after('--root'))];
+  });
+}
+
+/** The value as it is, in hexadecimal, and in base64 at each of the three alignments. */
+function formsOf(value: string): string[] {
+  const base64 = [0, 1, 2].map((skipped) =>
+    Buffer.from(value.slice(skipped, skipped + 18)).toString('base64'),
+  );
+  return [value, Buffer.from(value).toString('hex'), ...base64];
+}
+
+it('leaves a value nowhere in clear, where the same search finds an ordinary variable', async () => {
+  const [password, file, broken, ordinary] = [random(), random(), `broken${random()}`, random()];
+  const outputs = [await setSecret(cluster, `${password}\n`, 'vault', 'PASSWORD')];
+  await set('vault', { KEY_FILE: file });
+  // With NODE_OPTIONS it gets a new process, whose variables pass through the bundle.
+  const env = { ORDINARY: ordinary, NODE_OPTIONS: '--no-deprecation' };
+  await deploy('vault', { env, secrets: ['PASSWORD'], min: 1 });
+  outputs.push(await setSecret(cluster, broken, 'vault', 'PASSWORD'));
+  expect(outputs.map(({ code }) => code)).toEqual([0, 1]);
+  expect(outputs[1]?.stderr).toContain('cannot log in with ***');
+  expect([await hashAt('vault'), await hashAt('vault', 'KEY_FILE')]).toEqual([
+    hashOf(password),
+    hashOf(file),
+  ]);
+  await reportOf(cluster, 'vault', 'log');
+
+  const get = async (path: string): Promise<Buffer> =>
+    Buffer.from(await (await fetch(`${cluster.view.replicas[0]?.http}${path}`)).arrayBuffer());
+  const worker = cluster.view.workers[0]?.dir ?? '';
+  await until('the stored output', () => filesIn(worker).some((bytes) => bytes.includes('printed *** ***')));
+  const paths = routes
+    .filter(({ method }) => method === 'GET')
+    .map(({ path }) => path.replace('{name}', 'vault'));
+  const places = {
+    replicas: cluster.view.replicas.flatMap(({ dir }) => filesIn(dir)),
+    worker: filesIn(worker),
+    directories: filesIn(cluster.dir),
+    backup: [await get('/v1/backup')],
+    replies: await Promise.all([...paths, '/metrics'].map(get)),
+    logs: [await get('/v1/logs?function=vault')],
+    bus: await capture.flush().then(() => captured),
+    events: [await get('/v1/events')],
+    commands: outputs.map(({ stdout, stderr }) => Buffer.from(stdout + stderr)),
+    bundles: await bundles(),
+    arguments: readdirSync('/proc').map((pid) => bytesOf(`/proc/${pid}/cmdline`)),
+  };
+  const found = (value: string): string[] =>
+    Object.entries(places)
+      .filter(([, parts]) => parts.some((bytes) => formsOf(value).some((form) => bytes.includes(form))))
+      .map(([place]) => place);
+  expect([password, file, broken].flatMap(found)).toEqual([]);
+  expect(found(ordinary)).toEqual(['replicas', 'worker', 'directories', 'backup', 'replies', 'logs', 'bus']);
+  expect(places.events.join()).toContain('secrets-changed');
+});
+
+it('gives a new value to every revision, also to a paused one and after a rollback', async () => {
+  const idle = { keepPausedMs: 600_000, stableWindowMs: 1_000, scaleToZeroGraceMs: 0 };
+  await deploy('shop', { env: { VERSION: '1' }, tag: 'old', ...idle });
+  await deploy('shop', { env: { VERSION: '2' }, min: 1 });
+  await set('shop', { PASSWORD: 'first' });
+  await deploy('shop', { env: { VERSION: '3' }, traffic: 10, min: 1 });
+  expect(await hashAt('shop--old')).toBe(hashOf('first'));
+  const isPaused = async (): Promise<boolean> =>
+    (await client.call('listSandboxes', {})).rows.some(
+      (row) => row.function === 'shop' && row.state === 'paused',
+    );
+  await until('a pause', isPaused, 60_000);
+
+  await set('shop', { PASSWORD: 'second' });
+  for (const address of ['shop', 'shop--old', 'shop--2', 'shop--3'])
+    expect(await hashAt(address)).toBe(hashOf('second'));
+  expect((await client.call('getFunction', { name: 'shop' })).traffic).toEqual({ 2: 90, 3: 10 });
+  await client.rollbackFunction('shop', { ifGeneration: undefined, to: 1 });
+  await until('the rollback', async () => (await reportOf(cluster, 'shop', 'PASSWORD')).version === '1');
+  expect(await hashAt('shop')).toBe(hashOf('second'));
+  await client.deleteFunction('shop');
+});
+
+it('keeps a staged value for the next deployment, even one that changes nothing else', async () => {
+  await set('staged', { PASSWORD: 'first' });
+  await deploy('staged');
+  await set('staged', { PASSWORD: 'second' }, true);
+  expect((await client.call('listSecrets', { name: 'staged' })).rows).toMatchObject([
+    { key: 'PASSWORD', version: 1, state: 'live' },
+    { key: 'PASSWORD', version: 2, state: 'staged' },
+  ]);
+  expect(await hashAt('staged')).toBe(hashOf('first'));
+  expect(await deploy('staged')).toMatchObject({ unchanged: true, stagedSecrets: ['PASSWORD'] });
+  await until('the staged value', async () => (await hashAt('staged')) === hashOf('second'));
+  await client.mutate('deleteSecret', { name: 'staged', key: 'PASSWORD', stage: false });
+  expect(await hashAt('staged')).toBe('unset');
+});
+
+it('delivers secrets up to the limits, and refuses more', async () => {
+  const text = 'é\n"line"\\ \n'.padEnd(limits.secretBytes - 1, 'x');
+  const binary = randomBytes(limits.secretBytes);
+  const empty = Object.fromEntries(Array.from({ length: limits.secrets - 4 }, (_, i) => [`E${i}_FILE`, '']));
+  await set('full', { A: text, B: text, C_FILE: binary, D_FILE: binary, ...empty });
+  await deploy('full');
+  expect([await hashAt('full', 'A'), await hashAt('full', 'D_FILE')]).toEqual([hashOf(text), hashOf(binary)]);
+  await expect(set('full', { MORE: '' })).rejects.toThrow('more than 100 secrets');
+  await expect(set('full', { E0_FILE: 'x' })).rejects.toThrow('more than 256 KiB');
+  await expect(set('other', { A: `${text}x` })).rejects.toThrow('A: over 64 KiB');
+  await expect(set('other', { A: binary })).rejects.toThrow('only UTF-8 text');
+  await expect(set('other', { PORT: '1' })).rejects.toMatchObject({
+    hint: 'baton sets PORT itself; use another name',
+  });
+
+  const { path = '' } = await reportOf(cluster, 'full', 'D_FILE');
+  expect(path).toMatch(/^\/(run\/secrets|dev\/shm)\//);
+  await client.deleteFunction('full');
+  await until('the removal of the file', () => !existsSync(path));
+});
+
+it('refuses a project whose secrets are not set, and names the commands', async () => {
+  const project = join(cluster.dir, 'project.yaml');
+  writeFileSync(project, JSON.stringify({ name: 'needy', ...code, secrets: ['A', 'B'] }));
+  const ran = await cluster.baton('apply', '-f', project);
+  expect(ran.stderr).toContain('run baton secret set needy A && baton secret set needy B');
+  await set('needy', { A: 'a' });
+  await expect(deploy('needy', { secrets: ['A', 'B'] })).rejects.toMatchObject({
+    hint: 'run baton secret set needy B',
+  });
+  await deploy('needy', { secrets: ['A'] });
+  const removal = client.mutate('deleteSecret', { name: 'needy', key: 'A', stage: false });
+  await expect(removal).rejects.toThrow('revision 1 of needy requires the secret A');
+});
+
+it('holds a token to its role and prefix, over HTTP too', async () => {
+  const { token } = await client.createToken({ name: 'ci', role: 'deploy', prefix: 'team-' });
+  const viewer = await client.createToken({ name: 'viewer', role: 'view', prefix: '' });
+  const put = (name: string, as: string, body = '{"value":"hunter2"}'): ReturnType<typeof http> =>
+    http(`${cluster.view.replicas[1]?.http}/v1/functions/${name}/secrets/A`, {
+      method: 'PUT',
+      headers: { authorization: `Bearer ${as}`, 'content-type': 'application/json' },
+      body,
+    });
+  await set('outside', { A: 'a' });
+  const answers = [
+    await put('team-a', token),
+    await put('outside', token),
+    await put('team-a', viewer.token),
+  ];
+  expect(answers.map(({ status }) => status)).toEqual([200, 403, 403]);
+  expect((await put('team-a', token, '{"value":hunter2}')).body).toMatch(/^(?!.*hunter2).*not JSON/);
+  const ci = clientOf(cluster, token);
+  onTestFinished(() => ci.close());
+  expect((await ci.call('listSecrets', { name: '' })).rows.map(({ name }) => name)).toEqual(['team-a']);
+  await expect(ci.call('listSecrets', { name: 'outside' })).rejects.toMatchObject({ code: 'forbidden' });
+  expect(statSync(join(cluster.dir, 'secrets.key')).mode & 0o777).toBe(0o600);
+});
