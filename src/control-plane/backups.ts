@@ -9,7 +9,7 @@ import { BatonError } from '../lib/errors.ts';
 import type { Digest } from '../lib/ids.ts';
 import type { Artifacts } from './artifacts.ts';
 import { restoreKey } from './keys.ts';
-import { refusal } from './registrations.ts';
+import { refusal } from './refusals.ts';
 import type { Replica } from './replica.ts';
 import { demandEffective } from './setting-checks.ts';
 

@@ -6,7 +6,7 @@ import { BatonError } from '../lib/errors.ts';
 import { functionUid } from '../lib/ids.ts';
 import { limits } from '../lib/limits.ts';
 import type { ControlPlanePorts } from './config.ts';
-import { refusal } from './registrations.ts';
+import { refusal } from './refusals.ts';
 import type { Replica } from './replica.ts';
 
 export class Keys implements KeyBackend {

@@ -11,7 +11,7 @@ import type { ApiToken } from '../core/model/token.ts';
 import { BatonError, explain, isBatonError } from '../lib/errors.ts';
 import { limits } from '../lib/limits.ts';
 import type { ControlPlanePorts } from './config.ts';
-import { refusal } from './registrations.ts';
+import { refusal } from './refusals.ts';
 import type { Replica } from './replica.ts';
 import { cipherOf } from './secret-delivery.ts';
 

@@ -7,7 +7,7 @@ import { BatonError } from '../lib/errors.ts';
 import type { Digest } from '../lib/ids.ts';
 import { limits } from '../lib/limits.ts';
 import type { Clock } from '../ports/system.ts';
-import { refusal } from './registrations.ts';
+import { refusal } from './refusals.ts';
 import type { Replica } from './replica.ts';
 
 export class Tokens implements TokenBackend {
