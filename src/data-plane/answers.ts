@@ -114,6 +114,7 @@ export const BODY_FAILURES: Readonly<Record<Exclude<Gone, 'left'>, ErrorReason>>
 };
 
 const encoder = new TextEncoder();
+const decoder = new TextDecoder();
 
 export function respondError(
   request: InboundRequest,
@@ -138,6 +139,17 @@ export function respondError(
   }
   const body = encoder.encode(`${JSON.stringify({ component: 'data-plane', reason, message, callId })}\n`);
   request.respond(status, headers, body);
+}
+
+/** The message of a response that {@link respondError} has made. */
+export function errorMessageOf(headers: HeaderList, body: Uint8Array | undefined): string | undefined {
+  try {
+    if (body !== undefined) return String((JSON.parse(decoder.decode(body)) as { message: unknown }).message);
+    const message = headers.find(([name]) => name === 'grpc-message')?.[1];
+    return message === undefined ? undefined : decodeURIComponent(message);
+  } catch {
+    return undefined;
+  }
 }
 
 /** Printable ASCII stays as it is (gRPC's PROTOCOL-HTTP2.md). */

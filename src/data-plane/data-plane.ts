@@ -12,6 +12,7 @@ import { limits } from '../lib/limits.ts';
 import type { RevisionLoad } from '../core/model/data-plane-report.ts';
 import type { Endpoint } from '../core/model/sandbox.ts';
 import { StartDelays } from '../core/dispatch/start-delays.ts';
+import type { EndedRequest } from '../core/requests/ended-request.ts';
 import { RequestTimes } from '../core/timing/request-times.ts';
 import type { Timer } from '../ports/system.ts';
 import { subjects } from '../wire/subjects.ts';
@@ -174,6 +175,7 @@ export class DataPlane {
     const { clock, upstream, logger } = this.#ports;
     return {
       clock,
+      onEnded: (ended) => this.#onEnded(ended),
       upstream,
       dispatcher: this.#dispatcher,
       metrics: this.#metrics,
@@ -194,6 +196,11 @@ export class DataPlane {
         logger.debug({ callId, function: name, status: 499 }, 'the caller disconnected'),
       logBadAnswer: throttledWarning(clock, logger, 'a sandbox sent an invalid HTTP response'),
     };
+  }
+
+  /** Runs once for each request, in the data plane where it arrived. */
+  #onEnded(ended: EndedRequest): void {
+    if (ended.reason === 'broken-response') this.#metrics.brokenResponses.inc();
   }
 
   /** Resolves once requests are served, at first from the table file if there is one. @throws BatonError `io` */

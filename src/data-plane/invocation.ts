@@ -23,7 +23,6 @@ import type { FunctionName } from '../lib/ids.ts';
 import { limits } from '../lib/limits.ts';
 import type { ByteSource } from '../ports/byte-stream.ts';
 import type { Gone, HeaderList, InboundRequest } from '../ports/http-front.ts';
-import type { Clock } from '../ports/system.ts';
 import type { Exchange, Upstream, UpstreamFailure } from '../ports/upstream.ts';
 import { addAffinity, AFFINITY_HEADER, type Affinity } from './affinity.ts';
 import { BODY_FAILURES, respondError, type ErrorReason } from './answers.ts';
@@ -40,6 +39,8 @@ import {
 import type { DataPlaneMetrics } from './metrics.ts';
 import { OnceBody } from './once-body.ts';
 import { hopHeaders, type TablePosition } from './peer-hop.ts';
+import type { ObservedRequest, RequestObserver } from './requests/observed-request.ts';
+import { REPORT_HEADER } from './requests/owner-report.ts';
 import { checkSandbox, reactionMs } from './sandbox-check.ts';
 import { serverTiming, timingWish, wantsTiming } from './server-timing.ts';
 import type { Warning } from './warnings.ts';
@@ -52,8 +53,7 @@ const UNSENT_PAUSE_MS = 100;
 const LAST_REPEAT_PAUSE_MS = 100;
 const IDEMPOTENT: ReadonlySet<string> = new Set(['GET', 'HEAD', 'OPTIONS', 'PUT', 'DELETE', 'TRACE']);
 
-export interface InvocationContext {
-  readonly clock: Clock;
+export interface InvocationContext extends RequestObserver {
   readonly dispatcher: Dispatcher<Invocation>;
   readonly upstream: Upstream;
   readonly metrics: DataPlaneMetrics;
@@ -74,6 +74,8 @@ export interface InvocationContext {
 
 export interface InvocationOptions {
   readonly request: InboundRequest;
+  /** `request` is this one, or wraps it. */
+  readonly observed: ObservedRequest;
   readonly callId: string;
   readonly target: string;
   /** The part of the path that a host route removed. Undefined: no host route matched. */
@@ -131,8 +133,11 @@ export class Invocation {
   /** @param queueMs how long the request may wait for a slot */
   begin(queueMs: number, peerIsAhead: boolean): void {
     const { clock, dispatcher, run } = this.#context;
-    const { revision, viaPeer, deadlineMs, affinity } = this.#options;
+    const { revision, viaPeer, deadlineMs, affinity, observed } = this.#options;
     const now = clock.now();
+    observed.function = this.#options.name;
+    observed.revision = revision;
+    observed.queuedMs ??= now;
     const options = {
       deadlineMs: Math.min(now + queueMs, deadlineMs),
       viaPeer,
@@ -149,6 +154,7 @@ export class Invocation {
     const { clock, dispatcher, metrics, logLeft } = this.#context;
     if (this.#left) return;
     this.#left = true;
+    if (how === 'left') this.#options.observed.left();
     if (!this.#answered && how !== 'left') this.#fail(BODY_FAILURES[how]);
     else if (!this.#answered) {
       this.#answered = true;
@@ -184,13 +190,15 @@ export class Invocation {
     if (this.#left) return this.#giveBack(ticket, false);
     this.#ticket = ticket;
     if (this.#options.holds?.(() => this.dispatch(ticket, endpoint)) === true) return;
-    const { request, target, revision } = this.#options;
+    const { request, target, revision, observed } = this.#options;
     const { upstream, clock, metrics, dispatcher } = this.#context;
     const { timeoutMs, concurrency } = revision.routing;
     this.#dispatchedMs = clock.now();
     if (request.isGrpc === true) dispatcher.streams(ticket, this.#dispatchedMs);
     metrics.queueSeconds.observe((this.#dispatchedMs - ticket.arrivedMs) / 1_000);
     this.#coldStart = ticket.demandedMs === undefined ? undefined : this.#noteColdStart(ticket);
+    const send = observed.sent(this.#dispatchedMs, endpoint.endpoint.sandbox, this.#coldStart);
+    observed.isCold ||= endpoint.sinceMs > ticket.arrivedMs;
     const isLimited = concurrency > 0;
     // IV3: the slot belongs to the attempt, not to the request.
     const attempt: Attempt = { slotTaken: true, again: false, pauseMs: 0, answersBefore: endpoint.answers };
@@ -215,7 +223,10 @@ export class Invocation {
           if (dispatcher.answered(ticket, clock.now())) this.#context.run();
           this.#respond(status, headers, body, false);
         },
-        onFailure: (failure, error) => this.#onFailure(failure, error, ticket, endpoint, attempt),
+        onFailure: (failure, error) => {
+          send.failure = { why: failure, atMs: clock.now() };
+          this.#onFailure(failure, error, ticket, endpoint, attempt);
+        },
         onDone: (finished) => {
           if (!attempt.slotTaken) return;
           attempt.slotTaken = false;
@@ -259,13 +270,15 @@ export class Invocation {
     if (this.#left) return this.#giveBack(ticket, false);
     this.#ticket = ticket;
     if (this.#options.holds?.(() => this.forward(ticket, owner)) === true) return;
-    const { request, target, revision, affinity } = this.#options;
+    const { request, target, revision, affinity, observed } = this.#options;
     const { upstream, clock, metrics, peerToken, position, dispatcher, run } = this.#context;
     this.#dispatchedMs = clock.now();
     metrics.forwarded.inc();
     const queueMs = ticket.deadlineMs - this.#dispatchedMs;
     const attempt = { over: false };
+    const send = observed.sent(this.#dispatchedMs, undefined, undefined);
     const comeBack = (): void => {
+      send.failure ??= { why: 'not-owner', atMs: clock.now() };
       attempt.over = true;
       dispatcher.forwardRefused(ticket, clock.now());
       run();
@@ -278,6 +291,7 @@ export class Invocation {
         headers: [
           ...this.#headers(),
           ...hopHeaders({ revision: revision.id, queueMs, position: position() }, peerToken),
+          [REPORT_HEADER, '1'],
           ...timingWish(request.headers),
           ...(affinity === undefined ? [] : [[AFFINITY_HEADER, affinity.token] as const]),
         ],
@@ -300,6 +314,7 @@ export class Invocation {
           comeBack();
         },
         onFailure: (failure) => {
+          send.failure = { why: failure, atMs: clock.now() };
           if ((failure === 'refused' || failure === 'unsent') && !this.#left) {
             // No sandbox saw the request, so only its deadline limits the retries.
             return comeBack();
@@ -407,6 +422,7 @@ export class Invocation {
     const now = clock.now();
     metrics.headSeconds.observe((now - this.#dispatchedMs) / 1_000);
     const answer = responseHeaders(headers, callId, fromPeer);
+    if (fromPeer) this.#options.observed.takeReport(answer);
     // The owner has measured the requests that were forwarded to it.
     if (!fromPeer && !this.#isBackground && this.#ticket !== undefined)
       this.#noteTimes(this.#ticket, now, answer);

@@ -27,6 +27,7 @@ import type { LeaderLink } from './leader-link.ts';
 import type { LookupAnswer, Lookups, LookupWaiter } from './lookups.ts';
 import type { DataPlaneMetrics } from './metrics.ts';
 import { hasPeerToken, isAhead, isHop, readHop, senderKnows, type Hop } from './peer-hop.ts';
+import { ObservedRequest } from './requests/observed-request.ts';
 import { isRoutable, ownPathOf, route, routingTable, type OwnPath, type RoutingTable } from './routing.ts';
 import type { StartupGate } from './startup-gate.ts';
 import { tableView } from './table-view.ts';
@@ -62,6 +63,7 @@ export interface ReceptionOptions {
 /** A request to a function whose revision is not chosen yet. */
 interface Call {
   readonly request: InboundRequest;
+  readonly observed: ObservedRequest;
   readonly callId: string;
   readonly address: FunctionName;
   readonly target: string;
@@ -92,8 +94,9 @@ export class Reception {
   }
 
   /** Requests to functions, and to this process's own paths. */
-  onCaller(request: InboundRequest): void {
-    const callId = callerCallId(request.headers) ?? this.#newCallId();
+  onCaller(inbound: InboundRequest): void {
+    const callId = callerCallId(inbound.headers) ?? this.#newCallId();
+    const request = new ObservedRequest(inbound, callId, this.#options.context, 'request');
     // The table file may lack the latest routes.
     if (this.#options.startupGate.isClosed && isRoutable(request.host))
       return this.#afterStartup(request, callId, () => this.#route(request, callId));
@@ -109,12 +112,13 @@ export class Reception {
   }
 
   /** @param isCurrent whether a leader has confirmed the table since the request arrived; undefined: none was asked */
-  #route(request: InboundRequest, callId: string, isCurrent?: boolean): void {
+  #route(request: ObservedRequest, callId: string, isCurrent?: boolean): void {
     const wanted = route(request.host, request.target, this.#routing, (address) =>
       this.#isHidden(address, request),
     );
     switch (wanted.kind) {
       case 'own':
+        request.ignore();
         if (wanted.path === '/metrics' && this.#options.config.admin !== undefined)
           return this.#refuse(request, callId, 'no-route');
         return void this.#own(request, callId, wanted.path);
@@ -132,6 +136,7 @@ export class Reception {
       case 'call':
         if (this.#options.startupGate.isClosed)
           return this.#afterStartup(request, callId, () => this.#route(request, callId));
+        request.kind = 'status';
         return this.#options.calls.serve(request, callId, wanted, (fn, enter) =>
           this.#admitToCall(fn, request, callId, enter),
         );
@@ -139,8 +144,10 @@ export class Reception {
       case 'function': {
         const { address, target, prefix } = wanted;
         const isAsync = wanted.kind === 'async-function' || asksForAsync(request.headers);
+        if (isAsync) request.kind = 'submission';
         return this.#find({
           request,
+          observed: request,
           callId,
           address,
           target,
@@ -159,17 +166,18 @@ export class Reception {
   /** Requests about an asynchronous call need the function's credential. Only its submission counts towards the rate limit. */
   #admitToCall(
     fn: RoutedFunction,
-    request: InboundRequest,
+    request: ObservedRequest,
     callId: string,
     enter: (request: InboundRequest) => void,
   ): void {
     const { gate } = this.#options;
+    request.function = fn.name;
     if (gate.hides(fn, request)) return this.#refuse(request, callId, 'unknown-call');
     const { rateLimit: _ofSubmissions, ...settings } = fn.settings ?? {};
     gate.admit({ ...fn, settings }, request, callId, (admission) => enter(admission.request));
   }
 
-  #onNoRoute(request: InboundRequest, callId: string, isCurrent: boolean | undefined): void {
+  #onNoRoute(request: ObservedRequest, callId: string, isCurrent: boolean | undefined): void {
     const { host } = request;
     const { tables } = this.#options;
     if (!isRoutable(host)) return this.#refuse(request, callId, 'no-route');
@@ -195,6 +203,7 @@ export class Reception {
       if (!tables.synced && !link.hasLeader) return this.#refuse(request, callId, 'not-synced');
       return this.#ask(call, config.lookupTimeoutMs, (answer) => this.#onLookup(call, answer));
     }
+    call.observed.function = fn.name;
     if (admitted === undefined ? gate.isOpen(fn, request) : admitted === fn.uid)
       return this.#choose(call, fn);
     if (gate.hides(fn, request)) return this.#hide(call);
@@ -281,6 +290,7 @@ export class Reception {
     const onRerouted = (): void => this.#find(call);
     const options = {
       request,
+      observed: call.observed,
       callId,
       target,
       prefix: call.prefix,
@@ -315,6 +325,7 @@ export class Reception {
   #begin(options: InvocationOptions, queueMs: number, peerIsAhead: boolean): void {
     const { context, clock } = this.#options;
     const { request, callId, revision } = options;
+    options.observed.revision = revision;
     if (context.startDelays.isOverloaded(clock.now()) && context.dispatcher.isAtZero(revision.id))
       return this.#refuse(request, callId, 'overloaded');
     const invocation = new Invocation(context, options);
@@ -334,10 +345,10 @@ export class Reception {
     if (!isHop(request.headers) && request.target === '/tables') return this.#showTables(request, callId);
     const hop = readHop(request.headers, this.#options.config.peerToken);
     if (hop === undefined) return this.#refuse(request, callId, 'unauthorized');
-    this.#onHop(request, callId, hop);
+    this.#onHop(new ObservedRequest(request, callId, this.#options.context, 'hop'), callId, hop);
   }
 
-  #onHop(request: InboundRequest, callId: string, hop: Hop): void {
+  #onHop(request: ObservedRequest, callId: string, hop: Hop): void {
     const { specs } = this.#options.tables;
     const called = specs.revision(hop.revision);
     if (called === undefined) {
@@ -359,7 +370,17 @@ export class Reception {
     const onRerouted = (): void => this.#refuse(request, callId, 'not-owner');
     const deadlineMs = this.#deadlineOf(request);
     const affinity = affinityOfHop(request.headers);
-    const options = { request, callId, target, ...called, deadlineMs, viaPeer: true, affinity, onRerouted };
+    const options = {
+      request,
+      observed: request,
+      callId,
+      target,
+      ...called,
+      deadlineMs,
+      viaPeer: true,
+      affinity,
+      onRerouted,
+    };
     this.#begin(options, hop.queueMs, isAhead(hop.position, this.#options.context.position()));
   }
 

@@ -18,8 +18,10 @@ import type { AsyncPolicy, CallHead, CallRef, CallRequest, CallResponse } from '
 import type { RoutedRevision } from '../../core/model/function.ts';
 import { BatonError } from '../../lib/errors.ts';
 import type { Timer } from '../../ports/system.ts';
+import { errorMessageOf } from '../answers.ts';
 import { ATTEMPT_HEADER, headerOf } from '../headers.ts';
 import { Invocation } from '../invocation.ts';
+import { ObservedRequest, UNSENT } from '../requests/observed-request.ts';
 import { delayOf } from './call-headers.ts';
 import { lookUp, type CallsContext } from './context.ts';
 import { StoredRequest } from './stored-request.ts';
@@ -28,8 +30,6 @@ import { StoredRequest } from './stored-request.ts';
 const QUEUE_MS = 30_000;
 /** A claim that takes longer frees its slot for synchronous requests, and queues again afterwards. */
 const SLOT_MS = 1_000;
-/** Errors of a data plane that mean that no sandbox saw the request. */
-const UNSENT: ReadonlySet<string> = new Set(['no-capacity', 'queue-full', 'overloaded', 'not-owner']);
 const BROKEN = 'the connection to the sandbox was lost during the response';
 
 /** `written`: the store has the next record, or another writer's. `dropped`: nothing was written. `gone`: the call is not open. */
@@ -160,8 +160,10 @@ export class CallRun {
         });
       },
     });
+    const observed = new ObservedRequest(request, head.id, this.#context, 'attempt');
     this.#invocation = new Invocation(this.#context, {
-      request,
+      request: observed,
+      observed,
       callId: head.id,
       target: stored.target,
       name: head.name,
@@ -230,16 +232,7 @@ function resultOf(response: CallResponse, isTruncated: boolean, nowMs: number): 
   const { status, headers, body } = response;
   const reason = headerOf(headers, 'x-baton-error');
   if (reason !== undefined && UNSENT.has(reason)) return NO_CAPACITY;
-  const error = reason === undefined ? undefined : (messageOf(body) ?? reason);
+  const error = reason === undefined ? undefined : (errorMessageOf(headers, body) ?? reason);
   const retryAfterMs = delayOf(headerOf(headers, 'retry-after') ?? '0', nowMs);
   return { outcome: { kind: 'response', status, error, retryAfterMs, isTruncated }, response };
-}
-
-/** From the body of a data plane's error response. */
-function messageOf(body: Uint8Array): string | undefined {
-  try {
-    return String((JSON.parse(Buffer.from(body).toString()) as { message: unknown }).message);
-  } catch {
-    return undefined;
-  }
 }

@@ -1,0 +1,84 @@
+/** A request at its end. Records, logs, metrics and spans are all derived from this. Times are by the data plane's monotonic clock. */
+import type { FunctionName, SandboxId } from '../../lib/ids.ts';
+import type { RoutedRevision } from '../model/function.ts';
+import type { ColdStart } from '../model/timing.ts';
+
+/**
+ * `request`: a synchronous one. `submission`: it submits an asynchronous call. `status`: it reads or cancels one. `attempt`: one attempt of
+ * an asynchronous call.
+ */
+export type RequestKind = 'request' | 'submission' | 'status' | 'attempt';
+
+/** The stages of a request follow each other without gaps. docs/operate/requests.md explains their names. */
+export interface Stage {
+  readonly name: string;
+  readonly durationMs: number;
+  /** Of a `function` stage. */
+  readonly sandbox?: string | undefined;
+  /** Why this send failed. */
+  readonly failure?: string | undefined;
+}
+
+/** The part of a forwarded request that the owner of its revision has seen. */
+export interface OwnerReport {
+  readonly sandbox: string;
+  readonly retries: number;
+  readonly isCold: boolean;
+  readonly message: string;
+  readonly stages: readonly Stage[];
+}
+
+/** One transmission to a sandbox, or to the data plane that owns the revision. */
+export interface Send {
+  readonly sentMs: number;
+  /** Undefined: it was forwarded. */
+  readonly sandbox: SandboxId | undefined;
+  /** Undefined: the request has not waited for the whole start of a sandbox. */
+  readonly coldStart: ColdStart | undefined;
+  failure: { readonly why: string; readonly atMs: number } | undefined;
+  report: OwnerReport | undefined;
+}
+
+export interface EndedRequest {
+  readonly kind: RequestKind;
+  readonly callId: string;
+  readonly method: string;
+  /** Path and query, as the caller sent them. */
+  readonly target: string;
+  /** Undefined: no function has the name or route. */
+  readonly function: FunctionName | undefined;
+  /** Undefined: it was answered before a revision was chosen. */
+  readonly revision: RoutedRevision | undefined;
+  /** 499: the caller left before the response. An error of the platform has its HTTP status here, also for a gRPC caller. */
+  readonly status: number;
+  readonly grpcStatus: number | undefined;
+  /** The platform's `X-Baton-Error`, `client-left`, `interrupted` or `broken-response`. Undefined: the response is the function's, and complete. */
+  readonly reason: string | undefined;
+  /** Explains the reason. */
+  readonly message: string;
+  /** Of an accepted submission: the id of the asynchronous call. */
+  readonly acceptedId: string;
+  /** It waited for a sandbox to start or resume. */
+  readonly isCold: boolean;
+  readonly sends: readonly Send[];
+  readonly arrivedMs: number;
+  /** Undefined: it never entered the queue of a revision. */
+  readonly queuedMs: number | undefined;
+  /** When the response headers were sent, or the caller left without them. */
+  readonly headMs: number;
+  /** When the last byte of the response was passed on. An upgrade ends with its 101. */
+  readonly endMs: number;
+}
+
+/** The gRPC statuses that OpenTelemetry's conventions count as errors of a server: UNKNOWN, DEADLINE_EXCEEDED, and UNIMPLEMENTED to DATA_LOSS. */
+const GRPC_FAULTS: ReadonlySet<number> = new Set([2, 4, 12, 13, 14, 15]);
+
+/** The function or the platform has failed, as opposed to a refusal or a caller that left. */
+export function isServerError({
+  status,
+  reason,
+  grpcStatus,
+}: Pick<EndedRequest, 'status' | 'reason' | 'grpcStatus'>): boolean {
+  if (status >= 500 || reason === 'broken-response') return true;
+  return reason === undefined && grpcStatus !== undefined && GRPC_FAULTS.has(grpcStatus);
+}

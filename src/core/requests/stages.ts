@@ -1,0 +1,53 @@
+/** Divides the time of a request into stages. */
+import type { ColdStart } from '../model/timing.ts';
+import { stagesOf, totalOf } from '../timing/cold-start.ts';
+import type { EndedRequest, OwnerReport, Send, Stage } from './ended-request.ts';
+
+type Times = Pick<EndedRequest, 'arrivedMs' | 'queuedMs' | 'sends' | 'headMs' | 'endMs'>;
+
+/** Their durations add up to the time from the arrival to the end. */
+export function requestStages({ arrivedMs, queuedMs, sends, headMs, endMs }: Times): Stage[] {
+  const stages: Stage[] = [{ name: 'admission', durationMs: (queuedMs ?? headMs) - arrivedMs }];
+  let atMs = queuedMs ?? headMs;
+  for (const send of sends) {
+    const untilMs = Math.min(send.failure?.atMs ?? headMs, headMs);
+    stages.push(...waitStages(send.sentMs - atMs, send.coldStart), ...sendStages(send, untilMs));
+    atMs = untilMs;
+  }
+  if (atMs < headMs) stages.push({ name: 'queue', durationMs: headMs - atMs });
+  if (headMs < endMs) stages.push({ name: 'response', durationMs: endMs - headMs });
+  return stages;
+}
+
+/** The stages of a cold start count from the first arrival in the queue, so after a retry only their last part belongs to this wait. */
+function waitStages(waitMs: number, coldStart: ColdStart | undefined): Stage[] {
+  if (coldStart === undefined) return [{ name: 'queue', durationMs: waitMs }];
+  let earlierMs = totalOf(coldStart) / 1_000 - waitMs;
+  return stagesOf(coldStart).map(([name, micros]) => {
+    const cutMs = Math.min(earlierMs, micros / 1_000);
+    earlierMs -= cutMs;
+    return { name, durationMs: micros / 1_000 - cutMs };
+  });
+}
+
+function sendStages({ sentMs, sandbox, failure, report }: Send, untilMs: number): Stage[] {
+  const durationMs = untilMs - sentMs;
+  if (sandbox !== undefined) return [{ name: 'function', durationMs, sandbox, failure: failure?.why }];
+  const remote = report?.stages ?? [];
+  const remoteMs = remote.reduce((sum, stage) => sum + stage.durationMs, 0);
+  return [
+    { name: 'forward', durationMs: Math.max(0, durationMs - remoteMs), failure: failure?.why },
+    ...remote,
+  ];
+}
+
+/** The last sandbox that was tried, and the number of sends beyond the first, in both data planes. */
+export function deliveryOf(sends: readonly Send[]): Pick<OwnerReport, 'sandbox' | 'retries'> {
+  let sandbox = '';
+  let retries = Math.max(0, sends.length - 1);
+  for (const send of sends) {
+    sandbox = send.sandbox ?? (send.report?.sandbox || sandbox);
+    retries += send.report?.retries ?? 0;
+  }
+  return { sandbox, retries };
+}

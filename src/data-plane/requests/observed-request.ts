@@ -1,0 +1,230 @@
+/**
+ * The outermost wrapper of a request. Every response passes it, whoever sends it, so it is the one place that knows how a request ended.
+ *
+ *   OB1  `onEnded` is called at most once, and exactly once for a request that is answered or left, unless it is ignored;
+ *   OB2  a request that passes two data planes ends only in the first.
+ */
+import type { RoutedRevision } from '../../core/model/function.ts';
+import type { ColdStart } from '../../core/model/timing.ts';
+import type { EndedRequest, RequestKind, Send } from '../../core/requests/ended-request.ts';
+import type { FunctionName, SandboxId } from '../../lib/ids.ts';
+import type { ByteSink, ByteSource, Trailers } from '../../ports/byte-stream.ts';
+import type { Gone, HeaderList, InboundRequest } from '../../ports/http-front.ts';
+import type { Clock } from '../../ports/system.ts';
+import { ANSWERS, errorMessageOf, type ErrorReason } from '../answers.ts';
+import { headerOf } from '../headers.ts';
+import { readReport, REPORT_HEADER, writeReport } from './owner-report.ts';
+
+export interface RequestObserver {
+  readonly clock: Clock;
+  /** Runs for every request. It must not keep `ended`, which holds the request's headers. */
+  readonly onEnded: (ended: EndedRequest) => void;
+}
+
+/** nginx's status for a caller that has closed its connection. */
+const CLIENT_LEFT = 499;
+const BROKEN = 'the connection to the sandbox was lost during the response';
+
+export class ObservedRequest implements InboundRequest, EndedRequest {
+  readonly method: string;
+  readonly host: string;
+  readonly headers: HeaderList;
+  readonly body: ByteSource | undefined;
+  readonly contentLength: number | undefined;
+  readonly upgrade: string | undefined;
+  readonly isGrpc: boolean | undefined;
+  readonly isEncrypted: boolean;
+  readonly target: string;
+  readonly callId: string;
+  readonly arrivedMs: number;
+  readonly sends: Send[] = [];
+  kind: RequestKind;
+  function: FunctionName | undefined = undefined;
+  revision: RoutedRevision | undefined = undefined;
+  status = 0;
+  grpcStatus: number | undefined = undefined;
+  reason: string | undefined = undefined;
+  message = '';
+  acceptedId = '';
+  isCold = false;
+  queuedMs: number | undefined = undefined;
+  headMs: number;
+  endMs: number;
+  readonly #request: InboundRequest;
+  readonly #observer: RequestObserver;
+  readonly #reportsToPeer: boolean;
+  #isOver: boolean;
+  #gone: Gone | undefined = undefined;
+  #onGone: ((how: Gone) => void) | undefined = undefined;
+
+  /** @param kind `hop`: another data plane has forwarded it */
+  constructor(request: InboundRequest, callId: string, observer: RequestObserver, kind: RequestKind | 'hop') {
+    this.method = request.method;
+    this.host = request.host;
+    this.headers = request.headers;
+    this.body = request.body;
+    this.contentLength = request.contentLength;
+    this.upgrade = request.upgrade;
+    this.isGrpc = request.isGrpc;
+    this.isEncrypted = request.isEncrypted;
+    this.target = request.target;
+    this.callId = callId;
+    this.arrivedMs = this.headMs = this.endMs = observer.clock.now();
+    this.kind = kind === 'hop' ? 'request' : kind;
+    this.#request = request;
+    this.#observer = observer;
+    this.#isOver = kind === 'hop';
+    this.#reportsToPeer = kind === 'hop' && headerOf(request.headers, REPORT_HEADER) !== undefined;
+    request.onGone((how) => {
+      this.#gone = how;
+      if (how === 'left') this.left();
+      this.#onGone?.(how);
+    });
+  }
+
+  get remoteAddress(): string {
+    return this.#request.remoteAddress;
+  }
+
+  /** For health checks and metrics. */
+  ignore(): void {
+    this.#isOver = true;
+  }
+
+  /** @param sandbox undefined: it goes to the data plane that owns the revision */
+  sent(sentMs: number, sandbox: SandboxId | undefined, coldStart: ColdStart | undefined): Send {
+    const send = { sentMs, sandbox, coldStart, failure: undefined, report: undefined };
+    this.sends.push(send);
+    return send;
+  }
+
+  /** Takes the owner's report out of its response headers. */
+  takeReport(headers: [string, string][]): void {
+    const at = headers.findIndex(([name]) => name === REPORT_HEADER);
+    const send = this.sends.at(-1);
+    if (at === -1 || send === undefined) return;
+    send.report = readReport(headers.splice(at, 1)[0]?.[1] ?? '');
+    this.isCold ||= send.report?.isCold === true;
+    this.message = send.report?.message ?? '';
+  }
+
+  /** The caller has left. After the response headers that is a normal end, as of a stream of events. */
+  left(): void {
+    if (this.status === 0) {
+      this.status = CLIENT_LEFT;
+      this.reason = this.kind === 'attempt' ? 'interrupted' : 'client-left';
+      this.headMs = this.#observer.clock.now();
+      return this.#end(this.headMs);
+    }
+    this.#end(this.#observer.clock.now());
+  }
+
+  onGone(handler: (how: Gone) => void): void {
+    this.#onGone = handler;
+    if (this.#gone !== undefined) handler(this.#gone);
+  }
+
+  inform(status: number, headers: HeaderList): void {
+    this.#request.inform?.(status, headers);
+  }
+
+  respond(status: number, headers: HeaderList, body: ByteSource | Uint8Array | undefined): void {
+    this.status = status;
+    this.headMs = this.endMs = this.#observer.clock.now();
+    const isBytes = body === undefined || body instanceof Uint8Array;
+    if (status >= 400 || this.isGrpc === true) this.#readError(headers, isBytes ? body : undefined);
+    else if (this.kind === 'submission')
+      this.acceptedId = headerOf(headers, 'location')?.split('/').at(-1) ?? '';
+    if (this.#reportsToPeer)
+      return this.#request.respond(status, [...headers, [REPORT_HEADER, writeReport(this)]], body);
+    if (!isBytes && status !== 101 && !this.#isOver)
+      return this.#request.respond(status, headers, new ObservedBody(body, this));
+    this.#end(this.headMs);
+    this.#request.respond(status, headers, body);
+  }
+
+  abort(): void {
+    this.#request.abort();
+  }
+
+  bodyEnded(trailers: Trailers | undefined): void {
+    if (trailers !== undefined && this.isGrpc === true) this.#readGrpcStatus(trailers);
+    this.#end(this.#observer.clock.now());
+  }
+
+  bodyBroke(): void {
+    if (this.reason === undefined) {
+      this.reason = 'broken-response';
+      this.message = BROKEN;
+    }
+    this.#end(this.#observer.clock.now());
+  }
+
+  #readError(headers: HeaderList, body: Uint8Array | undefined): void {
+    if (this.isGrpc === true) this.#readGrpcStatus(headers);
+    this.reason = headerOf(headers, 'x-baton-error');
+    if (this.reason === undefined) return;
+    if (Object.hasOwn(ANSWERS, this.reason)) this.status = ANSWERS[this.reason as ErrorReason].status;
+    this.message ||= errorMessageOf(headers, body) ?? '';
+  }
+
+  #readGrpcStatus(fields: HeaderList): void {
+    const status = headerOf(fields, 'grpc-status');
+    if (status !== undefined && /^\d{1,2}$/.test(status)) this.grpcStatus = Number(status);
+  }
+
+  #end(nowMs: number): void {
+    if (this.#isOver) return;
+    this.#isOver = true;
+    this.endMs = nowMs;
+    if (this.kind !== 'attempt' || !isUnsent(this)) this.#observer.onEnded(this);
+  }
+}
+
+/** Errors of a data plane that mean that no sandbox saw the request. */
+export const UNSENT: ReadonlySet<string> = new Set(['no-capacity', 'queue-full', 'overloaded', 'not-owner']);
+
+/** An asynchronous call that found no slot keeps waiting, and has not used an attempt. */
+function isUnsent({ reason, sends }: EndedRequest): boolean {
+  return sends.length === 0 || UNSENT.has(reason ?? '');
+}
+
+/** Passes a response body through, and reports its end. */
+class ObservedBody implements ByteSource, ByteSink {
+  readonly #source: ByteSource;
+  readonly #request: ObservedRequest;
+  #sink: ByteSink | undefined = undefined;
+
+  constructor(source: ByteSource, request: ObservedRequest) {
+    this.#source = source;
+    this.#request = request;
+  }
+
+  start(sink: ByteSink): void {
+    this.#sink = sink;
+    this.#source.start(this);
+  }
+
+  resume(): void {
+    this.#source.resume();
+  }
+
+  cancel(): void {
+    this.#request.bodyEnded(undefined);
+    this.#source.cancel();
+  }
+
+  write(chunk: Uint8Array): boolean {
+    return this.#sink?.write(chunk) ?? false;
+  }
+
+  end(trailers?: Trailers): void {
+    this.#request.bodyEnded(trailers);
+    this.#sink?.end(trailers);
+  }
+
+  fail(error: Error): void {
+    this.#request.bodyBroke();
+    this.#sink?.fail(error);
+  }
+}

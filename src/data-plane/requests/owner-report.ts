@@ -1,0 +1,35 @@
+/**
+ * A forwarded request is recorded once, by the data plane where it arrived. The owner returns its part in a response header. It does so only
+ * on request, because a data plane of an earlier release would pass the header on to the caller.
+ */
+import type { EndedRequest, OwnerReport } from '../../core/requests/ended-request.ts';
+import { deliveryOf, requestStages } from '../../core/requests/stages.ts';
+
+export const REPORT_HEADER = 'x-baton-report';
+/** A request that is sent again and again must not outgrow the response headers. */
+const MAX_STAGES = 32;
+const MAX_MESSAGE_CHARS = 500;
+
+/** JSON in ASCII. */
+export function writeReport(ended: EndedRequest): string {
+  const report: OwnerReport = {
+    isCold: ended.isCold,
+    message: ended.message.slice(0, MAX_MESSAGE_CHARS),
+    stages: requestStages(ended).slice(1).slice(-MAX_STAGES),
+    ...deliveryOf(ended.sends),
+  };
+  return JSON.stringify(report).replace(
+    /[^ -~]/g,
+    (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`,
+  );
+}
+
+/** Undefined: malformed. Only data planes can set the header. */
+export function readReport(text: string): OwnerReport | undefined {
+  try {
+    const report = JSON.parse(text) as OwnerReport;
+    return Array.isArray(report.stages) && typeof report.message === 'string' ? report : undefined;
+  } catch {
+    return undefined;
+  }
+}
