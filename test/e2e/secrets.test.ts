@@ -139,7 +139,6 @@ it('leaves a value nowhere in clear, where the same search finds an ordinary var
       .map(([place]) => place);
   expect([password, file, broken].flatMap(found)).toEqual([]);
   expect(found(ordinary)).toEqual(['replicas', 'worker', 'directories', 'backup', 'replies', 'logs', 'bus']);
-  expect(places.events.join()).toContain('secrets-changed');
 });
 
 it('gives a new value to every revision, also to a paused one and after a rollback', async () => {

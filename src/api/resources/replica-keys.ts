@@ -3,14 +3,18 @@ import { isBatonError } from '../../lib/errors.ts';
 import type { CallContext } from '../calls/call.ts';
 import type { MemberView, ReplicaKeys } from '../server/backend.ts';
 
-/** A busy replica may miss one timeout, which is short. */
-const ATTEMPTS = 4;
+/** A busy replica may miss the short timeout, and the connection to a restarted one takes a while to come back. */
+const ATTEMPTS = 10;
+const RETRY_MS = 200;
 
 export function keysOfReplicas(context: CallContext): Promise<ReplicaKeys[]> {
   return Promise.all(context.backend.members.map((member) => keysOf(member, context)));
 }
 
-async function keysOf(member: MemberView, { backend, callReplica }: CallContext): Promise<ReplicaKeys> {
+async function keysOf(
+  member: MemberView,
+  { backend, clock, callReplica }: CallContext,
+): Promise<ReplicaKeys> {
   const { id } = member;
   if (id === backend.self.id) return { id, ...backend.secrets.keys.here() };
   for (let attempt = 1; attempt <= ATTEMPTS; attempt++) {
@@ -22,6 +26,7 @@ async function keysOf(member: MemberView, { backend, callReplica }: CallContext)
       if (error.code === 'unsupported')
         return { id, isReachable: true, keys: [], problem: 'its version of baton has no secrets' };
     }
+    await new Promise<void>((resolve) => void clock.after(RETRY_MS, resolve));
   }
   return { id, isReachable: false, keys: [], problem: 'unreachable' };
 }

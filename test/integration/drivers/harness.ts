@@ -17,6 +17,7 @@ import type {
   StartedSandbox,
 } from '../../../src/ports/sandbox-driver.ts';
 import type { Clock } from '../../../src/ports/system.ts';
+import type { SecretValue } from '../../../src/core/model/secret.ts';
 import { startRequest } from '../../unit/sandbox/fixtures.ts';
 
 export const ROOT: string = fileURLToPath(new URL('../../..', import.meta.url));
@@ -42,9 +43,17 @@ export interface Bench {
   readonly exits: readonly SandboxExit[];
   readonly logs: readonly LogLine[];
   /** Writes the files of a function and starts a sandbox of it; ids never repeat. */
-  start(files: Readonly<Record<string, string>>, spec?: Partial<SandboxSpec>): Promise<Started>;
+  start(
+    files: Readonly<Record<string, string>>,
+    spec?: Partial<SandboxSpec>,
+    secrets?: readonly SecretValue[],
+  ): Promise<Started>;
   /** The same, for what goes on meanwhile. */
-  begin(files: Readonly<Record<string, string>>, spec?: Partial<SandboxSpec>): Beginning;
+  begin(
+    files: Readonly<Record<string, string>>,
+    spec?: Partial<SandboxSpec>,
+    secrets?: readonly SecretValue[],
+  ): Beginning;
   /** Resumes a paused sandbox under a new id. */
   resume(paused: SandboxId, spec?: Partial<SandboxSpec>): Promise<Started>;
   exitsOf(sandbox: SandboxId): readonly SandboxExit[];
@@ -94,7 +103,7 @@ export async function makeBench(options: BenchOptions): Promise<Bench> {
   driver.onExit((exit) => exits.push(exit));
   driver.onLog((line) => logs.push(line));
   let count = 0;
-  const begin: Bench['begin'] = (files, spec = {}) => {
+  const begin: Bench['begin'] = (files, spec, secrets) => {
     const id = sandboxId(`s${++count}`);
     const artifact = join(directory, 'artifacts', id);
     mkdirSync(artifact, { recursive: true });
@@ -102,7 +111,9 @@ export async function makeBench(options: BenchOptions): Promise<Bench> {
       mkdirSync(dirname(join(artifact, name)), { recursive: true });
       writeFileSync(join(artifact, name), text);
     }
-    const started = driver.start(startRequest(id, spec, artifact)).then((answer) => ({ ...answer, id }));
+    const started = driver
+      .start({ ...startRequest(id, spec, artifact), secrets })
+      .then((answer) => ({ ...answer, id }));
     return { id, started };
   };
   return {
@@ -111,7 +122,7 @@ export async function makeBench(options: BenchOptions): Promise<Bench> {
     exits,
     logs,
     begin,
-    start: (files, spec) => begin(files, spec).started,
+    start: (files, spec, secrets) => begin(files, spec, secrets).started,
     async resume(paused, spec) {
       const id = sandboxId(`s${++count}`);
       return { ...(await driver.resume(paused, startRequest(id, spec))), id };

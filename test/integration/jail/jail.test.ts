@@ -70,6 +70,13 @@ describe.runIf(canIsolate).each(runtimes)('code in a jail of %s', (runtime) => {
     expect(statSync('/dev/null').uid).toBe(ownerOfNull);
   });
 
+  test('has its secrets, and its neighbour has none', async () => {
+    const secrets = ['A', 'F'].map((key) => ({ key, asFile: key === 'F', value: Buffer.from(`${key}!`) }));
+    const read = `return process.env.A + fs.readFileSync('/run/secrets/F')`;
+    expect(await attempt(await bench.start(MODULE, {}, secrets), read)).toBe('A!F!');
+    expect(await attempt(await bench.start(MODULE), read)).toBe('ENOENT');
+  });
+
   test('cannot read a private file of the host in a shared directory, as any of its users', async () => {
     const own = await bench.start(MODULE);
     const read = (name: string): string => `return fs.readFileSync(${JSON.stringify(join(tools, name))})`;
