@@ -44,7 +44,7 @@ export const HOST_FORWARDS: string = `read -r forwards <${SETTINGS}/ip_forward; 
 export const FIND_UPLINKS: string = underLock(`if [ "$(cat ${SETTINGS}/ip_forward)" = 0 ]; then
   { uplinks
     for folder in ${SETTINGS}/conf/*; do
-      [ "$(cat $folder/forwarding)" = 1 ] || echo "\${folder##*/}"
+      [ "$(cat $folder/forwarding 2>/dev/null)" = 1 ] || echo "\${folder##*/}"
     done; } | grep -vx -e all -e default -e lo -e '${INTERFACE}.*' | sort -u || true
 fi`);
 
