@@ -22,7 +22,7 @@ import {
 } from './members.ts';
 import { isPortFree } from './ports.ts';
 import { logTail, processOf, startDetached, stopProcess, wasStarted } from './processes.ts';
-import { loadQueueFile } from './queue-file.ts';
+import { addSources, loadQueueFile } from './queue-file.ts';
 import { acceptsConnections, missingToServe, reportedWorkers } from './readiness.ts';
 import { reconfigure } from './reconfigure.ts';
 import { hasCluster, hideFromGit, makeTopology, writeTopology, type TopologyOptions } from './topology.ts';
@@ -125,6 +125,7 @@ export async function up(
       const cluster = hasCluster(directory)
         ? loadLocalCluster(directory)
         : await createCluster(directory, options, natsServer, progress);
+      if (options.sources !== undefined) addSources(directory, options.sources);
       await stopOutdated(membersOf(directory, cluster), launch);
       await renew(directory, cluster, progress);
       await startMembers(membersOf(directory, cluster), cluster, natsServer, launch);

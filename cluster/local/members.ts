@@ -103,8 +103,8 @@ export function hasOutdatedQueue({ kind, directory }: Member): boolean {
   if (kind === 'worker' || !existsSync(path)) return false;
   const text = readFileSync(path, 'utf8');
   if (kind === 'nats') return !/^jetstream\b/m.test(text);
-  const { queue, sources } = JSON.parse(text) as Record<string, unknown>;
-  return JSON.stringify({ queue, sources }) !== JSON.stringify(wanted);
+  const { queue, sources, leader } = JSON.parse(text) as Record<string, unknown>;
+  return JSON.stringify({ queue, sources, leader }) !== JSON.stringify(wanted);
 }
 
 /** How a replica's directory is created, once. */

@@ -3,12 +3,14 @@ import { randomBytes, randomInt } from 'node:crypto';
 import { chmodSync, existsSync, mkdirSync, readdirSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { CLUSTER_FILE, type LocalCluster } from '../../src/config/cluster.ts';
+import type { Sources } from '../../src/config/sources.ts';
 import type { Isolation } from '../../src/config/worker.ts';
 import { BatonError } from '../../src/lib/errors.ts';
 import { clusterId, dataPlaneId, replicaId, workerId } from '../../src/lib/ids.ts';
 import type { HostAccessChange } from './host-access.ts';
 import { LOCK_FILE } from './lock.ts';
 import { canTakeUsualPort, freePorts, USUAL_PORT } from './ports.ts';
+import { QUEUE_FILE } from './queue-file.ts';
 
 export interface TopologyOptions extends HostAccessChange {
   readonly replicas: number;
@@ -26,6 +28,8 @@ export interface TopologyOptions extends HostAccessChange {
   readonly basePort: number | undefined;
   /** Without `basePort`, the first data plane gets port 8080 if it is free. */
   readonly prefersUsualPort?: boolean;
+  /** To add to queue.yaml. */
+  readonly sources?: Sources | undefined;
 }
 
 export const topologyDefaults: TopologyOptions = {
@@ -121,7 +125,7 @@ export function hasCluster(directory: string): boolean {
 /** The files of a new cluster hold passwords. In a directory with other files, those would be hidden too. */
 export function hideFromGit(directory: string): void {
   mkdirSync(directory, { recursive: true });
-  if (readdirSync(directory).every((name) => name === LOCK_FILE))
+  if (readdirSync(directory).every((name) => name === LOCK_FILE || name === QUEUE_FILE))
     writeFileSync(join(directory, '.gitignore'), '*\n');
 }
 

@@ -1,5 +1,5 @@
 /** What baton.ts needs of the command line. The build makes one file of it. */
-export { addressRanges, usage, wholeNumber } from '../cli/flags.ts';
+export { addressRanges, sources, usage, wholeNumber } from '../cli/flags.ts';
 export { run } from '../cli/program.ts';
 export { addSettingOptions } from '../cli/setting-flags.ts';
 export { renderError, terminal } from '../cli/terminal.ts';

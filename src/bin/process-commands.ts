@@ -11,7 +11,7 @@ export function addProcessCommands(
   terminal: Terminal,
   commandLine: typeof CommandLine,
 ): void {
-  const { addressRanges, addSettingOptions, usage, wholeNumber } = commandLine;
+  const { addressRanges, addSettingOptions, sources, usage, wholeNumber } = commandLine;
   const config = ['--config <file>', 'configuration file (docs/reference/configuration.md)'] as const;
   const dev = program
     .command('dev')
@@ -30,6 +30,11 @@ export function addProcessCommands(
       '--trusted-proxy <address>',
       'trust X-Forwarded headers from this IP address or range; repeatable',
       addressRanges('--trusted-proxy'),
+    )
+    .option(
+      '--source <name=url>',
+      'a NATS server from which triggers may read; repeatable',
+      sources('--source'),
     );
   addSettingOptions(dev)
     .addHelpText(

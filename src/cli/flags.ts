@@ -1,6 +1,7 @@
 /** Parsers for the values of flags. */
 import { isAddressRange } from '../config/address-range.ts';
 import { hostNetworksField, portListField } from '../config/jail-network.ts';
+import { parseSourceFlag, type Sources } from '../config/sources.ts';
 import { BatonError } from '../lib/errors.ts';
 import { millisecondsOf } from '../lib/quantities.ts';
 
@@ -74,6 +75,19 @@ export function hostNetworks(
     const all = text === 'none' ? [] : [...(before ?? []), ...listOf(text)];
     if (hostNetworksField.safeParse(all).success) return all;
     throw usage(flag, `${JSON.stringify(text)} is not a list of IPv4 ranges`, 'write none or 172.17.0.0/16');
+  };
+}
+
+/** Parses `NAME=URL`, one each time that the flag is given. The error omits the text, which may hold a password. */
+export function sources(flag: string): (text: string, before: Sources | undefined) => Sources {
+  return (text, before) => {
+    const source = parseSourceFlag(text);
+    if (source !== undefined) return { ...before, ...source };
+    throw usage(
+      flag,
+      'not a name and a NATS URL',
+      'write shop=nats://HOST:PORT, or shop=tls://USER:PASSWORD@HOST:PORT',
+    );
   };
 }
 

@@ -121,10 +121,12 @@ function isBaseUrl(text: string, protocols: readonly string[]): boolean {
   }
 }
 
-const natsUrlField = z.string().refine((text) => isBaseUrl(text, ['nats:', 'tls:']), {
-  message: 'not a NATS server URL',
-  params: { hint: 'write nats://HOST:PORT; set the credentials in nats.user and nats.password' },
-});
+/** @param keys the keys for credentials, for the hint */
+export const natsUrlField = (keys: string): z.ZodType<string> =>
+  z.string().refine((text) => isBaseUrl(text, ['nats:', 'tls:']), {
+    message: 'not a NATS server URL',
+    params: { hint: `write nats://HOST:PORT; set the credentials in ${keys}` },
+  });
 
 /** Sent in headers and written into the configuration of NATS: printable, no blank, no quote, and long enough to resist guessing. */
 export const secretField: z.ZodType<string> = z
@@ -139,7 +141,7 @@ export const natsShape: {
   readonly user: z.ZodType<string>;
   readonly password: z.ZodType<string>;
 } = {
-  servers: z.array(natsUrlField).min(1).max(16),
+  servers: z.array(natsUrlField('nats.user and nats.password')).min(1).max(16),
   user: z.string().min(1).max(128),
   password: secretField,
 };

@@ -34,6 +34,7 @@ import {
 import { DEFAULT_KEY_FILE } from './key-file.ts';
 import { load, type ParseContext } from './parse.ts';
 import { queueField, type QueueSettings } from './queue.ts';
+import { sourcesField, type Sources } from './sources.ts';
 
 export interface Member {
   readonly id: ReplicaId;
@@ -62,6 +63,8 @@ export interface ControlPlaneFile {
     readonly system: { readonly user: string; readonly password: string } | undefined;
   };
   readonly queue: QueueSettings;
+  /** The same in the file of each replica. */
+  readonly sources: Sources;
   /** Where the gRPC API listens. */
   readonly grpc: Listen;
   /** Where the HTTP API, artifacts, health and metrics listen. */
@@ -124,6 +127,7 @@ export function controlPlaneSchema(context: ParseContext): z.ZodType<ControlPlan
       members: z.array(memberField).min(1),
       nats: z.strictObject({ ...natsShape, system: orUndefined(systemUserField) }),
       queue: queueField(context),
+      sources: sourcesField(context),
       grpc: listenField,
       http: listenField,
       tokens: z.strictObject({

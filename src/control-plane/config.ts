@@ -8,6 +8,7 @@ import type { Bus } from '../ports/bus.ts';
 import type { CallStore } from '../ports/call-store.ts';
 import type { LogStore } from '../ports/log-store.ts';
 import type { SecretCipher } from '../ports/secret-crypto.ts';
+import type { MessageSources } from '../ports/message-sources.ts';
 import type { Clock, Logger, Random } from '../ports/system.ts';
 import type { VoucherSigner } from '../wire/voucher.ts';
 
@@ -56,6 +57,7 @@ export interface ControlPlanePorts {
   readonly bus: Bus;
   /** Without it, asynchronous calls are refused. */
   readonly callStore?: CallStore | undefined;
+  readonly sources?: MessageSources | undefined;
   readonly store: LogStore;
   readonly artifacts: ArtifactStore;
   readonly peers: ArtifactPeers;

@@ -30,6 +30,7 @@ import type {
   RouteRequest,
   RouteResult,
   TermView,
+  TriggerBackend,
 } from '../api/server/backend.ts';
 import type { StoredArtifact } from '../ports/artifact-store.ts';
 import { Artifacts, transferMs } from './artifacts.ts';
@@ -200,6 +201,10 @@ export class ControlPlane implements ControlPlaneBackend {
 
   leading(): LeaderState {
     return this.#replica.leading().leader;
+  }
+
+  triggers(): TriggerBackend {
+    return this.#replica.leading().triggers;
   }
 
   events(query: EventQuery): EventPage {

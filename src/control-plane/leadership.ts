@@ -43,6 +43,8 @@ import { Pending } from './pending.ts';
 import type { RaftDriver } from './raft-driver.ts';
 import { SecretDelivery } from './secret-delivery.ts';
 import { Snapshots } from './snapshots.ts';
+import { TriggerHost } from './triggers/host.ts';
+import { Triggers } from './triggers/triggers.ts';
 import type { TurnLoop } from './turn-loop.ts';
 
 const RETRY_MS = 20;
@@ -66,6 +68,7 @@ export class Leadership {
   readonly leader: Leader;
   readonly calls: LeaderCalls;
   readonly secrets: SecretDelivery;
+  readonly triggers: Triggers;
   readonly #subscriptions: BusSubscription[] = [];
   /** For ticks and beacons: at rest, one wake-up does both. */
   readonly #alarm: Alarm;
@@ -103,7 +106,9 @@ export class Leadership {
     this.leader = newLeader(this.fence, config, ports, raft);
     const { fence, leader } = this;
     const event = this.#say.bind(this);
-    this.calls = new LeaderCalls({ config, ports, subjects, raft, drops, fence, leader, event });
+    const host = { config, ports, subjects, raft, drops, fence, leader, event };
+    this.calls = new LeaderCalls(host);
+    this.triggers = new Triggers(new TriggerHost(host, this.calls), ports.sources);
     this.secrets = new SecretDelivery(raft.state, this.leader, ports);
     this.#functions = new FunctionFeed(this.fence, raft.state);
     this.#snapshots = new Snapshots({
@@ -139,6 +144,7 @@ export class Leadership {
     this.#say('leading', this.#config.replica, message);
     this.#tick();
     this.calls.start();
+    this.triggers.start(this.#raft.state.records());
   }
 
   #say(kind: EventKind, subject: string, message: string, about = '', token?: string): void {
@@ -154,6 +160,7 @@ export class Leadership {
       `${role} in term ${term}, ${leader === '' ? 'no leader yet' : `leader is ${leader}`}`,
     );
     this.#alarm.stop();
+    this.triggers.stop();
     this.calls.stop();
     for (const subscription of this.#subscriptions) subscription.unsubscribe();
     this.#trials.settleAll({
@@ -267,6 +274,7 @@ export class Leadership {
     this.leader.applied(change, this.#ports.clock.now(), token);
     this.#functions.applied(change);
     this.calls.applied(change);
+    this.triggers.changed(change.uid, change.record);
   }
 
   keyApplied(change: KeyChange, token: string | undefined): void {

@@ -23,7 +23,10 @@ export interface SettingsChange {
 
 /** @throws BatonError `unsupported` that names the settings; `invalid-argument` for a route to one of the cluster's own hosts */
 export async function demandEffective(leadership: Leadership, change: SettingsChange): Promise<void> {
-  const added = routedSettings(newSettings(change.before, change.after));
+  const changed = newSettings(change.before, change.after);
+  if (changed?.triggers !== undefined)
+    await leadership.triggers.demandRunnable(change.name, changed.triggers);
+  const added = routedSettings(changed);
   if (added === undefined) return;
   for (const key of ['onSuccess', 'onFailure'] as const) {
     // The leader makes that call, past the function's access rules.

@@ -34,6 +34,8 @@ export const INTERNAL = 'x-baton-';
 export const ATTEMPT_HEADER = 'x-baton-attempt';
 /** The identity that the gate has admitted. */
 export const CALLER_HEADER = 'x-baton-caller';
+/** The leader sets these in the calls of triggers (control-plane/triggers/requests.ts). */
+const TRIGGER_HEADER = /^x-baton-(?:trigger|tick|source|stream|subject|sequence)$/;
 
 /** Names listed by Connection, in lower case; undefined if there are only the usual ones. */
 function connectionNamed(headers: HeaderList): ReadonlySet<string> | undefined {
@@ -96,7 +98,11 @@ function isOurs(given: string): boolean {
 export function requestHeadersFromPeer(headers: HeaderList): [string, string][] {
   const out: [string, string][] = [];
   for (const [name, value] of headers) {
-    const isKept = !name.startsWith(INTERNAL) || name === ATTEMPT_HEADER || name === CALLER_HEADER;
+    const isKept =
+      !name.startsWith(INTERNAL) ||
+      name === ATTEMPT_HEADER ||
+      name === CALLER_HEADER ||
+      TRIGGER_HEADER.test(name);
     if (!HOP_BY_HOP.has(name) && name !== 'content-length' && isKept) out.push([name, value]);
   }
   if (takesTrailers(headers)) out.push(['te', 'trailers']);

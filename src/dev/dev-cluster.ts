@@ -10,6 +10,7 @@ import { artifactHttp } from '../adapters/artifact-http/artifact-http.ts';
 import { SocketFront } from '../proxy/server/front.ts';
 import { SocketUpstream } from '../proxy/client/upstream.ts';
 import { joseJwt } from '../adapters/jwt/jose-jwt.ts';
+import { NatsSources } from '../adapters/jetstream/sources.ts';
 import { FileLogStore } from '../adapters/log-file/log-file.ts';
 import { MemoryCallStore } from '../adapters/memory-call-store/memory-call-store.ts';
 import { MemoryBroker } from '../adapters/memory-bus/broker.ts';
@@ -22,6 +23,7 @@ import { FileTable } from '../adapters/table-file/file.ts';
 import { workerStateFile } from '../adapters/worker-state/worker-state.ts';
 import { withinRanges } from '../config/address-range.ts';
 import { addKey } from '../config/key-file.ts';
+import type { Sources } from '../config/sources.ts';
 import { controlPlaneDefaults } from '../control-plane/config.ts';
 import { DATA_PLANE_DEFAULTS } from '../data-plane/config.ts';
 import { DataPlane } from '../data-plane/data-plane.ts';
@@ -53,6 +55,7 @@ export interface DevClusterOptions {
   /** Port of the data plane; 0: any free one. */
   readonly port: number;
   readonly trustedProxies: readonly string[];
+  readonly sources?: Sources;
   readonly logger: Logger;
   readonly onFatal: (error: Error) => void;
 }
@@ -87,7 +90,7 @@ export async function startDevCluster(wanted: DevClusterOptions): Promise<DevClu
 type Peers = ReturnType<typeof artifactHttp>;
 
 async function startReplica(
-  { directory, logger, onFatal }: DevClusterOptions,
+  { directory, sources = {}, logger, onFatal }: DevClusterOptions,
   broker: MemoryBroker,
   peers: Peers,
   callStore: CallStore,
@@ -115,6 +118,11 @@ async function startReplica(
         raftBus: broker.connect('replica-r1-raft'),
         bus: broker.connect('replica-r1'),
         callStore,
+        // Several developers may read the same stream.
+        sources: new NatsSources(sources, {
+          prefix: `baton-dev-${randomBytes(4).toString('hex')}`,
+          isTemporary: true,
+        }),
         store: new FileLogStore(log),
         artifacts: new FileArtifactStore(join(directory, 'artifacts')),
         peers,

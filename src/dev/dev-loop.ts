@@ -1,5 +1,6 @@
 /** Deploys the functions of `baton dev`, and again after each change. What does not start changes nothing. */
 import { setTimeout as delay } from 'node:timers/promises';
+import { triggerLines } from '../cli/commands/trigger.ts';
 import type { Described } from '../cli/functions-file.ts';
 import type { Packaged } from '../packaging/packaged.ts';
 import type { Sources } from '../packaging/plan.ts';
@@ -111,7 +112,10 @@ export class DevLoop {
     if (content !== undefined) await client.upload(content, String(document['artifact']));
     const reply = await client.putFunction(document, { ifGeneration: undefined, trial: true });
     this.#watchedOf(reply.name).routeUrls = reply.routeUrls.map(localRouteUrl);
-    return reply.generation;
+    const { name, generation, added, changed, triggers } = reply;
+    if (generation === 1 || [...added, ...changed].includes('triggers'))
+      for (const line of triggerLines(triggers)) this.#terminal.err(`${name}: ${line}\n`);
+    return generation;
   }
 
   /** The function was deleted, and is deployed anew if it returns. */

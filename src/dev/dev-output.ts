@@ -8,6 +8,9 @@ const LOG_EVERY_MS = 150;
 const ENDS: Readonly<Record<string, string>> = {
   'sandbox-gone': 'process exited unexpectedly',
   'start-failed': 'process failed to start',
+  'trigger-failed': 'trigger failed',
+  'tick-skipped': 'tick skipped',
+  'message-refused': 'message refused',
 };
 
 export function followLogs(client: ApiClient, name: string, terminal: Terminal, signal: AbortSignal): void {

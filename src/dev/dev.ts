@@ -7,6 +7,7 @@ import { systemLogger } from '../adapters/system/logger.ts';
 import { prepare } from '../cli/prepare.ts';
 import type { SettingFlags } from '../cli/setting-flags.ts';
 import { renderError, type Terminal } from '../cli/terminal.ts';
+import type { Sources } from '../config/sources.ts';
 import { startDevCluster } from './dev-cluster.ts';
 import { DevLoop } from './dev-loop.ts';
 import { followEnds } from './dev-output.ts';
@@ -21,6 +22,7 @@ export interface DevFlags extends SettingFlags {
   readonly port?: number;
   /** Their word about the caller counts. */
   readonly trustedProxy?: readonly string[];
+  readonly source?: Sources;
 }
 
 export async function runDev(command: Command, flags: DevFlags, terminal: Terminal): Promise<void> {
@@ -36,8 +38,8 @@ export async function runDev(command: Command, flags: DevFlags, terminal: Termin
     terminal.err(renderError(error));
     process.exit(1);
   };
-  const { port = 0, trustedProxy: trustedProxies = [] } = flags;
-  const cluster = await startDevCluster({ directory, port, trustedProxies, logger, onFatal });
+  const { port = 0, trustedProxy: trustedProxies = [], source: sources = {} } = flags;
+  const cluster = await startDevCluster({ directory, port, trustedProxies, sources, logger, onFatal });
   followEnds(cluster.client, terminal, signal);
   await new DevLoop(plan, cluster, terminal, signal).run();
   cluster.client.close();

@@ -233,6 +233,21 @@ export const limits = {
   heldCallsBytes: 536_870_912,
   /** The bodies of one function's calls on all data planes. */
   heldFunctionCallsBytes: 134_217_728,
+  triggersPerFunction: 32,
+  /** The longest interval of a schedule. */
+  everyMs: 31_622_400_000,
+  /** A tick that is later than this was missed in an outage. */
+  tickGraceMs: 3_000,
+  /** `missed: all` goes back this far. */
+  missedTicksMs: 86_400_000,
+  /** Schedules that the leader advances at the same time. */
+  ticksAtOnce: 128,
+  sources: 64,
+  /** Unacknowledged messages of one trigger. */
+  sourceMessages: 64,
+  /** The headers of a message that reach the function. */
+  sourceHeaders: 64,
+  sourceHeaderBytes: 8_192,
   /** One record of the call store. A dead letter holds a request and a response. */
   callRecordBytes: 3_145_728,
 

@@ -346,6 +346,7 @@ describe('the responses of a cluster with real sandboxes', () => {
       min: 1,
       tag: 'next',
       routes: [`${role}.example.com`],
+      triggers: [{ cron: '@yearly' }],
     });
     await send('PUT /v1/functions/{name}/traffic', { traffic: { 1: 10, 2: 90 }, tags: { old: 1 } });
     await send('GET /v1/functions/{name}');
@@ -377,6 +378,7 @@ describe('the responses of a cluster with real sandboxes', () => {
       'GET /v1/secrets-key',
       'POST /v1/secrets-key/rotate',
       'DELETE /v1/functions/{name}/secrets/{key}',
+      'POST /v1/functions/{name}/trigger',
       'POST /v1/functions/{name}/rollback',
       'POST /v1/workers/{worker}/cordon',
       'POST /v1/workers/{worker}/drain',

@@ -21,6 +21,7 @@ import { leader } from './recovery/leader.ts';
 import { pausing } from './recovery/pausing.ts';
 import { replacedHistory } from './recovery/replaced-history.ts';
 import { rollouts } from './recovery/rollouts.ts';
+import { triggers } from './recovery/triggers.ts';
 import { elections } from './raft/elections.ts';
 import { metadata } from './raft/metadata.ts';
 import { reads } from './raft/reads.ts';
@@ -44,6 +45,7 @@ export const mutants: readonly Mutant[] = [
   ...rollouts,
   ...replacedHistory,
   ...pausing,
+  ...triggers,
   ...placement,
   ...autoscaler,
 ];

@@ -149,6 +149,7 @@ function unsupported(reason: string, fix: string): BatonError {
 /** JetStream's error codes (https://github.com/nats-io/nats-server/blob/main/server/errors.json). */
 export const CODES = {
   accountFull: 10_002,
+  consumerNotFound: 10_014,
   serverFull: 10_023,
   notEnabledForAccount: 10_039,
   sequenceNotFound: 10_043,

@@ -24,11 +24,16 @@ const DEFAULT_PORT = 4222;
 
 export const inboxOf = ({ user }: Login): string => `_INBOX_${user}`;
 
+export function addressOf(server: string): HostPort {
+  const url = new URL(server.includes('://') ? server : `nats://${server}`);
+  return { host: withoutBrackets(url.hostname), port: Number(url.port || DEFAULT_PORT) };
+}
+
 export async function dial(server: string, login: Login): Promise<NatsConnection> {
   const { user, password, name, identity } = login;
-  const url = new URL(server.includes('://') ? server : `nats://${server}`);
-  const host = withoutBrackets(url.hostname);
-  await probe({ host, port: Number(url.port || DEFAULT_PORT) }, identity);
+  const address = addressOf(server);
+  const { host } = address;
+  await probe(address, identity);
   return connect({
     servers: server,
     user,
@@ -41,7 +46,7 @@ export async function dial(server: string, login: Login): Promise<NatsConnection
     maxPingOut: 2,
     timeout: TIMEOUT_MS,
     // By itself the client ignores the scheme.
-    ...(url.protocol === 'tls:' && { tls: {} }),
+    ...(server.startsWith('tls:') && { tls: {} }),
     // The client hands these to node:tls. By itself it would check the certificate of an address against "localhost".
     ...(identity && { tls: identity.clientOptions(host) as TlsOptions, resolve: false }),
     // Otherwise the client captures a stack trace for each request.
@@ -57,8 +62,9 @@ export async function dial(server: string, login: Login): Promise<NatsConnection
 /**
  * Waits for the server's greeting, after which TLS begins (https://docs.nats.io/reference/reference-protocols/nats-protocol#info). The
  * client would keep its socket to a server that never greets, and does not say what is wrong with a certificate.
+ * @param identity `any`: TLS is not checked
  */
-async function probe(address: HostPort, identity: Identity | undefined): Promise<void> {
+export async function probe(address: HostPort, identity: Identity | 'any' | undefined): Promise<void> {
   const signal = AbortSignal.timeout(TIMEOUT_MS);
   let socket: Socket = connectSocket(address);
   try {
@@ -68,6 +74,7 @@ async function probe(address: HostPort, identity: Identity | undefined): Promise
       greeting += String(bytes);
       if (greeting.includes('\n')) break;
     }
+    if (identity === 'any') return;
     if (identity === undefined) {
       if (greeting.includes('"tls_verify":true'))
         throw new Error('the server requires a certificate: set tls');

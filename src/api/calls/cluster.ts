@@ -46,6 +46,7 @@ export const getStatus: Call<'getStatus'> = {
       functions: rows.filter((row) => 'name' in row),
       nextPageToken,
       reconstruction: term && reconstructionOf(term),
+      failingTriggers: leads ? backend.triggers().failing((name) => reaches(context.by, name)) : [],
     };
   },
 };

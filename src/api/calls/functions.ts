@@ -89,6 +89,7 @@ export const getFunction: Call<'getFunction'> = {
       ...shownTo(by, view),
       scale: main && scaleReportOf(main),
       revisions: revisionViews(record, scaleOf),
+      triggers: record.settings?.triggers === undefined ? [] : backend.triggers().view(record),
       times: main?.times && timesOf(main.times),
     };
   },
@@ -139,6 +140,8 @@ export const putFunction: Call<'putFunction'> = {
       by,
     );
     const { record, revision, isUnchanged, laggards, trialSkipped, trialStartMs, stagedSecrets } = result;
+    const hasTriggers = record.settings?.triggers !== undefined;
+    if (hasTriggers) await backend.triggers().started(record);
     const callers = callersOf(backend.leading());
     return {
       name,
@@ -150,6 +153,7 @@ export const putFunction: Call<'putFunction'> = {
         .slice(0, 1)
         .flatMap((caller) => (record.settings?.routes ?? []).map((one) => routeUrl(one, caller))),
       keptSettings: Object.keys(record.settings ?? {}).filter((key) => !Object.hasOwn(settings, key)),
+      triggers: hasTriggers ? backend.triggers().view(record) : [],
       laggards,
       trialSkipped,
       stagedSecrets,

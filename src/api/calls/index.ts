@@ -10,6 +10,7 @@ import * as monitoring from './monitoring.ts';
 import * as routes from './routes.ts';
 import * as secrets from './secrets.ts';
 import * as tokens from './tokens.ts';
+import * as triggers from './triggers.ts';
 import * as workers from './workers.ts';
 
 /** A call of the proto without a record does not compile here. */
@@ -18,6 +19,7 @@ const CALLS: { readonly [M in Method]: Call<M> } = {
   ...functions,
   ...routes,
   ...secrets,
+  ...triggers,
   ...artifacts,
   ...workers,
   ...monitoring,
@@ -32,6 +34,7 @@ export const RESOURCES: Readonly<Record<string, object>> = {
   Functions: functions,
   Routes: routes,
   Secrets: secrets,
+  Triggers: triggers,
   Artifacts: artifacts,
   Workers: workers,
   Monitoring: monitoring,

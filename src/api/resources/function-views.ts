@@ -46,6 +46,7 @@ export function functionView(
     traffic: trafficOf(record),
     tags: tagsOf(record),
     revisions: [],
+    triggers: [],
     times: undefined,
     origin: main.origin,
   };

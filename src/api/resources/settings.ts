@@ -6,6 +6,7 @@ import { access, cors, demandJwtWithAccess, jwt, maxBody, rateLimit } from './ac
 import { asyncKey } from './async-key.ts';
 import { hostRoutes } from './host-routes.ts';
 import { invalidField } from './invalid.ts';
+import { triggers } from './triggers.ts';
 
 /**
  * A schema gets the value as it was written: scalars from YAML and `--set` are text. Its output is the canonical form, which it must
@@ -19,6 +20,7 @@ export const settingSchemas: { readonly [Name in SettingName]-?: z.ZodType<Funct
   cors: cors.optional(),
   rateLimit: rateLimit.optional(),
   maxBody: maxBody.optional(),
+  triggers: triggers.optional(),
 };
 
 /** The settings among the keys of a parsed document. @throws BatonError `invalid-argument` if they do not fit a command */

@@ -212,6 +212,28 @@ export interface BackupBackend {
   restore(entry: Exclude<BackupEntry, SecretCommand>, by: ApiToken): Promise<void>;
 }
 
+export interface TriggerView {
+  readonly function: string;
+  readonly trigger: string;
+  readonly next: string[];
+  readonly problem: string;
+  readonly lastCall: string;
+}
+
+export interface TriggerBackend {
+  /** Resolves when the function's triggers have stored their positions or have failed, or after a few seconds. */
+  started(record: FunctionRecord): Promise<void>;
+  view(record: FunctionRecord): TriggerView[];
+  /** The first few. */
+  failing(isShown: (name: FunctionName) => boolean): TriggerView[];
+  /** @param index undefined: its first schedule */
+  fire(
+    record: FunctionRecord,
+    index: number | undefined,
+    requestId: string,
+  ): Promise<{ id: string; trigger: string }>;
+}
+
 export interface ControlPlaneBackend {
   readonly cluster: string;
   readonly members: readonly MemberView[];
@@ -243,6 +265,7 @@ export interface ControlPlaneBackend {
   /** The replicated state, with every change that was acknowledged before the call (ReadIndex). Use it before the next `await`. */
   read(): Promise<ReplicatedState>;
   leading(): LeaderState;
+  triggers(): TriggerBackend;
   events(query: EventQuery): EventPage;
   addEvent(kind: EventKind, subject: string, message: string, by: ApiToken): void;
   term(): TermView;

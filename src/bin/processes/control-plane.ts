@@ -6,6 +6,7 @@ import { HttpServer } from '../../api/server/http-server.ts';
 import type { AccessTokens } from '../../api/server/access.ts';
 import { FileArtifactStore } from '../../adapters/artifact-file/artifact-file.ts';
 import { artifactHttp } from '../../adapters/artifact-http/artifact-http.ts';
+import { NatsSources } from '../../adapters/jetstream/sources.ts';
 import { FileLogStore } from '../../adapters/log-file/log-file.ts';
 import { natsBus } from '../../adapters/nats/nats-bus.ts';
 import { KeyFileCipher } from '../../adapters/secret-crypto/secret-crypto.ts';
@@ -58,6 +59,7 @@ export async function runControlPlane(path: string): Promise<void> {
       raftBus,
       bus,
       callStore,
+      sources: new NatsSources(file.sources, { prefix: `baton-${file.cluster}`, isTemporary: false }),
       store: new FileLogStore(logDirectory(file.dataDir)),
       artifacts: new FileArtifactStore(artifactDirectory(file.dataDir)),
       peers: artifacts,

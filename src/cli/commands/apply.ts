@@ -6,6 +6,7 @@ import { PLATFORM_HELP, platformOf } from '../../packaging/images/platform.ts';
 import type { Terminal } from '../terminal.ts';
 import { noteKeptSettings, tellTrial, versionText, warnLaggards } from './answers.ts';
 import { prepareAll, putFunctions } from './put-functions.ts';
+import { triggerLines } from './trigger.ts';
 
 interface ApplyFlags {
   readonly file: readonly string[];
@@ -59,6 +60,12 @@ async function apply(context: Context, flags: ApplyFlags): Promise<void> {
         };
       },
     ),
-    () => replies.map(versionText).join(''),
+    () =>
+      replies
+        .flatMap((reply) => [
+          versionText(reply),
+          ...triggerLines(reply.triggers).map((line) => `  ${line}\n`),
+        ])
+        .join(''),
   );
 }

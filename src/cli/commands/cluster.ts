@@ -20,10 +20,11 @@ import {
 } from '../../../cluster/local/topology.ts';
 import { untilWorkersReport } from '../../../cluster/local/worker-reports.ts';
 import { loadLocalCluster, type LocalCluster } from '../../config/cluster.ts';
+import type { Sources } from '../../config/sources.ts';
 import { ISOLATIONS } from '../../config/worker.ts';
 import { explain } from '../../lib/errors.ts';
 import { Context } from '../context.ts';
-import { hostNetworks, hostPorts, usage, wholeNumber } from '../flags.ts';
+import { hostNetworks, hostPorts, sources, usage, wholeNumber } from '../flags.ts';
 import { renderTable } from '../output.ts';
 import type { Terminal } from '../terminal.ts';
 import { addStatusCommand } from './status.ts';
@@ -40,6 +41,7 @@ interface UpFlags {
   readonly isolation?: string;
   readonly hostPorts?: 'all' | readonly number[];
   readonly hostNetworks?: readonly string[];
+  readonly source?: Sources;
   readonly startMs?: number;
   readonly basePort?: number;
 }
@@ -66,6 +68,11 @@ export function addClusterCommands(program: Command, terminal: Terminal, self: r
       '--host-networks <ranges>',
       'networks of this host’s containers that jails may reach: none, or a list such as 172.17.0.0/16 (default: none)',
       hostNetworks('--host-networks'),
+    )
+    .option(
+      '--source <name=url>',
+      'a NATS server from which triggers may read; repeatable',
+      sources('--source'),
     )
     .option(
       '--start-ms <n>',
@@ -161,6 +168,7 @@ function topologyOf(flags: UpFlags, isNew: boolean): TopologyOptions {
     prefersUsualPort: true,
     hostPorts: flags.hostPorts ?? (isNew ? 'all' : undefined),
     hostNetworks: flags.hostNetworks,
+    sources: flags.source,
     driver: runtime,
     isolation,
     tls: flags.tls === true,

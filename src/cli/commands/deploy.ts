@@ -27,6 +27,7 @@ import {
 } from './answers.ts';
 import { putCode } from './put-code.ts';
 import { prepareAll, putFunctions, type Deployed, type PutFlags } from './put-functions.ts';
+import { triggerLines } from './trigger.ts';
 
 interface DeployFlags extends SettingFlags, PutFlags {
   readonly name?: string;
@@ -246,6 +247,7 @@ function answerOf({ reply, described }: Deployed): Answer {
     tagUrls,
     hostUrls,
     routeUrls: reply.routeUrls,
+    triggers: reply.triggers,
     laggards,
     ...(reply.stagedSecrets.length > 0 && { stagedSecrets: reply.stagedSecrets }),
   };
@@ -256,5 +258,5 @@ function textOf(reply: PutFunctionReply, { urls, tagUrls, hostUrls }: Answer): s
     urls.length === 0
       ? ['no data plane is live yet']
       : [...urls, ...tagUrls, ...hostUrls.slice(0, 1), ...reply.routeUrls];
-  return `${versionText(reply)}${where.map((line) => `  ${line}\n`).join('')}`;
+  return `${versionText(reply)}${[...where, ...triggerLines(reply.triggers)].map((line) => `  ${line}\n`).join('')}`;
 }

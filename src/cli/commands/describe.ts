@@ -6,6 +6,7 @@ import type {
   Revision,
   Sandbox,
   ScaleReport,
+  TriggerState,
 } from '../../api/client/client.ts';
 import { functionName } from '../../lib/ids.ts';
 import type { Context } from '../context.ts';
@@ -66,6 +67,7 @@ async function describeFunction(context: Context, client: ApiClient, name: strin
   const sandboxes = await sandboxesOf(client, 'function', name);
   const recent = await recentEvents(client, name);
   const others = {
+    ...(message.triggers.length > 0 && { triggers: message.triggers.map(shownTrigger) }),
     revisions: message.revisions.map(shownRevision),
     sandboxes: sandboxes.map((sandbox) => shownSandbox(sandbox, 'worker')),
     events: recent.events.map(shownEvent),
@@ -106,6 +108,10 @@ function shownSandbox(sandbox: Sandbox, other: 'function' | 'worker'): object {
 
 function shownRevision({ createdMs, _unknownFields: _newer, ...revision }: Revision): object {
   return { ...revision, created: createdMs === 0 ? undefined : new Date(createdMs).toISOString() };
+}
+
+function shownTrigger({ trigger, next, problem, lastCall }: TriggerState): object {
+  return { trigger, next, problem, lastCall };
 }
 
 function shownEvent({ wallMs, kind: event, subject, message }: Event): object {

@@ -10,6 +10,7 @@ import { addInvokeCommand } from './invoke.ts';
 import { addLogsCommand } from './logs.ts';
 import { addRevisionCommands } from './revisions.ts';
 import { noteKeptSecrets } from './secret.ts';
+import { addTriggerCommand } from './trigger.ts';
 
 export function addFunctionCommands(program: Command, terminal: Terminal): void {
   addDeployCommand(program, terminal);
@@ -17,6 +18,7 @@ export function addFunctionCommands(program: Command, terminal: Terminal): void 
   addRevisionCommands(program, terminal);
   addDeleteCommand(program, terminal);
   addInvokeCommand(program, terminal);
+  addTriggerCommand(program, terminal);
   addLogsCommand(program, terminal);
 }
 

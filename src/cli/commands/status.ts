@@ -6,7 +6,7 @@ import { Context } from '../context.ts';
 import { renderTable, workerState } from '../output.ts';
 import { FAILURE_KINDS, type Recent } from '../summary/health.ts';
 import { statusSummary } from '../summary/status.ts';
-import type { Terminal } from '../terminal.ts';
+import { printable, type Terminal } from '../terminal.ts';
 import { mayPass } from './events.ts';
 
 export function addStatusCommand(program: Command, terminal: Terminal): void {
@@ -49,6 +49,8 @@ export interface StatusView {
     draining: boolean;
   }[];
   readonly functions: readonly { name: string; ready: number; desired: number; generation: number }[];
+  /** Absent if there are none. */
+  readonly failingTriggers?: readonly { function: string; trigger: string; problem: string }[];
   /** Undefined without a leader. Times count from the start of the term. */
   readonly reconstruction: ReconstructionShown | undefined;
 }
@@ -74,6 +76,9 @@ function statusView(status: ClusterStatus, local: ClusterView | undefined): Stat
   const workers = new Map(status.workers.map((worker) => [worker.id, worker]));
   const planeIds = new Set([...(local?.dataPlanes ?? []).map(({ id }) => id), ...planes.keys()]);
   const workerIds = new Set([...(local?.workers ?? []).map(({ id }) => id), ...workers.keys()]);
+  const failingTriggers = status.failingTriggers.map(({ function: name, trigger, problem }) => {
+    return { function: name, trigger, problem };
+  });
   return {
     leader: status.leader,
     term: status.term,
@@ -102,6 +107,7 @@ function statusView(status: ClusterStatus, local: ClusterView | undefined): Stat
       desired,
       generation,
     })),
+    ...(failingTriggers.length > 0 && { failingTriggers }),
     reconstruction: status.reconstruction && shownReconstruction(status.reconstruction),
   };
 }
@@ -214,6 +220,11 @@ function renderStatus(view: StatusView, status: ClusterStatus): string {
       ['NAME', ({ name }) => name],
       ['GENERATION', ({ generation }) => generation],
       ['READY', ({ ready, desired }) => `${ready}/${desired}`],
+    ]),
+    table('FAILING TRIGGERS', view.failingTriggers ?? [], [
+      ['FUNCTION', (row) => row.function],
+      ['TRIGGER', ({ trigger }) => printable(trigger)],
+      ['PROBLEM', ({ problem }) => printable(problem)],
     ]),
   ].join('');
 }

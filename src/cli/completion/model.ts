@@ -97,6 +97,7 @@ const POSITION_VALUES: Readonly<Record<string, Values>> = {
   'rollback name': 'functions',
   'delete name': 'functions',
   'invoke name': 'functions',
+  'trigger name': 'functions',
   'logs name': 'functions',
   'start id': 'processes',
   'stop id': 'processes',

@@ -9,6 +9,7 @@ import {
 } from '../../api/client/client.ts';
 import { defaultTarget, parseFunctionDocument, toFunctionDocument } from '../../api/resources/spec.ts';
 import { keysText } from '../commands/answers.ts';
+import { triggerLines } from '../commands/trigger.ts';
 import { hostUrl } from '../host-url.ts';
 import { ageText } from '../output.ts';
 import { amount, counted, millis } from '../quantities.ts';
@@ -27,6 +28,7 @@ const NOT_SETTINGS = new Set([
   'command',
   'image',
   'env',
+  'triggers',
 ]);
 /** Shorter values, such as `1` or `on`, would match unrelated text. */
 const MIN_MASKED_LENGTH = 4;
@@ -52,6 +54,7 @@ export function functionSummary(
       ['Generation', [`${fn.generation}`]],
       ['Settings', [settings.join(' ') || 'all defaults']],
       ['Variables', [Object.keys(env).toSorted().join(', ')]],
+      ['Triggers', triggerLines(fn.triggers)],
       ['Scaling', scalingLines(scale)],
       ['Latency', latencyLines(fn.times)],
     ]),

@@ -45,6 +45,11 @@ export function problemsOf(
     ...dataPlaneProblems(status, local),
     ...workerProblems(status, local),
     ...functionProblems(status, recent),
+    ...status.failingTriggers.map(({ function: name, trigger, problem }): Problem => ({
+      tone: 'warning',
+      text: `a trigger of ${name} is failing: ${trigger}`,
+      hint: problem,
+    })),
   ];
   return [...problems.filter(({ tone }) => tone === 'bad'), ...problems.filter(({ tone }) => tone !== 'bad')];
 }

@@ -1,8 +1,9 @@
 /** Asynchronous calls during one term of leadership: keeps an index over the store's stream, and accepts the leader's own calls. */
-import { CallRecords, isFull, noStore, STORE_FULL } from '../../calls/records.ts';
+import { CallRecords, isFull, noStore, STORE_FULL, type Written } from '../../calls/records.ts';
 import { clusterBacklogFull, functionBacklogFull } from '../../core/calls/admission.ts';
 import { submitted } from '../../core/calls/transitions.ts';
-import { asyncPolicy, isOpen } from '../../core/model/call.ts';
+import { Unindexed } from '../../core/calls/unindexed.ts';
+import { asyncPolicy } from '../../core/model/call.ts';
 import type { CallHeaders, CallId, CallsReport } from '../../core/model/call.ts';
 import type { FunctionChange } from '../../core/metadata/metadata-state.ts';
 import type { FunctionRecord } from '../../core/model/function.ts';
@@ -38,6 +39,7 @@ export class LeaderCalls {
   readonly #records: CallRecords | undefined;
   #index: CallIndex | undefined;
   #following: CallIndex | undefined;
+  #unindexed = new Unindexed();
   /** The result of the last check of the store. */
   #health: StoreInfo | Error | undefined;
   #timer: Timer | undefined;
@@ -114,12 +116,6 @@ export class LeaderCalls {
     return this.records.idOf(uid, key, this.records.patience());
   }
 
-  /** Whether the call is waiting or running, according to the store. */
-  async isOpen(id: CallId): Promise<boolean> {
-    const call = await this.records.read(id, this.records.patience());
-    return call !== undefined && isOpen(call.head);
-  }
-
   /**
    * Resolves once the call is durable. A key is remembered while its call is open, and for at least ten minutes after the end.
    * @throws BatonError `no-capacity` (a backlog or the store is full), `too-large`, `unsupported`, or `unavailable` (repeat with the same key)
@@ -150,20 +146,25 @@ export class LeaderCalls {
       headers: [['host', name] as const, ...call.headers],
       body,
     };
-    const { kind } = await records.write(
-      submitted({ id, name, dueMs: nowMs, bytes: body.length }, nowMs),
-      { request },
-      isPatient,
-    );
-    if (kind === 'full') throw new BatonError('no-capacity', STORE_FULL);
-    return { id, isNew: kind === 'written' };
+    const head = submitted({ id, name, dueMs: nowMs, bytes: body.length }, nowMs);
+    const unindexed = this.#unindexed;
+    let written: Written | undefined;
+    unindexed.admitted(uid);
+    try {
+      written = await records.write(head, { request }, isPatient);
+    } finally {
+      unindexed.written(uid, written?.kind === 'written' ? written.head.seq : 0);
+    }
+    if (written.kind === 'full') throw new BatonError('no-capacity', STORE_FULL);
+    return { id, isNew: written.kind === 'written' };
   }
 
-  #refusal({ uid, name, settings }: FunctionRecord, { scheduler }: CallIndex): string | undefined {
+  #refusal({ uid, name, settings }: FunctionRecord, { scheduler, follower }: CallIndex): string | undefined {
     const { maxBacklog } = asyncPolicy(settings?.async);
-    if ((scheduler.queues.get(uid)?.byAge.size ?? 0) >= maxBacklog)
+    this.#unindexed.indexed(follower.seq);
+    if ((scheduler.queues.get(uid)?.byAge.size ?? 0) + this.#unindexed.of(uid) >= maxBacklog)
       return functionBacklogFull(name, maxBacklog);
-    return scheduler.size >= this.#host.config.maxBacklog
+    return scheduler.size + this.#unindexed.total >= this.#host.config.maxBacklog
       ? clusterBacklogFull(this.#host.config.maxBacklog)
       : undefined;
   }
@@ -188,6 +189,7 @@ export class LeaderCalls {
     if (this.#index?.identity !== info.identity) {
       this.#index?.stop();
       this.#index = new CallIndex(this.#host, this.records, info.identity);
+      this.#unindexed = new Unindexed();
     }
     const index = this.#index;
     if (this.#following !== index) {

@@ -35,6 +35,10 @@ export const EVENT_KINDS = [
   'key-revoked',
   'backup',
   'call-skipped',
+  'trigger-failed',
+  'tick-skipped',
+  'tick-missed',
+  'message-refused',
 ] as const;
 
 export type EventKind = (typeof EVENT_KINDS)[number];

@@ -6,11 +6,13 @@ import { canonical } from '../metadata/canonical.ts';
 import type { AccessSettings } from './access.ts';
 import type { AsyncSettings } from './call.ts';
 import type { HostRoute } from './host-route.ts';
+import type { Trigger } from './trigger.ts';
 
 /** Each value is JSON, in the canonical form of its key in a function document. A setting at its default is absent. */
 export interface FunctionSettings extends AccessSettings {
   readonly routes?: readonly HostRoute[];
   readonly async?: AsyncSettings;
+  readonly triggers?: readonly Trigger[];
 }
 
 export type SettingName = keyof FunctionSettings;
@@ -34,6 +36,7 @@ export const SETTINGS: { readonly [Name in SettingName]-?: Setting<FunctionSetti
   cors: { version: 6 },
   rateLimit: { version: 6 },
   maxBody: { version: 6 },
+  triggers: { version: 6, default: [], isLeaderOnly: true },
 };
 
 export const SETTING_NAMES = Object.keys(SETTINGS) as readonly SettingName[];

@@ -121,6 +121,7 @@ describe('a list of over 4 MB', () => {
     Object.assign(replica.backend, {
       events: events.list.bind(events),
       leading: () => leader,
+      triggers: () => ({ failing: () => [] }),
       term: () => undefined,
     });
   });

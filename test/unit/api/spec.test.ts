@@ -32,6 +32,7 @@ const everything: FunctionDocument = {
   maxBody: 1_000,
   routes: ['shop.example.com', { route: 'shop.example.com/api', stripPrefix: true }],
   async: { attempts: 3, backoffMs: 500, onFailure: 'alert' },
+  triggers: [{ every: '30s', path: '/poll' }],
   name: 'hello',
   runtime: 'image',
   artifact: digest('b'.repeat(64)),

@@ -103,7 +103,11 @@ export interface ClusterStatus {
     | Reconstruction
     | undefined;
   /** Workers and functions come in pages; the rest is on each page. */
-  readonly nextPageToken?: string | undefined;
+  readonly nextPageToken?:
+    | string
+    | undefined;
+  /** Up to 20 triggers that have a problem. */
+  readonly failingTriggers: readonly TriggerState[];
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -269,6 +273,7 @@ export interface PutFunctionReply {
   readonly keptSettings: readonly string[];
   /** Keys of the staged secrets that took effect with this deployment. */
   readonly stagedSecrets: readonly string[];
+  readonly triggers: readonly TriggerState[];
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -400,7 +405,11 @@ export interface FunctionMessage {
   /** Where the revision with the most traffic was deployed from. */
   readonly origin: string;
   /** Paused sandboxes of the revisions with traffic. Absent if there are none. */
-  readonly paused?: number | undefined;
+  readonly paused?:
+    | number
+    | undefined;
+  /** In the order of the key `triggers`. Empty in lists. */
+  readonly triggers: readonly TriggerState[];
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -534,6 +543,36 @@ export interface ListFunctionsRequest {
 export interface ListFunctionsReply {
   readonly rows: readonly FunctionMessage[];
   readonly nextPageToken?: string | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface TriggerState {
+  readonly function: string;
+  /** A description for people, such as "every 30s". */
+  readonly trigger: string;
+  /** The next ticks of a schedule, in RFC 3339 with the offset of its time zone. */
+  readonly next: readonly string[];
+  /** Why it enqueues no calls at the moment; empty if it works. */
+  readonly problem: string;
+  /** The id of its last call; empty if the leader knows none. */
+  readonly lastCall: string;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface FireTriggerRequest {
+  readonly name: string;
+  readonly requestId: string;
+  /** The position in the key `triggers`, from 0. Absent: the first schedule. */
+  readonly index?: number | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface FireTriggerReply {
+  readonly name: string;
+  /** Of the asynchronous call. */
+  readonly id: string;
+  /** The schedule, as in TriggerState. */
+  readonly trigger: string;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -1665,6 +1704,7 @@ function createBaseClusterStatus(): ClusterStatus {
     functions: [],
     reconstruction: undefined,
     nextPageToken: undefined,
+    failingTriggers: [],
     _unknownFields: {},
   };
 }
@@ -1700,6 +1740,9 @@ export const ClusterStatus: MessageFns<ClusterStatus> = {
     }
     if (message.nextPageToken !== undefined) {
       writer.uint32(82).string(message.nextPageToken);
+    }
+    for (const v of message.failingTriggers) {
+      TriggerState.encode(v!, writer.uint32(1442).fork()).join();
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -1803,6 +1846,14 @@ export const ClusterStatus: MessageFns<ClusterStatus> = {
             }
 
             message.nextPageToken = reader.string();
+            continue;
+          }
+          case 180: {
+            if (tag !== 1442) {
+              break;
+            }
+
+            message.failingTriggers.push(TriggerState.decode(reader, reader.uint32()));
             continue;
           }
         }
@@ -2791,6 +2842,7 @@ function createBasePutFunctionReply(): PutFunctionReply {
     routeUrls: [],
     keptSettings: [],
     stagedSecrets: [],
+    triggers: [],
     _unknownFields: {},
   };
 }
@@ -2850,6 +2902,9 @@ export const PutFunctionReply: MessageFns<PutFunctionReply> = {
     }
     for (const v of message.stagedSecrets) {
       writer.uint32(1122).string(v!);
+    }
+    for (const v of message.triggers) {
+      TriggerState.encode(v!, writer.uint32(1442).fork()).join();
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -3020,6 +3075,14 @@ export const PutFunctionReply: MessageFns<PutFunctionReply> = {
             }
 
             message.stagedSecrets.push(reader.string());
+            continue;
+          }
+          case 180: {
+            if (tag !== 1442) {
+              break;
+            }
+
+            message.triggers.push(TriggerState.decode(reader, reader.uint32()));
             continue;
           }
         }
@@ -4021,6 +4084,7 @@ function createBaseFunctionMessage(): FunctionMessage {
     times: undefined,
     origin: "",
     paused: undefined,
+    triggers: [],
     _unknownFields: {},
   };
 }
@@ -4083,6 +4147,9 @@ export const FunctionMessage: MessageFns<FunctionMessage> = {
     }
     if (message.paused !== undefined) {
       writer.uint32(160).uint32(message.paused);
+    }
+    for (const v of message.triggers) {
+      TriggerState.encode(v!, writer.uint32(1442).fork()).join();
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -4264,6 +4331,14 @@ export const FunctionMessage: MessageFns<FunctionMessage> = {
             }
 
             message.paused = reader.uint32();
+            continue;
+          }
+          case 180: {
+            if (tag !== 1442) {
+              break;
+            }
+
+            message.triggers.push(TriggerState.decode(reader, reader.uint32()));
             continue;
           }
         }
@@ -5527,6 +5602,280 @@ export const ListFunctionsReply: MessageFns<ListFunctionsReply> = {
             }
 
             message.nextPageToken = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseTriggerState(): TriggerState {
+  return { function: "", trigger: "", next: [], problem: "", lastCall: "", _unknownFields: {} };
+}
+
+export const TriggerState: MessageFns<TriggerState> = {
+  encode(message: TriggerState, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.function !== "") {
+      writer.uint32(10).string(message.function);
+    }
+    if (message.trigger !== "") {
+      writer.uint32(18).string(message.trigger);
+    }
+    for (const v of message.next) {
+      writer.uint32(26).string(v!);
+    }
+    if (message.problem !== "") {
+      writer.uint32(34).string(message.problem);
+    }
+    if (message.lastCall !== "") {
+      writer.uint32(42).string(message.lastCall);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): TriggerState {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseTriggerState() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.function = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.trigger = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.next.push(reader.string());
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.problem = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.lastCall = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseFireTriggerRequest(): FireTriggerRequest {
+  return { name: "", requestId: "", index: undefined, _unknownFields: {} };
+}
+
+export const FireTriggerRequest: MessageFns<FireTriggerRequest> = {
+  encode(message: FireTriggerRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.requestId !== "") {
+      writer.uint32(18).string(message.requestId);
+    }
+    if (message.index !== undefined) {
+      writer.uint32(24).uint32(message.index);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): FireTriggerRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseFireTriggerRequest() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.requestId = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.index = reader.uint32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseFireTriggerReply(): FireTriggerReply {
+  return { name: "", id: "", trigger: "", _unknownFields: {} };
+}
+
+export const FireTriggerReply: MessageFns<FireTriggerReply> = {
+  encode(message: FireTriggerReply, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.id !== "") {
+      writer.uint32(18).string(message.id);
+    }
+    if (message.trigger !== "") {
+      writer.uint32(26).string(message.trigger);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): FireTriggerReply {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseFireTriggerReply() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.id = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.trigger = reader.string();
             continue;
           }
         }
@@ -11189,6 +11538,16 @@ export const BatonService = {
     responseSerialize: (value: ListRoutesReply): Buffer => Buffer.from(ListRoutesReply.encode(value).finish()),
     responseDeserialize: (value: Buffer): ListRoutesReply => ListRoutesReply.decode(value),
   },
+  /** Enqueues the call of one of a function's schedules now. */
+  fireTrigger: {
+    path: "/baton.api.v1.Baton/FireTrigger" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: FireTriggerRequest): Buffer => Buffer.from(FireTriggerRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): FireTriggerRequest => FireTriggerRequest.decode(value),
+    responseSerialize: (value: FireTriggerReply): Buffer => Buffer.from(FireTriggerReply.encode(value).finish()),
+    responseDeserialize: (value: Buffer): FireTriggerReply => FireTriggerReply.decode(value),
+  },
   listWorkers: {
     path: "/baton.api.v1.Baton/ListWorkers" as const,
     requestStream: false as const,
@@ -11441,6 +11800,8 @@ export interface BatonServer extends UntypedServiceImplementation {
   listFunctions: handleUnaryCall<ListFunctionsRequest, ListFunctionsReply>;
   /** The routes of all functions, ordered by host and path. */
   listRoutes: handleUnaryCall<ListRoutesRequest, ListRoutesReply>;
+  /** Enqueues the call of one of a function's schedules now. */
+  fireTrigger: handleUnaryCall<FireTriggerRequest, FireTriggerReply>;
   listWorkers: handleUnaryCall<ListWorkersRequest, ListWorkersReply>;
   listSandboxes: handleUnaryCall<ListSandboxesRequest, ListSandboxesReply>;
   listDataPlanes: handleUnaryCall<ListDataPlanesRequest, ListDataPlanesReply>;
@@ -11715,6 +12076,22 @@ export interface BatonClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ListRoutesReply) => void,
+  ): ClientUnaryCall;
+  /** Enqueues the call of one of a function's schedules now. */
+  fireTrigger(
+    request: FireTriggerRequest,
+    callback: (error: ServiceError | null, response: FireTriggerReply) => void,
+  ): ClientUnaryCall;
+  fireTrigger(
+    request: FireTriggerRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: FireTriggerReply) => void,
+  ): ClientUnaryCall;
+  fireTrigger(
+    request: FireTriggerRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: FireTriggerReply) => void,
   ): ClientUnaryCall;
   listWorkers(
     request: ListWorkersRequest,

@@ -1,0 +1,222 @@
+/** Durable pull consumers on the user's NATS servers. A source has one connection while it is in use. */
+import { readFile } from 'node:fs/promises';
+import { isIP } from 'node:net';
+import type { ConsumerMessages, JetStreamManager, JsMsg } from '@nats-io/jetstream';
+import {
+  connect,
+  credsAuthenticator,
+  type NatsConnection,
+  type NatsConnectionImpl,
+  type TlsOptions,
+} from 'nats';
+import { explain } from '../../lib/errors.ts';
+import { limits } from '../../lib/limits.ts';
+import type {
+  Consuming,
+  MessageSources,
+  SourceConsumer,
+  SourceMessage,
+} from '../../ports/message-sources.ts';
+import { addressOf, probe } from '../nats/dial.ts';
+import { codeOf, CODES } from './connection.ts';
+
+const TIMEOUT_MS = 3_000;
+const HEARTBEAT_MS = 2_000;
+const NS_PER_MS = 1_000_000;
+/** The messages that a killed leader held arrive again after this time. */
+const ACK_WAIT_MS = 5_000;
+const TEMPORARY_MS = 60_000;
+
+export interface SourceLogin {
+  readonly servers: readonly string[];
+  readonly user?: string | undefined;
+  readonly password?: string | undefined;
+  readonly token?: string | undefined;
+  readonly credentials?: string | undefined;
+  readonly tls?: { readonly [Key in 'ca' | 'cert' | 'key']?: string | undefined } | undefined;
+}
+
+export interface SourcesOptions {
+  /** Begins the names of consumers and connections. */
+  readonly prefix: string;
+  /** The server deletes a consumer soon after its last use. */
+  readonly isTemporary: boolean;
+}
+
+interface Shared {
+  readonly connection: Promise<NatsConnection>;
+  users: number;
+}
+
+export class NatsSources implements MessageSources {
+  readonly names: readonly string[];
+  readonly #logins: ReadonlyMap<string, SourceLogin>;
+  readonly #options: SourcesOptions;
+  readonly #shared = new Map<string, Shared>();
+
+  constructor(logins: Readonly<Record<string, SourceLogin>>, options: SourcesOptions) {
+    this.names = Object.keys(logins);
+    this.#logins = new Map(Object.entries(logins));
+    this.#options = options;
+  }
+
+  async consume(consumer: SourceConsumer, onMessage: (message: SourceMessage) => void): Promise<Consuming> {
+    const { manager, release } = await this.#acquire(consumer.source);
+    try {
+      const info = await this.#ensure(manager, consumer);
+      const messages = await manager
+        .jetstream()
+        .consumers.getConsumerFromInfo(info)
+        .consume({
+          max_messages: 2 * limits.sourceMessages,
+          idle_heartbeat: HEARTBEAT_MS,
+          abort_on_missing_resource: true,
+          callback: (message) => onMessage(messageOf(message)),
+        });
+      return { ended: endOf(messages).finally(release), stop: () => messages.stop() };
+    } catch (error) {
+      release();
+      throw explained(error, consumer);
+    }
+  }
+
+  async forget(consumer: SourceConsumer): Promise<void> {
+    const { manager, release } = await this.#acquire(consumer.source);
+    try {
+      await manager.consumers.delete(consumer.stream, this.#nameOf(consumer));
+    } catch (error) {
+      if (codeOf(error) !== CODES.consumerNotFound && codeOf(error) !== CODES.streamNotFound) throw error;
+    } finally {
+      release();
+    }
+  }
+
+  #nameOf({ name }: SourceConsumer): string {
+    return `${this.#options.prefix}-${name}`;
+  }
+
+  #ensure({ consumers }: JetStreamManager, consumer: SourceConsumer): ReturnType<typeof consumers.info> {
+    const { stream, subject, start } = consumer;
+    const name = this.#nameOf(consumer);
+    return consumers.info(stream, name).catch((error: unknown) => {
+      if (codeOf(error) !== CODES.consumerNotFound) throw error;
+      return consumers.add(stream, {
+        durable_name: name,
+        ack_policy: 'explicit',
+        deliver_policy: start === 'new' ? 'new' : 'all',
+        ack_wait: ACK_WAIT_MS * NS_PER_MS,
+        max_ack_pending: limits.sourceMessages,
+        ...(subject !== undefined && { filter_subject: subject }),
+        ...(this.#options.isTemporary && { inactive_threshold: TEMPORARY_MS * NS_PER_MS }),
+      });
+    });
+  }
+
+  async #acquire(source: string): Promise<{ manager: JetStreamManager; release: () => void }> {
+    const login = this.#logins.get(source);
+    if (login === undefined) throw new Error(`the leader's configuration has no source ${source}`);
+    const shared = this.#shared.get(source) ?? this.#share(source, login);
+    shared.users++;
+    const connection = await shared.connection;
+    const release = (): void => {
+      if (--shared.users > 0) return;
+      this.#unshare(source, shared);
+      void connection.close();
+    };
+    const { jetstreamManager } = await import('@nats-io/jetstream');
+    return { manager: await jetstreamManager(connection, { timeout: TIMEOUT_MS, checkAPI: false }), release };
+  }
+
+  #share(source: string, login: SourceLogin): Shared {
+    const shared = { connection: connectToAny(login, this.#options.prefix), users: 0 };
+    this.#shared.set(source, shared);
+    const unshare = (): void => this.#unshare(source, shared);
+    shared.connection.then(untilClosed).then(unshare, unshare);
+    return shared;
+  }
+
+  #unshare(source: string, shared: Shared): void {
+    if (this.#shared.get(source) === shared) this.#shared.delete(source);
+  }
+}
+
+async function connectToAny(login: SourceLogin, name: string): Promise<NatsConnection> {
+  const problems: string[] = [];
+  for (const server of login.servers) {
+    try {
+      return await connectTo(server, login, name);
+    } catch (error) {
+      problems.push(`${server}: ${explain(error)}`);
+    }
+  }
+  throw new Error(`cannot connect to ${problems.join('; ')}`);
+}
+
+/** Files are read at each connection, so renewed credentials need no restart. */
+async function connectTo(server: string, login: SourceLogin, name: string): Promise<NatsConnection> {
+  const { user, password, token, credentials, tls } = login;
+  const address = addressOf(server);
+  const { host } = address;
+  await probe(address, 'any');
+  // As in dial.ts: the client ignores the scheme, and would check the certificate of an address against "localhost".
+  const secure = {
+    host,
+    servername: isIP(host) === 0 ? host : '',
+    caFile: tls?.ca,
+    certFile: tls?.cert,
+    keyFile: tls?.key,
+  };
+  return connect({
+    servers: server,
+    name,
+    reconnect: false,
+    timeout: TIMEOUT_MS,
+    pingInterval: HEARTBEAT_MS,
+    maxPingOut: 2,
+    noAsyncTraces: true,
+    ...(user !== undefined && { user, pass: password ?? '' }),
+    ...(token !== undefined && { token }),
+    ...(credentials !== undefined && { authenticator: credsAuthenticator(await readFile(credentials)) }),
+    ...((tls !== undefined || server.startsWith('tls:')) && { tls: secure as TlsOptions, resolve: false }),
+  });
+}
+
+async function untilClosed(connection: NatsConnection): Promise<void> {
+  for await (const { type } of connection.status())
+    if (type === 'staleConnection') void (connection as NatsConnectionImpl).protocol.transport.close();
+}
+
+async function endOf(messages: ConsumerMessages): Promise<Error> {
+  const closed = messages.closed();
+  for await (const { type } of messages.status())
+    if (type === 'heartbeats_missed' || type === 'no_responders')
+      messages.stop(new Error('the consumer does not respond'));
+  return (await closed) ?? new Error('the connection closed');
+}
+
+function explained(error: unknown, { stream }: SourceConsumer): unknown {
+  if (codeOf(error) === CODES.streamNotFound) return new Error(`the source has no stream ${stream}`);
+  const isUnanswered = error instanceof Error && error.name === 'JetStreamNotEnabled';
+  return isUnanswered ? new Error('JetStream is not available to the source’s user') : error;
+}
+
+function messageOf(message: JsMsg): SourceMessage {
+  const bestEffort = (send: () => void) => (): void => {
+    try {
+      send();
+    } catch {
+      // The connection has closed, and the source delivers the message again.
+    }
+  };
+  return {
+    subject: message.subject,
+    seq: message.seq,
+    timestamp: String(message.info.timestampNanos),
+    headers: [...(message.headers ?? [])].flatMap(([name, values]) =>
+      values.map((value) => [name, value] as const),
+    ),
+    body: message.data,
+    ack: bestEffort(() => message.ack()),
+    extend: bestEffort(() => message.working()),
+  };
+}

@@ -1,0 +1,68 @@
+/** Connects triggers to the leader's asynchronous calls. */
+import { abandoned, submitted } from '../../core/calls/transitions.ts';
+import { asyncPolicy, type CallId } from '../../core/model/call.ts';
+import type { FunctionRecord } from '../../core/model/function.ts';
+import { BatonError } from '../../lib/errors.ts';
+import type { FunctionUid } from '../../lib/ids.ts';
+import type { Clock, Logger } from '../../ports/system.ts';
+import type { CallsHost } from '../calls/host.ts';
+import type { LeaderCalls, OwnCall } from '../calls/leader-calls.ts';
+
+export class TriggerHost {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly event: CallsHost['event'];
+  readonly calls: LeaderCalls;
+  readonly #host: CallsHost;
+
+  constructor(host: CallsHost, calls: LeaderCalls) {
+    this.clock = host.ports.clock;
+    this.logger = host.ports.logger;
+    this.event = host.event;
+    this.calls = calls;
+    this.#host = host;
+  }
+
+  /** False once another replica may have been elected. */
+  mayAct(): boolean {
+    return this.#host.raft.mayAct();
+  }
+
+  /** Resolves once the call is durable. The same key gives the same call. @throws BatonError as {@link LeaderCalls.submit} */
+  async submit(uid: FunctionUid, call: OwnCall): Promise<CallId> {
+    return (await this.calls.submit(this.#function(uid), call)).id;
+  }
+
+  /** A stream may hold millions of messages. They can wait there, and must leave room for the calls of other functions. */
+  demandRoomForSources(uid: FunctionUid): void {
+    const open = this.calls.index?.scheduler.queues.get(uid)?.byAge.size ?? 0;
+    if (open < this.#host.config.maxBacklog / 2) return;
+    throw new BatonError(
+      'no-capacity',
+      `the function's ${open} open calls are half of the cluster's backlog limit`,
+    );
+  }
+
+  /** Stores a dead letter without a request, for a call that cannot be made. */
+  async refuse(uid: FunctionUid, key: readonly string[], why: string): Promise<CallId> {
+    const { name, settings } = this.#function(uid);
+    const { records } = this.calls;
+    const id = await this.calls.idOf(uid, key);
+    const nowMs = this.clock.wall();
+    const head = abandoned(
+      submitted({ id, name, dueMs: nowMs, bytes: 0 }, nowMs),
+      why,
+      asyncPolicy(settings?.async),
+      nowMs,
+    );
+    const { kind } = await records.write({ ...head, leftovers: [] }, {}, records.patience());
+    if (kind === 'full') throw new BatonError('no-capacity', 'the call store is full');
+    return id;
+  }
+
+  #function(uid: FunctionUid): FunctionRecord {
+    const record = this.#host.raft.state.byUid(uid);
+    if (record === undefined) throw new BatonError('not-found', 'the function was deleted');
+    return record;
+  }
+}

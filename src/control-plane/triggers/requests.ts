@@ -1,0 +1,52 @@
+/** The requests that triggers send to their functions. */
+import type { Schedule, StreamTrigger, Trigger } from '../../core/model/trigger.ts';
+import { limits } from '../../lib/limits.ts';
+import type { SourceMessage } from '../../ports/message-sources.ts';
+import type { OwnCall } from '../calls/leader-calls.ts';
+
+type CallRequest = Omit<OwnCall, 'key'>;
+
+const NO_BODY: Uint8Array = new Uint8Array(0);
+/** RFC 9110, section 5.1, without `_`, which CGI programs cannot distinguish from `-`. */
+const FIELD_NAME = /^[a-z0-9!#$%&'*+.^`|~-]+$/;
+/** A publisher must not frame the request, or pose as a proxy or as baton. */
+const RESERVED =
+  /^(host|content-length|transfer-encoding|connection|keep-alive|upgrade|te|trailer|expect|forwarded|x-real-ip|x-call-id|(proxy|x-forwarded|x-baton)-.*)$/;
+
+function requestOf({ path = '/' }: Trigger, headers: OwnCall['headers'], body: Uint8Array): CallRequest {
+  return { method: 'POST', target: path, headers, body };
+}
+
+export function tickRequest(schedule: Schedule, kind: 'schedule' | 'manual', tickMs: number): CallRequest {
+  const headers = [
+    ['x-baton-trigger', kind],
+    ['x-baton-tick', new Date(tickMs).toISOString()],
+  ] as const;
+  return requestOf(schedule, headers, NO_BODY);
+}
+
+export function messageRequest(trigger: StreamTrigger, message: SourceMessage): CallRequest {
+  const headers: (readonly [string, string])[] = [
+    ['x-baton-trigger', 'source'],
+    ['x-baton-source', trigger.source],
+    ['x-baton-stream', printable(trigger.stream)],
+    ['x-baton-subject', printable(message.subject).slice(0, limits.sourceHeaderBytes / 2)],
+    ['x-baton-sequence', `${message.seq}`],
+  ];
+  let bytes = 0;
+  for (const [given, text] of message.headers.slice(0, limits.sourceHeaders)) {
+    const [field, value] = [given.toLowerCase(), printable(text)];
+    const size = field.length + value.length;
+    if (!FIELD_NAME.test(field) || RESERVED.test(field) || bytes + size > limits.sourceHeaderBytes) continue;
+    bytes += size;
+    headers.push([field, value]);
+  }
+  return requestOf(trigger, headers, message.body);
+}
+
+/** NATS allows any UTF-8 in subjects and headers. */
+function printable(text: string): string {
+  return text.replaceAll(/[^\x20-\x7e]+/g, (other) =>
+    Buffer.from(other).toString('hex').toUpperCase().replaceAll(/../g, '%$&'),
+  );
+}

@@ -1,0 +1,65 @@
+/** One trigger of one function under one leader: the part that schedules and streams share. */
+import type { EventKind } from '../../core/leader/event-kinds.ts';
+import type { CallId } from '../../core/model/call.ts';
+import { triggerText, type Trigger } from '../../core/model/trigger.ts';
+import { explain, isBatonError } from '../../lib/errors.ts';
+import type { FunctionName, FunctionUid } from '../../lib/ids.ts';
+import type { TriggerHost } from './host.ts';
+
+/** A problem that returns within this time is not reported as an event again. */
+const QUIET_MS = 60_000;
+
+export interface Owner {
+  readonly uid: FunctionUid;
+  readonly name: FunctionName;
+  /** A hash of the function's name and the trigger's identity. */
+  readonly key: string;
+}
+
+export abstract class RunningTrigger<Kind extends Trigger = Trigger> {
+  /** A deployment may change the keys that are not part of its identity. */
+  trigger: Kind;
+  readonly owner: Owner;
+  /** Empty: it works. */
+  problem = '';
+  /** Its position is stored, or the first attempt has failed. */
+  hasStarted = false;
+  isStopped = false;
+  protected readonly host: TriggerHost;
+  readonly #reportedMs = new Map<EventKind, number>();
+
+  constructor(host: TriggerHost, owner: Owner, trigger: Kind) {
+    this.host = host;
+    this.owner = owner;
+    this.trigger = trigger;
+  }
+
+  /** The last call that it enqueued; empty: none is known. */
+  abstract get lastCall(): CallId;
+
+  stop(): void {
+    this.isStopped = true;
+  }
+
+  /** Deletes its position, after the trigger was removed. */
+  abstract forget(): Promise<void>;
+
+  protected fail(error: unknown): void {
+    if (this.isStopped) return;
+    const hint = isBatonError(error) && error.hint !== undefined ? ` (${error.hint})` : '';
+    this.problem = `${explain(error)}${hint}`;
+    this.hasStarted = true;
+    this.report('trigger-failed', this.problem);
+  }
+
+  protected report(kind: EventKind, message: string): void {
+    const { clock, event, logger } = this.host;
+    const { name } = this.owner;
+    if (clock.now() - (this.#reportedMs.get(kind) ?? Number.NEGATIVE_INFINITY) < QUIET_MS) return;
+    this.#reportedMs.set(kind, clock.now());
+    const trigger = triggerText(this.trigger);
+    event(kind, name, `${trigger}: ${message}`, name);
+    if (kind === 'trigger-failed')
+      logger.warn({ function: name, trigger, error: message }, 'a trigger is failing');
+  }
+}

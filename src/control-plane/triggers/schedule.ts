@@ -1,0 +1,145 @@
+/** Carries out the steps of one schedule (core/triggers/ticks.ts) against the call store. */
+import { tickText, timetableOf } from '../../api/resources/timetable.ts';
+import { isOpen, type CallId } from '../../core/model/call.ts';
+import type { Schedule } from '../../core/model/trigger.ts';
+import { nextStep, nextTick, type Cursor, type Step, type Timetable } from '../../core/triggers/ticks.ts';
+import { BatonError } from '../../lib/errors.ts';
+import { decodeCursor, encodeCursor } from '../../wire/cursor-codec.ts';
+import { tickRequest } from './requests.ts';
+import { RunningTrigger } from './running.ts';
+
+const NO_BODY: Uint8Array = new Uint8Array(0);
+const FIRST_RETRY_MS = 100;
+const LAST_RETRY_MS = 1_000;
+const NO_RETRY = (): boolean => false;
+
+export const CURSORS = 'tick.*.*.cursor';
+
+interface StoredCursor {
+  readonly cursor: Cursor;
+  readonly seq: number;
+}
+
+export class RunningSchedule extends RunningTrigger<Schedule> {
+  /** Wall-clock time of its next step. */
+  dueMs = 0;
+  /** Where it begins if the store has no cursor: at its deployment, or where it was when the stream was lost. */
+  #startMs = this.host.clock.wall();
+  #timetable: Timetable | undefined;
+  /** Undefined: it must be read, because a write may have taken effect, or another leader's. */
+  #stored: StoredCursor | undefined;
+  #retryMs = FIRST_RETRY_MS;
+
+  get cursorKey(): string {
+    return `tick.${this.owner.uid.toString(36)}.${this.owner.key}.cursor`;
+  }
+
+  override get lastCall(): CallId {
+    return this.#stored?.cursor.chosen?.call ?? '';
+  }
+
+  /** As RFC 3339, in the schedule's time zone. */
+  upcoming(count: number): string[] {
+    const cursor = this.#stored?.cursor ?? { atMs: 0 };
+    const ticks: string[] = [];
+    for (let timeMs = this.host.clock.wall(); ticks.length < count;) {
+      timeMs = nextTick(cursor, this.#ticks(), timeMs);
+      if (timeMs === Number.POSITIVE_INFINITY) break;
+      ticks.push(tickText(this.trigger, timeMs));
+    }
+    return ticks;
+  }
+
+  override async forget(): Promise<void> {
+    const { store } = this.host.calls.records;
+    const record = await store.read(this.cursorKey);
+    if (record !== undefined) await store.remove(record.seq);
+  }
+
+  /** Takes one step. @returns the wall-clock time of the next */
+  async advance(leadingSinceMs: number): Promise<number> {
+    const { clock } = this.host;
+    try {
+      const { cursor } = (this.#stored ??= await this.#load());
+      this.hasStarted = true;
+      this.#startMs = cursor.atMs;
+      const nowMs = clock.wall();
+      const openSinceMs = await this.#openSince(cursor, nowMs);
+      if (this.isStopped || !this.host.mayAct()) return clock.wall() + FIRST_RETRY_MS;
+      const step = nextStep(cursor, this.trigger, this.#ticks(), { nowMs, leadingSinceMs, openSinceMs });
+      await this.#carryOut(step, cursor);
+      this.problem = '';
+      this.#retryMs = FIRST_RETRY_MS;
+      return step.kind === 'wait' ? step.untilMs : nowMs;
+    } catch (error) {
+      this.fail(error);
+      this.#retryMs = Math.min(2 * this.#retryMs, LAST_RETRY_MS);
+      return clock.wall() + this.#retryMs;
+    }
+  }
+
+  #ticks(): Timetable {
+    return (this.#timetable ??= timetableOf(this.trigger));
+  }
+
+  async #load(): Promise<StoredCursor> {
+    const records = this.host.calls.records;
+    await records.info(NO_RETRY);
+    const record = await records.store.read(this.cursorKey);
+    if (record !== undefined) return { cursor: decodeCursor(record.meta), seq: record.seq };
+    const stored = await this.#write({ atMs: this.#startMs }, 0);
+    if (stored === undefined) throw new BatonError('unavailable', 'another leader is starting this schedule');
+    return stored;
+  }
+
+  /** Reads the previous call only when a tick depends on it. */
+  async #openSince(cursor: Cursor, nowMs: number): Promise<number | undefined> {
+    const call = cursor.chosen?.call;
+    if (call === undefined || this.trigger.overlap === 'allow') return undefined;
+    if (nextTick(cursor, this.#ticks()) > nowMs) return undefined;
+    const head = (await this.host.calls.records.read(call, NO_RETRY))?.head;
+    return head !== undefined && isOpen(head) ? head.createdMs : undefined;
+  }
+
+  async #carryOut(step: Step, cursor: Cursor): Promise<void> {
+    if (step.kind === 'wait') return;
+    if (step.kind === 'enqueue') {
+      const { tickMs } = step;
+      const key = ['tick', this.owner.key, `${tickMs}`];
+      const call = await this.host.submit(this.owner.uid, {
+        key,
+        ...tickRequest(this.trigger, 'schedule', tickMs),
+      });
+      return void (await this.#move({ ...cursor, chosen: { tickMs, call } }));
+    }
+    const { missedFromMs, skippedMs } = step;
+    if (!(await this.#move(step.cursor))) return;
+    if (skippedMs !== undefined)
+      this.report(
+        'tick-skipped',
+        `skipped ${tickText(this.trigger, skippedMs)}: the call ${this.lastCall} has not ended`,
+      );
+    if (missedFromMs !== undefined)
+      this.report(
+        'tick-missed',
+        `missed the ticks from ${tickText(this.trigger, missedFromMs)} until ${tickText(this.trigger, step.cursor.atMs)}`,
+      );
+  }
+
+  /** @returns false: another write came first */
+  async #move(cursor: Cursor): Promise<boolean> {
+    const seq = this.#stored?.seq ?? 0;
+    this.#stored = await this.#write(cursor, seq).catch((error: unknown) => {
+      this.#stored = undefined;
+      throw error;
+    });
+    return this.#stored !== undefined;
+  }
+
+  async #write(cursor: Cursor, expectedSeq: number): Promise<StoredCursor | undefined> {
+    const record = { key: this.cursorKey, meta: encodeCursor(cursor), body: NO_BODY, expectedSeq };
+    const result = await this.host.calls.records.store.write(record);
+    if (result.kind === 'full') throw new BatonError('no-capacity', 'the call store is full');
+    return result.kind === 'written' ? { cursor, seq: result.seq } : undefined;
+  }
+}

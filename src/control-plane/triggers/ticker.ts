@@ -1,0 +1,74 @@
+/** Advances all schedules of a leader with one timer. Without schedules it has none. */
+import { Heap } from '../../core/calls/heap.ts';
+import { limits } from '../../lib/limits.ts';
+import type { Clock } from '../../ports/system.ts';
+import { Alarm } from '../alarm.ts';
+import type { RunningSchedule } from './schedule.ts';
+
+/** Timers follow the monotonic clock, so a change of the wall clock is noticed only by reading it. */
+const CLOCK_CHECK_MS = 1_000;
+
+export class Ticker {
+  readonly #clock: Clock;
+  readonly #alarm: Alarm;
+  /** Monotonic. */
+  readonly #sinceMs: number;
+  #waiting = newHeap();
+  #active = 0;
+  /** Of the wall clock against the monotonic one, at the last check. */
+  #offsetMs = Number.NEGATIVE_INFINITY;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+    this.#sinceMs = clock.now();
+    this.#alarm = new Alarm(clock, () => this.#run());
+  }
+
+  add(schedule: RunningSchedule): void {
+    schedule.dueMs = this.#clock.wall();
+    this.#waiting.add(schedule);
+    this.#alarm.set(this.#clock.now());
+  }
+
+  delete(schedule: RunningSchedule): void {
+    this.#waiting.delete(schedule);
+  }
+
+  stop(): void {
+    this.#alarm.stop();
+    this.#waiting = newHeap();
+  }
+
+  #run(): void {
+    const [nowMs, wallMs] = [this.#clock.now(), this.#clock.wall()];
+    const isSetBack = wallMs - nowMs < this.#offsetMs - CLOCK_CHECK_MS;
+    this.#offsetMs = wallMs - nowMs;
+    if (isSetBack) {
+      const { items } = this.#waiting;
+      this.#waiting = newHeap();
+      for (const schedule of items) this.add(schedule);
+    }
+    while (this.#active < limits.ticksAtOnce) {
+      const schedule = this.#waiting.first;
+      if (schedule === undefined) return;
+      if (schedule.dueMs > wallMs)
+        return this.#alarm.set(nowMs + Math.min(schedule.dueMs - wallMs, CLOCK_CHECK_MS));
+      this.#waiting.delete(schedule);
+      void this.#advance(schedule);
+    }
+  }
+
+  async #advance(schedule: RunningSchedule): Promise<void> {
+    const offsetMs = this.#offsetMs;
+    this.#active++;
+    const dueMs = await schedule.advance(this.#sinceMs + offsetMs);
+    this.#active--;
+    // The clock may have been set back during the step.
+    schedule.dueMs = this.#offsetMs < offsetMs - CLOCK_CHECK_MS ? this.#clock.wall() : dueMs;
+    if (!schedule.isStopped) this.#waiting.add(schedule);
+    // By a timer, so that a long catch-up does not delay the leader's other work.
+    this.#alarm.set(this.#clock.now());
+  }
+}
+
+const newHeap = (): Heap<RunningSchedule> => new Heap((a, b) => a.dueMs < b.dueMs);

@@ -1,0 +1,190 @@
+/** The triggers of all functions during one term of leadership (ADR 38). */
+import { createHash } from 'node:crypto';
+import { invalidField } from '../../api/resources/invalid.ts';
+import type { TriggerBackend, TriggerView } from '../../api/server/backend.ts';
+import type { FunctionRecord } from '../../core/model/function.ts';
+import { identityOf, isSchedule, triggerText, type Trigger } from '../../core/model/trigger.ts';
+import { BatonError, explain, isBatonError } from '../../lib/errors.ts';
+import type { FunctionName, FunctionUid } from '../../lib/ids.ts';
+import type { MessageSources } from '../../ports/message-sources.ts';
+import type { TriggerHost } from './host.ts';
+import { tickRequest } from './requests.ts';
+import type { RunningTrigger } from './running.ts';
+import { CURSORS, RunningSchedule } from './schedule.ts';
+import { RunningStream } from './stream.ts';
+import { Ticker } from './ticker.ts';
+
+const UPCOMING = 3;
+/** A reply waits this long for new triggers to store their position. */
+const START_MS = 4_000;
+const START_POLL_MS = 10;
+/** Cursors that a killed leader left behind are removed this long after an election. */
+const SWEEP_MS = 60_000;
+const FORGET = { attempts: 20, pauseMs: 3_000 } as const;
+const MAX_PROBLEMS = 20;
+
+const noSource = (): Promise<never> => Promise.reject(new Error('the leader has no sources'));
+const NO_SOURCES: MessageSources = { names: [], consume: noSource, forget: noSource };
+
+const keyOf = (name: FunctionName, trigger: Trigger): string =>
+  createHash('sha256')
+    .update(`${name} ${identityOf(trigger)}`)
+    .digest('hex')
+    .slice(0, 12);
+
+export class Triggers implements TriggerBackend {
+  readonly #host: TriggerHost;
+  readonly #sources: MessageSources;
+  readonly #ticker: Ticker;
+  /** Only functions with triggers, each in the order of its setting. */
+  readonly #running = new Map<FunctionUid, readonly RunningTrigger[]>();
+  #isStopped = false;
+
+  constructor(host: TriggerHost, sources: MessageSources = NO_SOURCES) {
+    this.#host = host;
+    this.#sources = sources;
+    this.#ticker = new Ticker(host.clock);
+  }
+
+  start(records: readonly FunctionRecord[]): void {
+    for (const record of records)
+      if (record.settings?.triggers !== undefined) this.changed(record.uid, record);
+    if (this.#running.size > 0)
+      this.#host.clock.after(SWEEP_MS, () => void this.#sweep().catch(() => undefined));
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#ticker.stop();
+    for (const all of this.#running.values()) for (const running of all) running.stop();
+    this.#running.clear();
+  }
+
+  /** @param record undefined: the function was deleted */
+  changed(uid: FunctionUid, record: FunctionRecord | undefined): void {
+    const before = this.#running.get(uid) ?? [];
+    const after = (record?.settings?.triggers ?? []).map((trigger) => {
+      const name = record?.name as FunctionName;
+      const key = keyOf(name, trigger);
+      const running =
+        before.find(({ owner }) => owner.key === key) ?? this.#begin({ uid, name, key }, trigger);
+      running.trigger = trigger;
+      return running;
+    });
+    if (after.length === 0) this.#running.delete(uid);
+    else this.#running.set(uid, after);
+    for (const running of before) if (!after.includes(running)) void this.#remove(running);
+  }
+
+  /** Before a deployment. A store or a source that is only down does not refuse it. @throws BatonError that names the trigger and the fix */
+  async demandRunnable(name: FunctionName, triggers: readonly Trigger[]): Promise<void> {
+    const { names } = this.#sources;
+    for (const [index, trigger] of triggers.entries()) {
+      if (isSchedule(trigger) || names.includes(trigger.source)) continue;
+      throw invalidField(
+        `triggers.${index}.source`,
+        `the cluster has no source ${trigger.source}`,
+        `${names.length === 0 ? '' : `use ${names.join(' or ')}, or `}add it to the replicas’ key sources; baton up and baton dev take --source ${trigger.source}=nats://HOST:PORT`,
+      );
+    }
+    try {
+      await this.#host.calls.records.info(() => false);
+    } catch (error) {
+      if (!isBatonError(error, 'unsupported')) return;
+      const { message, hint = '' } = error;
+      throw new BatonError('unsupported', `${name}: triggers cannot run: ${message}`, {
+        fields: { path: 'triggers' },
+        hint,
+      });
+    }
+  }
+
+  async started({ uid }: FunctionRecord): Promise<void> {
+    const { clock } = this.#host;
+    const endMs = clock.now() + START_MS;
+    while (clock.now() < endMs && this.#running.get(uid)?.some(({ hasStarted }) => !hasStarted) === true)
+      await new Promise<void>((resolve) => void clock.after(START_POLL_MS, resolve));
+  }
+
+  view({ uid }: FunctionRecord): TriggerView[] {
+    return (this.#running.get(uid) ?? []).map((running) => viewOf(running, UPCOMING));
+  }
+
+  failing(isShown: (name: FunctionName) => boolean): TriggerView[] {
+    const all = [...this.#running.values()]
+      .flat()
+      .filter(({ problem, owner }) => problem !== '' && isShown(owner.name));
+    return all.slice(0, MAX_PROBLEMS).map((running) => viewOf(running, 0));
+  }
+
+  async fire(
+    record: FunctionRecord,
+    index: number | undefined,
+    requestId: string,
+  ): Promise<{ id: string; trigger: string }> {
+    const { uid, name, settings: { triggers = [] } = {} } = record;
+    const schedule = index === undefined ? triggers.find(isSchedule) : triggers[index];
+    if (schedule === undefined || !isSchedule(schedule)) {
+      const choices = triggers.flatMap((one, at) => (isSchedule(one) ? [`${at} (${triggerText(one)})`] : []));
+      if (choices.length > 0)
+        throw invalidField(
+          'index',
+          `trigger ${index} of ${name} is not a schedule`,
+          `use ${choices.join(' or ')}`,
+        );
+      throw new BatonError('not-found', `${name} has no schedule`, {
+        hint: `add one with the key triggers, or run baton invoke --async ${name}`,
+      });
+    }
+    const request = tickRequest(schedule, 'manual', this.#host.clock.wall());
+    return {
+      id: await this.#host.submit(uid, { key: ['fired', requestId], ...request }),
+      trigger: triggerText(schedule),
+    };
+  }
+
+  #begin(owner: RunningTrigger['owner'], trigger: Trigger): RunningTrigger {
+    if (!isSchedule(trigger)) return new RunningStream(this.#host, owner, trigger, this.#sources);
+    const schedule = new RunningSchedule(this.#host, owner, trigger);
+    this.#ticker.add(schedule);
+    return schedule;
+  }
+
+  async #remove(running: RunningTrigger): Promise<void> {
+    const { clock, logger } = this.#host;
+    const { name, key } = running.owner;
+    running.stop();
+    if (running instanceof RunningSchedule) this.#ticker.delete(running);
+    for (let attempt = 1; ; attempt++) {
+      try {
+        return await running.forget();
+      } catch (error) {
+        await new Promise<void>((resolve) => void clock.after(FORGET.pauseMs, resolve));
+        const isBack = [...this.#running.values()].some((all) => all.some(({ owner }) => owner.key === key));
+        if (isBack) return;
+        if (attempt < FORGET.attempts && !this.#isStopped) continue;
+        const fields = { function: name, trigger: triggerText(running.trigger), error: explain(error) };
+        return logger.warn(fields, 'cannot delete the position of a removed trigger');
+      }
+    }
+  }
+
+  async #sweep(): Promise<void> {
+    if (this.#isStopped) return;
+    const records = this.#host.calls.records;
+    const unused: number[] = [];
+    await records.scan(CURSORS, 0, ({ key, seq }) => {
+      const all = this.#running.get(parseInt(key.split('.')[1] ?? '', 36) as FunctionUid) ?? [];
+      if (!all.some((running) => running instanceof RunningSchedule && running.cursorKey === key))
+        unused.push(seq);
+    });
+    // A deposed leader does not know the schedules of its successor.
+    for (const seq of unused) if (!this.#isStopped && this.#host.mayAct()) await records.store.remove(seq);
+  }
+}
+
+function viewOf(running: RunningTrigger, upcoming: number): TriggerView {
+  const { owner, trigger, problem, lastCall } = running;
+  const next = running instanceof RunningSchedule ? running.upcoming(upcoming) : [];
+  return { function: owner.name, trigger: triggerText(trigger), next, problem, lastCall };
+}

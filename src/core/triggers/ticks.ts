@@ -1,0 +1,111 @@
+/**
+ * Decides the ticks of one schedule (ADR 38). Its state is a cursor in the call store, which leaders replace by compare-and-set.
+ *
+ *   TK1  a tick is decided once: the cursor passes it in the same write that chooses to enqueue or skip it;
+ *   TK2  a tick that was chosen is enqueued before the cursor moves again, by this leader or a later one;
+ *   TK3  the cursor moves back only over ticks that were never enqueued.
+ */
+import { limits } from '../../lib/limits.ts';
+import type { SchedulePolicy } from '../model/trigger.ts';
+
+/** A tick waits at most this long for a previous call that a failover has delayed. Below the grace, so that it is not missed by waiting. */
+const HOLD_MS = (limits.tickGraceMs * 2) / 3;
+const HOLD_POLL_MS = 50;
+/** A cursor that is less far ahead of the clock is waited for. */
+const REWIND_MS = 60_000;
+const MAX_REWINDS = 8;
+
+/** All times are wall-clock milliseconds. */
+export interface Timetable {
+  /** The first tick after this time; Infinity: none. */
+  after(timeMs: number): number;
+  /** The last tick before this time; -Infinity: none. */
+  before(timeMs: number): number;
+}
+
+/** Without its start, with its end. */
+type Span = readonly [fromMs: number, toMs: number];
+
+export interface Cursor {
+  /** All ticks up to here are decided. */
+  readonly atMs: number;
+  /** The last tick that was chosen. Without `call`, it may not be enqueued yet (TK2). */
+  readonly chosen?: { readonly tickMs: number; readonly call?: string | undefined } | undefined;
+  /** With `missed: all`, the end of the last outage. Ticks up to here are not skipped for an overlap. */
+  readonly catchUpMs?: number | undefined;
+  /** The longest span of ticks that were dropped as missed. A clock that jumped ahead looks like an outage, and may return here. */
+  readonly gap?: Span | undefined;
+  /** Spans that were decided before the cursor moved back. */
+  readonly decided?: readonly Span[] | undefined;
+}
+
+export interface Situation {
+  readonly nowMs: number;
+  readonly leadingSinceMs: number;
+  /** When the call of the last chosen tick was enqueued, if that call has not ended. */
+  readonly openSinceMs: number | undefined;
+}
+
+export type Step =
+  | { readonly kind: 'wait'; readonly untilMs: number }
+  /** Enqueue the tick's call, then store the cursor with its id. */
+  | { readonly kind: 'enqueue'; readonly tickMs: number }
+  /** Store the cursor. `missedFromMs`: the first of the ticks that it drops after an outage. `skippedMs`: a tick that overlaps. */
+  | {
+      readonly kind: 'move';
+      readonly cursor: Cursor;
+      readonly missedFromMs?: number;
+      readonly skippedMs?: number;
+    };
+
+/** The first undecided tick after `afterMs`. */
+export function nextTick(
+  { atMs, decided = [] }: Cursor,
+  timetable: Timetable,
+  afterMs: number = atMs,
+): number {
+  let tickMs = timetable.after(Math.max(atMs, afterMs));
+  for (const [fromMs, toMs] of decided) if (fromMs < tickMs && tickMs <= toMs) tickMs = timetable.after(toMs);
+  return tickMs;
+}
+
+export function nextStep(cursor: Cursor, policy: SchedulePolicy, timetable: Timetable, now: Situation): Step {
+  const { chosen, catchUpMs = 0 } = cursor;
+  const { nowMs } = now;
+  if (chosen !== undefined && chosen.call === undefined) return { kind: 'enqueue', tickMs: chosen.tickMs };
+  const rewound = rewind(cursor, nowMs);
+  if (rewound !== undefined) return { kind: 'move', cursor: rewound };
+  const tickMs = nextTick(cursor, timetable);
+  if (tickMs > nowMs) return { kind: 'wait', untilMs: tickMs };
+  if (nowMs - tickMs > limits.tickGraceMs) {
+    const atMs = lastDropped(policy, timetable, nowMs);
+    if (tickMs <= atMs) return { kind: 'move', cursor: dropUntil(cursor, atMs), missedFromMs: tickMs };
+    if (policy.missed === 'all' && tickMs > catchUpMs)
+      return { kind: 'move', cursor: { ...cursor, catchUpMs: nowMs } };
+  }
+  const overlaps = policy.overlap === undefined && tickMs > catchUpMs;
+  if (!overlaps || chosen === undefined || now.openSinceMs === undefined)
+    return { kind: 'move', cursor: { ...cursor, atMs: tickMs, chosen: { tickMs } } };
+  // A call that was enqueued late, or waited for this leader, still gets its whole interval.
+  const fairMs = Math.max(now.openSinceMs + tickMs - chosen.tickMs, now.leadingSinceMs + HOLD_MS);
+  if (nowMs < Math.min(fairMs, tickMs + HOLD_MS)) return { kind: 'wait', untilMs: nowMs + HOLD_POLL_MS };
+  return { kind: 'move', cursor: { ...cursor, atMs: tickMs }, skippedMs: tickMs };
+}
+
+/** After an outage, the ticks up to this time get no call. */
+function lastDropped({ missed }: SchedulePolicy, timetable: Timetable, nowMs: number): number {
+  if (missed === 'all') return nowMs - limits.missedTicksMs;
+  return missed === 'none' ? nowMs - limits.tickGraceMs : timetable.before(nowMs + 1) - 1;
+}
+
+function dropUntil(cursor: Cursor, atMs: number): Cursor {
+  const [fromMs, toMs] = cursor.gap ?? [0, 0];
+  return { ...cursor, atMs, gap: toMs - fromMs > atMs - cursor.atMs ? cursor.gap : [cursor.atMs, atMs] };
+}
+
+/** TK3. Otherwise one leader whose clock was a year ahead would silence the schedule for a year. */
+function rewind({ atMs, gap, decided = [], chosen }: Cursor, nowMs: number): Cursor | undefined {
+  if (gap === undefined || gap[1] - nowMs < REWIND_MS || decided.length >= MAX_REWINDS) return undefined;
+  const spans: Span[] = [...decided, [gap[1], atMs]];
+  return { atMs: Math.max(nowMs, gap[0]), chosen, decided: spans.toSorted(([a], [b]) => a - b) };
+}

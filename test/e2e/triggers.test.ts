@@ -1,0 +1,173 @@
+/** Schedules and stream triggers on a real cluster, with a NATS server of the user that demands a password and a certificate. */
+import { spawn, type ChildProcess } from 'node:child_process';
+import { once } from 'node:events';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { jetstreamManager, type JetStreamManager } from '@nats-io/jetstream';
+import { connect, headers, type TlsOptions } from 'nats';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { freePorts } from '../../cluster/local/ports.ts';
+import { acceptsConnections } from '../../cluster/local/readiness.ts';
+import { provision } from '../../cluster/provision/provision.ts';
+import { holder, testAuthority } from '../fixtures/certificates.ts';
+import { http, TestCluster, until } from './harness.ts';
+import { startWitness, type Witness } from './triggered.ts';
+
+const WAIT_MS = 45_000;
+const cluster = new TestCluster();
+const conf = join(cluster.dir, 'shop.conf');
+let witness: Witness;
+let port = 0;
+let tls: { ca: string; cert: string; key: string };
+let server: ChildProcess;
+
+async function startSource(): Promise<void> {
+  server = spawn((await provision('nats-server', () => undefined)).path, ['-c', conf], { stdio: 'ignore' });
+  await until('the source', () => acceptsConnections('127.0.0.1', port));
+}
+
+async function atSource<T>(work: (manager: JetStreamManager) => Promise<T>): Promise<T> {
+  const [ca, cert, key] = [tls.ca, tls.cert, tls.key].map((file) => readFileSync(file, 'utf8')) as [
+    string,
+    string,
+    string,
+  ];
+  const connection = await connect({
+    servers: `127.0.0.1:${port}`,
+    user: 'shop',
+    pass: 'p@ss',
+    tls: { ca, cert, key, host: '127.0.0.1', servername: '' } as TlsOptions,
+  });
+  return work(await jetstreamManager(connection)).finally(() => connection.close());
+}
+
+interface Described {
+  readonly triggers: readonly { trigger: string; next: string[]; problem: string; lastCall: string }[];
+}
+
+async function problemOf(name: string): Promise<string> {
+  const { body } = await http(`${cluster.view.replicas[0]?.http}/v1/functions/${name}`);
+  return (JSON.parse(body) as Partial<Described>).triggers?.[0]?.problem ?? '';
+}
+
+beforeAll(async () => {
+  witness = await startWitness(cluster.dir);
+  tls = await (await testAuthority(cluster.dir)).files(holder('shop', 'nats'));
+  await cluster.up('--replicas', '1', '--workers', '1', '--data-planes', '1', '--isolation', 'none');
+  [port = 0] = await freePorts('127.0.0.1', 1);
+  writeFileSync(
+    conf,
+    JSON.stringify({
+      listen: `127.0.0.1:${port}`,
+      max_payload: 2_000_000,
+      jetstream: { store_dir: join(cluster.dir, 'shop') },
+      authorization: { user: 'shop', password: 'p@ss' },
+      tls: { ca_file: tls.ca, cert_file: tls.cert, key_file: tls.key, verify: true, timeout: 10 },
+    }),
+  );
+  await startSource();
+  const shop = { servers: [`nats://127.0.0.1:${port}`], user: 'shop', password: 'p@ss', tls };
+  writeFileSync(join(cluster.dir, 'queue.yaml'), JSON.stringify({ sources: { shop } }));
+  await cluster.up();
+});
+afterAll(async () => {
+  server.kill('SIGKILL');
+  await cluster.close();
+  witness.close();
+});
+
+it('runs the schedules of an internal function, and fires one by hand', async () => {
+  const triggers = [{ cron: '0 3 1 1 *', timeZone: 'Europe/Berlin', path: '/yearly' }, { every: '1s' }];
+  const { stdout } = await cluster.baton(
+    'deploy',
+    ...witness.flags('job', triggers),
+    '--set',
+    'access=internal',
+  );
+  expect(stdout).toMatch(/cron 0 3 1 1 \* Europe\/Berlin → \/yearly: next \d{4}-01-01T03:00:00\+01:00, /);
+  const { id } = await cluster.json<{ id: string }>('trigger', 'job');
+  const at = (path: string) =>
+    until(`a call of ${path}`, () => witness.callsOf('job').find((call) => call.path === path), WAIT_MS);
+  expect((await at('/yearly')).headers).toMatchObject({ 'x-baton-trigger': 'manual', 'x-call-id': id });
+  expect((await at('/')).headers).toMatchObject({
+    'x-baton-trigger': 'schedule',
+    'x-baton-tick': expect.stringMatching(/\.000Z$/) as string,
+  });
+  expect((await cluster.json<Described>('describe', 'function', 'job')).triggers[1]?.next).toHaveLength(3);
+  expect((await http(`${cluster.view.dataPlanes[0]?.url}/function/job`)).status).not.toBe(200);
+  await cluster.json('delete', 'job');
+});
+
+it('refuses an unknown source', async () => {
+  const { code, stderr } = await cluster.baton(
+    'deploy',
+    ...witness.flags('lost', [{ source: 'mall', stream: 'S' }]),
+  );
+  expect(code).not.toBe(0);
+  expect(stderr).toMatch(/triggers\.0\.source: the cluster has no source mall.*use shop/s);
+});
+
+it(
+  'makes one call of each message, over a full backlog and a restart of the source',
+  { timeout: 180_000 },
+  async () => {
+    const trigger = { source: 'shop', stream: 'ORDERS', subject: 'orders.>', path: '/order' };
+    await cluster.json('deploy', ...witness.flags('orders', [trigger]), '--set', 'async.maxBacklog=5');
+    await until(
+      'the report of the missing stream',
+      async () => (await problemOf('orders')).includes('no stream ORDERS'),
+      WAIT_MS,
+    );
+    const release = witness.hold();
+    const bodies = Array.from({ length: 20 }, (_, i) => `order ${i}`);
+    await atSource(async (manager) => {
+      await manager.streams.add({ name: 'ORDERS', subjects: ['orders.>', 'other'] });
+      const fields = headers();
+      fields.set('Content-Type', 'text/plain');
+      for (const body of bodies) await manager.jetstream().publish('orders.new', body, { headers: fields });
+      await manager.jetstream().publish('other', 'filtered');
+    });
+    await until('a full backlog', async () => (await problemOf('orders')).includes('backlog'), WAIT_MS);
+    const consumers = () => atSource((manager) => manager.consumers.list('ORDERS').next());
+    const unacknowledged = async (): Promise<number> =>
+      (await consumers()).reduce(
+        (sum, { num_pending: pending, num_ack_pending: held }) => sum + pending + held,
+        0,
+      );
+    await until('five acknowledgements', async () => (await unacknowledged()) === 15, WAIT_MS);
+
+    server.kill('SIGKILL');
+    await once(server, 'exit');
+    await until(
+      'the report of the outage',
+      async () => (await problemOf('orders')).includes('cannot connect'),
+      WAIT_MS,
+    );
+    expect((await cluster.baton('status')).stdout).toContain('source shop, stream ORDERS');
+    await startSource();
+    await atSource((manager) => manager.jetstream().publish('orders.large', new Uint8Array(1_048_577)));
+    release();
+    await until(
+      'all calls',
+      async () => witness.callsOf('orders').length >= 20 && (await unacknowledged()) === 0,
+      WAIT_MS,
+    );
+
+    const calls = witness.callsOf('orders');
+    expect(calls.map(({ body }) => body).toSorted()).toEqual(bodies.toSorted());
+    expect(calls.find(({ body }) => body === 'order 0')).toMatchObject({
+      path: '/order',
+      headers: { 'content-type': 'text/plain', 'x-baton-subject': 'orders.new', 'x-baton-sequence': '1' },
+    });
+    const { body: events } = await http(`${cluster.view.replicas[0]?.http}/v1/events?kind=message-refused`);
+    const [, id] = /dead letter ([\w-]+)/.exec(events) ?? [];
+    expect(
+      JSON.parse((await http(`${cluster.view.dataPlanes[0]?.url}/.baton/calls/${id}`)).body),
+    ).toMatchObject({
+      state: 'failed',
+      error: expect.stringContaining('message 22 of the stream ORDERS') as string,
+    });
+    await cluster.json('delete', 'orders');
+    await until('the deletion of the consumer', async () => (await consumers()).length === 0, WAIT_MS);
+  },
+);
