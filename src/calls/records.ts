@@ -1,9 +1,9 @@
 /**
  * Reads and writes the records of asynchronous calls, for data planes and the leader.
  *
- *   CR1  every write is a compare-and-set against the call's current record, so of two racing transitions one wins;
- *   CR2  a write whose outcome is unknown is repeated. Its writer recognizes its own record by a nonce;
- *   CR3  an ended call stays in the store for at least MIN_TTL_SECONDS, so that a repeated submit with its id finds it.
+ *   QR1  every write is a compare-and-set against the call's current record, so of two racing transitions one wins;
+ *   QR2  a write whose outcome is unknown is repeated. Its writer recognizes its own record by a nonce;
+ *   QR3  an ended call stays in the store for at least MIN_TTL_SECONDS, so that a repeated submit with its id finds it.
  */
 import { createHmac } from 'node:crypto';
 import { cancelled } from '../core/calls/transitions.ts';
@@ -46,7 +46,7 @@ export type Written =
 export type Patience = () => boolean;
 
 export const STORE_FULL =
-  'the call store is full; retry later, shorten async.keepResults, or give the store more space';
+  'the stream of the queue is full; retry later, shorten async.keepResults, or raise queue.maxMiB';
 
 export const isFull = ({ bytes, maxBytes }: StoreInfo): boolean => bytes >= maxBytes * FULL;
 
@@ -86,8 +86,8 @@ export class CallRecords {
   }
 
   /** For a caller that waits. */
-  patience(): Patience {
-    const endMs = this.#clock.now() + PATIENCE_MS;
+  patience(forMs: number = PATIENCE_MS): Patience {
+    const endMs = this.#clock.now() + forMs;
     return () => this.#clock.now() < endMs;
   }
 
@@ -141,7 +141,7 @@ export class CallRecords {
     return record && { head: decodeCallHead(record), content: decodeCallContent(record.body) };
   }
 
-  /** CR1, CR2. @param head its `seq` names the record to replace @throws BatonError if the outcome is unknown */
+  /** QR1, QR2. @param head its `seq` names the record to replace @throws BatonError if the outcome is unknown */
   write(head: CallHead, content: CallContent, isPatient: Patience): Promise<Written> {
     const keepSeconds = Math.ceil((head.keptUntilMs - head.endedMs) / 1_000);
     const record = {
@@ -208,15 +208,23 @@ export class CallRecords {
     for (const seq of leftovers) await this.retrying(() => this.store.remove(seq), isPatient);
   }
 
-  /** Passes the heads of the stored records after `afterSeq` to `onRecord`. */
-  scan(filter: string, afterSeq: number, onRecord: (record: RecordHead) => void): Promise<void> {
+  /** Passes the heads of the stored records after `afterSeq` to `onRecord`, until that returns `stop`. */
+  scan(filter: string, afterSeq: number, onRecord: (record: RecordHead) => 'stop' | void): Promise<void> {
     return new Promise((resolve, reject) => {
+      const end = (): void => {
+        following.stop();
+        resolve();
+      };
       const following = this.store.follow(filter, afterSeq, {
-        onRecord,
-        onCaughtUp: () => {
-          following.stop();
-          resolve();
+        onRecord: (record) => {
+          try {
+            if (onRecord(record) === 'stop') end();
+          } catch (error) {
+            reject(error);
+            following.stop();
+          }
         },
+        onCaughtUp: end,
         onError: reject,
       });
     });

@@ -35,6 +35,7 @@ import type {
 import type { StoredArtifact } from '../ports/artifact-store.ts';
 import { Artifacts, transferMs } from './artifacts.ts';
 import { Backups } from './backups.ts';
+import { CallOperations } from './calls/operations.ts';
 import type { ControlPlaneConfig, ControlPlanePorts } from './config.ts';
 import { Cordons } from './cordons.ts';
 import { Keys } from './keys.ts';
@@ -59,6 +60,7 @@ export class ControlPlane implements ControlPlaneBackend {
   readonly keys: Keys;
   readonly secrets: Secrets;
   readonly backups: Backups;
+  readonly calls: CallOperations;
   readonly #config: ControlPlaneConfig;
   readonly #ports: ControlPlanePorts;
   readonly #replica: Replica;
@@ -107,6 +109,7 @@ export class ControlPlane implements ControlPlaneBackend {
     this.tokens = new Tokens(replica, ports.clock);
     this.keys = new Keys(replica, ports);
     this.backups = new Backups(replica, this.#artifacts);
+    this.calls = new CallOperations(replica, ports.clock);
     this.#cordons = new Cordons({
       leader: () => replica.leading().leader,
       now: () => ports.clock.now(),

@@ -392,6 +392,7 @@ export class Leadership {
       received: this.#received,
       endpointSeq: leader.endpointSeq,
       reconstruction: leader.reconstruction(),
+      calls: this.calls.figures(),
     };
   }
 

@@ -2,6 +2,7 @@
 import { Counter, Gauge, Registry } from 'prom-client';
 import type { ReconstructionView } from '../core/leader/types.ts';
 import type { RaftStatus } from '../core/raft/types.ts';
+import type { CallFigures } from './calls/leader-calls.ts';
 
 export interface ReplicaFigures {
   readonly raft: Pick<RaftStatus, 'term' | 'commit' | 'refusedMessages'>;
@@ -25,6 +26,7 @@ export interface LeaderFigures {
   readonly ready: number;
   readonly endpointSeq: number;
   readonly reconstruction: ReconstructionView;
+  readonly calls?: CallFigures | undefined;
 }
 
 const PHASES: readonly ReconstructionView['phase'][] = ['announced', 'known-workers', 'reconciled'];
@@ -67,6 +69,7 @@ export function replicaMetrics(figures: ReplicaFigures): Registry {
   if (leader !== undefined) {
     addLeaderSeries(series, leader);
     addTermSeries(series, leader.reconstruction);
+    if (leader.calls !== undefined) addCallSeries(series, leader.calls);
   }
   return series.registry;
 }
@@ -85,6 +88,30 @@ function addLeaderSeries(series: Series, leader: LeaderFigures): void {
   series.gauge('baton_sandboxes', 'Sandboxes that are starting, ready or being withdrawn', leader.sandboxes);
   series.gauge('baton_sandboxes_ready', 'Sandboxes that their workers report as ready', leader.ready);
   series.gauge('baton_endpoint_seq', 'Last endpoint batch published in this term', leader.endpointSeq);
+}
+
+function addCallSeries(series: Series, { functions, fill }: CallFigures): void {
+  const each = (valueOf: (figures: CallFigures['functions'][number][1]) => number): Samples => ({
+    label: 'function',
+    values: functions.map(([name, figures]) => [name, valueOf(figures)]),
+  });
+  series.gauge(
+    'baton_calls_backlog',
+    'Waiting and running asynchronous calls',
+    each(({ waiting, running }) => waiting + running),
+  );
+  series.gauge(
+    'baton_calls_running',
+    'Running asynchronous calls',
+    each(({ running }) => running),
+  );
+  series.gauge(
+    'baton_calls_oldest_age_seconds',
+    'Time since the oldest open asynchronous call was first due',
+    each(({ oldestAgeMs }) => oldestAgeMs / 1_000),
+  );
+  if (fill !== undefined)
+    series.gauge('baton_queue_fill_ratio', "Share of the queue's stream that is in use", fill);
 }
 
 function addTermSeries(series: Series, term: ReconstructionView): void {

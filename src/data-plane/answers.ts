@@ -96,7 +96,7 @@ export const ANSWERS: Readonly<Record<ErrorReason, Answer>> = {
   'sandbox-crashed': answer(502, UNAVAILABLE, 'the connection to the sandbox was lost before it responded'),
   'bad-response': answer(502, INTERNAL, 'the sandbox sent an invalid HTTP response'),
   'backlog-full': answer(503, UNAVAILABLE, 'too many asynchronous calls are waiting', 5),
-  'store-unavailable': answer(503, UNAVAILABLE, 'the call store does not respond', 1),
+  'store-unavailable': answer(503, UNAVAILABLE, 'the queue does not respond', 1),
   'idempotency-key-reused': answer(
     422,
     INTERNAL,

@@ -28,7 +28,15 @@ import type { LookupAnswer, Lookups, LookupWaiter } from './lookups.ts';
 import type { DataPlaneMetrics } from './metrics.ts';
 import { hasPeerToken, isAhead, isHop, readHop, senderKnows, type Hop } from './peer-hop.ts';
 import { ObservedRequest } from './requests/observed-request.ts';
-import { isRoutable, ownPathOf, route, routingTable, type OwnPath, type RoutingTable } from './routing.ts';
+import {
+  isRoutable,
+  leadsTo,
+  ownPathOf,
+  route,
+  routingTable,
+  type OwnPath,
+  type RoutingTable,
+} from './routing.ts';
 import type { StartupGate } from './startup-gate.ts';
 import { tableView } from './table-view.ts';
 import type { Tables } from './tables.ts';
@@ -172,7 +180,8 @@ export class Reception {
   ): void {
     const { gate } = this.#options;
     request.function = fn.name;
-    if (gate.hides(fn, request)) return this.#refuse(request, callId, 'unknown-call');
+    if (gate.hides(fn, request) || !leadsTo(fn, request.host, this.#routing))
+      return this.#refuse(request, callId, 'unknown-call');
     const { rateLimit: _ofSubmissions, ...settings } = fn.settings ?? {};
     gate.admit({ ...fn, settings }, request, callId, (admission) => enter(admission.request));
   }

@@ -4,6 +4,9 @@
  */
 import type { HostMatch } from '../core/dispatch/host-route-table.ts';
 import type { SpecReplica } from '../core/dispatch/spec-replica.ts';
+import { splitAddress } from '../core/model/address.ts';
+import type { RoutedFunction } from '../core/model/function.ts';
+import { splitRoute } from '../core/model/host-route.ts';
 import { type FunctionName, functionName, isLabel } from '../lib/ids.ts';
 import { statusRequestOf, type StatusRequest } from './calls/statuses.ts';
 import type { DataPlaneConfig } from './config.ts';
@@ -69,6 +72,17 @@ export function route(
   if (path !== undefined) return { kind: 'own', path };
   if (label !== undefined) return { kind: 'function', address: label, target: slashed(target) };
   return { kind: 'no-route' };
+}
+
+/** A result has the function's own headers and content, so it is served only on a host by which that function can be called. */
+export function leadsTo({ name, settings }: RoutedFunction, host: string, table: RoutingTable): boolean {
+  const paths = (settings?.routes ?? []).map((one) => splitRoute(one).path);
+  return [`${FUNCTION}${name}`, ...paths].some((path) => {
+    const found = route(host, path, table);
+    return (
+      found.kind === 'function' && (found.address === name || splitAddress(found.address)?.name === name)
+    );
+  });
 }
 
 export function ownPathOf(target: string): OwnPath | undefined {

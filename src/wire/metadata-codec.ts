@@ -43,7 +43,7 @@ import {
   scalingFrom,
   tagsFrom,
 } from './spec-codec.ts';
-import { encode, enumeration, known, oneOf, required, unpackWhole } from './wire-error.ts';
+import { encode, enumeration, fieldsOf, known, oneOf, required, unpackWhole } from './wire-error.ts';
 
 /** The newest command version that this build can apply. Replicas announce it to each other. */
 export const COMMAND_VERSION = 6;
@@ -65,6 +65,8 @@ export function commandVersionOf(command: ProposedCommand): number {
       return command.isReversible ? 4 : 1;
     case 'delete-function':
       return 1;
+    case 'note-call-store':
+      return 6;
     case 'create-token':
     case 'revoke-token':
       return 3;
@@ -124,6 +126,8 @@ function commandTo(command: ProposedCommand): Command {
     }
     case 'delete-function':
       return { $case: 'deleteFunction', value: command };
+    case 'note-call-store':
+      return { $case: 'noteCallStore', value: command };
     case 'create-token':
       return { $case: 'createToken', value: { ...command, token: tokenTo(command.token) } };
     case 'revoke-token':
@@ -199,6 +203,8 @@ export function decodeMetadataCommand(bytes: Uint8Array): MetadataCommand {
         return { kind: 'delete-function', requestId, ifGeneration, name: functionName(command.value.name) };
       case 'putFunction':
         return { kind: 'put-function-1', requestId, ifGeneration, spec: specOfFormat1(command.value.spec) };
+      case 'noteCallStore':
+        return { kind: 'note-call-store', requestId, note: fieldsOf(required(command.value.note, 'note')) };
       case 'createToken':
         return { kind: 'create-token', requestId, token: tokenFrom(required(command.value.token, 'token')) };
       case 'revokeToken':
@@ -315,7 +321,7 @@ export function* encodeMetadataSnapshotInParts(snapshot: MetadataSnapshot): Gene
       secrets: [],
       ...part,
     });
-  yield encodePart({ index, specIndex, lastId: snapshot.lastId });
+  yield encodePart({ index, specIndex, lastId: snapshot.lastId, callStore: snapshot.callStore });
   let some: FunctionRecord[] = [];
   let revisions = 0;
   for (const record of functions) {
@@ -368,6 +374,7 @@ export function decodeMetadataSnapshot(bytes: Uint8Array): MetadataSnapshot {
     ...(message.keys.length > 0 && { keys: message.keys.map(storedKeyFrom) }),
     dataKeys: message.dataKeys.map(dataKeyFrom),
     secrets: message.secrets.map(functionSecretsFrom),
+    ...(message.callStore && { callStore: fieldsOf(message.callStore) }),
     ...(message.lastId === undefined ? {} : { lastId: message.lastId }),
   }));
 }

@@ -328,7 +328,7 @@ describe('the responses of a cluster with real sandboxes', () => {
     const rows = async (route: string): Promise<number> => ((await send(route))['rows'] as unknown[]).length;
 
     const { digest, entry } = await cluster.upload(
-      `export default () => { console.log('called'); return 'ok'; };`,
+      `export default ({ url }) => { console.log('called'); return new Response('ok', { status: url.endsWith('/missing') ? 404 : 200 }); };`,
     );
     await send('POST /v1/artifacts', Buffer.from(role));
     const document = { artifact: digest, entry, memoryLimitMiB: 256 };
@@ -354,6 +354,22 @@ describe('the responses of a cluster with real sandboxes', () => {
     await send('POST /v1/functions/{name}/secrets?stage=true', {
       secrets: { B: { base64: 'AA==', asFile: true } },
     });
+    const queued = await until('the queue', async () => {
+      const { status, body } = await http(`${cluster.view.dataPlanes[0]?.url}/async-function/${role}`, {
+        method: 'POST',
+        headers: { 'x-baton-delay': '1h' },
+      });
+      return status === 202 && (JSON.parse(body) as { id: string });
+    });
+    values['{id}'] = queued.id;
+    for (const route of ['pause', 'resume', 'retry']) await send(`POST /v1/functions/{name}/calls/${route}`);
+    await send('DELETE /v1/calls/{id}');
+    const refused = await http(`${cluster.view.dataPlanes[0]?.url}/async-function/${role}/missing`, {
+      method: 'POST',
+    });
+    values['{id}'] = (JSON.parse(refused.body) as { id: string }).id;
+    await until('a dead letter', async () => (await send('GET /v1/calls/{id}'))['state'] === 'failed');
+    await send('POST /v1/calls/{id}/retry');
     await send('POST /v1/tokens', { name: role, role: 'view' });
     await send('POST /v1/functions/{function}/keys', { name: role });
     for (const list of [
@@ -368,6 +384,7 @@ describe('the responses of a cluster with real sandboxes', () => {
       'secrets',
       'functions/{name}/secrets',
       'routes',
+      'calls',
     ])
       expect(await rows(`GET /v1/${list}`)).toBeGreaterThan(0);
     for (const route of [

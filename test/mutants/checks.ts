@@ -77,6 +77,7 @@ export const TESTS: Readonly<Record<Group, readonly string[]>> = {
   ],
   placement: ['test/unit/placement', 'test/unit/leader', 'test/property/placement'],
   autoscaler: ['test/unit/autoscaler'],
+  calls: ['test/sim/calls/faults.test.ts'],
 };
 const GOLDEN = 'test/golden/raft';
 /** Situations that no seed draws, in the same simulator. */

@@ -27,7 +27,10 @@ export const getStatus: Call<'getStatus'> = {
     const { backend } = context;
     const raft = backend.raft();
     const leads = backend.leader().kind === 'self';
-    const replicas = await Promise.all(backend.members.map((member) => replicaAt(member, context)));
+    const [queue, replicas] = await Promise.all([
+      leads ? backend.calls.status() : undefined,
+      Promise.all(backend.members.map((member) => replicaAt(member, context))),
+    ]);
     const term = leads ? backend.term() : undefined;
     const { rows, nextPageToken } = pageOf(
       leads ? [...backend.leading().workers().map(workerView), ...(await functionScales(context))] : [],
@@ -45,6 +48,7 @@ export const getStatus: Call<'getStatus'> = {
       workers: rows.filter((row) => 'id' in row),
       functions: rows.filter((row) => 'name' in row),
       nextPageToken,
+      queue,
       reconstruction: term && reconstructionOf(term),
       failingTriggers: leads ? backend.triggers().failing((name) => reaches(context.by, name)) : [],
     };

@@ -3,7 +3,7 @@ import { z } from 'zod';
 import { splitAddress } from '../../core/model/address.ts';
 import type { FunctionRecord } from '../../core/model/function.ts';
 import { hasRole, reaches, type ApiToken } from '../../core/model/token.ts';
-import type { Digest, FunctionName } from '../../lib/ids.ts';
+import { functionUid, type Digest, type FunctionName } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
 import * as api from '../../wire/gen/baton/api/v1/api.ts';
 import { unknownFunction } from '../errors.ts';
@@ -90,6 +90,7 @@ export const getFunction: Call<'getFunction'> = {
       scale: main && scaleReportOf(main),
       revisions: revisionViews(record, scaleOf),
       triggers: record.settings?.triggers === undefined ? [] : backend.triggers().view(record),
+      calls: backend.calls.backlog(record.uid),
       times: main?.times && timesOf(main.times),
     };
   },
@@ -180,7 +181,7 @@ export const deleteFunction: Call<'deleteFunction'> = {
       request.ifGeneration,
       by,
     );
-    return { name, uid, laggards };
+    return { name, uid, laggards, cancelledCalls: await backend.calls.cancelledOf(functionUid(uid)) };
   },
 };
 

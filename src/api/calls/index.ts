@@ -1,6 +1,7 @@
 /** The records of all API calls. Each resource is a module that exports one record per call, under the call's name. */
 import type { Method } from '../methods.ts';
 import * as artifacts from './artifacts.ts';
+import * as asyncCalls from './async-calls.ts';
 import * as backups from './backups.ts';
 import type { AnyCall, Call } from './call.ts';
 import * as cluster from './cluster.ts';
@@ -20,6 +21,7 @@ const CALLS: { readonly [M in Method]: Call<M> } = {
   ...routes,
   ...secrets,
   ...triggers,
+  ...asyncCalls,
   ...artifacts,
   ...workers,
   ...monitoring,
@@ -35,6 +37,7 @@ export const RESOURCES: Readonly<Record<string, object>> = {
   Routes: routes,
   Secrets: secrets,
   Triggers: triggers,
+  'Asynchronous calls': asyncCalls,
   Artifacts: artifacts,
   Workers: workers,
   Monitoring: monitoring,

@@ -38,7 +38,12 @@ const shape = {
 
 function normalized(written: unknown, context: z.RefinementCtx): unknown {
   if (written === null || written === '') return {};
-  if (typeof written !== 'object' || Array.isArray(written)) return written;
+  if (typeof written !== 'object' || Array.isArray(written)) {
+    const message =
+      'write a map, such as { attempts: 3 }; every function can be called asynchronously without this key';
+    context.addIssue({ code: 'custom', message });
+    return {};
+  }
   const keys: Record<string, unknown> = {};
   const refuse = (key: string, message: string): void =>
     context.addIssue({ code: 'custom', path: [key], message });
@@ -66,13 +71,8 @@ function normalized(written: unknown, context: z.RefinementCtx): unknown {
 
 export const asyncKey: z.ZodType<AsyncSettings> = z.preprocess(
   normalized,
-  z
-    .strictObject(
-      shape,
-      'write a map, such as { attempts: 3 }; every function can be called asynchronously without this key',
-    )
-    .refine(({ backoffMs = 0, maxBackoffMs = Infinity }) => backoffMs <= maxBackoffMs, {
-      path: ['maxBackoff'],
-      message: 'shorter than backoff; raise it or omit it',
-    }),
+  z.strictObject(shape).refine(({ backoffMs = 0, maxBackoffMs = Infinity }) => backoffMs <= maxBackoffMs, {
+    path: ['maxBackoff'],
+    message: 'shorter than backoff; raise it or omit it',
+  }),
 );

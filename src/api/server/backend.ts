@@ -22,6 +22,7 @@ import type { ApiToken } from '../../core/model/token.ts';
 import type { LogRecord } from '../../core/model/query.ts';
 import type { RaftStatus } from '../../core/raft/types.ts';
 import type { StoredArtifact } from '../../ports/artifact-store.ts';
+import type { CallsBackend } from './calls-backend.ts';
 
 export interface MemberView {
   readonly id: ReplicaId;
@@ -242,6 +243,7 @@ export interface ControlPlaneBackend {
   readonly keys: KeyBackend;
   readonly secrets: SecretsBackend;
   readonly backups: BackupBackend;
+  readonly calls: CallsBackend;
 
   /** The state of this replica only. */
   raft(): RaftStatus;

@@ -70,7 +70,6 @@ export function responseOf({ rows, toJson }: Route, reply: Readonly<Record<strin
 /** Planned features: a request for them gets an error that names the feature. */
 const LATER: readonly (readonly [pattern: RegExp, feature: string])[] = [
   [/^\/v1\/quotas\b/, 'quotas'],
-  [/^\/v1\/(calls|async-calls)\b/, 'asynchronous invocation'],
   [/^\/dashboard\b/, 'the dashboard'],
 ];
 

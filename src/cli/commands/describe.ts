@@ -12,6 +12,7 @@ import { functionName } from '../../lib/ids.ts';
 import type { Context } from '../context.ts';
 import { yamlText } from '../output.ts';
 import { amount, counted, millis } from '../quantities.ts';
+import { backlogText } from '../summary/backlog.ts';
 import { functionSummary } from '../summary/function.ts';
 import type { Recent } from '../summary/health.ts';
 import type { Layout } from '../summary/layout.ts';
@@ -62,7 +63,7 @@ export async function describe(context: Context, client: ApiClient, kind: Kind, 
 
 async function describeFunction(context: Context, client: ApiClient, name: string): Promise<void> {
   const message = await client.call('getFunction', { name: functionName(name) });
-  const { scale, times } = message;
+  const { scale, times, calls } = message;
   const fn = functionRow(message);
   const sandboxes = await sandboxesOf(client, 'function', name);
   const recent = await recentEvents(client, name);
@@ -73,8 +74,15 @@ async function describeFunction(context: Context, client: ApiClient, name: strin
     events: recent.events.map(shownEvent),
   };
   context.summary(
-    { ...fn, scale, times, ...others },
-    () => yamlText({ ...fn, scale: scaleText(fn, scale), times: timesText(times), ...others }),
+    { ...fn, scale, times, calls, ...others },
+    () =>
+      yamlText({
+        ...fn,
+        scale: scaleText(fn, scale),
+        times: timesText(times),
+        calls: calls && backlogText(calls),
+        ...others,
+      }),
     (layout) => functionSummary(layout, message, sandboxes, recent),
   );
 }

@@ -2,9 +2,11 @@
 import type { Command } from 'commander';
 import { functionName } from '../../lib/ids.ts';
 import { Context } from '../context.ts';
+import { counted } from '../quantities.ts';
 import type { Terminal } from '../terminal.ts';
 import { oneByOne, warnLaggards } from './answers.ts';
 import { addApplyCommand } from './apply.ts';
+import { addCallsCommands } from './calls.ts';
 import { addDeployCommand } from './deploy.ts';
 import { addInvokeCommand } from './invoke.ts';
 import { addLogsCommand } from './logs.ts';
@@ -19,8 +21,11 @@ export function addFunctionCommands(program: Command, terminal: Terminal): void 
   addDeleteCommand(program, terminal);
   addInvokeCommand(program, terminal);
   addTriggerCommand(program, terminal);
+  addCallsCommands(program, terminal);
   addLogsCommand(program, terminal);
 }
+
+const cancelledText = (calls = 0): string => (calls === 0 ? '' : `, and cancelled ${counted(calls, 'call')}`);
 
 function addDeleteCommand(program: Command, terminal: Terminal): void {
   program
@@ -39,8 +44,16 @@ function addDeleteCommand(program: Command, terminal: Terminal): void {
       );
       for (const { name, laggards } of rows) warnLaggards(context, name, laggards);
       context.value(
-        rows.map(({ name, uid, laggards }) => ({ name, uid, laggards })),
-        () => rows.map(({ name }) => `deleted ${name}\n`).join(''),
+        rows.map(({ name, uid, laggards, cancelledCalls }) => ({
+          name,
+          uid,
+          laggards,
+          cancelledCalls: cancelledCalls || undefined,
+        })),
+        () =>
+          rows
+            .map(({ name, cancelledCalls }) => `deleted ${name}${cancelledText(cancelledCalls)}\n`)
+            .join(''),
       );
     });
 }

@@ -18,6 +18,8 @@ interface InvokeFlags {
   readonly header?: readonly string[];
   readonly dataPlane?: string;
   readonly include?: boolean;
+  readonly async?: boolean;
+  readonly delay?: string;
 }
 
 export function addInvokeCommand(program: Command, terminal: Terminal): void {
@@ -26,7 +28,7 @@ export function addInvokeCommand(program: Command, terminal: Terminal): void {
     .description('call a function through a data plane')
     .argument('<name>', 'NAME; or NAME--TAG or NAME--REVISION to call one revision')
     .argument('[path]', 'request path and query string', '/')
-    .option('-X, --method <method>', 'HTTP method (default: GET, or POST with --data)')
+    .option('-X, --method <method>', 'HTTP method (default: GET, or POST with --data or --async)')
     .option(
       '-d, --data <text>',
       'request body; @FILE reads a file, @- standard input; repeated values are joined with &',
@@ -34,6 +36,8 @@ export function addInvokeCommand(program: Command, terminal: Terminal): void {
     )
     .option('--data-binary <text>', 'same as --data', collect)
     .option('-H, --header <name:value>', 'request header; "NAME;" sends an empty value; repeatable', collect)
+    .option('--async', 'queue the call and print its ID, instead of waiting for the response')
+    .option('--delay <time>', 'with --async: run it after a duration such as 10m, or at a date')
     .option('--data-plane <id>', 'send the request through this data plane')
     .option('-i, --include', 'print the response status and headers')
     .action(async (name: string, path: string, flags: InvokeFlags, command: Command) =>
@@ -119,12 +123,33 @@ async function voucherOf(context: Context): Promise<string | undefined> {
   }
 }
 
+function delayHeader({ async: isAsync, delay }: InvokeFlags): readonly string[] {
+  if (delay === undefined) return [];
+  if (isAsync !== true) throw usage('--delay', 'only an asynchronous call can be delayed', 'add --async');
+  if (/^[!-~][ -~]*$/.test(delay)) return ['x-baton-delay', delay];
+  throw usage(
+    '--delay',
+    `${JSON.stringify(delay)} is not a duration or a date`,
+    'write 10m or 2030-01-31T08:00:00Z',
+  );
+}
+
+/** The response to a submit is always the data plane's own JSON, unless a proxy has sent it. */
+function printAccepted(context: Context, status: number, text: string): void {
+  const { id, message } = (text.startsWith('{') ? JSON.parse(text) : {}) as { id?: string; message?: string };
+  if (status === 202 && id !== undefined) return context.value({ id }, () => `${id}\n`);
+  if (message?.startsWith('X-Baton-Delay: ') === true)
+    throw usage('--delay', 'not accepted', message.slice(message.indexOf(' ') + 1));
+  throw new BatonError('unavailable', `the call was not accepted: ${status} ${message ?? ''}`.trimEnd());
+}
+
 async function invoke(context: Context, name: string, path: string, flags: InvokeFlags): Promise<void> {
+  const headers = [...delayHeader(flags), ...(flags.header ?? []).flatMap(headerOf)];
   const bases = await dataPlaneUrls(context, flags.dataPlane);
-  const headers = (flags.header ?? []).flatMap(headerOf);
+  const isAsync = flags.async === true;
   const body = await bodyOf([...(flags.data ?? []), ...(flags.dataBinary ?? [])]);
-  const target = `/function/${functionName(name)}${path.startsWith('/') || path.startsWith('?') ? path : `/${path}`}`;
-  const method = (flags.method ?? (body === undefined ? 'GET' : 'POST')).toUpperCase() as 'GET';
+  const target = `/${isAsync ? 'async-' : ''}function/${functionName(name)}${path.startsWith('/') || path.startsWith('?') ? path : `/${path}`}`;
+  const method = (flags.method ?? (body === undefined && !isAsync ? 'GET' : 'POST')).toUpperCase() as 'GET';
   const { request, Agent } = await import('undici');
   // Data planes may show callers a public certificate.
   const ca = context.identity()?.authorities;
@@ -153,6 +178,7 @@ async function invoke(context: Context, name: string, path: string, flags: Invok
       for (const one of [value].flat()) context.terminal.out(`${header}: ${one}\n`);
     context.terminal.out('\n');
   }
+  if (isAsync) return printAccepted(context, response.statusCode, await response.body.text());
   for await (const chunk of response.body) context.terminal.out(chunk as Buffer);
   if (response.statusCode >= 400) {
     const reason = response.headers['x-baton-error'];

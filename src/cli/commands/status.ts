@@ -51,6 +51,8 @@ export interface StatusView {
   readonly functions: readonly { name: string; ready: number; desired: number; generation: number }[];
   /** Absent if there are none. */
   readonly failingTriggers?: readonly { function: string; trigger: string; problem: string }[];
+  /** The store of asynchronous calls. Undefined without a leader. */
+  readonly queue: ClusterStatus['queue'];
   /** Undefined without a leader. Times count from the start of the term. */
   readonly reconstruction: ReconstructionShown | undefined;
 }
@@ -108,6 +110,7 @@ function statusView(status: ClusterStatus, local: ClusterView | undefined): Stat
       generation,
     })),
     ...(failingTriggers.length > 0 && { failingTriggers }),
+    queue: status.queue,
     reconstruction: status.reconstruction && shownReconstruction(status.reconstruction),
   };
 }
@@ -197,6 +200,7 @@ function renderStatus(view: StatusView, status: ClusterStatus): string {
   return [
     `${status.cluster}: ${leads}, term ${view.term}, commit ${view.commitIndex}${reconstruction === undefined ? '' : `, ${reconstruction.phase}`}\n`,
     reconstruction === undefined ? '' : termLine(view.term, reconstruction),
+    view.queue?.isProblem === true ? `${view.queue.message} — ${view.queue.hint}\n` : '',
     table('REPLICAS', view.replicas, [
       ['ID', ({ id }) => id],
       ['ROLE', ({ role, voter }) => (voter ? role : `${role} (no vote)`)],

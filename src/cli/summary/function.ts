@@ -14,6 +14,7 @@ import { hostUrl } from '../host-url.ts';
 import { ageText } from '../output.ts';
 import { amount, counted, millis } from '../quantities.ts';
 import { printable } from '../terminal.ts';
+import { backlogText } from './backlog.ts';
 import { isShort, type Recent } from './health.ts';
 import { blocks, type Layout, type Tone } from './layout.ts';
 import { ago, eventTable, sandboxTable } from './objects.ts';
@@ -56,6 +57,7 @@ export function functionSummary(
       ['Variables', [Object.keys(env).toSorted().join(', ')]],
       ['Triggers', triggerLines(fn.triggers)],
       ['Scaling', scalingLines(scale)],
+      ['Calls', [fn.calls && backlogText(fn.calls)]],
       ['Latency', latencyLines(fn.times)],
     ]),
     revisionTable(layout, fn, recent.nowMs),

@@ -44,6 +44,7 @@ export function problemsOf(
     ...consistencyProblems(status),
     ...dataPlaneProblems(status, local),
     ...workerProblems(status, local),
+    ...queueProblems(status),
     ...functionProblems(status, recent),
     ...status.failingTriggers.map(({ function: name, trigger, problem }): Problem => ({
       tone: 'warning',
@@ -183,6 +184,11 @@ function workerProblems(status: ClusterStatus, local: LocalProcesses | undefined
       'after maintenance: baton uncordon ID',
     ),
   ];
+}
+
+function queueProblems({ queue }: ClusterStatus): readonly Problem[] {
+  if (queue?.isProblem !== true) return [];
+  return [{ tone: queue.state === 'lost' ? 'warning' : 'bad', text: queue.message, hint: queue.hint }];
 }
 
 /** Whether a function lacks sandboxes. A start in progress is no problem, unless it retries a recent failure. */

@@ -1,7 +1,14 @@
 /** The scheduler of one leader over one stream, wired to the store and the bus. A replaced stream gets a new one. */
 import type { CallRecords } from '../../calls/records.ts';
 import { CallScheduler, type ScheduledFunction } from '../../core/calls/scheduler.ts';
-import { asyncPolicy, isOpen, type CallHead, type CallId, type CallsReport } from '../../core/model/call.ts';
+import {
+  asyncPolicy,
+  isOpen,
+  uidOfCall,
+  type CallHead,
+  type CallId,
+  type CallsReport,
+} from '../../core/model/call.ts';
 import { mainRevision, type FunctionRecord } from '../../core/model/function.ts';
 import { explain } from '../../lib/errors.ts';
 import type { DataPlaneId, FunctionName, FunctionUid } from '../../lib/ids.ts';
@@ -27,16 +34,21 @@ export class CallIndex {
   readonly #records: CallRecords;
   readonly #alarm: Alarm;
   readonly #cancelling = new Set<FunctionUid>();
+  /** Calls of deleted functions that have ended, until the deletion's reply has reported them. */
+  readonly #orphansEnded = new Map<FunctionUid, number>();
+  readonly #onFirstCall: () => void;
+  hasSeenCalls = false;
   #nextRollCallMs = 0;
   #roundsLeft = LAST_ROUNDS;
   #isFlushDue = false;
   #isStopped = false;
 
-  constructor(host: CallsHost, records: CallRecords, identity: string) {
+  constructor(host: CallsHost, records: CallRecords, identity: string, onFirstCall: () => void) {
     const { clock, logger } = host.ports;
     this.identity = identity;
     this.#host = host;
     this.#records = records;
+    this.#onFirstCall = onFirstCall;
     this.#alarm = new Alarm(clock, () => this.#flush());
     this.scheduler = new CallScheduler({
       maxTotal: host.config.maxBacklog,
@@ -80,13 +92,26 @@ export class CallIndex {
     this.#flushSoon();
   }
 
+  /** The calls of a deleted function that are cancelled, or about to be. */
+  takeOrphanCount(uid: FunctionUid): number {
+    const ended = this.#orphansEnded.get(uid) ?? 0;
+    this.#orphansEnded.delete(uid);
+    return ended + (this.scheduler.queues.get(uid)?.byAge.size ?? 0);
+  }
+
   #onCall(head: CallHead): void {
+    const uid = uidOfCall(head.id);
     const known = this.scheduler.head(head.id);
     // Before the index is complete, an end without an open record is of a settled call.
     const isNew = known === undefined ? this.follower.isCaughtUp : known.seq < head.seq;
     if (!isOpen(head) && isNew) this.settlement.add(head);
+    if (head.state === 'cancelled' && isNew && this.#host.raft.state.byUid(uid) === undefined)
+      this.#orphansEnded.set(uid, (this.#orphansEnded.get(uid) ?? 0) + 1);
     this.scheduler.record(head);
     this.#roundsLeft = LAST_ROUNDS;
+    if (this.hasSeenCalls) return;
+    this.hasSeenCalls = true;
+    this.#onFirstCall();
   }
 
   /** A data plane found no open record. Usually the follower is about to deliver the end. */

@@ -1,6 +1,8 @@
 /** Asynchronous calls during one term of leadership: keeps an index over the store's stream, and accepts the leader's own calls. */
+import type { QueueView } from '../../api/server/calls-backend.ts';
 import { CallRecords, isFull, noStore, STORE_FULL, type Written } from '../../calls/records.ts';
 import { clusterBacklogFull, functionBacklogFull } from '../../core/calls/admission.ts';
+import type { QueueFigures } from '../../core/calls/queue.ts';
 import { submitted } from '../../core/calls/transitions.ts';
 import { Unindexed } from '../../core/calls/unindexed.ts';
 import { asyncPolicy } from '../../core/model/call.ts';
@@ -14,12 +16,15 @@ import type { StoreInfo } from '../../ports/call-store.ts';
 import type { Timer } from '../../ports/system.ts';
 import { CallIndex } from './call-index.ts';
 import type { CallsHost } from './host.ts';
+import { queueState, StoreNote } from './store-status.ts';
 
 /** The first cold starts of a term go first. */
 const START_MS = 200;
 const CHECK_MS = 5_000;
 const RETRY_MS = 500;
 const POLL_MS = 5;
+/** After this, the status is that of the last check. */
+const STATUS_MS = 500;
 /** The store's last record may have been removed, and is then never delivered. */
 const CATCH_UP_MS = 1_000;
 
@@ -34,9 +39,17 @@ export interface OwnCall {
   readonly body: Uint8Array;
 }
 
+export interface CallFigures {
+  /** Only those with open calls. */
+  readonly functions: readonly (readonly [name: string, figures: QueueFigures])[];
+  /** The share of the store that is in use; undefined: it does not respond. */
+  readonly fill: number | undefined;
+}
+
 export class LeaderCalls {
   readonly #host: CallsHost;
   readonly #records: CallRecords | undefined;
+  readonly #note: StoreNote;
   #index: CallIndex | undefined;
   #following: CallIndex | undefined;
   #unindexed = new Unindexed();
@@ -48,6 +61,7 @@ export class LeaderCalls {
   constructor(host: CallsHost) {
     const { callStore, clock, random } = host.ports;
     this.#host = host;
+    this.#note = new StoreNote(host);
     this.#records = callStore && new CallRecords(callStore, clock, random.fork(`calls ${host.fence.term}`));
   }
 
@@ -131,12 +145,11 @@ export class LeaderCalls {
       );
     const isPatient = records.patience();
     const id = await records.idOf(uid, key, isPatient);
-    const refusal = isFull(await records.info(isPatient))
-      ? STORE_FULL
-      : this.#refusal(fn, this.index ?? (await this.current(CHECK_MS)));
-    if (refusal !== undefined) {
+    // No `await` between this check and `admitted`, so that concurrent submits count each other.
+    const room = this.#room(fn, await records.info(isPatient), this.index ?? (await this.current(CHECK_MS)));
+    if (typeof room === 'string') {
       if (key !== undefined && (await records.read(id, isPatient)) !== undefined) return { id, isNew: false };
-      throw new BatonError('no-capacity', refusal);
+      throw new BatonError('no-capacity', room);
     }
     const nowMs = this.#host.ports.clock.wall();
     const request = {
@@ -159,17 +172,65 @@ export class LeaderCalls {
     return { id, isNew: written.kind === 'written' };
   }
 
-  #refusal({ uid, name, settings }: FunctionRecord, { scheduler, follower }: CallIndex): string | undefined {
+  /** How many more calls of the function may be open. @throws BatonError `no-capacity` if none */
+  async room(fn: FunctionRecord): Promise<number> {
+    const room = this.#room(
+      fn,
+      await this.records.info(this.records.patience()),
+      this.index ?? (await this.current(CHECK_MS)),
+    );
+    if (typeof room === 'string') throw new BatonError('no-capacity', room);
+    return room;
+  }
+
+  /** @returns the number, or the reason why there is no room */
+  #room(
+    { uid, name, settings }: FunctionRecord,
+    info: StoreInfo,
+    { scheduler, follower }: CallIndex,
+  ): number | string {
+    if (isFull(info)) return STORE_FULL;
     const { maxBacklog } = asyncPolicy(settings?.async);
+    const maxTotal = this.#host.config.maxBacklog;
     this.#unindexed.indexed(follower.seq);
-    if ((scheduler.queues.get(uid)?.byAge.size ?? 0) + this.#unindexed.of(uid) >= maxBacklog)
-      return functionBacklogFull(name, maxBacklog);
-    return scheduler.size + this.#unindexed.total >= this.#host.config.maxBacklog
-      ? clusterBacklogFull(this.#host.config.maxBacklog)
-      : undefined;
+    const own = maxBacklog - (scheduler.queues.get(uid)?.byAge.size ?? 0) - this.#unindexed.of(uid);
+    const total = maxTotal - scheduler.size - this.#unindexed.total;
+    if (own <= 0) return functionBacklogFull(name, maxBacklog);
+    return total <= 0 ? clusterBacklogFull(maxTotal) : Math.min(own, total);
   }
 
   // ---- the store ----------------------------------------------------------------------------------------------------
+
+  async status(): Promise<QueueView> {
+    const { clock } = this.#host.ports;
+    if (this.#records !== undefined && this.#note.note !== undefined)
+      await new Promise<void>((resolve) => {
+        clock.after(STATUS_MS, resolve);
+        this.#check()
+          .catch((error: unknown) => this.#failed(error))
+          .then(resolve, resolve);
+      });
+    const { health, index } = this;
+    const { bytes = 0, maxBytes = 0 } = health instanceof Error ? {} : (health ?? {});
+    const isUnserved = index?.scheduler.isUnserved ?? false;
+    return {
+      ...queueState({ health, isUnserved, note: this.#note.note, nowMs: clock.wall() }),
+      backlog: index?.scheduler.size ?? 0,
+      bytes,
+      maxBytes: Number.isFinite(maxBytes) ? maxBytes : 0,
+    };
+  }
+
+  /** For metrics. Undefined while the index is being rebuilt. */
+  figures(): CallFigures | undefined {
+    const { health, index } = this;
+    if (index === undefined) return undefined;
+    const nowMs = this.#host.ports.clock.wall();
+    return {
+      functions: Array.from(index.scheduler.queues.values(), (queue) => [queue.name, queue.figures(nowMs)]),
+      fill: health === undefined || health instanceof Error ? undefined : health.bytes / health.maxBytes,
+    };
+  }
 
   #checkAfter(delayMs: number): void {
     if (this.#isStopped) return;
@@ -188,10 +249,16 @@ export class LeaderCalls {
     this.#health = info;
     if (this.#index?.identity !== info.identity) {
       this.#index?.stop();
-      this.#index = new CallIndex(this.#host, this.records, info.identity);
+      this.#index = new CallIndex(
+        this.#host,
+        this.records,
+        info.identity,
+        () => void this.#note.update(info.identity, true),
+      );
       this.#unindexed = new Unindexed();
     }
     const index = this.#index;
+    void this.#note.update(info.identity, index.hasSeenCalls);
     if (this.#following !== index) {
       this.#following = index;
       index.follower.follow(info).catch((error: unknown) => {
@@ -207,7 +274,7 @@ export class LeaderCalls {
     if (this.#isStopped) return;
     const isUnsupported = isBatonError(error, 'unsupported');
     if (!(this.#health instanceof Error) && !isUnsupported)
-      this.#host.ports.logger.warn({ error: explain(error) }, 'the call store is unavailable; retrying');
+      this.#host.ports.logger.warn({ error: explain(error) }, 'the queue is unavailable; retrying');
     this.#health = error instanceof Error ? error : new Error(String(error));
     this.#checkAfter(isUnsupported ? CHECK_MS : RETRY_MS);
   }

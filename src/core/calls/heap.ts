@@ -21,6 +21,20 @@ export class Heap<T> {
     return this.#items;
   }
 
+  /** In order, and in a time that does not depend on the size of the heap. */
+  smallest(count: number): T[] {
+    const items = this.#items;
+    const next = new Heap<number>((a, b) => this.#isBefore(items[a] as T, items[b] as T));
+    const found: T[] = [];
+    if (items.length > 0) next.add(0);
+    for (let place = next.first; place !== undefined && found.length < count; place = next.first) {
+      next.delete(place);
+      found.push(items[place] as T);
+      for (const child of [2 * place + 1, 2 * place + 2]) if (child < items.length) next.add(child);
+    }
+    return found;
+  }
+
   add(item: T): void {
     this.#items.push(item);
     this.#settle(item, this.#items.length - 1);

@@ -73,6 +73,12 @@ export class CallScheduler {
     return this.#queues;
   }
 
+  /** Calls are open, and data planes are live, but none answers the roll calls. */
+  get isUnserved(): boolean {
+    const live = [...this.#runners.values()].filter(({ isLive }) => isLive);
+    return this.size > 0 && live.length > 0 && live.every(({ silentRounds }) => silentRounds > SILENT_ROUNDS);
+  }
+
   head(id: CallId): CallHead | undefined {
     return this.#calls.get(id)?.head;
   }

@@ -39,6 +39,7 @@ export const EVENT_KINDS = [
   'tick-skipped',
   'tick-missed',
   'message-refused',
+  'queue-lost',
 ] as const;
 
 export type EventKind = (typeof EVENT_KINDS)[number];

@@ -1,4 +1,5 @@
 /** The list of replicated tables. Command dispatch, snapshots, the state hash and backups are derived from it. */
+import { CallStoreTable } from './call-store-table.ts';
 import { FunctionTable } from './function-table.ts';
 import { KeyTable } from './key-table.ts';
 import { SecretTable } from './secret-table.ts';
@@ -10,6 +11,7 @@ export class Tables {
   readonly secrets: SecretTable = new SecretTable();
   readonly functions: FunctionTable = new FunctionTable();
   readonly keys: KeyTable = new KeyTable(this.functions);
+  readonly callStore: CallStoreTable = new CallStoreTable();
 }
 
 type AnyTable = Tables[keyof Tables];

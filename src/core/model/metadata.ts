@@ -153,13 +153,33 @@ export interface PutDataKeys {
 
 export type SecretCommand = PutSecrets | RestoreSecrets | PutDataKeys;
 
+export interface CallStoreNote {
+  /** A hash of the identity of the stream. */
+  readonly stream: string;
+  /** When a leader noticed that this stream had replaced another; 0: it is the first. */
+  readonly lostMs: number;
+}
+
+export interface NoteCallStore {
+  readonly kind: 'note-call-store';
+  readonly requestId: RequestId;
+  readonly note: CallStoreNote;
+}
+
 /** A backup holds the commands that make its state again. */
 export type BackupEntry = CreateToken | RestoreRevision | CreateKey | RestoreSecrets | PutDataKeys;
 
 export type FunctionCommand = PutFunction | RouteFunction | DeleteFunction;
 
 export type ProposedCommand =
-  FunctionCommand | CreateToken | RevokeToken | RestoreRevision | CreateKey | RevokeKey | SecretCommand;
+  | FunctionCommand
+  | CreateToken
+  | RevokeToken
+  | RestoreRevision
+  | CreateKey
+  | RevokeKey
+  | SecretCommand
+  | NoteCallStore;
 
 export type MetadataCommand =
   /** A new leader's first entry. Before it is applied, the leader answers, places, publishes and sweeps nothing. */

@@ -103,6 +103,7 @@ export class Submissions {
     const { fn, address, target, prefix } = submission;
     const caller = callerToTell(request, target, fn.name, this.#context.isTrustedProxy, prefix);
     const headers = requestHeaders(request.headers, caller, '').filter(([name]) => !NOT_STORED.has(name));
+    if (submission.caller?.startsWith('jwt:') === true) headers.forEach(removeSignature);
     if (submission.caller !== undefined) headers.push([CALLER_HEADER, submission.caller]);
     return { address, method: request.method, target, headers, body };
   }
@@ -180,6 +181,11 @@ export class Submissions {
     const { prefix } = callerToTell(request, request.target, name, this.#context.isTrustedProxy);
     reply.json('accepted', 202, { id }, [['location', `${prefix}${CALLS_PATH}${id}`]]);
   }
+}
+
+/** The function can still read the claims of a verified JWT, and the store holds no valid token. */
+function removeSignature(header: [name: string, value: string]): void {
+  if (header[0] === 'authorization') header[1] = header[1].slice(0, header[1].lastIndexOf('.') + 1);
 }
 
 /** Headers are left out: a client's retry may carry a new trace id, token or date. */

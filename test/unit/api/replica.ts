@@ -49,6 +49,7 @@ export async function startReplica(): Promise<TestReplica> {
   };
   const self = { id: replicaId('r1'), grpc: '', http: '' };
   const backend = {
+    calls: { backlog: () => undefined, status: () => undefined },
     cluster: 'test',
     self,
     members: [self],

@@ -22,8 +22,8 @@ const edit = {
   digest: 0,
 } as const;
 
-/** For each table a command that adds a row, and one that removes it. */
-const SAMPLES: Record<keyof Tables, readonly [add: Mutation, remove: Mutation]> = {
+/** For each table a command that adds a row, and one that removes it. The note on the call store has no backup and no removal. */
+const SAMPLES: Record<Exclude<keyof Tables, 'callStore'>, readonly [add: Mutation, remove: Mutation]> = {
   tokens: [
     { kind: 'create-token', requestId, token },
     { kind: 'revoke-token', requestId, name: 'ci' },
@@ -38,7 +38,7 @@ const SAMPLES: Record<keyof Tables, readonly [add: Mutation, remove: Mutation]> 
     { kind: 'revoke-key', ...key },
   ],
 };
-const NAMES = Object.keys(SAMPLES) as (keyof Tables)[];
+const NAMES = Object.keys(SAMPLES) as (keyof typeof SAMPLES)[];
 
 function empty(name: keyof Tables): Table {
   const tables = new Tables();

@@ -260,6 +260,18 @@ export interface PutDataKeys {
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
+export interface CallStoreNote {
+  readonly stream: string;
+  readonly lostMs: number;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface NoteCallStore {
+  readonly requestId: RequestId | undefined;
+  readonly note: CallStoreNote | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
 /** An unknown command halts application; it is never skipped. */
 export interface MetadataCommand {
   readonly command:
@@ -270,6 +282,7 @@ export interface MetadataCommand {
     | { readonly $case: "createToken"; readonly value: CreateToken }
     | { readonly $case: "revokeToken"; readonly value: RevokeToken }
     | { readonly $case: "restoreRevision"; readonly value: RestoreRevision }
+    | { readonly $case: "noteCallStore"; readonly value: NoteCallStore }
     | { readonly $case: "createKey"; readonly value: CreateKey }
     | { readonly $case: "revokeKey"; readonly value: RevokeKey }
     | { readonly $case: "putSecrets"; readonly value: PutSecrets }
@@ -370,6 +383,7 @@ export interface MetadataSnapshot {
   readonly restoring: readonly FunctionMessage[];
   /** The last revision id that came from a leader's clock. */
   readonly lastId?: number | undefined;
+  readonly callStore?: CallStoreNote | undefined;
   readonly keys: readonly CallerKey[];
   readonly dataKeys: readonly DataKey[];
   readonly secrets: readonly FunctionSecrets[];
@@ -2962,6 +2976,152 @@ export const PutDataKeys: MessageFns<PutDataKeys> = {
   },
 };
 
+function createBaseCallStoreNote(): CallStoreNote {
+  return { stream: "", lostMs: 0, _unknownFields: {} };
+}
+
+export const CallStoreNote: MessageFns<CallStoreNote> = {
+  encode(message: CallStoreNote, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.stream !== "") {
+      writer.uint32(10).string(message.stream);
+    }
+    if (message.lostMs !== 0) {
+      writer.uint32(16).uint64(message.lostMs);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): CallStoreNote {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseCallStoreNote() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.stream = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.lostMs = longToNumber(reader.uint64());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseNoteCallStore(): NoteCallStore {
+  return { requestId: undefined, note: undefined, _unknownFields: {} };
+}
+
+export const NoteCallStore: MessageFns<NoteCallStore> = {
+  encode(message: NoteCallStore, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.requestId !== undefined) {
+      RequestId.encode(message.requestId, writer.uint32(10).fork()).join();
+    }
+    if (message.note !== undefined) {
+      CallStoreNote.encode(message.note, writer.uint32(18).fork()).join();
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): NoteCallStore {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseNoteCallStore() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.requestId = RequestId.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.note = CallStoreNote.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
 function createBaseMetadataCommand(): MetadataCommand {
   return { command: undefined, _unknownFields: {} };
 }
@@ -2989,6 +3149,9 @@ export const MetadataCommand: MessageFns<MetadataCommand> = {
         break;
       case "restoreRevision":
         RestoreRevision.encode(message.command.value, writer.uint32(58).fork()).join();
+        break;
+      case "noteCallStore":
+        NoteCallStore.encode(message.command.value, writer.uint32(1282).fork()).join();
         break;
       case "createKey":
         CreateKey.encode(message.command.value, writer.uint32(962).fork()).join();
@@ -3084,6 +3247,14 @@ export const MetadataCommand: MessageFns<MetadataCommand> = {
             }
 
             message.command = { $case: "restoreRevision", value: RestoreRevision.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 160: {
+            if (tag !== 1282) {
+              break;
+            }
+
+            message.command = { $case: "noteCallStore", value: NoteCallStore.decode(reader, reader.uint32()) };
             continue;
           }
           case 120: {
@@ -4015,6 +4186,7 @@ function createBaseMetadataSnapshot(): MetadataSnapshot {
     tokens: [],
     restoring: [],
     lastId: undefined,
+    callStore: undefined,
     keys: [],
     dataKeys: [],
     secrets: [],
@@ -4050,6 +4222,9 @@ export const MetadataSnapshot: MessageFns<MetadataSnapshot> = {
     }
     if (message.lastId !== undefined) {
       writer.uint32(72).uint64(message.lastId);
+    }
+    if (message.callStore !== undefined) {
+      CallStoreNote.encode(message.callStore, writer.uint32(1282).fork()).join();
     }
     for (const v of message.keys) {
       CallerKey.encode(v!, writer.uint32(962).fork()).join();
@@ -4154,6 +4329,14 @@ export const MetadataSnapshot: MessageFns<MetadataSnapshot> = {
             }
 
             message.lastId = longToNumber(reader.uint64());
+            continue;
+          }
+          case 160: {
+            if (tag !== 1282) {
+              break;
+            }
+
+            message.callStore = CallStoreNote.decode(reader, reader.uint32());
             continue;
           }
           case 120: {

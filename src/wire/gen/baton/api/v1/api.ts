@@ -102,6 +102,10 @@ export interface ClusterStatus {
   readonly reconstruction:
     | Reconstruction
     | undefined;
+  /** The store of asynchronous calls. Absent without a leader. */
+  readonly queue?:
+    | Queue
+    | undefined;
   /** Workers and functions come in pages; the rest is on each page. */
   readonly nextPageToken?:
     | string
@@ -359,6 +363,8 @@ export interface DeleteFunctionReply {
   readonly name: string;
   readonly uid: number;
   readonly laggards: readonly string[];
+  /** Its asynchronous calls that were open. Absent if the queue is not available: they are cancelled later. */
+  readonly cancelledCalls?: number | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -386,6 +392,10 @@ export interface FunctionMessage {
   /** The reason for the current scale. */
   readonly reason: string;
   readonly urls: readonly string[];
+  /** Its open asynchronous calls. Absent in lists, and if it has none and is not paused. */
+  readonly calls?:
+    | CallBacklog
+    | undefined;
   /** The details of `reason`. Absent in lists. */
   readonly scale:
     | ScaleReport
@@ -1092,6 +1102,115 @@ export interface RestoreReply {
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
+/** Asynchronous calls: docs/functions/async.md. */
+export interface AsyncCall {
+  readonly id: string;
+  readonly function: string;
+  /** waiting, running, succeeded, failed or cancelled. */
+  readonly state: string;
+  /** Attempts that were started. */
+  readonly attempts: number;
+  /** When the next attempt may start, in ISO 8601 like the other times. */
+  readonly dueAt: string;
+  readonly createdAt: string;
+  readonly endedAt?:
+    | string
+    | undefined;
+  /** HTTP status of the last attempt; 0: none. */
+  readonly status: number;
+  /** Why the last attempt failed, or why the call was cancelled. */
+  readonly error: string;
+  /** The result's body is incomplete. */
+  readonly truncated: boolean;
+  /** Method and path, while the request is stored. Like `result`, only from GetCall with the role deploy. */
+  readonly request?: string | undefined;
+  readonly result: CallResult | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface CallResult {
+  readonly headers: { [key: string]: string };
+  readonly body: string;
+  /** utf8 or base64. */
+  readonly encoding: string;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface CallResult_HeadersEntry {
+  readonly key: string;
+  readonly value: string;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface CallBacklog {
+  /** Includes delayed calls, and those that wait for a retry. */
+  readonly waiting: number;
+  readonly running: number;
+  /** Since the oldest open call was first due. */
+  readonly oldestAgeMs: number;
+  readonly paused: boolean;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface Queue {
+  /** ok, starting, unsupported, unavailable, full, lost (for a day after the loss), or stalled (no data plane runs calls). */
+  readonly state: string;
+  /** False for a queue that is missing or unavailable and has never held a call. */
+  readonly isProblem: boolean;
+  readonly message: string;
+  readonly hint: string;
+  /** Waiting and running calls. */
+  readonly backlog: number;
+  readonly bytes: number;
+  /** 0: not known. */
+  readonly maxBytes: number;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface CallRequest {
+  readonly id: string;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface ListCallsRequest {
+  /** Empty: all functions. */
+  readonly function: string;
+  readonly failed: boolean;
+  /** 0: 50. */
+  readonly limit: number;
+  readonly before: number;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface ListCallsReply {
+  readonly rows: readonly AsyncCall[];
+  /** Not 0: more calls have ended; send this as `before` to list them. */
+  readonly before: number;
+  /** Of the requested function, if it has open calls or is paused. */
+  readonly backlog: CallBacklog | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface RetryFailedCallsRequest {
+  readonly name: string;
+  readonly until: number;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface RetryFailedCallsReply {
+  readonly retried: number;
+  /** Not 0: dead letters are left; repeat the request with this as `until`. */
+  readonly until: number;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface PauseCallsRequest {
+  readonly name: string;
+  /** False resumes. */
+  readonly paused: boolean;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
 function createBaseGetStatusRequest(): GetStatusRequest {
   return { pageSize: undefined, pageToken: undefined, _unknownFields: {} };
 }
@@ -1703,6 +1822,7 @@ function createBaseClusterStatus(): ClusterStatus {
     workers: [],
     functions: [],
     reconstruction: undefined,
+    queue: undefined,
     nextPageToken: undefined,
     failingTriggers: [],
     _unknownFields: {},
@@ -1737,6 +1857,9 @@ export const ClusterStatus: MessageFns<ClusterStatus> = {
     }
     if (message.reconstruction !== undefined) {
       Reconstruction.encode(message.reconstruction, writer.uint32(74).fork()).join();
+    }
+    if (message.queue !== undefined) {
+      Queue.encode(message.queue, writer.uint32(1282).fork()).join();
     }
     if (message.nextPageToken !== undefined) {
       writer.uint32(82).string(message.nextPageToken);
@@ -1838,6 +1961,14 @@ export const ClusterStatus: MessageFns<ClusterStatus> = {
             }
 
             message.reconstruction = Reconstruction.decode(reader, reader.uint32());
+            continue;
+          }
+          case 160: {
+            if (tag !== 1282) {
+              break;
+            }
+
+            message.queue = Queue.decode(reader, reader.uint32());
             continue;
           }
           case 10: {
@@ -3918,7 +4049,7 @@ export const DeleteFunctionRequest: MessageFns<DeleteFunctionRequest> = {
 };
 
 function createBaseDeleteFunctionReply(): DeleteFunctionReply {
-  return { name: "", uid: 0, laggards: [], _unknownFields: {} };
+  return { name: "", uid: 0, laggards: [], cancelledCalls: undefined, _unknownFields: {} };
 }
 
 export const DeleteFunctionReply: MessageFns<DeleteFunctionReply> = {
@@ -3931,6 +4062,9 @@ export const DeleteFunctionReply: MessageFns<DeleteFunctionReply> = {
     }
     for (const v of message.laggards) {
       writer.uint32(26).string(v!);
+    }
+    if (message.cancelledCalls !== undefined) {
+      writer.uint32(1280).uint32(message.cancelledCalls);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -3978,6 +4112,14 @@ export const DeleteFunctionReply: MessageFns<DeleteFunctionReply> = {
             }
 
             message.laggards.push(reader.string());
+            continue;
+          }
+          case 160: {
+            if (tag !== 1280) {
+              break;
+            }
+
+            message.cancelledCalls = reader.uint32();
             continue;
           }
         }
@@ -4076,6 +4218,7 @@ function createBaseFunctionMessage(): FunctionMessage {
     concurrency: 0,
     reason: "",
     urls: [],
+    calls: undefined,
     scale: undefined,
     revision: 0,
     traffic: {},
@@ -4123,6 +4266,9 @@ export const FunctionMessage: MessageFns<FunctionMessage> = {
     }
     for (const v of message.urls) {
       writer.uint32(90).string(v!);
+    }
+    if (message.calls !== undefined) {
+      CallBacklog.encode(message.calls, writer.uint32(1282).fork()).join();
     }
     if (message.scale !== undefined) {
       ScaleReport.encode(message.scale, writer.uint32(98).fork()).join();
@@ -4261,6 +4407,14 @@ export const FunctionMessage: MessageFns<FunctionMessage> = {
             }
 
             message.urls.push(reader.string());
+            continue;
+          }
+          case 160: {
+            if (tag !== 1282) {
+              break;
+            }
+
+            message.calls = CallBacklog.decode(reader, reader.uint32());
             continue;
           }
           case 12: {
@@ -11387,6 +11541,1046 @@ export const RestoreReply: MessageFns<RestoreReply> = {
   },
 };
 
+function createBaseAsyncCall(): AsyncCall {
+  return {
+    id: "",
+    function: "",
+    state: "",
+    attempts: 0,
+    dueAt: "",
+    createdAt: "",
+    endedAt: undefined,
+    status: 0,
+    error: "",
+    truncated: false,
+    request: undefined,
+    result: undefined,
+    _unknownFields: {},
+  };
+}
+
+export const AsyncCall: MessageFns<AsyncCall> = {
+  encode(message: AsyncCall, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.id !== "") {
+      writer.uint32(10).string(message.id);
+    }
+    if (message.function !== "") {
+      writer.uint32(18).string(message.function);
+    }
+    if (message.state !== "") {
+      writer.uint32(26).string(message.state);
+    }
+    if (message.attempts !== 0) {
+      writer.uint32(32).uint32(message.attempts);
+    }
+    if (message.dueAt !== "") {
+      writer.uint32(42).string(message.dueAt);
+    }
+    if (message.createdAt !== "") {
+      writer.uint32(50).string(message.createdAt);
+    }
+    if (message.endedAt !== undefined) {
+      writer.uint32(58).string(message.endedAt);
+    }
+    if (message.status !== 0) {
+      writer.uint32(64).uint32(message.status);
+    }
+    if (message.error !== "") {
+      writer.uint32(74).string(message.error);
+    }
+    if (message.truncated !== false) {
+      writer.uint32(80).bool(message.truncated);
+    }
+    if (message.request !== undefined) {
+      writer.uint32(90).string(message.request);
+    }
+    if (message.result !== undefined) {
+      CallResult.encode(message.result, writer.uint32(98).fork()).join();
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): AsyncCall {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseAsyncCall() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.id = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.function = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.state = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.attempts = reader.uint32();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.dueAt = reader.string();
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.createdAt = reader.string();
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.endedAt = reader.string();
+            continue;
+          }
+          case 8: {
+            if (tag !== 64) {
+              break;
+            }
+
+            message.status = reader.uint32();
+            continue;
+          }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.error = reader.string();
+            continue;
+          }
+          case 10: {
+            if (tag !== 80) {
+              break;
+            }
+
+            message.truncated = reader.bool();
+            continue;
+          }
+          case 11: {
+            if (tag !== 90) {
+              break;
+            }
+
+            message.request = reader.string();
+            continue;
+          }
+          case 12: {
+            if (tag !== 98) {
+              break;
+            }
+
+            message.result = CallResult.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseCallResult(): CallResult {
+  return { headers: {}, body: "", encoding: "", _unknownFields: {} };
+}
+
+export const CallResult: MessageFns<CallResult> = {
+  encode(message: CallResult, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    globalThis.Object.entries(message.headers).forEach(([key, value]: [string, string]) => {
+      CallResult_HeadersEntry.encode({ key: key as any, value }, writer.uint32(10).fork()).join();
+    });
+    if (message.body !== "") {
+      writer.uint32(18).string(message.body);
+    }
+    if (message.encoding !== "") {
+      writer.uint32(26).string(message.encoding);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): CallResult {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseCallResult() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            const entry1 = CallResult_HeadersEntry.decode(reader, reader.uint32());
+            if (entry1.value !== undefined) {
+              message.headers[entry1.key] = entry1.value;
+            }
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.body = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.encoding = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseCallResult_HeadersEntry(): CallResult_HeadersEntry {
+  return { key: "", value: "", _unknownFields: {} };
+}
+
+export const CallResult_HeadersEntry: MessageFns<CallResult_HeadersEntry> = {
+  encode(message: CallResult_HeadersEntry, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.key !== "") {
+      writer.uint32(10).string(message.key);
+    }
+    if (message.value !== "") {
+      writer.uint32(18).string(message.value);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): CallResult_HeadersEntry {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseCallResult_HeadersEntry() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.key = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.value = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseCallBacklog(): CallBacklog {
+  return { waiting: 0, running: 0, oldestAgeMs: 0, paused: false, _unknownFields: {} };
+}
+
+export const CallBacklog: MessageFns<CallBacklog> = {
+  encode(message: CallBacklog, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.waiting !== 0) {
+      writer.uint32(8).uint32(message.waiting);
+    }
+    if (message.running !== 0) {
+      writer.uint32(16).uint32(message.running);
+    }
+    if (message.oldestAgeMs !== 0) {
+      writer.uint32(24).uint64(message.oldestAgeMs);
+    }
+    if (message.paused !== false) {
+      writer.uint32(32).bool(message.paused);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): CallBacklog {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseCallBacklog() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.waiting = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.running = reader.uint32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.oldestAgeMs = longToNumber(reader.uint64());
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.paused = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseQueue(): Queue {
+  return { state: "", isProblem: false, message: "", hint: "", backlog: 0, bytes: 0, maxBytes: 0, _unknownFields: {} };
+}
+
+export const Queue: MessageFns<Queue> = {
+  encode(message: Queue, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.state !== "") {
+      writer.uint32(10).string(message.state);
+    }
+    if (message.isProblem !== false) {
+      writer.uint32(16).bool(message.isProblem);
+    }
+    if (message.message !== "") {
+      writer.uint32(26).string(message.message);
+    }
+    if (message.hint !== "") {
+      writer.uint32(34).string(message.hint);
+    }
+    if (message.backlog !== 0) {
+      writer.uint32(40).uint32(message.backlog);
+    }
+    if (message.bytes !== 0) {
+      writer.uint32(48).uint64(message.bytes);
+    }
+    if (message.maxBytes !== 0) {
+      writer.uint32(56).uint64(message.maxBytes);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Queue {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseQueue() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.state = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.isProblem = reader.bool();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.message = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.hint = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.backlog = reader.uint32();
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.bytes = longToNumber(reader.uint64());
+            continue;
+          }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.maxBytes = longToNumber(reader.uint64());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseCallRequest(): CallRequest {
+  return { id: "", _unknownFields: {} };
+}
+
+export const CallRequest: MessageFns<CallRequest> = {
+  encode(message: CallRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.id !== "") {
+      writer.uint32(10).string(message.id);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): CallRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseCallRequest() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.id = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseListCallsRequest(): ListCallsRequest {
+  return { function: "", failed: false, limit: 0, before: 0, _unknownFields: {} };
+}
+
+export const ListCallsRequest: MessageFns<ListCallsRequest> = {
+  encode(message: ListCallsRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.function !== "") {
+      writer.uint32(10).string(message.function);
+    }
+    if (message.failed !== false) {
+      writer.uint32(16).bool(message.failed);
+    }
+    if (message.limit !== 0) {
+      writer.uint32(24).uint32(message.limit);
+    }
+    if (message.before !== 0) {
+      writer.uint32(32).uint64(message.before);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListCallsRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListCallsRequest() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.function = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.failed = reader.bool();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.limit = reader.uint32();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.before = longToNumber(reader.uint64());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseListCallsReply(): ListCallsReply {
+  return { rows: [], before: 0, backlog: undefined, _unknownFields: {} };
+}
+
+export const ListCallsReply: MessageFns<ListCallsReply> = {
+  encode(message: ListCallsReply, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.rows) {
+      AsyncCall.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message.before !== 0) {
+      writer.uint32(16).uint64(message.before);
+    }
+    if (message.backlog !== undefined) {
+      CallBacklog.encode(message.backlog, writer.uint32(26).fork()).join();
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListCallsReply {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListCallsReply() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.rows.push(AsyncCall.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.before = longToNumber(reader.uint64());
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.backlog = CallBacklog.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseRetryFailedCallsRequest(): RetryFailedCallsRequest {
+  return { name: "", until: 0, _unknownFields: {} };
+}
+
+export const RetryFailedCallsRequest: MessageFns<RetryFailedCallsRequest> = {
+  encode(message: RetryFailedCallsRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.until !== 0) {
+      writer.uint32(16).uint64(message.until);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RetryFailedCallsRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRetryFailedCallsRequest() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.until = longToNumber(reader.uint64());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseRetryFailedCallsReply(): RetryFailedCallsReply {
+  return { retried: 0, until: 0, _unknownFields: {} };
+}
+
+export const RetryFailedCallsReply: MessageFns<RetryFailedCallsReply> = {
+  encode(message: RetryFailedCallsReply, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.retried !== 0) {
+      writer.uint32(8).uint32(message.retried);
+    }
+    if (message.until !== 0) {
+      writer.uint32(16).uint64(message.until);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RetryFailedCallsReply {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRetryFailedCallsReply() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.retried = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.until = longToNumber(reader.uint64());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBasePauseCallsRequest(): PauseCallsRequest {
+  return { name: "", paused: false, _unknownFields: {} };
+}
+
+export const PauseCallsRequest: MessageFns<PauseCallsRequest> = {
+  encode(message: PauseCallsRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.paused !== false) {
+      writer.uint32(16).bool(message.paused);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): PauseCallsRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBasePauseCallsRequest() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.paused = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
 export type BatonService = typeof BatonService;
 export const BatonService = {
   /** The leader's view of the cluster, and the state that each replica reports. */
@@ -11547,6 +12741,65 @@ export const BatonService = {
     requestDeserialize: (value: Buffer): FireTriggerRequest => FireTriggerRequest.decode(value),
     responseSerialize: (value: FireTriggerReply): Buffer => Buffer.from(FireTriggerReply.encode(value).finish()),
     responseDeserialize: (value: Buffer): FireTriggerReply => FireTriggerReply.decode(value),
+  },
+  /** Asynchronous calls: the oldest open ones, then the latest that ended. */
+  listCalls: {
+    path: "/baton.api.v1.Baton/ListCalls" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ListCallsRequest): Buffer => Buffer.from(ListCallsRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ListCallsRequest => ListCallsRequest.decode(value),
+    responseSerialize: (value: ListCallsReply): Buffer => Buffer.from(ListCallsReply.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ListCallsReply => ListCallsReply.decode(value),
+  },
+  getCall: {
+    path: "/baton.api.v1.Baton/GetCall" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: CallRequest): Buffer => Buffer.from(CallRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): CallRequest => CallRequest.decode(value),
+    responseSerialize: (value: AsyncCall): Buffer => Buffer.from(AsyncCall.encode(value).finish()),
+    responseDeserialize: (value: Buffer): AsyncCall => AsyncCall.decode(value),
+  },
+  cancelCall: {
+    path: "/baton.api.v1.Baton/CancelCall" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: CallRequest): Buffer => Buffer.from(CallRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): CallRequest => CallRequest.decode(value),
+    responseSerialize: (value: AsyncCall): Buffer => Buffer.from(AsyncCall.encode(value).finish()),
+    responseDeserialize: (value: Buffer): AsyncCall => AsyncCall.decode(value),
+  },
+  /** Queues a dead letter again. */
+  retryCall: {
+    path: "/baton.api.v1.Baton/RetryCall" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: CallRequest): Buffer => Buffer.from(CallRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): CallRequest => CallRequest.decode(value),
+    responseSerialize: (value: AsyncCall): Buffer => Buffer.from(AsyncCall.encode(value).finish()),
+    responseDeserialize: (value: Buffer): AsyncCall => AsyncCall.decode(value),
+  },
+  /** Queues one batch of a function's dead letters again. */
+  retryFailedCalls: {
+    path: "/baton.api.v1.Baton/RetryFailedCalls" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: RetryFailedCallsRequest): Buffer =>
+      Buffer.from(RetryFailedCallsRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): RetryFailedCallsRequest => RetryFailedCallsRequest.decode(value),
+    responseSerialize: (value: RetryFailedCallsReply): Buffer =>
+      Buffer.from(RetryFailedCallsReply.encode(value).finish()),
+    responseDeserialize: (value: Buffer): RetryFailedCallsReply => RetryFailedCallsReply.decode(value),
+  },
+  pauseCalls: {
+    path: "/baton.api.v1.Baton/PauseCalls" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: PauseCallsRequest): Buffer => Buffer.from(PauseCallsRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): PauseCallsRequest => PauseCallsRequest.decode(value),
+    responseSerialize: (value: CallBacklog): Buffer => Buffer.from(CallBacklog.encode(value).finish()),
+    responseDeserialize: (value: Buffer): CallBacklog => CallBacklog.decode(value),
   },
   listWorkers: {
     path: "/baton.api.v1.Baton/ListWorkers" as const,
@@ -11802,6 +13055,15 @@ export interface BatonServer extends UntypedServiceImplementation {
   listRoutes: handleUnaryCall<ListRoutesRequest, ListRoutesReply>;
   /** Enqueues the call of one of a function's schedules now. */
   fireTrigger: handleUnaryCall<FireTriggerRequest, FireTriggerReply>;
+  /** Asynchronous calls: the oldest open ones, then the latest that ended. */
+  listCalls: handleUnaryCall<ListCallsRequest, ListCallsReply>;
+  getCall: handleUnaryCall<CallRequest, AsyncCall>;
+  cancelCall: handleUnaryCall<CallRequest, AsyncCall>;
+  /** Queues a dead letter again. */
+  retryCall: handleUnaryCall<CallRequest, AsyncCall>;
+  /** Queues one batch of a function's dead letters again. */
+  retryFailedCalls: handleUnaryCall<RetryFailedCallsRequest, RetryFailedCallsReply>;
+  pauseCalls: handleUnaryCall<PauseCallsRequest, CallBacklog>;
   listWorkers: handleUnaryCall<ListWorkersRequest, ListWorkersReply>;
   listSandboxes: handleUnaryCall<ListSandboxesRequest, ListSandboxesReply>;
   listDataPlanes: handleUnaryCall<ListDataPlanesRequest, ListDataPlanesReply>;
@@ -12092,6 +13354,93 @@ export interface BatonClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: FireTriggerReply) => void,
+  ): ClientUnaryCall;
+  /** Asynchronous calls: the oldest open ones, then the latest that ended. */
+  listCalls(
+    request: ListCallsRequest,
+    callback: (error: ServiceError | null, response: ListCallsReply) => void,
+  ): ClientUnaryCall;
+  listCalls(
+    request: ListCallsRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: ListCallsReply) => void,
+  ): ClientUnaryCall;
+  listCalls(
+    request: ListCallsRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: ListCallsReply) => void,
+  ): ClientUnaryCall;
+  getCall(request: CallRequest, callback: (error: ServiceError | null, response: AsyncCall) => void): ClientUnaryCall;
+  getCall(
+    request: CallRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: AsyncCall) => void,
+  ): ClientUnaryCall;
+  getCall(
+    request: CallRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: AsyncCall) => void,
+  ): ClientUnaryCall;
+  cancelCall(
+    request: CallRequest,
+    callback: (error: ServiceError | null, response: AsyncCall) => void,
+  ): ClientUnaryCall;
+  cancelCall(
+    request: CallRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: AsyncCall) => void,
+  ): ClientUnaryCall;
+  cancelCall(
+    request: CallRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: AsyncCall) => void,
+  ): ClientUnaryCall;
+  /** Queues a dead letter again. */
+  retryCall(request: CallRequest, callback: (error: ServiceError | null, response: AsyncCall) => void): ClientUnaryCall;
+  retryCall(
+    request: CallRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: AsyncCall) => void,
+  ): ClientUnaryCall;
+  retryCall(
+    request: CallRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: AsyncCall) => void,
+  ): ClientUnaryCall;
+  /** Queues one batch of a function's dead letters again. */
+  retryFailedCalls(
+    request: RetryFailedCallsRequest,
+    callback: (error: ServiceError | null, response: RetryFailedCallsReply) => void,
+  ): ClientUnaryCall;
+  retryFailedCalls(
+    request: RetryFailedCallsRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: RetryFailedCallsReply) => void,
+  ): ClientUnaryCall;
+  retryFailedCalls(
+    request: RetryFailedCallsRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: RetryFailedCallsReply) => void,
+  ): ClientUnaryCall;
+  pauseCalls(
+    request: PauseCallsRequest,
+    callback: (error: ServiceError | null, response: CallBacklog) => void,
+  ): ClientUnaryCall;
+  pauseCalls(
+    request: PauseCallsRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: CallBacklog) => void,
+  ): ClientUnaryCall;
+  pauseCalls(
+    request: PauseCallsRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: CallBacklog) => void,
   ): ClientUnaryCall;
   listWorkers(
     request: ListWorkersRequest,

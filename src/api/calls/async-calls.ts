@@ -1,0 +1,176 @@
+/** API calls for asynchronous calls. Callers submit these to a data plane, not to the API. */
+import { isUtf8 } from 'node:buffer';
+import { isCallId, type CallContent, type CallHead } from '../../core/model/call.ts';
+import type { FunctionRecord } from '../../core/model/function.ts';
+import { hasRole, reaches } from '../../core/model/token.ts';
+import { BatonError } from '../../lib/errors.ts';
+import { limits } from '../../lib/limits.ts';
+import type * as api from '../../wire/gen/baton/api/v1/api.ts';
+import { unknownFunction } from '../errors.ts';
+import { invalidField } from '../resources/invalid.ts';
+import { reachedName } from '../resources/rights.ts';
+import type { Call, CallContext } from './call.ts';
+import { flag, text, wholeNumber } from './http-input.ts';
+
+const DEFAULT_ROWS = 50;
+/** The queue may be electing a leader. */
+const timeoutMs = 30_000;
+
+export const listCalls: Call<'listCalls'> = {
+  role: 'view',
+  timeoutMs,
+  http: [
+    {
+      route: 'GET /v1/calls',
+      summary: 'Lists asynchronous calls: the oldest open ones, then the latest that ended',
+      query: {
+        function: text('only the calls of this function'),
+        failed: flag('only dead letters', false),
+        limit: wholeNumber(`rows, up to ${limits.callRows} (default ${DEFAULT_ROWS})`),
+        before: wholeNumber('from the previous reply, for the calls that ended earlier'),
+      },
+    },
+  ],
+  async handle({ function: name, failed, limit, before }, context) {
+    const { backend, by } = context;
+    if (limit > limits.callRows)
+      throw invalidField('limit', `${limit} is too high`, `ask for at most ${limits.callRows}`);
+    const uid = name === '' ? undefined : (await functionOf(name, context)).uid;
+    const page = await backend.calls.list({
+      uid,
+      before,
+      isFailed: failed,
+      limit: limit || DEFAULT_ROWS,
+      prefix: by.prefix,
+    });
+    return { rows: page.rows.map(callView), before: page.before, backlog: uid && backend.calls.backlog(uid) };
+  },
+};
+
+export const getCall: Call<'getCall'> = {
+  role: 'view',
+  timeoutMs,
+  http: [
+    {
+      route: 'GET /v1/calls/{id}',
+      summary: 'Returns an asynchronous call; with the role deploy, also its result',
+    },
+  ],
+  async handle({ id }, context) {
+    const { head, content } = await callOf(id, context);
+    if (!hasRole(context.by, 'deploy')) return callView(head);
+    const { request, response } = content;
+    const encoding = response === undefined || isUtf8(response.body) ? 'utf8' : 'base64';
+    return {
+      ...callView(head),
+      request: request && `${request.method} ${request.target}`,
+      result: response && {
+        encoding,
+        body: Buffer.from(response.body).toString(encoding),
+        headers: Object.fromEntries(response.headers),
+      },
+    };
+  },
+};
+
+export const cancelCall: Call<'cancelCall'> = {
+  role: 'deploy',
+  action: 'cancel calls',
+  timeoutMs,
+  http: [{ route: 'DELETE /v1/calls/{id}', summary: 'Cancels a waiting or running asynchronous call' }],
+  async handle({ id }, context) {
+    const { head } = await callOf(id, context);
+    return callView(await context.backend.calls.cancel(head, 'cancelled through the API'));
+  },
+};
+
+export const retryCall: Call<'retryCall'> = {
+  role: 'deploy',
+  action: 'retry calls',
+  timeoutMs,
+  http: [{ route: 'POST /v1/calls/{id}/retry', summary: 'Queues a dead letter again' }],
+  async handle({ id }, context) {
+    await callOf(id, context);
+    return callView(await context.backend.calls.retry(id));
+  },
+};
+
+export const retryFailedCalls: Call<'retryFailedCalls'> = {
+  role: 'deploy',
+  action: 'retry calls',
+  timeoutMs,
+  http: [
+    {
+      route: 'POST /v1/functions/{name}/calls/retry',
+      summary: 'Queues a batch of a function’s dead letters again; repeat it while the reply has an `until`',
+      query: { until: wholeNumber('from the previous reply') },
+    },
+  ],
+  handle: async ({ name, until }, context) =>
+    context.backend.calls.retryFailed(await functionOf(name, context), until),
+};
+
+export const pauseCalls: Call<'pauseCalls'> = {
+  role: 'deploy',
+  action: 'pause or resume calls',
+  timeoutMs,
+  http: [
+    {
+      route: 'POST /v1/functions/{name}/calls/pause',
+      summary: 'Starts no more asynchronous calls of a function; new ones are still accepted',
+      sets: () => ({ paused: true }),
+    },
+    {
+      route: 'POST /v1/functions/{name}/calls/resume',
+      summary: 'Starts a function’s asynchronous calls again',
+    },
+  ],
+  async handle({ name, paused }, context) {
+    const { calls } = context.backend;
+    const { uid } = await functionOf(name, context);
+    await calls.setPaused(uid, paused);
+    return calls.backlog(uid) ?? { paused, waiting: 0, running: 0, oldestAgeMs: 0 };
+  },
+};
+
+async function functionOf(given: string, { backend, by }: CallContext): Promise<FunctionRecord> {
+  const name = reachedName(by, given);
+  const record = (await backend.read()).get(name);
+  if (record === undefined) throw unknownFunction(name);
+  return record;
+}
+
+async function callOf(
+  id: string,
+  { backend, by }: CallContext,
+): Promise<{ head: CallHead; content: CallContent }> {
+  if (!isCallId(id))
+    throw invalidField(
+      'id',
+      `${JSON.stringify(id.slice(0, 80))} is not the id of a call`,
+      'list the ids with baton calls',
+    );
+  const call = await backend.calls.read(id);
+  if (call !== undefined && reaches(by, call.head.name)) return call;
+  throw new BatonError('not-found', `call ${id} not found`, {
+    hint: 'it may have expired; list the calls with baton calls',
+  });
+}
+
+function callView(head: CallHead): api.AsyncCall {
+  const { id, name, state, attempts, status, error, isTruncated } = head;
+  const iso = (ms: number): string => new Date(ms).toISOString();
+  return {
+    id,
+    function: name,
+    state,
+    attempts,
+    dueAt: iso(head.dueMs),
+    createdAt: iso(head.createdMs),
+    endedAt: head.endedMs === 0 ? undefined : iso(head.endedMs),
+    status,
+    error,
+    truncated: isTruncated,
+    result: undefined,
+  };
+}

@@ -1,0 +1,51 @@
+/** The part of the API's backend for asynchronous calls. Leader only. */
+import type { QueueFigures } from '../../core/calls/queue.ts';
+import type { CallContent, CallHead, CallId } from '../../core/model/call.ts';
+import type { FunctionRecord } from '../../core/model/function.ts';
+import type { FunctionUid } from '../../lib/ids.ts';
+
+export interface QueueState {
+  readonly state: 'ok' | 'starting' | 'unsupported' | 'unavailable' | 'full' | 'lost' | 'stalled';
+  readonly isProblem: boolean;
+  readonly message: string;
+  readonly hint: string;
+}
+
+export interface QueueView extends QueueState {
+  readonly backlog: number;
+  readonly bytes: number;
+  /** 0: not known. */
+  readonly maxBytes: number;
+}
+
+export interface CallQuery {
+  /** Undefined: all functions. */
+  readonly uid: FunctionUid | undefined;
+  readonly isFailed: boolean;
+  readonly limit: number;
+  /** Only ended calls, before this cursor; 0: from the start. */
+  readonly before: number;
+  /** Only functions whose names begin with this. */
+  readonly prefix: string;
+}
+
+export interface CallsBackend {
+  status(): Promise<QueueView>;
+  /** Undefined: it has no open calls and is not paused, or the leader is still reading the queue. */
+  backlog(uid: FunctionUid): (QueueFigures & { readonly paused: boolean }) | undefined;
+  /** Open calls, oldest first; then ended ones, latest first. @returns `before` is 0 if there are no more ended calls */
+  list(query: CallQuery): Promise<{ readonly rows: readonly CallHead[]; readonly before: number }>;
+  read(id: CallId): Promise<{ readonly head: CallHead; readonly content: CallContent } | undefined>;
+  /** @throws BatonError `conflict` if it has succeeded or failed */
+  cancel(head: CallHead, why: string): Promise<CallHead>;
+  /** @throws BatonError `conflict` unless it is a dead letter; `no-capacity` */
+  retry(id: CallId): Promise<CallHead>;
+  /** One batch of the dead letters up to `until`; 0: those that exist now. @returns `until` is 0 after the last batch */
+  retryFailed(
+    fn: FunctionRecord,
+    until: number,
+  ): Promise<{ readonly retried: number; readonly until: number }>;
+  setPaused(uid: FunctionUid, isPaused: boolean): Promise<void>;
+  /** For a function that was just deleted: waits a little for the cancellations. Undefined: the queue is not available. */
+  cancelledOf(uid: FunctionUid): Promise<number | undefined>;
+}

@@ -1,0 +1,168 @@
+/** `baton calls`: lists and manages asynchronous calls (docs/functions/async.md). */
+import type { Command } from 'commander';
+import type { AsyncCall } from '../../api/client/client.ts';
+import { functionName } from '../../lib/ids.ts';
+import { Context } from '../context.ts';
+import { wholeNumber } from '../flags.ts';
+import { ageText, type Column } from '../output.ts';
+import { nowAndThen } from '../progress.ts';
+import { counted } from '../quantities.ts';
+import { backlogText } from '../summary/backlog.ts';
+import { printable, type Terminal } from '../terminal.ts';
+
+const HELP = `
+Examples:
+  baton invoke invoice -d @order.json --async
+  baton calls invoice --failed
+  baton calls retry --failed invoice
+`;
+
+interface ListFlags {
+  readonly failed?: boolean;
+  readonly limit?: number;
+}
+
+function dueText({ state, dueAt }: AsyncCall): string | undefined {
+  const leftMs = Date.parse(dueAt) - Date.now();
+  return state !== 'waiting' ? undefined : leftMs > 0 ? `in ${ageText(leftMs)}` : 'now';
+}
+
+const columns: readonly Column<AsyncCall>[] = [
+  { title: 'ID', value: ({ id }) => id },
+  { title: 'FUNCTION', value: (call) => call.function },
+  { title: 'STATE', value: ({ state }) => state },
+  { title: 'ATTEMPTS', value: ({ attempts }) => attempts },
+  { title: 'AGE', value: ({ createdAt }) => ageText(Date.now() - Date.parse(createdAt)) },
+  { title: 'DUE', value: dueText },
+  { title: 'ERROR', value: ({ error }) => printable(error) || undefined },
+];
+
+export function addCallsCommands(program: Command, terminal: Terminal): void {
+  const calls = program
+    .command('calls')
+    .description('list, cancel, retry and pause asynchronous calls')
+    .addHelpText('afterAll', HELP);
+  calls
+    .command('list', { isDefault: true })
+    .description('list the oldest open calls, then the latest that ended (the default command)')
+    .argument('[name]', 'only the calls of this function')
+    .option('--failed', 'only dead letters')
+    .option('--limit <n>', 'number of calls (default: 50)', wholeNumber('--limit'))
+    .action((name: string | undefined, flags: ListFlags, command: Command) =>
+      list(new Context(terminal, command), name, flags),
+    );
+  calls
+    .command('show')
+    .description('show the state and the result of a call')
+    .argument('<id>', 'call ID')
+    .action(async (id: string, _flags: object, command: Command) => {
+      const context = new Context(terminal, command);
+      const call = await context.withClient((client) => client.call('getCall', { id }));
+      context.value(call, () => callText(call));
+    });
+  calls
+    .command('cancel')
+    .description('cancel a waiting or running call')
+    .argument('<id>', 'call ID')
+    .action(async (id: string, _flags: object, command: Command) => {
+      const context = new Context(terminal, command);
+      context.value(
+        await context.withClient((client) => client.call('cancelCall', { id })),
+        () => `cancelled ${id}\n`,
+      );
+    });
+  calls
+    .command('retry')
+    .description('queue a dead letter again, or all of a function')
+    .argument('<id>', 'call ID; with --failed, a function name')
+    .option('--failed', 'retry all dead letters of the function')
+    .action(async (id: string, { failed }: ListFlags, command: Command) => {
+      const context = new Context(terminal, command);
+      if (failed === true) return retryFailed(context, functionName(id));
+      context.value(
+        await context.withClient((client) => client.call('retryCall', { id })),
+        () => `queued ${id} again\n`,
+      );
+    });
+  for (const paused of [true, false]) addPauseCommand(calls, terminal, paused);
+}
+
+function addPauseCommand(calls: Command, terminal: Terminal, paused: boolean): void {
+  calls
+    .command(paused ? 'pause' : 'resume')
+    .description(
+      paused
+        ? "start no more of a function's calls; new ones are still accepted"
+        : "start a function's calls again",
+    )
+    .argument('<name>', 'function name')
+    .action(async (name: string, _flags: object, command: Command) => {
+      const context = new Context(terminal, command);
+      const backlog = await context.withClient((client) =>
+        client.call('pauseCalls', { name: functionName(name), paused }),
+      );
+      const text = backlogText({ ...backlog, paused: false });
+      context.value(backlog, () => `${paused ? 'paused' : 'resumed'} the calls of ${name}: ${text}\n`);
+    });
+}
+
+async function list(
+  context: Context,
+  name: string | undefined,
+  { failed = false, limit = 0 }: ListFlags,
+): Promise<void> {
+  const request = { function: name === undefined ? '' : functionName(name), failed, limit, before: 0 };
+  const { rows, before, backlog } = await context.withClient((client) => client.call('listCalls', request));
+  context.rows(
+    rows,
+    columns,
+    failed ? 'no dead letters' : 'no asynchronous calls; make one: baton invoke NAME --async',
+  );
+  if (backlog !== undefined && !failed) context.progress(`${name}: ${backlogText(backlog)}`);
+  if (before > 0) context.progress('more calls have ended; raise --limit to list them');
+}
+
+async function retryFailed(context: Context, name: string): Promise<void> {
+  const progress = nowAndThen(context);
+  let retried = 0;
+  await context.withClient(async (client) => {
+    let until = 0;
+    do {
+      const batch = await client.call('retryFailedCalls', { name, until }).catch((error: unknown) => {
+        if (retried > 0)
+          context.progress(`queued ${counted(retried, 'dead letter')} of ${name} again, and then failed`);
+        throw error;
+      });
+      retried += batch.retried;
+      until = batch.until;
+      progress(`${name}: ${retried} queued again`);
+    } while (until > 0);
+  });
+  context.value(
+    { function: name, retried },
+    () => `queued ${counted(retried, 'dead letter')} of ${name} again\n`,
+  );
+}
+
+function callText(call: AsyncCall): string {
+  const { result } = call;
+  const marks = [result?.encoding === 'base64' && 'in base64', call.truncated && 'truncated'].filter(Boolean);
+  const fields = {
+    id: call.id,
+    function: call.function,
+    request: call.request,
+    state: call.state,
+    attempts: call.attempts,
+    created: call.createdAt,
+    due: call.dueAt,
+    ended: call.endedAt,
+    status: call.status || undefined,
+    error: call.error || undefined,
+    result: marks.join(', ') || undefined,
+  };
+  const lines = Object.entries(fields).flatMap(([label, value]) =>
+    value === undefined ? [] : [`${`${label}:`.padEnd(10)}${value}`],
+  );
+  if (result !== undefined && result.body !== '') lines.push('', ...result.body.trimEnd().split(/\r?\n/));
+  return `${lines.map(printable).join('\n')}\n`;
+}

@@ -1,0 +1,73 @@
+/** Lists calls: open ones from the leader's index, ended ones from the end of the stream backwards. */
+import type { CallQuery, CallsBackend } from '../../api/server/calls-backend.ts';
+import type { CallRecords } from '../../calls/records.ts';
+import { isExpired } from '../../core/calls/transitions.ts';
+import { uidOfCall, type CallHead, type CallState } from '../../core/model/call.ts';
+import type { FunctionUid } from '../../lib/ids.ts';
+import { callFilter, decodeCallHead } from '../../wire/call-codec.ts';
+import type { CallIndex } from './call-index.ts';
+
+/** A stream can only be read forwards. Each range of it that is read is this many times as long as the one before. */
+const GROWTH = 8;
+
+export interface Listed {
+  readonly index: CallIndex;
+  readonly records: CallRecords;
+  readonly nowMs: number;
+  readonly exists: (uid: FunctionUid) => boolean;
+}
+
+export async function listCalls(listed: Listed, query: CallQuery): ReturnType<CallsBackend['list']> {
+  const { limit, isFailed, before } = query;
+  const open = isFailed || before > 0 ? [] : oldestOpen(listed, query);
+  const wanted = limit - open.length;
+  const end = before > 0 ? before : listed.index.follower.seq + 1;
+  const states: readonly CallState[] = isFailed ? ['failed'] : ['failed', 'succeeded'];
+  const found = await Promise.all(
+    states.map((state) => latestEnded(listed, { ...query, before: end, limit: wanted + 1 }, state)),
+  );
+  const ended = found.flat().sort((a, b) => b.seq - a.seq);
+  return {
+    rows: [...open, ...ended.slice(0, wanted)],
+    before: ended.length > wanted ? (ended[wanted - 1]?.seq ?? end) : 0,
+  };
+}
+
+function oldestOpen({ index: { scheduler }, exists }: Listed, { uid, prefix, limit }: CallQuery): CallHead[] {
+  const queues = uid === undefined ? [...scheduler.queues.values()] : [scheduler.queues.get(uid)];
+  return queues
+    .flatMap((queue) =>
+      queue?.name.startsWith(prefix) === true && exists(queue.uid) ? queue.byAge.smallest(limit) : [],
+    )
+    .map(({ head }) => head)
+    .sort((a, b) => a.firstDueMs - b.firstDueMs)
+    .slice(0, limit);
+}
+
+/** @returns at least `limit` calls if there are as many, in no particular order */
+async function latestEnded(
+  listed: Listed,
+  { uid, prefix, limit, before }: CallQuery,
+  state: CallState,
+): Promise<CallHead[]> {
+  const { index, records, nowMs, exists } = listed;
+  const found: CallHead[] = [];
+  for (
+    let last = before - 1, span = GROWTH * limit;
+    last > 0 && found.length < limit;
+    last -= span, span *= GROWTH
+  ) {
+    const range: CallHead[] = [];
+    await records.scan(callFilter(state, uid), Math.max(0, last - span), (record) => {
+      if (record.seq > last) return 'stop';
+      const head = decodeCallHead(record);
+      // A dead letter that is open again leaves its record for a moment.
+      const isCurrent = !isExpired(head, nowMs) && index.scheduler.head(head.id) === undefined;
+      if (isCurrent && head.name.startsWith(prefix) && exists(uidOfCall(head.id))) range.push(head);
+      if (range.length === 2 * limit) range.splice(0, limit);
+      return undefined;
+    });
+    found.push(...range);
+  }
+  return found;
+}

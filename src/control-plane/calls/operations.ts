@@ -1,0 +1,153 @@
+/** The API's operations on asynchronous calls. */
+import type { CallQuery, CallsBackend, QueueView } from '../../api/server/calls-backend.ts';
+import { STORE_FULL, type StoredCall } from '../../calls/records.ts';
+import { isExpired, retried } from '../../core/calls/transitions.ts';
+import { asyncPolicy, uidOfCall, type CallHead, type CallId } from '../../core/model/call.ts';
+import type { FunctionRecord } from '../../core/model/function.ts';
+import { BatonError } from '../../lib/errors.ts';
+import type { FunctionUid } from '../../lib/ids.ts';
+import type { Clock } from '../../ports/system.ts';
+import { callFilter, decodeCallHead } from '../../wire/call-codec.ts';
+import type { Replica } from '../replica.ts';
+import type { LeaderCalls } from './leader-calls.ts';
+import { listCalls } from './listing.ts';
+import { inParallel } from './pool.ts';
+
+/** For the leader's index, and for the cancellations after a deletion. Shorter than the timeout of an API call. */
+const WAIT_MS = 4_000;
+const RETRY_BATCH = 500;
+const RETRIES_AT_ONCE = 16;
+
+export class CallOperations implements CallsBackend {
+  readonly #replica: Replica;
+  readonly #clock: Clock;
+
+  constructor(replica: Replica, clock: Clock) {
+    this.#replica = replica;
+    this.#clock = clock;
+  }
+
+  get #calls(): LeaderCalls {
+    return this.#replica.leading().calls;
+  }
+
+  status(): Promise<QueueView> {
+    return this.#calls.status();
+  }
+
+  backlog(uid: FunctionUid): ReturnType<CallsBackend['backlog']> {
+    const scheduler = this.#calls.index?.scheduler;
+    const figures = scheduler?.queues.get(uid)?.figures(this.#clock.wall());
+    const paused = scheduler?.isPaused(uid) ?? false;
+    return figures === undefined && !paused
+      ? undefined
+      : { paused, waiting: 0, running: 0, oldestAgeMs: 0, ...figures };
+  }
+
+  async list(query: CallQuery): ReturnType<CallsBackend['list']> {
+    const calls = this.#calls;
+    const index = await calls.current(WAIT_MS);
+    const exists = (uid: FunctionUid): boolean => this.#functionOf(uid) !== undefined;
+    return listCalls({ index, exists, records: calls.records, nowMs: this.#clock.wall() }, query);
+  }
+
+  async read(id: CallId): Promise<StoredCall | undefined> {
+    const call = await this.#calls.records.read(id, this.#patience());
+    return call === undefined || isExpired(call.head, this.#clock.wall()) ? undefined : call;
+  }
+
+  async cancel(known: CallHead, why: string): Promise<CallHead> {
+    const policy = asyncPolicy(this.#functionOf(uidOfCall(known.id))?.settings?.async);
+    const head = await this.#calls.records.cancel(known, why, policy, this.#patience());
+    if (head?.state === 'cancelled') return head;
+    throw new BatonError('conflict', `call ${known.id} has already ${head?.state ?? 'ended'}`, {
+      hint: 'only a waiting or running call can be cancelled',
+    });
+  }
+
+  async retry(id: CallId): Promise<CallHead> {
+    const fn = this.#functionOf(uidOfCall(id));
+    if (fn === undefined)
+      throw new BatonError('not-found', `the function of call ${id} was deleted`, {
+        hint: 'make a new call',
+      });
+    await this.#calls.room(fn);
+    await this.#calls.current(WAIT_MS);
+    const head = await this.#retry(id);
+    if (typeof head !== 'string') return head;
+    throw new BatonError('conflict', `call ${id} is not a dead letter: its state is ${head}`, {
+      hint: 'list dead letters with baton calls --failed',
+    });
+  }
+
+  async retryFailed(fn: FunctionRecord, given: number): Promise<{ retried: number; until: number }> {
+    const calls = this.#calls;
+    const index = await calls.current(WAIT_MS);
+    // Calls that fail again during the retry are left alone.
+    const until = given > 0 ? given : index.follower.seq;
+    const batch: CallHead[] = [];
+    await calls.records.scan(callFilter('failed', fn.uid), 0, (record) =>
+      record.seq > until || batch.push(decodeCallHead(record)) > RETRY_BATCH ? 'stop' : undefined,
+    );
+    if (batch.length === 0) return { retried: 0, until: 0 };
+    const most = Math.min(RETRY_BATCH, await calls.room(fn));
+    const endMs = this.#clock.now() + WAIT_MS;
+    let [count, seen] = [0, 0];
+    await inParallel(batch.slice(0, most), RETRIES_AT_ONCE, async ({ id, seq }) => {
+      if (this.#clock.now() > endMs) return;
+      if (typeof (await this.#retry(id)) === 'string') await calls.records.store.remove(seq);
+      else count++;
+      seen++;
+    });
+    return { retried: count, until: seen < batch.length ? until : 0 };
+  }
+
+  async setPaused(uid: FunctionUid, isPaused: boolean): Promise<void> {
+    const calls = this.#calls;
+    const { follower } = await calls.current(WAIT_MS);
+    if (!(await follower.setPaused(uid, isPaused)))
+      throw new BatonError('unavailable', 'the queue did not store the change', {
+        hint: 'try again, and check baton status',
+      });
+    await calls.current(WAIT_MS);
+  }
+
+  async cancelledOf(uid: FunctionUid): Promise<number | undefined> {
+    const calls = this.#replica.leadership?.calls;
+    if (calls === undefined || calls.health instanceof Error) return undefined;
+    const index = await calls.current(WAIT_MS).catch(() => undefined);
+    if (index === undefined) return undefined;
+    await this.#replica.until(WAIT_MS, () => !index.scheduler.queues.has(uid));
+    return index.takeOrphanCount(uid);
+  }
+
+  /** @returns the new record, or the state of a call that is no dead letter */
+  async #retry(id: CallId): Promise<CallHead | string> {
+    const { records, index } = this.#calls;
+    const isPatient = this.#patience();
+    const call = await this.read(id);
+    if (call?.head.state !== 'failed') return call?.head.state ?? 'expired';
+    // The call to `onFailure` is made from this record.
+    if (!(await this.#replica.until(WAIT_MS, () => index?.settlement.isUnsettled(call.head) !== true)))
+      throw new BatonError('unavailable', `the outcome of call ${id} is not stored yet`, {
+        hint: 'try again',
+      });
+    const written = await records.write(
+      retried(call.head, this.#clock.wall()),
+      { request: call.content.request },
+      isPatient,
+    );
+    if (written.kind === 'full') throw new BatonError('no-capacity', STORE_FULL);
+    if (written.kind === 'conflict') return written.current?.head.state ?? 'expired';
+    await records.removeLeftovers(written.head, isPatient);
+    return written.head;
+  }
+
+  #functionOf(uid: FunctionUid): FunctionRecord | undefined {
+    return this.#replica.driver().state.byUid(uid);
+  }
+
+  #patience(): () => boolean {
+    return this.#calls.records.patience(WAIT_MS);
+  }
+}

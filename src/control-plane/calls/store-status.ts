@@ -1,0 +1,96 @@
+/** The state of the call store for `baton status`, and the note in Raft by which a lost stream is noticed. */
+import { createHash } from 'node:crypto';
+import type { QueueState } from '../../api/server/calls-backend.ts';
+import { isFull } from '../../calls/records.ts';
+import type { CallStoreNote } from '../../core/model/metadata.ts';
+import { isBatonError } from '../../lib/errors.ts';
+import type { StoreInfo } from '../../ports/call-store.ts';
+import type { CallsHost } from './host.ts';
+
+const LOSS_SHOWN_MS = 86_400_000;
+const MIB = 1_048_576;
+const LOST = 'the stream of the queue was lost, with all calls in it';
+
+/** The identity itself is the key of call ids, and must not be in the log. */
+const streamOf = (identity: string): string =>
+  createHash('sha256').update(identity).digest('hex').slice(0, 16);
+
+export class StoreNote {
+  readonly #host: CallsHost;
+  #isProposing = false;
+
+  constructor(host: CallsHost) {
+    this.#host = host;
+  }
+
+  /** Undefined: no call was ever queued. */
+  get note(): CallStoreNote | undefined {
+    return this.#host.raft.state.tables.callStore.note;
+  }
+
+  /** Call this repeatedly: a proposal fails while a replica is of an earlier release. */
+  async update(identity: string, hasCalls: boolean): Promise<void> {
+    const { raft, ports, config, event } = this.#host;
+    const before = this.note;
+    if (this.#isProposing || (before === undefined && !hasCalls)) return;
+    const stream = streamOf(identity);
+    if (before?.stream === stream) return;
+    const note = { stream, lostMs: before === undefined ? 0 : ports.clock.wall() };
+    const requestId = { base: raft.status().commit, nonce: `call-store-${stream}` };
+    this.#isProposing = true;
+    const outcome = await raft
+      .propose({ kind: 'note-call-store', requestId, note }, '')
+      .catch(() => undefined);
+    this.#isProposing = false;
+    if (outcome === undefined || before === undefined) return;
+    ports.logger.error({}, LOST);
+    event('queue-lost', config.cluster, LOST);
+  }
+}
+
+export interface StoreFacts {
+  /** Undefined: not checked yet. */
+  readonly health: StoreInfo | Error | undefined;
+  readonly note: CallStoreNote | undefined;
+  /** Calls are open, and no data plane answers the roll calls. */
+  readonly isUnserved: boolean;
+  readonly nowMs: number;
+}
+
+export function queueState({ health, note, isUnserved, nowMs }: StoreFacts): QueueState {
+  // A queue that has never held a call is no problem of the cluster.
+  const isUsed = note !== undefined;
+  if (health === undefined) return { state: 'starting', isProblem: false, message: '', hint: '' };
+  if (health instanceof Error) {
+    const state = isBatonError(health, 'unsupported') ? 'unsupported' : 'unavailable';
+    return {
+      state,
+      isProblem: isUsed,
+      message: health.message,
+      hint: isBatonError(health) ? (health.hint ?? '') : '',
+    };
+  }
+  if (isFull(health)) {
+    const size = `${Math.round(health.bytes / MIB)} of ${Math.round(health.maxBytes / MIB)} MiB`;
+    const message = `the stream of the queue is full (${size}): new asynchronous calls are refused`;
+    return {
+      state: 'full',
+      isProblem: true,
+      message,
+      hint: 'raise queue.maxMiB, or shorten async.keepResults',
+    };
+  }
+  const lostMs = isUsed && note.stream !== streamOf(health.identity) ? nowMs : (note?.lostMs ?? 0);
+  if (lostMs > 0 && nowMs - lostMs < LOSS_SHOWN_MS) {
+    const message = `${LOST}; noticed at ${new Date(lostMs).toISOString()}`;
+    return {
+      state: 'lost',
+      isProblem: true,
+      message,
+      hint: 'a new stream accepts calls; check the disks of the NATS servers',
+    };
+  }
+  if (!isUnserved) return { state: 'ok', isProblem: false, message: '', hint: '' };
+  const hint = 'upgrade the data planes, and permit the subjects with "calls" of deploy/nats.conf';
+  return { state: 'stalled', isProblem: true, message: 'no data plane runs asynchronous calls', hint };
+}
