@@ -34,12 +34,12 @@ export interface LoadResult {
 
 export class LoadGenerator {
   readonly #script: string;
-  readonly #host: string;
+  readonly #headers: readonly string[];
 
-  /** @param host the Host header of all requests */
-  constructor(directory: string, host: string) {
+  /** All requests have this Host header and this bearer token. */
+  constructor(directory: string, host: string, token?: string) {
     this.#script = join(directory, 'report.lua');
-    this.#host = host;
+    this.#headers = ['-H', `Host: ${host}`, ...(token === undefined ? [] : ['-H', `Authorization: Bearer ${token}`])];
     writeFileSync(this.#script, REPORT);
   }
 
@@ -48,7 +48,7 @@ export class LoadGenerator {
     const url = `http://${address}/${bodyBytes}`;
     const flags = ['-t', '1', '-c', `${connections}`, '-d', `${seconds}s`, '-s', this.#script];
     try {
-      const { stdout } = await run('wrk', [...flags, '-H', `Host: ${this.#host}`, url], {
+      const { stdout } = await run('wrk', [...flags, ...this.#headers, url], {
         timeout: seconds * 1_000 + SPARE_MS,
       });
       return JSON.parse(stdout.trim().split('\n').at(-1) ?? '') as LoadResult;

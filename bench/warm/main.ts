@@ -1,23 +1,27 @@
 /**
  * `npm run bench:warm [-- --rounds 5 --seconds 3 --warm-up 30 --json FILE --svg FILE]`: warm invocations beside nginx, haproxy and a plain
  * proxy of `node:http` and undici, all before the same upstream, one after the other in each round. Figures are medians over the rounds.
- * Where the host has jails, a second cluster has that upstream in one.
+ * Where the host has jails, a second cluster has that upstream in one. A second part measures routes and access rules (access.ts), against
+ * another built checkout with `--before DIR`. `--only proxies` or `--only access` runs one part; `--routes N` shrinks the second.
  *
- * Exit code 1: baton needs more CPU per request, or has a higher p99, than wanted beside nginx; or a request failed.
+ * Exit code 1: baton needs more CPU per request, or has a higher p99, than wanted beside nginx; an access rule costs more than wanted; or a request failed.
  *
  * Not measured: other hosts, TLS, uploads, many functions at once.
  */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { BatonError } from '../../src/lib/errors.ts';
 import { examineHost } from '../../src/sandbox/jail/host.ts';
-import { cpuUs, describeMachine, loadAverage, rssMiB } from '../lib/machine.ts';
+import { describeMachine, loadAverage } from '../lib/machine.ts';
 import { count, flagsOf, resultFiles, runBench, whole, writeJson, type Bench } from '../lib/program.ts';
 import { demandPrograms } from '../lib/programs.ts';
 import { ReplicaSet } from '../lib/replica-set.ts';
-import { LoadGenerator, type Load } from './load.ts';
+import { accessTable, measureAccess, meetsTarget } from './access.ts';
+import { LoadGenerator } from './load.ts';
+import { measure } from './measure.ts';
 import { startProxies, type Target } from './proxies.ts';
 import { warmSvg, warmTable } from './report.ts';
-import { LOADS, overRounds, SMALL_BYTES, type WarmRow } from './result.ts';
+import { LOADS, overRounds, SMALL_BYTES, type WarmResult, type WarmRow } from './result.ts';
 import { deployUpstream, FUNCTION } from './upstream.ts';
 
 await runBench('bench:warm', async (bench) => {
@@ -25,6 +29,9 @@ await runBench('bench:warm', async (bench) => {
     rounds: { type: 'string', default: '5' },
     seconds: { type: 'string', default: '3' },
     'warm-up': { type: 'string', default: '30' },
+    only: { type: 'string' },
+    before: { type: 'string' },
+    routes: { type: 'string', default: '100000' },
     json: { type: 'string' },
     svg: { type: 'string' },
   });
@@ -32,7 +39,24 @@ await runBench('bench:warm', async (bench) => {
   const seconds = count('seconds', flags.seconds);
   const warmUp = whole('warm-up', flags['warm-up']);
   const { json, svg } = resultFiles(flags);
-  demandPrograms('nginx', 'haproxy', 'wrk');
+  const { only, before } = flags;
+  if (only !== undefined && only !== 'proxies' && only !== 'access')
+    throw new BatonError('invalid-argument', '--only: write proxies or access');
+  const options = { before, routes: count('routes', flags.routes), rounds: times, seconds, warmUp };
+  demandPrograms('nginx', ...(only === 'access' ? [] : ['haproxy']), 'wrk');
+  const proxies = only === 'access' ? undefined : await compareProxies(bench, times, seconds, warmUp);
+  const access = only === 'proxies' ? [] : await measureAccess(bench, options);
+  const machine = describeMachine(bench.directory);
+  if (proxies !== undefined) process.stdout.write(warmTable(proxies, machine));
+  if (access.length > 0) process.stdout.write(`\n${accessTable(access)}`);
+  const ok = proxies?.ok !== false && access.every(meetsTarget);
+  const rows = [...(proxies?.rows ?? []), ...access];
+  writeJson(json, { ...proxies, ok, rows, rounds: times, seconds, loadAverage: loadAverage(), machine });
+  if (svg !== undefined && proxies !== undefined) writeFileSync(svg, warmSvg(proxies, machine));
+  return ok;
+});
+
+async function compareProxies(bench: Bench, times: number, seconds: number, warmUp: number): Promise<WarmResult> {
   const baton = await startBaton(bench, 'baton', 'none');
   const targets = [...(await startProxies(bench, baton.upstream)), baton];
   const { canIsolate, obstacle } = await examineHost({ runtime: 'crun' });
@@ -53,13 +77,8 @@ await runBench('bench:warm', async (bench) => {
       for (const target of targets) rows.push(await measure(generator, target, load, seconds));
     rounds.push(rows);
   }
-  const result = overRounds(rounds);
-  const machine = describeMachine(bench.directory);
-  process.stdout.write(warmTable(result, machine));
-  writeJson(json, { ...result, rounds: times, seconds, loadAverage: loadAverage(), machine });
-  if (svg !== undefined) writeFileSync(svg, warmSvg(result, machine));
-  return result.ok;
-});
+  return overRounds(rounds);
+}
 
 async function startBaton(
   bench: Bench,
@@ -72,25 +91,4 @@ async function startBaton(
   const upstream = await deployUpstream(view, bench.directory, bodies);
   const [dataPlane] = view.dataPlanes;
   return { name, address: new URL(dataPlane?.url ?? '').host, pid: dataPlane?.pid, upstream };
-}
-
-async function measure(
-  generator: LoadGenerator,
-  { name, address, pid }: Target,
-  load: Load,
-  seconds: number,
-): Promise<WarmRow> {
-  const before = pid === undefined ? 0 : cpuUs(pid);
-  const { requests, durationUs, p50Us, p99Us, failed } = await generator.run(address, load, seconds);
-  const used = pid === undefined ? 0 : cpuUs(pid) - before;
-  return {
-    target: name,
-    ...load,
-    rps: Math.round((requests / durationUs) * 1e6),
-    p50Us,
-    p99Us,
-    cpuUsPerReq: Math.round((used / Math.max(1, requests)) * 10) / 10,
-    rssMiB: pid === undefined ? 0 : rssMiB(pid),
-    failed,
-  };
 }

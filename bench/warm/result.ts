@@ -39,8 +39,8 @@ export interface WarmResult {
 export const isOf = (load: Load, { connections, bodyBytes }: Load): boolean =>
   load.connections === connections && load.bodyBytes === bodyBytes;
 
-export function overRounds(rounds: readonly (readonly WarmRow[])[]): WarmResult {
-  const rows = (rounds[0] ?? []).map((first) => {
+export function medianRows(rounds: readonly (readonly WarmRow[])[]): WarmRow[] {
+  return (rounds[0] ?? []).map((first) => {
     const same = rounds.flatMap((round) =>
       round.filter((row) => row.target === first.target && isOf(row, first)),
     );
@@ -55,6 +55,10 @@ export function overRounds(rounds: readonly (readonly WarmRow[])[]): WarmResult 
       failed: same.reduce((sum, { failed }) => sum + failed, 0),
     };
   });
+}
+
+export function overRounds(rounds: readonly (readonly WarmRow[])[]): WarmResult {
+  const rows = medianRows(rounds);
   const ratio = (connections: number, figure: (row: WarmRow) => number): number => {
     const of = (target: string): number => {
       const row = rows.find(

@@ -43,6 +43,7 @@ export async function deployUpstream(
   cluster: ClusterView,
   directory: string,
   bodies: readonly number[],
+  keys: { readonly name: string; readonly [key: string]: unknown } = { name: FUNCTION },
 ): Promise<string> {
   const files = join(directory, 'upstream', 'files');
   mkdirSync(files, { recursive: true });
@@ -52,27 +53,33 @@ export async function deployUpstream(
   const { artifact, digest, runtime, command } = await packageFunction(join(directory, 'upstream'), [
     './serve',
   ]);
+  return withClient(cluster, async (client) => {
+    await client.upload(artifact, digest);
+    // One sandbox for all: more of them would be a larger upstream than the others have.
+    const document = { ...keys, runtime, artifact: digest, command, min: 1, max: 1 };
+    await client.putFunction(document, { ifGeneration: undefined, trial: true });
+    return addressOf(client, keys.name);
+  });
+}
+
+export async function withClient<T>(cluster: ClusterView, work: (client: ApiClient) => Promise<T>): Promise<T> {
   const client = new ApiClient({
     servers: cluster.replicas.map(({ grpc }) => grpc),
     token: undefined,
     timeoutMs: COMMAND_TIMEOUT_MS,
   });
   try {
-    await client.upload(artifact, digest);
-    // One sandbox for all: more of them would be a larger upstream than the others have.
-    const document = { name: FUNCTION, runtime, artifact: digest, command, min: 1, max: 1 };
-    await client.putFunction(document, { ifGeneration: undefined, trial: true });
-    return await addressOf(client);
+    return await work(client);
   } finally {
     client.close();
   }
 }
 
-async function addressOf(client: ApiClient): Promise<string> {
+async function addressOf(client: ApiClient, name: string): Promise<string> {
   const deadline = performance.now() + SANDBOX_WAIT_MS;
   for (;;) {
     const { rows } = await client.call('listSandboxes', {});
-    const address = rows.find((row) => row.function === FUNCTION && row.address !== '')?.address;
+    const address = rows.find((row) => row.function === name && row.address !== '')?.address;
     if (address !== undefined) return address.replace('tcp:', '');
     if (performance.now() > deadline)
       throw new BatonError('timeout', 'the upstream has no sandbox', { hint: 'is the machine busy?' });

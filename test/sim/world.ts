@@ -11,6 +11,7 @@ import { clusterId, dataPlaneId, replicaId, workerId, type ClusterId } from '../
 import { prng, type Prng } from '../../src/lib/prng.ts';
 import type { SaveBatch } from '../../src/ports/log-store.ts';
 import type { Logger } from '../../src/ports/system.ts';
+import { VoucherSigner } from '../../src/wire/voucher.ts';
 import { workerDefaults } from '../../src/worker/config.ts';
 import { Worker } from '../../src/worker/worker.ts';
 import {
@@ -33,6 +34,7 @@ import { SimFront, SimUpstream, type SimTarget } from './sim-http.ts';
 import { SimSandboxes } from './sim-sandboxes.ts';
 import { Trace } from './trace.ts';
 
+export const VOUCHERS: VoucherSigner = new VoucherSigner('sim', 'worker-token-of-the-simulator');
 export const PEER_TOKEN = 'peer-token-of-the-simulator';
 const ids = (prefix: string, count: number): string[] =>
   Array.from({ length: count }, (_, i) => `${prefix}${i + 1}`);
@@ -235,6 +237,7 @@ export class World {
         callStore: this.callStore?.connect(process),
         store: this.#store(replica, process, random.fork('disk')),
         artifacts: new SimArtifactStore(replica.disk),
+        vouchers: VOUCHERS,
         peers: new SimArtifactPeers(disks, (address) => this.#reaches(replica.id, address)),
         cipher: new KeyFileCipher(
           { path: 'secrets.key', read: () => this.keys },
