@@ -8,7 +8,6 @@ import type { CallerIdentity } from '../core/model/access.ts';
 import { splitAddress } from '../core/model/address.ts';
 import type { RoutedFunction, RoutedRevision } from '../core/model/function.ts';
 import type { ByteSource } from '../ports/byte-stream.ts';
-import { LOWER_FENCE_MESSAGE } from '../core/model/lower-beacons.ts';
 import type { InboundRequest } from '../ports/http-front.ts';
 import type { Clock, Logger, Random } from '../ports/system.ts';
 import type { Gate } from './access/gate.ts';
@@ -26,6 +25,7 @@ import { Invocation, type InvocationContext, type InvocationOptions } from './in
 import type { LeaderLink } from './leader-link.ts';
 import type { LookupAnswer, Lookups, LookupWaiter } from './lookups.ts';
 import type { DataPlaneMetrics } from './metrics.ts';
+import { serveOwnPath } from './own-paths.ts';
 import { hasPeerToken, isAhead, isHop, readHop, senderKnows, type Hop } from './peer-hop.ts';
 import { ObservedRequest } from './requests/observed-request.ts';
 import {
@@ -403,23 +403,7 @@ export class Reception {
   async #own(request: InboundRequest, callId: string, path: OwnPath): Promise<void> {
     if (request.method !== 'GET' && request.method !== 'HEAD')
       return this.#refuse(request, callId, 'no-route', `${path} only supports GET`);
-    switch (path) {
-      case '/healthz':
-        return respondText(request, callId, 200, 'text/plain', 'ok\n');
-      case '/readyz': {
-        const { link, isReady } = this.#options;
-        const reason = link.rejectsLeader ? LOWER_FENCE_MESSAGE : undefined;
-        const state = { ready: isReady(), leader: link.heardLately, reason };
-        const status = state.ready ? 200 : 503;
-        return respondText(request, callId, status, 'application/json', `${JSON.stringify(state)}\n`);
-      }
-      case '/metrics': {
-        const { registry } = this.#options.metrics;
-        return respondText(request, callId, 200, registry.contentType, await registry.metrics());
-      }
-      default:
-        return unreachable(path, 'path');
-    }
+    await serveOwnPath(request, callId, path, this.#options);
   }
 
   #refuse(request: InboundRequest, callId: string, reason: ErrorReason, message?: string): void {

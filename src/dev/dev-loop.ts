@@ -8,6 +8,7 @@ import { hostUrl } from '../cli/host-url.ts';
 import { prepare } from '../cli/prepare.ts';
 import { renderError, type Terminal } from '../cli/terminal.ts';
 import type { DevCluster } from './dev-cluster.ts';
+import { DevKeys } from './dev-keys.ts';
 import { followLogs } from './dev-output.ts';
 import type { DevPlan } from './dev-plan.ts';
 import { localRouteUrl, releaseRoutes } from './dev-routes.ts';
@@ -41,6 +42,7 @@ export class DevLoop {
   readonly #cluster: DevCluster;
   readonly #terminal: Terminal;
   readonly #signal: AbortSignal;
+  readonly #keys: DevKeys;
   readonly #watch = new SourceWatch();
   /** By name of the function; that of the plan is empty. */
   readonly #watched = new Map<string, Watched>();
@@ -52,6 +54,7 @@ export class DevLoop {
     this.#cluster = cluster;
     this.#terminal = terminal;
     this.#signal = signal;
+    this.#keys = new DevKeys(cluster.client, terminal);
   }
 
   /** Resolves when the signal is aborted. */
@@ -110,7 +113,9 @@ export class DevLoop {
   async #put(document: Described['document'], content: Packaged['content']): Promise<number> {
     const { client } = this.#cluster;
     if (content !== undefined) await client.upload(content, String(document['artifact']));
-    const reply = await client.putFunction(document, { ifGeneration: undefined, trial: true });
+    // Unlike in a cluster, removing `access` from the file opens the function.
+    const reply = await client.putFunction({ access: 'public', ...document }, { ifGeneration: undefined, trial: true });
+    if (document['access'] === 'key') await this.#keys.provide(reply.name);
     this.#watchedOf(reply.name).routeUrls = reply.routeUrls.map(localRouteUrl);
     const { name, generation, added, changed, triggers } = reply;
     if (generation === 1 || [...added, ...changed].includes('triggers'))

@@ -180,6 +180,17 @@ it('baton invoke reaches an internal function with a token that may deploy it, a
   expect(await Promise.all(outcomes)).toEqual(['token:ci', 'unknown-function', 'unknown-function']);
 });
 
+it('checks an asynchronous call and the requests for its result, and passes on the submitter’s identity', async () => {
+  const headers = { ...credentials['a key as a bearer token']?.headers };
+  const submit = (given = {}): ReturnType<typeof http> =>
+    http(`${urls[0]}/async-function/key`, { method: 'POST', headers: given });
+  expect((await submit()).status).toBe(401);
+  const accepted = await until('the queue', async () => (await submit(headers)).headers['location']);
+  const result = `${urls[1]}${String(accepted)}/result?wait=25s`;
+  expect((await http(result)).status).toBe(401);
+  expect((await http(result, { headers })).headers['x-seen']).toBe('key:billing');
+});
+
 it('refuses a body above maxBody, with or without a length', async () => {
   await deploy('public', { concurrency: 100, maxBody: '64Ki' });
   const post = (protocol: (typeof PROTOCOLS)[number], url: string, bytes: number): Promise<string> =>

@@ -1,0 +1,30 @@
+/** The worker's relay without jails, in front of a server that stands for a load balancer. */
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { expect, it, onTestFinished } from 'vitest';
+import { systemClock } from '../../../src/adapters/system/clock.ts';
+import { CallRelay } from '../../../src/sandbox/process/call-relay.ts';
+import { readVoucher, VoucherSigner } from '../../../src/wire/voucher.ts';
+
+it('vouches for the function of the listener, keeps the path of callerUrl, and reports a data plane that is down', async () => {
+  const signer = new VoucherSigner('c', 'the token of the workers');
+  const server = createServer(({ url, headers }, response) => {
+    const caller = readVoucher(String(headers['x-baton-voucher']), signer.publicKey)?.caller;
+    response.setHeader('connection', 'close').end(`${caller} ${url}`);
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const vouch = (name: string): string => signer.sign('function', name, '', Date.now());
+  const callerUrl = `http://127.0.0.1:${(server.address() as AddressInfo).port}/baton`;
+  const relay = new CallRelay({ callerUrl, clock: systemClock, vouch });
+  const [api, stranger] = [await relay.listen('127.0.0.1', () => 'api'), await relay.listen('127.0.0.1', () => undefined)];
+  onTestFinished(async () => {
+    for (const listener of [api, stranger, server]) listener.close();
+    await relay.close();
+  });
+  const headers = { 'x-baton-voucher': vouch('boss') };
+  expect(await (await fetch(`${api.url}/function/a`, { headers })).text()).toBe('function:api /baton/function/a');
+  await expect(fetch(stranger.url)).rejects.toThrow('fetch failed');
+  await once(server.close(), 'close');
+  expect((await fetch(api.url)).headers.get('x-baton-error')).toBe('no-data-plane');
+});

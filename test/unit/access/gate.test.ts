@@ -1,0 +1,80 @@
+/** The responses of a data plane for functions with access settings. */
+import { expect, it } from 'vitest';
+import type { FunctionSettings } from '../../../src/core/model/settings.ts';
+import type { HeaderList } from '../../../src/ports/http-front.ts';
+import { SimFront } from '../../sim/sim-http.ts';
+import { ant, Plane } from '../data-plane/plane-fixture.ts';
+
+const ORIGIN = 'https://shop.example.com';
+const cors = { origins: [ORIGIN], methods: [], headers: [], exposeHeaders: [], credentials: true, maxAgeSeconds: 600 };
+const rateLimit = { requests: 1, windowMs: 60_000, per: 'function' } as const;
+const preflight = (origin: string): HeaderList => [
+  ['origin', origin],
+  ['access-control-request-method', 'PUT'],
+  ['access-control-request-headers', 'authorization'],
+];
+
+type Ask = (target: string, method?: string, headers?: HeaderList, host?: string) => Promise<Record<string, string>>;
+
+/** The function `ant` has these settings. A request that waits for a sandbox has an empty response. */
+async function planeWith(settings: FunctionSettings): Promise<Ask> {
+  const front = new SimFront();
+  const plane = await Plane.open(front);
+  plane.change({ ...ant(7), specIndex: 9, settings });
+  await plane.quiet();
+  return async (target, method = 'GET', headers = [], host = '') => {
+    const response = {};
+    const request = { target, method, host, remoteAddress: 'client' };
+    front.receive({ ...request, headers: [...headers, ['x-call-id', 'c']] }, (status, fields, body) => {
+      const text = body instanceof Uint8Array ? new TextDecoder().decode(body) : '';
+      Object.assign(response, { status: `${status}`, body: text }, Object.fromEntries(fields));
+    });
+    await plane.quiet();
+    return response;
+  };
+}
+
+it.each<Parameters<Ask>>([
+  ['/function/NAME'],
+  ['/function/NAME--1'],
+  ['/function/NAME--no-such-tag'],
+  ['/async-function/NAME', 'POST'],
+  ['/function/NAME', 'OPTIONS', preflight(ORIGIN)],
+  ['/', 'GET', [['origin', ORIGIN]], 'NAME.baton.localhost'],
+  ['/healthz', 'GET', [], 'NAME'],
+])('an outsider cannot tell an internal function from an unknown one: %s %s', async (target, method, headers, host = '') => {
+  const ask = await planeWith({ access: 'internal', cors, rateLimit });
+  const as = async (name: string): Promise<string> =>
+    JSON.stringify(await ask(target.replace('NAME', name), method, headers, host.replace('NAME', name))).replaceAll(name, 'NAME');
+  const unknown = await as('wasp');
+  expect(unknown).toContain('status');
+  expect([await as('ant'), await as('ant')]).toEqual([unknown, unknown]);
+});
+
+it('answers a preflight without a credential, for an allowed origin only', async () => {
+  const ask = await planeWith({ access: 'key', cors });
+  expect(await ask('/function/ant', 'OPTIONS', preflight(ORIGIN))).toMatchObject({
+    status: '204',
+    'access-control-allow-origin': ORIGIN,
+    'access-control-allow-methods': 'PUT',
+    'access-control-allow-headers': 'authorization',
+    'access-control-allow-credentials': 'true',
+  });
+  const refused = await ask('/function/ant', 'OPTIONS', preflight('https://evil.test'));
+  expect([refused['status'], refused['access-control-allow-origin']]).toEqual(['403', undefined]);
+});
+
+it('adds the CORS headers to its own errors, and Retry-After to a 429', async () => {
+  const allowed = { 'access-control-allow-origin': ORIGIN, vary: 'Origin' };
+  const ask = await planeWith({ cors, rateLimit });
+  const get = (name: string): ReturnType<Ask> => ask(`/function/${name}`, 'GET', [['origin', ORIGIN]]);
+  expect(await get('ant')).toEqual({});
+  expect(await get('ant')).toMatchObject({ status: '429', 'retry-after': '60', ...allowed });
+  expect(await get('ant--9')).toMatchObject({ status: '404', ...allowed });
+});
+
+it('does not count callers without a credential towards the rate limit', async () => {
+  const ask = await planeWith({ access: 'key', rateLimit });
+  for (let i = 0; i < 2; i++)
+    expect(await ask('/function/ant')).toMatchObject({ status: '401', 'www-authenticate': 'Bearer' });
+});
