@@ -34,19 +34,21 @@ export interface AccessOptions {
 export interface AccessRow extends WarmRow {
   /** The median, over the rounds, of its CPU per request divided by the baseline's. */
   readonly cpuRatio: number;
-  /** Undefined: it is the baseline. */
+  /** Undefined: it has no target. */
   readonly wantedRatio: number | undefined;
 }
 
 interface Case extends Target {
   readonly generator: LoadGenerator;
-  readonly wantedRatio: number;
+  readonly wantedRatio: number | undefined;
 }
 
 export async function measureAccess(bench: Bench, options: AccessOptions): Promise<AccessRow[]> {
   const { before, rounds: times, seconds, warmUp } = options;
   const cases = [
-    ...(before === undefined ? [] : [await publicCase(bench, 'public, before', await upBefore(bench, before))]),
+    ...(before === undefined
+      ? []
+      : [await publicCase(bench, 'public, before', await upBefore(bench, before))]),
     await publicCase(bench, 'public', await up(bench, 'public')),
     ...(await restrictedCases(bench, options.routes)),
   ];
@@ -68,7 +70,7 @@ export async function measureAccess(bench: Bench, options: AccessOptions): Promi
   });
 }
 
-export function meetsTarget({ cpuRatio, wantedRatio = 1, failed }: AccessRow): boolean {
+export function meetsTarget({ cpuRatio, wantedRatio = Number.POSITIVE_INFINITY, failed }: AccessRow): boolean {
   return cpuRatio <= wantedRatio && failed === 0;
 }
 
@@ -94,7 +96,12 @@ async function up(bench: Bench, name: string): Promise<ClusterView> {
 async function upBefore(bench: Bench, checkout: string): Promise<ClusterView> {
   const program = join(checkout, 'dist/src/bin/baton.js');
   const baton = (...args: string[]): Promise<{ stdout: string }> =>
-    promisify(execFile)(process.execPath, [program, ...args, '--dir', join(bench.directory, 'cluster-before')]);
+    promisify(execFile)(process.execPath, [
+      program,
+      ...args,
+      '--dir',
+      join(bench.directory, 'cluster-before'),
+    ]);
   bench.atEnd(async () => void (await baton('down').catch(() => undefined)));
   const topology = ['--replicas', '1', '--data-planes', '1', '--workers', '1', '--isolation', 'none'];
   return JSON.parse((await baton('up', '--detach', '--json', ...topology)).stdout) as ClusterView;
@@ -106,7 +113,11 @@ function targetOf(name: string, { dataPlanes: [dataPlane] }: ClusterView): Targe
 
 async function publicCase(bench: Bench, name: string, cluster: ClusterView): Promise<Case> {
   await deployUpstream(cluster, bench.directory, [SMALL_BYTES]);
-  return { ...targetOf(name, cluster), generator: new LoadGenerator(bench.directory, FUNCTION), wantedRatio: 1.03 };
+  return {
+    ...targetOf(name, cluster),
+    generator: new LoadGenerator(bench.directory, FUNCTION),
+    wantedRatio: 1.03,
+  };
 }
 
 async function restrictedCases(bench: Bench, routes: number): Promise<Case[]> {
@@ -115,23 +126,38 @@ async function restrictedCases(bench: Bench, routes: number): Promise<Case[]> {
   const { jwt, token } = await startIssuer(bench);
   const rateLimit = '1000000000/s per key';
   await deployUpstream(cluster, directory, [SMALL_BYTES], { name: 'jwt', access: 'jwt', jwt });
-  await deployUpstream(cluster, directory, [SMALL_BYTES], { name: 'key', access: 'key', rateLimit, routes: ['shop.example.com'] });
+  await deployUpstream(cluster, directory, [SMALL_BYTES], {
+    name: 'key',
+    access: 'key',
+    rateLimit,
+    routes: ['shop.example.com'],
+  });
+  await deployUpstream(cluster, directory, [SMALL_BYTES]);
   bench.say(`creating ${routes} routes`);
   await addRoutes(cluster, routes - 1);
   const { key } = await withClient(cluster, (client) => client.createKey('key', 'bench'));
   return [
+    // Separates the cost of the larger process from that of the rules.
+    { ...targetOf('public, beside the next two', cluster), generator: new LoadGenerator(directory, FUNCTION), wantedRatio: undefined },
     {
       ...targetOf(`a route among ${routes.toLocaleString('en')}, key, rate limit`, cluster),
       generator: new LoadGenerator(directory, 'shop.example.com', key),
       wantedRatio: 1.15,
     },
-    { ...targetOf('a repeated JWT', cluster), generator: new LoadGenerator(directory, 'jwt', token), wantedRatio: 1.25 },
+    {
+      ...targetOf('a repeated JWT', cluster),
+      generator: new LoadGenerator(directory, 'jwt', token),
+      wantedRatio: 1.25,
+    },
   ];
 }
 
 /** On functions without a sandbox. */
 function addRoutes(cluster: ClusterView, count: number): Promise<void> {
-  const hosts = Array.from({ length: Math.min(count, limits.hostRoutes - 1) }, (_, i) => `h${i}.example.com/api`);
+  const hosts = Array.from(
+    { length: Math.min(count, limits.hostRoutes - 1) },
+    (_, i) => `h${i}.example.com/api`,
+  );
   return withClient(cluster, async (client) => {
     const { runtime, artifact, command } = (await client.call('getFunction', { name: 'key' })).spec ?? {};
     const deployRest = async (): Promise<void> => {
@@ -152,7 +178,12 @@ async function startIssuer(bench: Bench): Promise<{ readonly jwt: object; readon
   await once(server.listen(0, '127.0.0.1'), 'listening');
   bench.atEnd(() => Promise.resolve(server.close().closeAllConnections()));
   const issuer = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-  const token = await new SignJWT({ iss: issuer, aud: 'bench', sub: 'ann', scope: 'orders:read orders:write' })
+  const token = await new SignJWT({
+    iss: issuer,
+    aud: 'bench',
+    sub: 'ann',
+    scope: 'orders:read orders:write',
+  })
     .setProtectedHeader({ alg: 'RS256' })
     .setExpirationTime('1d')
     .sign(privateKey);

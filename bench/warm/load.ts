@@ -39,7 +39,11 @@ export class LoadGenerator {
   /** All requests have this Host header and this bearer token. */
   constructor(directory: string, host: string, token?: string) {
     this.#script = join(directory, 'report.lua');
-    this.#headers = ['-H', `Host: ${host}`, ...(token === undefined ? [] : ['-H', `Authorization: Bearer ${token}`])];
+    this.#headers = [
+      '-H',
+      `Host: ${host}`,
+      ...(token === undefined ? [] : ['-H', `Authorization: Bearer ${token}`]),
+    ];
     writeFileSync(this.#script, REPORT);
   }
 

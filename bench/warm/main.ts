@@ -56,7 +56,12 @@ await runBench('bench:warm', async (bench) => {
   return ok;
 });
 
-async function compareProxies(bench: Bench, times: number, seconds: number, warmUp: number): Promise<WarmResult> {
+async function compareProxies(
+  bench: Bench,
+  times: number,
+  seconds: number,
+  warmUp: number,
+): Promise<WarmResult> {
   const baton = await startBaton(bench, 'baton', 'none');
   const targets = [...(await startProxies(bench, baton.upstream)), baton];
   const { canIsolate, obstacle } = await examineHost({ runtime: 'crun' });

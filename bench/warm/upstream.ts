@@ -62,7 +62,10 @@ export async function deployUpstream(
   });
 }
 
-export async function withClient<T>(cluster: ClusterView, work: (client: ApiClient) => Promise<T>): Promise<T> {
+export async function withClient<T>(
+  cluster: ClusterView,
+  work: (client: ApiClient) => Promise<T>,
+): Promise<T> {
   const client = new ApiClient({
     servers: cluster.replicas.map(({ grpc }) => grpc),
     token: undefined,

@@ -13,22 +13,27 @@ interface Sources {
   readonly isReady: () => boolean;
 }
 
-export async function serveOwnPath(request: InboundRequest, callId: string, path: OwnPath, sources: Sources): Promise<void> {
-    switch (path) {
-      case '/healthz':
-        return respondText(request, callId, 200, 'text/plain', 'ok\n');
-      case '/readyz': {
-        const { link, isReady } = sources;
-        const reason = link.rejectsLeader ? LOWER_FENCE_MESSAGE : undefined;
-        const state = { ready: isReady(), leader: link.heardLately, reason };
-        const status = state.ready ? 200 : 503;
-        return respondText(request, callId, status, 'application/json', `${JSON.stringify(state)}\n`);
-      }
-      case '/metrics': {
-        const { registry } = sources.metrics;
-        return respondText(request, callId, 200, registry.contentType, await registry.metrics());
-      }
-      default:
-        return unreachable(path, 'path');
+export async function serveOwnPath(
+  request: InboundRequest,
+  callId: string,
+  path: OwnPath,
+  sources: Sources,
+): Promise<void> {
+  switch (path) {
+    case '/healthz':
+      return respondText(request, callId, 200, 'text/plain', 'ok\n');
+    case '/readyz': {
+      const { link, isReady } = sources;
+      const reason = link.rejectsLeader ? LOWER_FENCE_MESSAGE : undefined;
+      const state = { ready: isReady(), leader: link.heardLately, reason };
+      const status = state.ready ? 200 : 503;
+      return respondText(request, callId, status, 'application/json', `${JSON.stringify(state)}\n`);
     }
+    case '/metrics': {
+      const { registry } = sources.metrics;
+      return respondText(request, callId, 200, registry.contentType, await registry.metrics());
+    }
+    default:
+      return unreachable(path, 'path');
   }
+}

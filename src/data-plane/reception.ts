@@ -70,7 +70,7 @@ export interface ReceptionOptions {
 
 /** A request to a function whose revision is not chosen yet. */
 interface Call {
-  readonly request: InboundRequest;
+  request: InboundRequest;
   readonly observed: ObservedRequest;
   readonly callId: string;
   readonly address: FunctionName;
@@ -79,9 +79,9 @@ interface Call {
   readonly prefix?: string | undefined;
   readonly deadlineMs: number;
   readonly isAsync: boolean;
-  /** Set once the gate has admitted it to this function. */
-  readonly admitted: FunctionUid | undefined;
-  readonly caller: CallerIdentity | undefined;
+  /** The gate sets these two and replaces `request`, once it has admitted the request to this function. */
+  admitted: FunctionUid | undefined;
+  caller: CallerIdentity | undefined;
   /** The number of the revision for which its body was buffered. It stays with that one while it has traffic. */
   readonly kept?: number;
 }
@@ -216,9 +216,12 @@ export class Reception {
     if (admitted === undefined ? gate.isOpen(fn, request) : admitted === fn.uid)
       return this.#choose(call, fn);
     if (gate.hides(fn, request)) return this.#hide(call);
-    gate.admit(fn, request, callId, ({ request: guarded, caller }) =>
-      this.#find({ ...call, request: guarded, caller, admitted: fn.uid }),
-    );
+    gate.admit(fn, request, callId, (admission) => {
+      call.request = admission.request;
+      call.caller = admission.caller;
+      call.admitted = fn.uid;
+      this.#find(call);
+    });
   }
 
   #choose(call: Call, fn: RoutedFunction): void {

@@ -114,7 +114,10 @@ export class DevLoop {
     const { client } = this.#cluster;
     if (content !== undefined) await client.upload(content, String(document['artifact']));
     // Unlike in a cluster, removing `access` from the file opens the function.
-    const reply = await client.putFunction({ access: 'public', ...document }, { ifGeneration: undefined, trial: true });
+    const reply = await client.putFunction(
+      { access: 'public', ...document },
+      { ifGeneration: undefined, trial: true },
+    );
     if (document['access'] === 'key') await this.#keys.provide(reply.name);
     this.#watchedOf(reply.name).routeUrls = reply.routeUrls.map(localRouteUrl);
     const { name, generation, added, changed, triggers } = reply;

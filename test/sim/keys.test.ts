@@ -47,7 +47,10 @@ class Cluster {
   }
 
   /** Repeats the request under one id until it is acknowledged. @param killAfterMs the first leader is killed this long after it received it */
-  async mutate<Reply>(send: (service: Service, requestId: string) => Promise<Reply>, killAfterMs?: number): Promise<Reply> {
+  async mutate<Reply>(
+    send: (service: Service, requestId: string) => Promise<Reply>,
+    killAfterMs?: number,
+  ): Promise<Reply> {
     const { world } = this;
     const requestId = `1-r${++this.#requests}`;
     for (let killMs = killAfterMs; ; killMs = undefined) {
@@ -66,25 +69,36 @@ class Cluster {
       await this.until(() => Object.keys(result).length > 0 || process?.alive !== true);
       world.scheduler.after(2_000, () => world.startReplica(leader));
       if (result.reply !== undefined) return result.reply;
-      if (isBatonError(result.error, 'not-found') || isBatonError(result.error, 'already-exists')) throw result.error;
+      if (isBatonError(result.error, 'not-found') || isBatonError(result.error, 'already-exists'))
+        throw result.error;
     }
   }
 
   deploy(name: string, keys: object): Promise<unknown> {
     const document = writtenToWire({ name, artifact: ARTIFACT, entry: 'index.mjs', min: 1, ...keys });
     return this.mutate((service, requestId) =>
-      service.call('putFunction', { requestId, ifGeneration: undefined, function: document, trial: false }, false),
+      service.call(
+        'putFunction',
+        { requestId, ifGeneration: undefined, function: document, trial: false },
+        false,
+      ),
     );
   }
 
   createKey(n: number, killAfterMs?: number): Promise<{ readonly laggards: readonly string[] }> {
     const key = { function: 'hook', name: `k${n}`, key: secretOf(n) };
-    return this.mutate((service, requestId) => service.call('createKey', { requestId, ...key }, false), killAfterMs);
+    return this.mutate(
+      (service, requestId) => service.call('createKey', { requestId, ...key }, false),
+      killAfterMs,
+    );
   }
 
   revokeKey(n: number, killAfterMs?: number): Promise<{ readonly laggards: readonly string[] }> {
     const key = { function: 'hook', name: `k${n}` };
-    return this.mutate((service, requestId) => service.call('revokeKey', { requestId, ...key }, false), killAfterMs);
+    return this.mutate(
+      (service, requestId) => service.call('revokeKey', { requestId, ...key }, false),
+      killAfterMs,
+    );
   }
 
   async call({ front }: SimDataPlane, name: string, headers: HeaderList): Promise<number> {
@@ -124,7 +138,9 @@ describe.each([1, 2, 3])('with seed %i', (seed) => {
       expect(await cluster.statuses('hook', withKey(n - 1))).toEqual([401]);
     }
     await cluster.pass(3_000);
-    await cluster.until(() => new Set(cluster.world.replicas.map(({ controlPlane }) => controlPlane?.stateHash())).size === 1);
+    await cluster.until(
+      () => new Set(cluster.world.replicas.map(({ controlPlane }) => controlPlane?.stateHash())).size === 1,
+    );
     await cluster.createKey(4);
     await cluster.revokeKey(3);
     await cluster.restartWithoutLeader();

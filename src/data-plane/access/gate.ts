@@ -47,7 +47,7 @@ interface Entrant {
 }
 
 const NO_SETTINGS: AccessSettings = {};
-const BEARER = /^bearer +/i;
+const BEARER = /^bearer /i;
 const KEY_HEADER = 'x-api-key';
 /** RFC 6750, section 3. */
 const CHALLENGES: Partial<Record<ErrorReason, HeaderList>> = {
@@ -153,10 +153,7 @@ export class Gate {
     if (token === undefined || settings.jwt === undefined)
       return this.#refuse(entrant, 'missing-credential', 'send a JWT as a bearer token');
     // The function may read the claims without verifying them, so it must not find a second token.
-    if (
-      request.headers.findLast(([name]) => name === 'authorization')?.[1] !==
-      headerOf(request.headers, 'authorization')
-    )
+    if (countOf(request.headers, 'authorization') > 1)
       return this.#refuse(entrant, 'invalid-credential', 'send only one Authorization header');
     const caller = jwt.recall(token, settings.jwt);
     if (caller !== undefined) return this.#limit(entrant, caller, request.headers);
@@ -214,6 +211,11 @@ export class Gate {
 
 function bearerOf(headers: HeaderList): string | undefined {
   const value = headerOf(headers, 'authorization') ?? '';
-  const scheme = BEARER.exec(value)?.[0];
-  return scheme === undefined ? undefined : value.slice(scheme.length);
+  return BEARER.test(value) ? value.slice('bearer'.length).trimStart() : undefined;
+}
+
+function countOf(headers: HeaderList, wanted: string): number {
+  let count = 0;
+  for (const header of headers) if (header[0] === wanted) count++;
+  return count;
 }

@@ -17,13 +17,18 @@ it('vouches for the function of the listener, keeps the path of callerUrl, and r
   const vouch = (name: string): string => signer.sign('function', name, '', Date.now());
   const callerUrl = `http://127.0.0.1:${(server.address() as AddressInfo).port}/baton`;
   const relay = new CallRelay({ callerUrl, clock: systemClock, vouch });
-  const [api, stranger] = [await relay.listen('127.0.0.1', () => 'api'), await relay.listen('127.0.0.1', () => undefined)];
+  const [api, stranger] = [
+    await relay.listen('127.0.0.1', () => 'api'),
+    await relay.listen('127.0.0.1', () => undefined),
+  ];
   onTestFinished(async () => {
     for (const listener of [api, stranger, server]) listener.close();
     await relay.close();
   });
   const headers = { 'x-baton-voucher': vouch('boss') };
-  expect(await (await fetch(`${api.url}/function/a`, { headers })).text()).toBe('function:api /baton/function/a');
+  expect(await (await fetch(`${api.url}/function/a`, { headers })).text()).toBe(
+    'function:api /baton/function/a',
+  );
   await expect(fetch(stranger.url)).rejects.toThrow('fetch failed');
   await once(server.close(), 'close');
   expect((await fetch(api.url)).headers.get('x-baton-error')).toBe('no-data-plane');

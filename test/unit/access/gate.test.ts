@@ -6,7 +6,14 @@ import { SimFront } from '../../sim/sim-http.ts';
 import { ant, Plane } from '../data-plane/plane-fixture.ts';
 
 const ORIGIN = 'https://shop.example.com';
-const cors = { origins: [ORIGIN], methods: [], headers: [], exposeHeaders: [], credentials: true, maxAgeSeconds: 600 };
+const cors = {
+  origins: [ORIGIN],
+  methods: [],
+  headers: [],
+  exposeHeaders: [],
+  credentials: true,
+  maxAgeSeconds: 600,
+};
 const rateLimit = { requests: 1, windowMs: 60_000, per: 'function' } as const;
 const preflight = (origin: string): HeaderList => [
   ['origin', origin],
@@ -14,7 +21,12 @@ const preflight = (origin: string): HeaderList => [
   ['access-control-request-headers', 'authorization'],
 ];
 
-type Ask = (target: string, method?: string, headers?: HeaderList, host?: string) => Promise<Record<string, string>>;
+type Ask = (
+  target: string,
+  method?: string,
+  headers?: HeaderList,
+  host?: string,
+) => Promise<Record<string, string>>;
 
 /** The function `ant` has these settings. A request that waits for a sandbox has an empty response. */
 async function planeWith(settings: FunctionSettings): Promise<Ask> {
@@ -42,14 +54,19 @@ it.each<Parameters<Ask>>([
   ['/function/NAME', 'OPTIONS', preflight(ORIGIN)],
   ['/', 'GET', [['origin', ORIGIN]], 'NAME.baton.localhost'],
   ['/healthz', 'GET', [], 'NAME'],
-])('an outsider cannot tell an internal function from an unknown one: %s %s', async (target, method, headers, host = '') => {
-  const ask = await planeWith({ access: 'internal', cors, rateLimit });
-  const as = async (name: string): Promise<string> =>
-    JSON.stringify(await ask(target.replace('NAME', name), method, headers, host.replace('NAME', name))).replaceAll(name, 'NAME');
-  const unknown = await as('wasp');
-  expect(unknown).toContain('status');
-  expect([await as('ant'), await as('ant')]).toEqual([unknown, unknown]);
-});
+])(
+  'an outsider cannot tell an internal function from an unknown one: %s %s',
+  async (target, method, headers, host = '') => {
+    const ask = await planeWith({ access: 'internal', cors, rateLimit });
+    const as = async (name: string): Promise<string> =>
+      JSON.stringify(
+        await ask(target.replace('NAME', name), method, headers, host.replace('NAME', name)),
+      ).replaceAll(name, 'NAME');
+    const unknown = await as('wasp');
+    expect(unknown).toContain('status');
+    expect([await as('ant'), await as('ant')]).toEqual([unknown, unknown]);
+  },
+);
 
 it('answers a preflight without a credential, for an allowed origin only', async () => {
   const ask = await planeWith({ access: 'key', cors });

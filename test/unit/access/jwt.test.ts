@@ -17,7 +17,13 @@ const clock = { ...systemClock, now: () => passedMs, wall: () => Date.now() + pa
 beforeEach(async () => {
   issuer = await Issuer.start();
   passedMs = 0;
-  const keySets = new KeySets({ clock, logger: quiet, jwt: joseJwt, file: undefined, onFetch: () => undefined });
+  const keySets = new KeySets({
+    clock,
+    logger: quiet,
+    jwt: joseJwt,
+    file: undefined,
+    onFetch: () => undefined,
+  });
   jwt = new JwtCheck(clock, joseJwt, keySets);
 });
 afterEach(() => issuer.close());
@@ -41,7 +47,9 @@ it('remembers a token for its own audience only, and until it expires', async ()
 it('refuses symmetric and unsigned tokens, another issuer, and other claims under a remembered signature', async () => {
   const claims = { iss: issuer.url, aud: 'shop', exp: Date.now() };
   const secret = Buffer.from(JSON.stringify(issuer.keys[0]?.jwk));
-  expect(await check(await new SignJWT(claims).setProtectedHeader({ alg: 'HS256' }).sign(secret))).toMatch(/asymmetric/);
+  expect(await check(await new SignJWT(claims).setProtectedHeader({ alg: 'HS256' }).sign(secret))).toMatch(
+    /asymmetric/,
+  );
   expect(await check(new UnsecuredJWT(claims).encode())).toMatch(/asymmetric/);
   expect(await check(await issuer.token({ iss: 'https://other.example' }))).toMatch(/claim iss/);
   const [ann, boss] = [await issuer.token(), await issuer.token({ sub: 'boss' })];

@@ -26,7 +26,10 @@ describe('settings', () => {
     [{ maxBody: '100' }, { maxBody: 100 }],
     [{ cors: '*' }, { cors: { origins: ['*'], credentials: false } }],
     [{ cors: ['HTTPS://Bücher.example:443/'] }, { cors: { origins: ['https://xn--bcher-kva.example'] } }],
-    [{ cors: { origins: 'http://a, http://b', credentials: 'true' } }, { cors: { origins: ['http://a', 'http://b'], credentials: true } }],
+    [
+      { cors: { origins: 'http://a, http://b', credentials: 'true' } },
+      { cors: { origins: ['http://a', 'http://b'], credentials: true } },
+    ],
   ])('%j is understood, and its canonical form is accepted again', (written, canonical) => {
     expect(parse(written)).toMatchObject(canonical);
     expect(parse(parse(written))).toEqual(parse(written));
@@ -84,7 +87,9 @@ describe('a rate limit', () => {
   });
 
   it('counts a client by an address that it cannot choose', () => {
-    expect(clientBehindProxies('1.1.1.1, 2.2.2.2:5000, 10.0.0.1', (one) => one === '10.0.0.1')).toBe('2.2.2.2');
+    expect(clientBehindProxies('1.1.1.1, 2.2.2.2:5000, 10.0.0.1', (one) => one === '10.0.0.1')).toBe(
+      '2.2.2.2',
+    );
     expect(clientNetwork('2001:db8::1')).toBe(clientNetwork('2001:DB8:0:0:ffff::2'));
     expect(clientNetwork('2001:db8::1')).not.toBe(clientNetwork('2001:db8:0:1::1'));
     expect(clientNetwork('::ffff:1.2.3.4')).toBe('1.2.3.4');
