@@ -70,7 +70,11 @@ export async function measureAccess(bench: Bench, options: AccessOptions): Promi
   });
 }
 
-export function meetsTarget({ cpuRatio, wantedRatio = Number.POSITIVE_INFINITY, failed }: AccessRow): boolean {
+export function meetsTarget({
+  cpuRatio,
+  wantedRatio = Number.POSITIVE_INFINITY,
+  failed,
+}: AccessRow): boolean {
   return cpuRatio <= wantedRatio && failed === 0;
 }
 
@@ -138,7 +142,11 @@ async function restrictedCases(bench: Bench, routes: number): Promise<Case[]> {
   const { key } = await withClient(cluster, (client) => client.createKey('key', 'bench'));
   return [
     // Separates the cost of the larger process from that of the rules.
-    { ...targetOf('public, beside the next two', cluster), generator: new LoadGenerator(directory, FUNCTION), wantedRatio: undefined },
+    {
+      ...targetOf('public, beside the next two', cluster),
+      generator: new LoadGenerator(directory, FUNCTION),
+      wantedRatio: undefined,
+    },
     {
       ...targetOf(`a route among ${routes.toLocaleString('en')}, key, rate limit`, cluster),
       generator: new LoadGenerator(directory, 'shop.example.com', key),
