@@ -109,7 +109,7 @@ function addPauseCommand(calls: Command, terminal: Terminal, paused: boolean): v
 async function list(
   context: Context,
   name: string | undefined,
-  { failed = false, limit = 0 }: ListFlags,
+  { failed = false, limit = 50 }: ListFlags,
 ): Promise<void> {
   const request = { function: name === undefined ? '' : functionName(name), failed, limit, before: 0 };
   const { rows, before, backlog } = await context.withClient((client) => client.call('listCalls', request));
@@ -119,7 +119,8 @@ async function list(
     failed ? 'no dead letters' : 'no asynchronous calls; make one: baton invoke NAME --async',
   );
   if (backlog !== undefined && !failed) context.progress(`${name}: ${backlogText(backlog)}`);
-  if (before > 0) context.progress('more calls have ended; raise --limit to list them');
+  if (before > 0 || rows.length === limit)
+    context.progress(`listed the first ${counted(rows.length, 'call')}; raise --limit for more`);
 }
 
 async function retryFailed(context: Context, name: string): Promise<void> {

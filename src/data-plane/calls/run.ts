@@ -178,7 +178,8 @@ export class CallRun {
         return true;
       },
     });
-    this.#invocation.begin(QUEUE_MS, false);
+    const ageLeftMs = head.firstDueMs + this.#policy().maxAgeMs - clock.wall();
+    this.#invocation.begin(Math.max(1, Math.min(QUEUE_MS, ageLeftMs)), false);
   }
 
   /** RU1. `resume` sends the request, or frees its slot if the invocation was left. */

@@ -198,3 +198,13 @@ scenario('a listing has the open calls first, and pages through the ended ones',
     (await cluster.api('listCalls', { function: '', failed: true, limit: 0, before: 0 })).rows,
   ).toHaveLength(3);
 });
+
+scenario('a call that finds no capacity within maxAge is a dead letter, and never runs', async (cluster) => {
+  await cluster.deploy('job', { concurrency: 1, max: 1, async: { maxAgeMs: 5_000 } });
+  await cluster.submit('job', { plan: [{ takesMs: 10_000 }] });
+  await cluster.until('the first run', () => cluster.arrivals.length > 0);
+  expect(await cluster.status(await cluster.submit('job'), 20)).toMatchObject({
+    state: 'failed',
+    attempts: 0,
+  });
+});

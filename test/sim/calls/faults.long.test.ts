@@ -14,11 +14,12 @@ it(
     await cluster.run(async () => {
       await cluster.deploy('job', { timeoutMs: 3_600_000 });
       const id = await cluster.submit('job', { plan: [{ takesMs: 3_500_000 }] });
+      await cluster.until('the run', () => cluster.arrivals.length > 0);
       for (let kills = 0; kills < 11; kills++) {
-        await cluster.sleep(300_000);
         cluster.world.leader()?.process?.kill();
         cluster.store.kill(30_000);
         cluster.startAll();
+        await cluster.sleep(300_000);
       }
       expect(await cluster.status(id, 300)).toMatchObject({ state: 'succeeded', attempts: 1 });
     }, 4_000_000);
