@@ -77,7 +77,9 @@ export function nextStep(cursor: Cursor, policy: SchedulePolicy, timetable: Time
   if (rewound !== undefined) return { kind: 'move', cursor: rewound };
   const tickMs = nextTick(cursor, timetable);
   if (tickMs > nowMs) return { kind: 'wait', untilMs: tickMs };
-  if (nowMs - tickMs > limits.tickGraceMs) {
+  // A new leader needs time for the ticks that its election has delayed.
+  const judgedMs = nowMs - now.leadingSinceMs < limits.tickGraceMs ? now.leadingSinceMs : nowMs;
+  if (judgedMs - tickMs > limits.tickGraceMs) {
     const atMs = lastDropped(policy, timetable, nowMs);
     if (tickMs <= atMs) return { kind: 'move', cursor: dropUntil(cursor, atMs), missedFromMs: tickMs };
     if (policy.missed === 'all' && tickMs > catchUpMs)
@@ -88,7 +90,7 @@ export function nextStep(cursor: Cursor, policy: SchedulePolicy, timetable: Time
     return { kind: 'move', cursor: { ...cursor, atMs: tickMs, chosen: { tickMs } } };
   // A call that was enqueued late, or waited for this leader, still gets its whole interval.
   const fairMs = Math.max(now.openSinceMs + tickMs - chosen.tickMs, now.leadingSinceMs + HOLD_MS);
-  if (nowMs < Math.min(fairMs, tickMs + HOLD_MS)) return { kind: 'wait', untilMs: nowMs + HOLD_POLL_MS };
+  if (nowMs < Math.min(fairMs, Math.max(tickMs, now.leadingSinceMs) + HOLD_MS)) return { kind: 'wait', untilMs: nowMs + HOLD_POLL_MS };
   return { kind: 'move', cursor: { ...cursor, atMs: tickMs }, skippedMs: tickMs };
 }
 

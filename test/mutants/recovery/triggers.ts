@@ -27,7 +27,7 @@ export const triggers: readonly Mutant[] = [
   }),
   mutant('failover-is-an-outage', 'a tick that a failover has delayed counts as missed', {
     file: TICKS,
-    find: 'nowMs - tickMs > limits.tickGraceMs',
-    replace: 'nowMs - tickMs > 0',
+    find: 'judgedMs - tickMs > limits.tickGraceMs',
+    replace: 'judgedMs - tickMs > 0',
   }),
 ];

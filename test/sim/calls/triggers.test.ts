@@ -69,8 +69,13 @@ it('every: 1s gives each tick exactly one call over 50 leader kills, at each wri
         kills++;
       };
       await cluster.until('a kill', () => kills > before);
+      // Some failovers take long enough to delay two ticks.
+      if (kills % 5 === 0) {
+        for (const { process } of cluster.world.replicas) process?.kill();
+        await cluster.sleep(1_500);
+      }
       cluster.startAll();
-      await cluster.nextTicks(2);
+      await cluster.nextTicks(kills % 5 === 0 ? 5 : 2);
     }
   });
   expect(cluster.ticks.length).toBeGreaterThan(100);

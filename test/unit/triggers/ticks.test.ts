@@ -137,9 +137,9 @@ describe('after a time without a leader', () => {
 
   it('loses no tick to a failover, although the late calls take time', () => {
     const run = new Run({ every: '1s' }, 0);
-    run.callMs = 300;
-    run.through(0, 2_000).leadingSinceMs = 5_500;
-    expect(run.through(5_500, 9_000).seconds).toEqual([1, 2, 3, 4, 5, 6, 7, 8, 9]);
+    run.callMs = 450;
+    run.through(0, 2_000).leadingSinceMs = 5_900;
+    expect(run.through(5_900, 9_000).seconds).toEqual([1, 2, 3, 4, 5, 6, 7, 8, 9]);
   });
 
   it('first enqueues the tick that the previous leader had chosen', () => {
