@@ -167,6 +167,7 @@ it(
       state: 'failed',
       error: expect.stringContaining('message 22 of the stream ORDERS') as string,
     });
+    expect((await cluster.baton('calls', 'retry', id ?? '')).stderr).toContain('cannot be retried');
     await cluster.json('delete', 'orders');
     await until('the deletion of the consumer', async () => (await consumers()).length === 0, WAIT_MS);
   },

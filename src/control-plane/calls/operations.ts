@@ -1,7 +1,7 @@
 /** The API's operations on asynchronous calls. */
 import type { CallQuery, CallsBackend, QueueView } from '../../api/server/calls-backend.ts';
 import { STORE_FULL, type StoredCall } from '../../calls/records.ts';
-import { isExpired, retried } from '../../core/calls/transitions.ts';
+import { isExpired, isTooLarge, retried } from '../../core/calls/transitions.ts';
 import { asyncPolicy, uidOfCall, type CallHead, type CallId } from '../../core/model/call.ts';
 import type { FunctionRecord } from '../../core/model/function.ts';
 import { BatonError } from '../../lib/errors.ts';
@@ -86,9 +86,11 @@ export class CallOperations implements CallsBackend {
     // Calls that fail again during the retry are left alone.
     const until = given > 0 ? given : index.follower.seq;
     const batch: CallHead[] = [];
-    await calls.records.scan(callFilter('failed', fn.uid), 0, (record) =>
-      record.seq > until || batch.push(decodeCallHead(record)) > RETRY_BATCH ? 'stop' : undefined,
-    );
+    await calls.records.scan(callFilter('failed', fn.uid), 0, (record) => {
+      if (record.seq > until) return 'stop';
+      const head = decodeCallHead(record);
+      return !isTooLarge(head) && batch.push(head) > RETRY_BATCH ? 'stop' : undefined;
+    });
     if (batch.length === 0) return { retried: 0, until: 0 };
     const most = Math.min(RETRY_BATCH, await calls.room(fn));
     const endMs = this.#clock.now() + WAIT_MS;
@@ -127,6 +129,10 @@ export class CallOperations implements CallsBackend {
     const isPatient = this.#patience();
     const call = await this.read(id);
     if (call?.head.state !== 'failed') return call?.head.state ?? 'expired';
+    if (isTooLarge(call.head))
+      throw new BatonError('conflict', `call ${id} cannot be retried: ${call.head.error}`, {
+        hint: 'publish a smaller message',
+      });
     // The call to `onFailure` is made from this record.
     if (!(await this.#replica.until(WAIT_MS, () => index?.settlement.isUnsettled(call.head) !== true)))
       throw new BatonError('unavailable', `the outcome of call ${id} is not stored yet`, {

@@ -1,5 +1,5 @@
 /** Connects triggers to the leader's asynchronous calls. */
-import { abandoned, submitted } from '../../core/calls/transitions.ts';
+import { submitted, tooLarge } from '../../core/calls/transitions.ts';
 import { asyncPolicy, type CallId } from '../../core/model/call.ts';
 import type { FunctionRecord } from '../../core/model/function.ts';
 import { BatonError } from '../../lib/errors.ts';
@@ -43,19 +43,19 @@ export class TriggerHost {
     );
   }
 
-  /** Stores a dead letter without a request, for a call that cannot be made. */
+  /** Stores a dead letter without a request, for a message that is too large. */
   async refuse(uid: FunctionUid, key: readonly string[], why: string): Promise<CallId> {
     const { name, settings } = this.#function(uid);
     const { records } = this.calls;
     const id = await this.calls.idOf(uid, key);
     const nowMs = this.clock.wall();
-    const head = abandoned(
+    const head = tooLarge(
       submitted({ id, name, dueMs: nowMs, bytes: 0 }, nowMs),
       why,
       asyncPolicy(settings?.async),
       nowMs,
     );
-    const { kind } = await records.write({ ...head, leftovers: [] }, {}, records.patience());
+    const { kind } = await records.write(head, {}, records.patience());
     if (kind === 'full') throw new BatonError('no-capacity', 'the call store is full');
     return id;
   }

@@ -110,6 +110,14 @@ export function abandoned(head: CallHead, error: string, policy: AsyncPolicy, no
   return ended({ ...head, error }, 'failed', policy, nowMs);
 }
 
+/** A dead letter without a request, for a message that is too large to store. */
+export function tooLarge(head: CallHead, error: string, policy: AsyncPolicy, nowMs: number): CallHead {
+  return { ...ended({ ...head, status: 413, error }, 'failed', policy, nowMs), leftovers: [] };
+}
+
+/** No other call has a status without an attempt. */
+export const isTooLarge = ({ status, attempts }: CallHead): boolean => status === 413 && attempts === 0;
+
 export function cancelled(head: CallHead, error: string, policy: AsyncPolicy, nowMs: number): CallHead {
   return ended({ ...head, error }, 'cancelled', policy, nowMs);
 }
