@@ -90,7 +90,8 @@ export function nextStep(cursor: Cursor, policy: SchedulePolicy, timetable: Time
     return { kind: 'move', cursor: { ...cursor, atMs: tickMs, chosen: { tickMs } } };
   // A call that was enqueued late, or waited for this leader, still gets its whole interval.
   const fairMs = Math.max(now.openSinceMs + tickMs - chosen.tickMs, now.leadingSinceMs + HOLD_MS);
-  if (nowMs < Math.min(fairMs, Math.max(tickMs, now.leadingSinceMs) + HOLD_MS)) return { kind: 'wait', untilMs: nowMs + HOLD_POLL_MS };
+  if (nowMs < Math.min(fairMs, Math.max(tickMs, now.leadingSinceMs) + HOLD_MS))
+    return { kind: 'wait', untilMs: nowMs + HOLD_POLL_MS };
   return { kind: 'move', cursor: { ...cursor, atMs: tickMs }, skippedMs: tickMs };
 }
 
