@@ -179,6 +179,7 @@ class Maker {
       host: place.host,
       ports: SANDBOX_PORTS,
       entryPort: tls && PORTS.entry,
+      admin: { host: this.#everywhere, port: PORTS.workerAdmin },
       callerUrl: `${tls ? 'tls' : 'http'}://${this.#site.caller(place)}`,
       capacity: this.#site.capacity,
       isolation: this.#site.isolation,

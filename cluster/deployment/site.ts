@@ -43,7 +43,11 @@ export interface Site {
 }
 
 /** Each process has an address of its own, so all of a kind listen on the same port. */
-export const PORTS: typeof DEFAULT_PORTS & { readonly admin: number } = { ...DEFAULT_PORTS, admin: 7400 };
+export const PORTS: typeof DEFAULT_PORTS & { readonly admin: number; readonly workerAdmin: number } = {
+  ...DEFAULT_PORTS,
+  admin: 7400,
+  workerAdmin: 7401,
+};
 export const SANDBOX_PORTS = { from: 20_000, to: 29_999 } as const;
 export const STATE_DIR = '/var/lib/baton';
 export const TLS_DIR = '/etc/baton/tls';

@@ -21,6 +21,8 @@ export interface HostAccess {
   readonly hostNetworks: readonly string[];
   /** With TLS, by worker. They are fixed so that `all` can exclude them. */
   readonly entryPorts: Readonly<Record<string, number>>;
+  /** Of the workers' `/metrics`, by worker. */
+  readonly adminPorts: Readonly<Record<string, number>>;
 }
 
 /** Undefined keys stay as they are. */
@@ -33,12 +35,18 @@ const schema: z.ZodType<HostAccess> = z.strictObject({
   hostPorts: z.union([z.literal('all'), portListField]),
   hostNetworks: hostNetworksField,
   entryPorts: z.record(z.string(), portField),
+  adminPorts: z.record(z.string(), portField).default({}),
 });
 
 export function loadHostAccess(directory: string, cluster: LocalCluster): HostAccess {
   const path = join(directory, FILE);
   if (existsSync(path)) return load(() => schema, path);
-  return { hostPorts: predatesJails(directory, cluster) ? 'all' : [], hostNetworks: [], entryPorts: {} };
+  return {
+    hostPorts: predatesJails(directory, cluster) ? 'all' : [],
+    hostNetworks: [],
+    entryPorts: {},
+    adminPorts: {},
+  };
 }
 
 /** @throws BatonError `invalid-argument` for one of the cluster's own ports */
@@ -56,10 +64,26 @@ export async function changedHostAccess(
       hint: 'remove it; functions call each other at $BATON_URL',
     });
   const needsEntries = hostPorts === 'all' && cluster.tls === true && cluster.runtime === 'process';
-  const lacking = cluster.workers.filter(({ id }) => needsEntries && access.entryPorts[id] === undefined);
-  const ports = await freePorts(cluster.host, lacking.length, new Set(own));
-  const added = Object.fromEntries(lacking.map(({ id }, i) => [id, ports[i] ?? 0]));
-  return { hostPorts, hostNetworks, entryPorts: { ...access.entryPorts, ...added } };
+  const taken = new Set([...own, ...(hostPorts === 'all' ? [] : hostPorts)]);
+  const entryPorts = needsEntries ? await withPorts(access.entryPorts, cluster, taken) : access.entryPorts;
+  return {
+    hostPorts,
+    hostNetworks,
+    entryPorts,
+    adminPorts: await withPorts(access.adminPorts, cluster, taken),
+  };
+}
+
+/** Gives a free port to each worker that has none, and adds it to `taken`. */
+async function withPorts(
+  known: Readonly<Record<string, number>>,
+  { workers, host }: LocalCluster,
+  taken: Set<number>,
+): Promise<Record<string, number>> {
+  const lacking = workers.filter(({ id }) => known[id] === undefined);
+  const ports = await freePorts(host, lacking.length, taken);
+  for (const port of ports) taken.add(port);
+  return { ...known, ...Object.fromEntries(lacking.map(({ id }, i) => [id, ports[i] ?? 0])) };
 }
 
 export function writeHostAccess(directory: string, access: HostAccess): void {
@@ -83,13 +107,14 @@ export function workerKeysOf(cluster: LocalCluster, access: HostAccess): object 
 /** Not the workers' `ports`: jails listen in networks of their own, and MongoDB's 27017 lies in that range. */
 function ownPorts(
   { nats, replicas, dataPlanes }: LocalCluster,
-  { entryPorts }: HostAccess,
+  { entryPorts, adminPorts }: HostAccess,
 ): readonly number[] {
   return [
     ...nats.flatMap(({ port, routePort }) => [port, routePort]),
     ...replicas.flatMap(({ grpc, http }) => [grpc, http]),
     ...dataPlanes.flatMap(({ caller, peer }) => [caller, peer]),
     ...Object.values(entryPorts),
+    ...Object.values(adminPorts),
   ];
 }
 

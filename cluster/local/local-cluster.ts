@@ -218,7 +218,7 @@ export async function createCluster(
   progress: Progress,
 ): Promise<LocalCluster> {
   const cluster = await makeTopology(options);
-  const closed = { hostPorts: [], hostNetworks: [], entryPorts: {} };
+  const closed = { hostPorts: [], hostNetworks: [], entryPorts: {}, adminPorts: {} };
   const access = await changedHostAccess(closed, cluster, options);
   progress(`creating cluster ${cluster.cluster} in ${directory} …`);
   const replicas = membersOf(directory, cluster).filter(({ kind }) => kind === 'replica');

@@ -203,6 +203,7 @@ function configOf(member: Member, cluster: LocalCluster, tls: TlsFiles | undefin
       const index = cluster.workers.findIndex(({ id }) => id === member.id);
       const self = cluster.workers[index];
       const access = loadHostAccess(dirname(member.directory), cluster);
+      const adminPort = access.adminPorts[member.id];
       return {
         cluster: cluster.cluster,
         worker: member.id,
@@ -220,6 +221,7 @@ function configOf(member: Member, cluster: LocalCluster, tls: TlsFiles | undefin
             entryPort: access.entryPorts[member.id] ?? 0,
           }),
         callerUrl: `${tls ? 'tls' : 'http'}://${host}:${cluster.dataPlanes[index % cluster.dataPlanes.length]?.caller}`,
+        admin: adminPort && { host, port: adminPort },
         fleet: self?.fleet,
         tokens: { worker: tokens.worker },
       };

@@ -26,7 +26,9 @@ export async function reconfigure(
   writeHostAccess(directory, access);
   const isSameCluster = !isNewMode && cluster.dataPlanes === before.dataPlanes;
   if (!isSameCluster) writeTopology(directory, cluster);
-  if (isSameCluster && isDeepStrictEqual(access, accessBefore)) return undefined;
+  // Workers are not restarted for an admin port that a cluster of an earlier release lacks.
+  const isSameAccess = isDeepStrictEqual(access, { ...accessBefore, adminPorts: access.adminPorts });
+  if (isSameCluster && isSameAccess) return undefined;
   return () => {
     writeHostAccess(directory, accessBefore);
     // A data plane that has moved keeps its new port.

@@ -70,3 +70,8 @@ spec:
         - podSelector:
             matchLabels: { app.kubernetes.io/name: baton, app.kubernetes.io/component: data-plane }
       ports: [{ port: 7300 }]
+    # Metrics, for Prometheus in the namespace `monitoring`.
+    - from:
+        - namespaceSelector:
+            matchLabels: { kubernetes.io/metadata.name: monitoring }
+      ports: [{ port: 7401 }]

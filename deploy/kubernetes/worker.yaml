@@ -67,6 +67,7 @@ spec:
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
           ports:
             - { name: entry, containerPort: 7300 }
+            - { name: admin, containerPort: 7401 }
           # The capacity in the worker's configuration, plus headroom for the worker itself.
           resources:
             requests: { cpu: '1', memory: 4Gi }

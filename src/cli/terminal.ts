@@ -2,9 +2,11 @@
 import { createInterface } from 'node:readline';
 import { isatty } from 'node:tty';
 import { explain, isBatonError } from '../lib/errors.ts';
+import { openScreen } from './live-screen.ts';
 
 export interface Screen {
   readonly columns: number;
+  readonly rows?: number;
   readonly hasColor: boolean;
 }
 
@@ -16,6 +18,8 @@ export interface Terminal {
   readonly ask: ((question: string) => Promise<string>) | undefined;
   /** Undefined: the output goes to a pipe or a file. */
   readonly screen?: Screen | undefined;
+  /** Undefined: the output cannot show a full-screen view. */
+  readonly openScreen?: typeof openScreen | undefined;
 }
 
 export const terminal: Terminal = {
@@ -24,8 +28,13 @@ export const terminal: Terminal = {
   ask: isatty(0) && (process.env['CI'] ?? '') === '' ? ask : undefined,
   // A terminal without a size reports 0 columns.
   screen: isatty(1)
-    ? { columns: process.stdout.columns || 100, hasColor: process.stdout.hasColors() }
+    ? {
+        columns: process.stdout.columns || 100,
+        rows: process.stdout.rows || 24,
+        hasColor: process.stdout.hasColors(),
+      }
     : undefined,
+  openScreen: isatty(1) && process.env['TERM'] !== 'dumb' ? openScreen : undefined,
 };
 
 /** Control characters except the tab, and the characters that break lines or reorder text. */

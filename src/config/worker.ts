@@ -15,6 +15,7 @@ import {
   clusterField,
   complain,
   labelsField,
+  listenField,
   logField,
   milliseconds,
   natsField,
@@ -25,6 +26,7 @@ import {
   tlsField,
   workerField,
   type LabelSetting,
+  type Listen,
   type LogSettings,
   type NatsClient,
 } from './common.ts';
@@ -76,6 +78,8 @@ export interface WorkerFile {
   readonly entryPort: number;
   /** `process`: where functions call each other, which a data plane answers, or a balancer in front of several. The worker relays their calls to it. */
   readonly callerUrl: string | undefined;
+  /** For `/metrics` and the health checks; left out: the worker serves neither. */
+  readonly admin: Listen | undefined;
   /** Labels that functions can select this worker by: `{ disk: ssd }`; sorted by name. */
   readonly labels: readonly LabelSetting[];
   readonly heartbeatMs: number;
@@ -148,6 +152,7 @@ export function workerSchema(context: ParseContext): z.ZodType<WorkerFile> {
       listenHost: orUndefined(z.string().min(1).max(253)),
       entryPort: portField.default(7_300),
       callerUrl: orUndefined(z.url({ protocol: /^(https?|tls)$/ })),
+      admin: orUndefined(listenField),
       labels: labelsField.prefault({}),
       heartbeatMs: milliseconds(1_000, 50, 60_000),
       tokens: z.strictObject({ worker: secretField }),
@@ -181,7 +186,10 @@ export function loadWorkerFile(file: string, labels: readonly string[] = []): Wo
   const written = load(workerSchema, file);
   const urls = [...written.nats.servers, written.callerUrl ?? ''];
   const own = urls.map((url) => Number(/:(\d+)(?:\/|$)/.exec(url)?.[1] ?? 0));
-  const settings = { ...written, hostPorts: withoutOwnPorts(written.hostPorts, own) };
+  const settings = {
+    ...written,
+    hostPorts: withoutOwnPorts(written.hostPorts, [...own, written.admin?.port ?? 0]),
+  };
   if (labels.length === 0) return settings;
   const given = Object.fromEntries([
     ...settings.labels.map(({ name, value }) => [name, value] as const),

@@ -38,6 +38,7 @@ import { Backups } from './backups.ts';
 import { CallOperations } from './calls/operations.ts';
 import type { ControlPlaneConfig, ControlPlanePorts } from './config.ts';
 import { Cordons } from './cordons.ts';
+import { functionSeries } from './function-series.ts';
 import { Keys } from './keys.ts';
 import { transferLeadership } from './leadership-transfer.ts';
 import { replicaMetrics } from './metrics.ts';
@@ -210,6 +211,15 @@ export class ControlPlane implements ControlPlaneBackend {
     return this.#replica.leading().triggers;
   }
 
+  backlogs(): ReturnType<ControlPlaneBackend['backlogs']> {
+    return this.#replica.leadership?.calls.index?.scheduler.queues ?? new Map();
+  }
+
+  functionSeries(prefix: string): string {
+    const usage = this.#replica.leadership?.leader.usage();
+    return usage === undefined ? '' : functionSeries(usage.filter(({ name }) => reaches({ prefix }, name)));
+  }
+
   events(query: EventQuery): EventPage {
     return this.#replica.events.list(query);
   }
@@ -315,15 +325,18 @@ export class ControlPlane implements ControlPlaneBackend {
     await this.#artifacts.replicate(digest, sourceHttp);
   }
 
-  metrics(): ReturnType<typeof replicaMetrics> {
+  metrics(prefix = ''): ReturnType<typeof replicaMetrics> {
     const { state } = this.#replica.driver();
-    return replicaMetrics({
-      raft: this.raft(),
-      appliedIndex: state.appliedIndex,
-      functions: state.size,
-      refusedWork: this.#replica.loop.refused,
-      dropped: this.#replica.drops.counts(),
-      leader: this.#replica.leadership?.figures(),
-    });
+    return replicaMetrics(
+      {
+        raft: this.raft(),
+        appliedIndex: state.appliedIndex,
+        functions: state.size,
+        refusedWork: this.#replica.loop.refused,
+        dropped: this.#replica.drops.counts(),
+        leader: this.#replica.leadership?.figures(),
+      },
+      prefix,
+    );
   }
 }

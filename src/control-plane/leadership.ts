@@ -32,6 +32,7 @@ import { decodeWorkerReport, encodeCommand, encodeNotice } from '../wire/worker-
 import { unreachable } from '../lib/assert.ts';
 import { Alarm } from './alarm.ts';
 import { LeaderCalls } from './calls/leader-calls.ts';
+import { proposeVerdict } from './canaries.ts';
 import type { ControlPlaneConfig, ControlPlanePorts } from './config.ts';
 import type { DropCounter } from './drop-counter.ts';
 import type { EventLog } from './event-log.ts';
@@ -318,6 +319,8 @@ export class Leadership {
         return this.#raft.skipTerm(effect.term, effect.by);
       case 'trial':
         return this.#trials.settle(effect.trial, effect.result);
+      case 'canary-verdict':
+        return proposeVerdict(this.#raft, this.#ports, effect);
       case 'routes-followed':
         return this.#waits.settle(effect.wait, effect.laggards);
       case 'event':

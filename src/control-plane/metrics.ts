@@ -1,7 +1,9 @@
 /** The metrics of a replica. docs/reference/metrics.md documents them. */
 import { Counter, Gauge, Registry } from 'prom-client';
 import type { ReconstructionView } from '../core/leader/types.ts';
+import { reaches } from '../core/model/token.ts';
 import type { RaftStatus } from '../core/raft/types.ts';
+import { limits } from '../lib/limits.ts';
 import type { CallFigures } from './calls/leader-calls.ts';
 
 export interface ReplicaFigures {
@@ -32,7 +34,7 @@ export interface LeaderFigures {
 const PHASES: readonly ReconstructionView['phase'][] = ['announced', 'known-workers', 'reconciled'];
 
 /** A new registry for each scrape, because the leader's series exist only while the replica leads. */
-export function replicaMetrics(figures: ReplicaFigures): Registry {
+export function replicaMetrics(figures: ReplicaFigures, prefix = ''): Registry {
   const { raft, leader } = figures;
   const series = new Series();
   series.gauge('baton_raft_term', 'Highest term that this replica has seen', raft.term);
@@ -69,7 +71,7 @@ export function replicaMetrics(figures: ReplicaFigures): Registry {
   if (leader !== undefined) {
     addLeaderSeries(series, leader);
     addTermSeries(series, leader.reconstruction);
-    if (leader.calls !== undefined) addCallSeries(series, leader.calls);
+    if (leader.calls !== undefined) addCallSeries(series, leader.calls, prefix);
   }
   return series.registry;
 }
@@ -90,7 +92,12 @@ function addLeaderSeries(series: Series, leader: LeaderFigures): void {
   series.gauge('baton_endpoint_seq', 'Last endpoint batch published in this term', leader.endpointSeq);
 }
 
-function addCallSeries(series: Series, { functions, fill }: CallFigures): void {
+/** Only the functions with the oldest calls have series. */
+function addCallSeries(series: Series, { functions: all, fill }: CallFigures, prefix: string): void {
+  const functions = all
+    .filter(([name]) => reaches({ prefix }, name))
+    .sort(([, a], [, b]) => b.oldestAgeMs - a.oldestAgeMs)
+    .slice(0, limits.revisionSeries);
   const each = (valueOf: (figures: CallFigures['functions'][number][1]) => number): Samples => ({
     label: 'function',
     values: functions.map(([name, figures]) => [name, valueOf(figures)]),

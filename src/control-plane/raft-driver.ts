@@ -330,8 +330,10 @@ export class RaftDriver {
   #isKnownToAll(command: ProposedCommand): boolean {
     if (this.#state.tables.secrets.dataKeys.length > 0 && commandVersionOf(command) <= 6) return true;
     if (command.kind === 'revoke-token') return this.#state.tokens.size > 0;
-    if (command.kind !== 'put-function') return false;
-    const { revisions = [], settings } = this.#state.get(command.name) ?? {};
+    if (command.kind !== 'put-function' && command.kind !== 'route-function') return false;
+    const { revisions = [], settings, canary } = this.#state.get(command.name) ?? {};
+    if (canary !== undefined && commandVersionOf(command) <= 6) return true;
+    if (command.kind === 'route-function') return false;
     if (versionOfSettings(settings) >= commandVersionOf(command)) return true;
     return revisions.some(({ spec }) => versionOfKeys(spec) >= commandVersionOf(command));
   }

@@ -21,6 +21,7 @@ import { differingKeys, nextSecrets, stampOf, withSecretsStamp } from '../core/m
 import type { ApiToken } from '../core/model/token.ts';
 import type { Clock } from '../ports/system.ts';
 import type { Artifacts } from './artifacts.ts';
+import { demandCounting } from './canaries.ts';
 import type { ControlPlaneConfig } from './config.ts';
 import type { Leadership } from './leadership.ts';
 import { isTooNew } from './proposal-errors.ts';
@@ -78,6 +79,7 @@ export class Registrations {
     const { trial: _trial, settings: _settings, ...asked } = request;
     let prepared: Prepared;
     try {
+      if (request.canary !== undefined) demandCounting(this.#replica.leading().leader, request.name);
       if (request.settings !== undefined) await this.#checkSettings(request, by);
       prepared = await this.#prepare(request);
     } catch (error) {

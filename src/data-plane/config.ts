@@ -99,6 +99,8 @@ export interface DataPlanePorts {
 export const reportBounds: {
   readonly loads: number;
   readonly withdrawing: number;
+  /** With more of them, request counts wait for a later report. */
+  readonly withdrawingWithCounts: number;
   readonly refused: number;
   readonly quarantined: number;
   readonly owned: number;
@@ -107,6 +109,7 @@ export const reportBounds: {
 } = {
   loads: 12_000,
   withdrawing: 3_000,
+  withdrawingWithCounts: 1_500,
   refused: 500,
   quarantined: 200,
   owned: 4_000,

@@ -13,6 +13,7 @@ import type { RevisionLoad } from '../core/model/data-plane-report.ts';
 import type { Endpoint } from '../core/model/sandbox.ts';
 import { StartDelays } from '../core/dispatch/start-delays.ts';
 import type { EndedRequest } from '../core/requests/ended-request.ts';
+import { RequestMeter } from '../core/metrics/request-meter.ts';
 import { RequestTimes } from '../core/timing/request-times.ts';
 import type { Timer } from '../ports/system.ts';
 import { subjects } from '../wire/subjects.ts';
@@ -21,6 +22,7 @@ import { Calls } from './calls/calls.ts';
 import type { DataPlaneConfig, DataPlanePorts, ListenAddress } from './config.ts';
 import { DemandSender } from './demand.ts';
 import { Endings } from './endings.ts';
+import { countRequest } from './function-series.ts';
 import { OwnIncarnation } from './incarnation.ts';
 import type { Invocation, InvocationContext } from './invocation.ts';
 import { LeaderLink } from './leader-link.ts';
@@ -48,6 +50,7 @@ export class DataPlane {
   readonly #link: LeaderLink;
   readonly #metrics: DataPlaneMetrics;
   readonly #times = new RequestTimes();
+  readonly #meter = new RequestMeter();
   readonly #tables: Tables;
   readonly #lookups: Lookups;
   readonly #demand: DemandSender;
@@ -180,6 +183,7 @@ export class DataPlane {
       dispatcher: this.#dispatcher,
       metrics: this.#metrics,
       times: this.#times,
+      meter: this.#meter,
       startDelays: new StartDelays(),
       endings: this.#endings,
       peerToken: this.#config.peerToken,
@@ -201,6 +205,7 @@ export class DataPlane {
   /** Runs once for each request, in the data plane where it arrived. */
   #onEnded(ended: EndedRequest): void {
     if (ended.reason === 'broken-response') this.#metrics.brokenResponses.inc();
+    countRequest(this.#meter, this.#tables.specs, ended);
   }
 
   /** Resolves once requests are served, at first from the table file if there is one. @throws BatonError `io` */
@@ -222,6 +227,7 @@ export class DataPlane {
       specs: this.#tables.acknowledged,
       routes: this.#tables.routes,
       times: this.#times,
+      meter: this.#meter,
       self: this.#self,
       intervalMs: reportIntervalMs,
       caller: `${callerScheme}://${this.#reachable(caller, this.callerPort)}`,

@@ -14,6 +14,7 @@ import type { RejectReason } from '../core/dispatch/effects.ts';
 import type { EndpointState } from '../core/dispatch/endpoint.ts';
 import type { StartDelays } from '../core/dispatch/start-delays.ts';
 import type { Ticket } from '../core/dispatch/ticket.ts';
+import type { RequestMeter } from '../core/metrics/request-meter.ts';
 import type { CallerIdentity } from '../core/model/access.ts';
 import type { RoutedRevision } from '../core/model/function.ts';
 import type { RevisionOwner } from '../core/model/sandbox.ts';
@@ -58,6 +59,7 @@ export interface InvocationContext extends RequestObserver {
   readonly upstream: Upstream;
   readonly metrics: DataPlaneMetrics;
   readonly times: RequestTimes;
+  readonly meter: RequestMeter;
   readonly startDelays: StartDelays;
   readonly endings: Endings;
   readonly peerToken: string;
@@ -199,6 +201,10 @@ export class Invocation {
     this.#coldStart = ticket.demandedMs === undefined ? undefined : this.#noteColdStart(ticket);
     const send = observed.sent(this.#dispatchedMs, endpoint.endpoint.sandbox, this.#coldStart);
     observed.isCold ||= endpoint.sinceMs > ticket.arrivedMs;
+    if (endpoint.sinceMs > ticket.arrivedMs && !endpoint.wasAwaited) {
+      endpoint.wasAwaited = true;
+      this.#context.meter.coldStart(revision.id, this.#dispatchedMs);
+    }
     const isLimited = concurrency > 0;
     // IV3: the slot belongs to the attempt, not to the request.
     const attempt: Attempt = { slotTaken: true, again: false, pauseMs: 0, answersBefore: endpoint.answers };

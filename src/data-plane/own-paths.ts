@@ -3,11 +3,18 @@ import { LOWER_FENCE_MESSAGE } from '../core/model/lower-beacons.ts';
 import { unreachable } from '../lib/assert.ts';
 import type { InboundRequest } from '../ports/http-front.ts';
 import { respondText } from './answers.ts';
+import type { DataPlaneConfig } from './config.ts';
+import { functionSeries } from './function-series.ts';
+import type { InvocationContext } from './invocation.ts';
 import type { LeaderLink } from './leader-link.ts';
 import type { DataPlaneMetrics } from './metrics.ts';
 import type { OwnPath } from './routing.ts';
+import type { Tables } from './tables.ts';
 
 interface Sources {
+  readonly config: DataPlaneConfig;
+  readonly context: InvocationContext;
+  readonly tables: Tables;
   readonly link: LeaderLink;
   readonly metrics: DataPlaneMetrics;
   readonly isReady: () => boolean;
@@ -30,8 +37,10 @@ export async function serveOwnPath(
       return respondText(request, callId, status, 'application/json', `${JSON.stringify(state)}\n`);
     }
     case '/metrics': {
-      const { registry } = sources.metrics;
-      return respondText(request, callId, 200, registry.contentType, await registry.metrics());
+      const { metrics, context, tables, config } = sources;
+      const ofFunctions = { ...context, specs: tables.specs, isPublic: config.admin === undefined };
+      const text = (await metrics.registry.metrics()) + functionSeries(ofFunctions, context.clock.now());
+      return respondText(request, callId, 200, metrics.registry.contentType, text);
     }
     default:
       return unreachable(path, 'path');

@@ -4,6 +4,7 @@ import type { Dispatcher } from '../core/dispatch/dispatcher.ts';
 import type { EndpointReplica } from '../core/endpoints/endpoint-replica.ts';
 import { indexBefore, type Routes } from '../core/dispatch/routes.ts';
 import type { SpecReplica } from '../core/dispatch/spec-replica.ts';
+import type { RequestMeter } from '../core/metrics/request-meter.ts';
 import type { DataPlaneReport, RevisionLoad } from '../core/model/data-plane-report.ts';
 import type { Fence } from '../core/model/fence.ts';
 import { SETTINGS_VERSION } from '../core/model/settings.ts';
@@ -34,6 +35,7 @@ export interface ReporterOptions {
   readonly specs: Pick<SpecReplica, 'specIndex'>;
   readonly routes: Pick<Routes, 'unfollowed'>;
   readonly times: Pick<RequestTimes, 'take'>;
+  readonly meter: Pick<RequestMeter, 'take'>;
   readonly self: Pick<OwnIncarnation, 'incarnation'>;
   readonly intervalMs: number;
   readonly caller: string;
@@ -146,7 +148,8 @@ export class Reporter {
     const report = this.#nextReport(loads);
     const { withdrawing, refused, quarantined, owned, unfollowed, times } = report;
     const lists = [loads, withdrawing, refused, quarantined, owned, unfollowed, times];
-    this.#emptyReports = lists.every(({ length }) => length === 0) ? this.#emptyReports + 1 : 0;
+    const isEmpty = report.counted === undefined && lists.every(({ length }) => length === 0);
+    this.#emptyReports = isEmpty ? this.#emptyReports + 1 : 0;
     this.#options.link.tell('report', encodeDataPlaneMessage(report));
   }
 
@@ -160,6 +163,8 @@ export class Reporter {
     const { clock, bus, dispatcher, endpoints, self, caller, peer, domain } = this.#options;
     const table = endpoints();
     const withdrawing = dispatcher.withdrawing(clock.now()).sort((a, b) => b.inFlight - a.inFlight);
+    const hasRoom = withdrawing.length <= reportBounds.withdrawingWithCounts;
+    const rows = hasRoom ? this.#options.meter.take(clock.now()) : [];
     return {
       kind: 'report',
       incarnation: self.incarnation,
@@ -178,6 +183,7 @@ export class Reporter {
       quarantined: dispatcher.quarantinedEndpoints().slice(0, reportBounds.quarantined),
       owned: this.#owned(),
       times: this.#options.times.take(reportBounds.times),
+      counted: rows.length === 0 ? undefined : { rows },
     };
   }
 

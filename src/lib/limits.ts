@@ -20,6 +20,10 @@ export const limits = {
   tags: 64,
   /** Revisions, or tags, in one request to change a function's routes. */
   routeChanges: 1_000,
+  canarySteps: 20,
+  canaryStepMs: 86_400_000,
+  /** Requests that a canary and its baseline each need within a step, before any verdict. */
+  canaryRequests: 30,
   /** The settings of one function, such as its routes, as JSON. */
   settingsBytes: 61_440,
   routesPerFunction: 100,
@@ -255,6 +259,20 @@ export const limits = {
   windowBuckets: 600,
   /** Steps that a scale-down delay remembers; steps of a longer delay are further apart. */
   delaySteps: 128,
+
+  /** Revisions with series of their own in the `/metrics` of one process. */
+  revisionSeries: 500,
+  /** A revision's series end this long after its last request. */
+  seriesIdleMs: 300_000,
+  /** Revisions, and about how many buckets of their latencies, in the request counts of one report. */
+  reportedRevisions: 512,
+  reportedBuckets: 4_096,
+  /** The leader's history of requests. Rates and percentiles cover the window. */
+  metricsSlotMs: 5_000,
+  metricsSlots: 60,
+  metricsWindowMs: 60_000,
+  /** Functions in one page of metrics. */
+  metricsRows: 1_000,
 
   logLineBytes: 16_384,
   logBytesPerSandbox: 262_144,

@@ -42,3 +42,8 @@ export function milliCpusOf(text: string): number | undefined {
 function rounded(value: number): number {
   return Number(value.toFixed(6));
 }
+
+/** `0%`, `0.25%`, `20%`: a share above zero is never rounded to zero. @param share from 0 to 1 */
+export function percentText(share: number): string {
+  return `${Number((100 * share).toPrecision(share < 0.1 ? 2 : 3))}%`;
+}

@@ -14,6 +14,7 @@ import type {
   PullStream,
   UsageMessage,
 } from '../core/model/data-plane-report.ts';
+import type { RequestCounts } from '../core/model/request-counts.ts';
 import type { Endpoint } from '../core/model/sandbox.ts';
 import type { ColdStart } from '../core/model/timing.ts';
 import { endpointFrom, fenceFrom, incarnationFrom } from './common-codec.ts';
@@ -116,7 +117,14 @@ function reportFrom(report: wire.DataPlaneReport): Extract<DataPlaneMessage, { k
     })),
     settingsVersion: report.settingsVersion,
     domain: report.domain,
+    ...(report.counted && { counted: { rows: report.counted.rows.map(countsFrom) } }),
   };
+}
+
+function countsFrom(message: wire.RequestCounts): RequestCounts {
+  const { revision, requests, errors, coldStarts, buckets, counts } = message;
+  if (errors > requests) throw new WireError('malformed', 'errors');
+  return { revision: revisionId(revision), requests, errors, coldStarts, buckets, counts };
 }
 
 function coldStartFrom(message: wire.ColdStart): ColdStart {

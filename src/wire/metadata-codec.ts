@@ -19,6 +19,7 @@ import type {
   RouteFunction,
 } from '../core/model/metadata.ts';
 import type { MetadataSnapshot } from '../core/metadata/metadata-state.ts';
+import { canaryFrom, planFrom, verdictFrom } from './canary-codec.ts';
 import { recordOfFormat1, specOfFormat1 } from './format-1.ts';
 import * as wire from './gen/baton/v1/metadata.ts';
 import { createKeyFrom, revokeKeyFrom, storedKeyFrom, storedKeyTo } from './key-codec.ts';
@@ -58,11 +59,12 @@ export function commandVersionOf(command: ProposedCommand): number {
     case 'put-function':
       return Math.max(
         command.isReversible ? 4 : 1,
+        command.canary ? 6 : 1,
         versionOfKeys(command.spec),
         versionWith(command.settings),
       );
     case 'route-function':
-      return command.isReversible ? 4 : 1;
+      return Math.max(command.isReversible ? 4 : 1, command.verdict ? 6 : 1);
     case 'delete-function':
       return 1;
     case 'note-call-store':
@@ -186,6 +188,7 @@ export function decodeMetadataCommand(bytes: Uint8Array): MetadataCommand {
           deployment: { epoch, createdMs, keep, ...idFrom(id) },
           ...knownSettingsFrom(settings),
           ...(prefix !== undefined && { prefix }),
+          ...planFrom(command.value.canary),
           ...reversible,
         };
       }
@@ -197,6 +200,7 @@ export function decodeMetadataCommand(bytes: Uint8Array): MetadataCommand {
           name: functionName(command.value.name),
           routes: routesOf(command.value),
           tags: command.value.tags.map(({ name, number }) => ({ name, number })),
+          ...verdictFrom(command.value.verdict),
           ...reversible,
         };
       case 'deleteFunction':
@@ -292,6 +296,7 @@ function recordFrom(message: wire.FunctionMessage): FunctionRecord {
     revisions: revisions.map(revisionFrom),
     previous: previous.map((id) => revisionId(id)),
     ...knownSettingsFrom(message.settings),
+    ...canaryFrom(message.canary),
   };
 }
 

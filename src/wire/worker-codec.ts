@@ -165,6 +165,12 @@ function heartbeatFrom(message: wire.WorkerHeartbeat): WorkerHeartbeat {
     artifactsRemoved: artifactsFrom(message.artifactsRemoved),
     ...(message.specVersion === undefined ? {} : { specVersion: message.specVersion }),
     ...(message.sealingKey === undefined ? {} : { sealingKey: message.sealingKey }),
+    ...(message.memory && {
+      memory: {
+        revisions: message.memory.revisions.map((id) => revisionId(id)),
+        mebibytes: message.memory.mebibytes,
+      },
+    }),
   };
 }
 

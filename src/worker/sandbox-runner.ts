@@ -11,6 +11,7 @@ import type { WorkerCore } from '../core/worker/worker-core.ts';
 import type { WantedArtifact, WantedImage } from '../ports/unpacked-artifacts.ts';
 import { decodeSecretValues } from '../wire/secret-codec.ts';
 import type { WorkerPorts } from './config.ts';
+import type { StartCounts } from './metrics.ts';
 
 const LOG_TAIL_CHARACTERS = 8_000;
 
@@ -21,6 +22,7 @@ interface RunnerHost {
 }
 
 export class SandboxRunner {
+  readonly starts: StartCounts = { started: 0, resumed: 0, failed: 0 };
   readonly #core: WorkerCore;
   readonly #logs: LogBuffer;
   readonly #ports: WorkerPorts;
@@ -66,11 +68,13 @@ export class SandboxRunner {
         ...create,
       });
       artifacts.onSandbox(artifactDir, 'started');
+      this.starts.started++;
       core.onStarted(sandbox, { ...started, stages: [artifactStage, ...started.stages] });
       if (core.isWanted(sandbox)) logger.debug({ sandbox, pid: started.pid }, 'sandbox ready');
     } catch (error) {
       if (error instanceof BatonError && error.code === 'trial-failed')
         artifacts.onSandbox(artifactDir, 'failed');
+      if (core.isWanted(sandbox)) this.starts.failed++;
       const { fields, hint } = error instanceof BatonError ? error : {};
       const reason = hint === undefined ? explain(error) : `${explain(error)}; ${hint}`;
       this.gone(sandbox, reason, typeof fields?.['log'] === 'string' ? fields['log'] : '');
@@ -94,6 +98,7 @@ export class SandboxRunner {
     const core = this.#core;
     try {
       const started = await driver.resume(paused, create);
+      this.starts.resumed++;
       this.#logs.end(paused);
       this.#logs.belongsTo(sandbox, uid);
       const directory = this.#directories.get(paused);

@@ -24,6 +24,7 @@ import {
   splitStatuses,
 } from '../wire/worker-codec.ts';
 import type { WorkerConfig, WorkerPorts } from './config.ts';
+import type { WorkerFigures } from './metrics.ts';
 import { OutputKeeper } from './output-keeper.ts';
 import { SandboxRunner } from './sandbox-runner.ts';
 
@@ -66,6 +67,28 @@ export class Worker {
   /** This worker's sandboxes. */
   get sandboxes(): readonly SandboxStatus[] {
     return [...(this.#core?.sandboxes.values() ?? [])];
+  }
+
+  /** Why it is not ready; undefined: it is. It needs no leader, and may be cordoned. */
+  get obstacle(): string | undefined {
+    if (this.#stopping) return 'stopping';
+    if (this.#core === undefined) return 'starting';
+    return this.#ports.bus.status().up ? undefined : 'not connected to NATS';
+  }
+
+  /** Undefined while it starts. */
+  figures(): WorkerFigures | undefined {
+    if (this.#core === undefined || this.#runner === undefined) return undefined;
+    return {
+      states: this.sandboxes.map(({ state }) => state),
+      starts: this.#runner.starts,
+      usedMiB: this.#core.usedMiB,
+      capacity: this.#config.capacity,
+      isCordoned: this.#core.isCordoned,
+      isConnected: this.#ports.bus.status().up,
+      term: this.#core.fence.term,
+      droppedMessages: [...this.#dropped.values()].reduce((sum, count) => sum + count, 0),
+    };
   }
 
   /** @throws BatonError when its file cannot be read or written */

@@ -237,8 +237,8 @@ describe('the API', () => {
     }
     for (const { url } of cluster.view.dataPlanes)
       expect((await http(`${url}/metrics`)).body).toContain('baton_data_plane_requests_total');
-    const documented = tableRows('docs/reference/metrics.md', 'Metric').map(
-      ({ Metric, Type }) => `${Metric} ${Type}`,
+    const documented = ['Metric', 'Series'].flatMap((title) =>
+      tableRows('docs/reference/metrics.md', title).map((row) => `${row[title]} ${row['Type']}`),
     );
     const planes = cluster.view.dataPlanes.map(({ url }) => url);
     for (const url of [...cluster.view.replicas.map((replica) => replica.http), ...planes]) {
@@ -388,6 +388,7 @@ describe('the responses of a cluster with real sandboxes', () => {
     ])
       expect(await rows(`GET /v1/${list}`)).toBeGreaterThan(0);
     for (const route of [
+      'GET /v1/metrics?history=true',
       'GET /v1/status',
       'GET /v1/replica',
       'GET /v1/caller',

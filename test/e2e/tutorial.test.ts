@@ -46,6 +46,7 @@ function masked(output: string): readonly string[] {
       .replace(/^(\w+ (?:nats-server|control plane|data plane|worker)) \d+/, '$1 PID')
       .replace(/^\d{4}-[\d-]+T[\d:.]+Z hello-[\d-]+ /, 'TIME SANDBOX ')
       .replace(/^(\d+) (?:\d+[smh])+ /, '$1 AGE ')
+      .replace(/^(\d+ AGE .* \d+\/\d+) \d+ (?:0% [\d.]+ m?s|- -) /, '$1 FIGURES ')
       .replace(REPLICA_ROW, 'REPLICA $1 TERM INDEX HASH ')
       .replace(/^r\d (?=unreachable)/, 'REPLICA '),
   );

@@ -34,7 +34,7 @@ export class SimSandboxes {
   /** How many requests a sandbox of a version takes at once; 0: there is no limit. */
   limitOf: (version: string) => number = () => 0;
   /** Sees each request to a sandbox of the named function, and may change the response. */
-  script: (name: string, request: UpstreamRequest) => Scripted = () => ({});
+  script: (name: string, request: UpstreamRequest, revision: number) => Scripted = () => ({});
   readonly #violation: (what: string) => void;
 
   constructor(violation: (what: string) => void) {
@@ -90,7 +90,7 @@ export class SimSandboxes {
         const limit = this.limitOf(version);
         if (limit > 0 && inFlight > limit)
           this.#violation(`${sandbox} has ${inFlight} requests in flight, its limit is ${limit}`);
-        return this.script(name, request);
+        return this.script(name, request, number);
       },
       leave: () => void inFlight--,
     };

@@ -7,6 +7,7 @@ import { functionUid, type Digest, type FunctionName } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
 import * as api from '../../wire/gen/baton/api/v1/api.ts';
 import { unknownFunction } from '../errors.ts';
+import { canaryView, parseSteps, planOf } from '../resources/canary.ts';
 import { demandOnlySettings, documentFromWire, writtenToWire } from '../resources/document.ts';
 import {
   allScales,
@@ -92,6 +93,7 @@ export const getFunction: Call<'getFunction'> = {
       triggers: record.settings?.triggers === undefined ? [] : backend.triggers().view(record),
       calls: backend.calls.backlog(record.uid),
       times: main?.times && timesOf(main.times),
+      ...canaryView(record, leader),
     };
   },
 };
@@ -105,7 +107,17 @@ export const putFunction: Call<'putFunction'> = {
     {
       route: 'PUT /v1/functions/{name}',
       summary: 'Creates a function, or adds a revision to it',
-      query: { ifGeneration, trial: flag('starts the revision once before it is registered', true) },
+      query: {
+        ifGeneration,
+        trial: flag('starts the revision once before it is registered', true),
+        canary: {
+          description:
+            'percentages such as `10,50`: moves the traffic in these steps, and rolls back if the revision fails',
+          schema: { type: 'string' },
+          parse: (values, name) => (values.length === 0 ? undefined : parseSteps(values.join(), name)),
+        },
+        stepMs: wholeNumber('the shortest duration of a step of `canary` (default 60000)', 2 ** 31),
+      },
       body: {
         isRequired: true,
         schema: () => ({ $ref: '#/components/schemas/Function' }),
@@ -126,6 +138,9 @@ export const putFunction: Call<'putFunction'> = {
       documentFromWire(request.function),
       'function.',
     );
+    const canary = planOf(request);
+    if (canary !== undefined && traffic !== 100)
+      throw invalidField('canary', 'cannot be combined with traffic', 'remove one of the two');
     if (by.prefix !== '') demandOwn(context, name, spec.sandbox.artifact);
     const result = await backend.put(
       {
@@ -133,7 +148,8 @@ export const putFunction: Call<'putFunction'> = {
         name,
         spec,
         origin,
-        percent: traffic,
+        percent: canary?.steps[0] ?? traffic,
+        ...(canary && { canary }),
         tag,
         trial: request.trial,
         ...(request.function.settings && { settings }),
@@ -164,6 +180,7 @@ export const putFunction: Call<'putFunction'> = {
       changes: changesOf(record, revision),
       ...differencesToServed(result),
       traffic: trafficOf(record),
+      ...(canary && record.canary?.revision === revision.number && canaryView(record, backend.leading())),
     };
   },
 };

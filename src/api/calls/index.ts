@@ -7,6 +7,7 @@ import type { AnyCall, Call } from './call.ts';
 import * as cluster from './cluster.ts';
 import * as functions from './functions.ts';
 import * as keys from './keys.ts';
+import * as metrics from './metrics.ts';
 import * as monitoring from './monitoring.ts';
 import * as routes from './routes.ts';
 import * as secrets from './secrets.ts';
@@ -25,6 +26,7 @@ const CALLS: { readonly [M in Method]: Call<M> } = {
   ...artifacts,
   ...workers,
   ...monitoring,
+  ...metrics,
   ...tokens,
   ...keys,
   ...backups,
@@ -41,6 +43,7 @@ export const RESOURCES: Readonly<Record<string, object>> = {
   Artifacts: artifacts,
   Workers: workers,
   Monitoring: monitoring,
+  Metrics: metrics,
   Tokens: tokens,
   Keys: keys,
   Backups: backups,

@@ -40,7 +40,7 @@ export interface ClientOptions {
   readonly timeoutMs: number;
 }
 
-export interface PutOptions {
+export interface PutOptions extends Pick<api.PutFunctionRequest, 'canary' | 'stepMs'> {
   readonly ifGeneration: number | undefined;
   readonly trial: boolean;
   /** Human-readable: where the function is deployed from. */
@@ -110,6 +110,11 @@ export class ApiClient {
       : allPages(fields, (pageToken) => ask({ ...request, pageToken }));
   }
 
+  /** Reads one page of a list. */
+  page<M extends UnaryMethod>(method: M, request: RequestOf<M>, timeoutMs: number): Promise<ReplyOf<M>> {
+    return this.#withRetries(timeoutMs, (channel, leftMs) => channel.call(method, request, leftMs));
+  }
+
   /** Adds a request id, and retries with it while the outcome is unknown. */
   async mutate<M extends MutationMethod>(
     method: M,
@@ -145,7 +150,7 @@ export class ApiClient {
   /** @throws BatonError `invalid-argument` before anything is sent when the document is wrong; `unsupported` if a replica is too old for it */
   async putFunction(document: unknown, options: PutOptions): Promise<api.PutFunctionReply> {
     const message = writtenToWire(document);
-    await demandKnownKeys(message, () => this.call('getStatus', {}));
+    await demandKnownKeys(message, () => this.call('getStatus', {}), options.canary ? ['canary'] : []);
     // Only an image needs the long timeout of the call. Others get their own start timeout and the worker's fetch in addition.
     const fetchMs = (message.artifactBytes ?? 0) / SLOWEST_BYTES_PER_MS;
     const timeoutMs =

@@ -22,14 +22,17 @@ const NEWER_KEYS = [
 /**
  * Any replica may lead when the deployment arrives, so all must know its keys.
  * @param readStatus is called only if the function has such a key, or an artifact that an earlier worker cannot fetch
+ * @param options newer fields of the request itself
  * @throws BatonError `unsupported` that names the keys
  */
 export async function demandKnownKeys(
   message: api.FunctionDocument,
   readStatus: () => Promise<api.ClusterStatus>,
+  options: readonly string[] = [],
 ): Promise<void> {
   const document = documentFromWire(message);
   const keys = [
+    ...options,
     ...NEWER_KEYS.filter((key) => Object.hasOwn(document, key)),
     ...Object.keys(withoutDefaults(message.settings) ?? {}),
   ];

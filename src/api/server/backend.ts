@@ -1,6 +1,7 @@
 /** The interface between the API and the control-plane role of its replica. Errors are BatonErrors. */
 import type { Registry } from 'prom-client';
-import type { Digest, FunctionName, ReplicaId, SandboxId, WorkerId } from '../../lib/ids.ts';
+import type { Digest, FunctionName, FunctionUid, ReplicaId, SandboxId, WorkerId } from '../../lib/ids.ts';
+import type { CallQueue } from '../../core/calls/queue.ts';
 import type { EventKind } from '../../core/leader/event-kinds.ts';
 import type { Leader } from '../../core/leader/leader.ts';
 import type { DrainRow, ReconstructionView } from '../../core/leader/types.ts';
@@ -31,7 +32,7 @@ export interface MemberView {
 }
 
 export type PutRequest = Omit<PutFunction, 'kind' | 'deployment' | 'prefix'> & { readonly trial: boolean };
-export interface RouteRequest extends Omit<RouteFunction, 'kind' | 'isReversible'> {
+export interface RouteRequest extends Omit<RouteFunction, 'kind' | 'isReversible' | 'verdict'> {
   readonly isRollback?: true;
 }
 
@@ -268,6 +269,8 @@ export interface ControlPlaneBackend {
   read(): Promise<ReplicatedState>;
   leading(): LeaderState;
   triggers(): TriggerBackend;
+  /** The functions with open asynchronous calls. Empty while a new leader reads them. */
+  backlogs(): ReadonlyMap<FunctionUid, CallQueue>;
   events(query: EventQuery): EventPage;
   addEvent(kind: EventKind, subject: string, message: string, by: ApiToken): void;
   term(): TermView;
@@ -298,6 +301,8 @@ export interface ControlPlaneBackend {
   /** Internal, leader only: stores the artifact on a majority. */
   replicateArtifact(digest: Digest, sourceHttp: string): Promise<void>;
 
-  /** For /metrics. */
-  metrics(): Registry;
+  /** For /metrics. Series of functions are limited to the names that begin with `prefix`. */
+  metrics(prefix: string): Registry;
+  /** The leader's series by revision, as text. Empty on other replicas. */
+  functionSeries(prefix: string): string;
 }

@@ -125,9 +125,12 @@ export class HttpServer {
     // A browser lets any web page send a POST without a body to a loopback name.
     if (origin !== undefined) demandLoopbackHost(origin.replace(/^https?:\/\//, ''), tokens);
     const secret = demandApi(request.headers.authorization, tokens, this.#backend.tokens);
-    if (secret !== undefined) await this.#service.identify(secret);
-    if (isRead && path === '/metrics')
-      return sendText(response, 200, await renderMetrics(this.#backend.metrics()), METRICS_CONTENT_TYPE);
+    const prefix = secret === undefined ? '' : (await this.#service.identify(secret)).prefix;
+    if (isRead && path === '/metrics') {
+      const text =
+        (await renderMetrics(this.#backend.metrics(prefix))) + this.#backend.functionSeries(prefix);
+      return sendText(response, 200, text, METRICS_CONTENT_TYPE);
+    }
     if (isRead && path === '/openapi.json')
       return sendJson(response, 200, openApiDocument(this.#options.version, tokens.api !== undefined));
     const later = laterFeature(path);

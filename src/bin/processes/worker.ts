@@ -35,6 +35,7 @@ import { callRelayFor } from './call-relay.ts';
 import { jailsFor } from './jails.ts';
 import { beginProcess } from './lifecycle.ts';
 import { identityOf } from './tls.ts';
+import { listenAdmin } from './worker-admin.ts';
 
 /** @param labels `NAME=VALUE`; they override labels of the same name in the file */
 export async function runWorker(path: string, labels: readonly string[]): Promise<void> {
@@ -84,8 +85,9 @@ export async function runWorker(path: string, labels: readonly string[]): Promis
         },
       ),
   );
+  if (file.admin !== undefined) await listenAdmin(file.admin, workers);
   await Promise.all(workers.map((worker) => worker.start()));
-  logger.info({ workers: workers.length, driver: file.runtime }, 'worker is up');
+  logger.info({ workers: workers.length, driver: file.runtime, admin: file.admin?.port }, 'worker is up');
   await untilStopped(async () => {
     await Promise.all(workers.map((worker) => worker.stop()));
     loopback?.close();

@@ -7,6 +7,7 @@ import { Context } from '../context.ts';
 import { defaultName, imageFunctionName } from '../default-name.ts';
 import { untakenVariables } from '../dotenv.ts';
 import { percentage, usage, wholeNumber } from '../flags.ts';
+import { canaryText } from '../figures.ts';
 import type { Described } from '../functions-file.ts';
 import { hostUrl } from '../host-url.ts';
 import { PLATFORM_HELP, platformOf } from '../../packaging/images/platform.ts';
@@ -25,6 +26,7 @@ import {
   versionText,
   warnLaggards,
 } from './answers.ts';
+import { addCanaryOptions, demandCanaryFlags, demandCompleted, followCanaries } from './canary.ts';
 import { putCode } from './put-code.ts';
 import { prepareAll, putFunctions, type Deployed, type PutFlags } from './put-functions.ts';
 import { triggerLines } from './trigger.ts';
@@ -57,7 +59,7 @@ export function addDeployCommand(program: Command, terminal: Terminal): void {
     )
     .option('--platform <platform>', PLATFORM_HELP)
     .option('--replica <id>', 'send the request to this replica of a local cluster');
-  addSettingOptions(command)
+  addCanaryOptions(addSettingOptions(command))
     .option(
       '--port <port>',
       'fixed port on which a program or image serves requests (default: $PORT, or an exposed port)',
@@ -94,6 +96,7 @@ Examples:
   baton deploy examples/hello.ts --env GREETING=hi --set timeoutMs-
   baton deploy examples/hello.ts --set routes=hello.example.com,example.com/hello
   baton deploy examples/hello.ts --traffic 0 --tag next
+  baton deploy examples/hello.ts --canary 10,50 --step 1m
   baton deploy ./server --name api --env MODE=fast -- ./serve --quiet
   baton deploy --image registry.example/shop:2.1
 `,
@@ -108,6 +111,7 @@ async function deploy(
   flags: DeployFlags,
   { path, command }: ReturnType<typeof pathAndCommand>,
 ): Promise<void> {
+  demandCanaryFlags(flags);
   const port = flags.port === undefined ? [] : [{ key: 'port', inner: undefined, value: flags.port }];
   const overrides = { name: flags.name, command, changes: [...changesOf(flags), ...port] };
   const deployed = await deployTarget(context, path, overrides, flags);
@@ -115,9 +119,31 @@ async function deploy(
   for (const [file, names] of untakenVariables(deployed.map(({ described }) => described)))
     context.progress(`variables in ${file} are not set: ${keysText(names)}; --env-file ${file} sets them`);
   const answers = deployed.map(answerOf);
-  context.value(answers.length === 1 ? answers[0] : answers, () =>
-    deployed.map((one) => textOf(one.reply, answerOf(one))).join(''),
+  const text = deployed.map((one) => textOf(one.reply, answerOf(one))).join('');
+  if (flags.wait === false || answers.every(({ canary }) => canary === undefined))
+    return context.value(answers.length === 1 ? answers[0] : answers, () => text);
+  if (context.format === 'table' || context.format === 'wide') context.terminal.out(text);
+  const canaries = await followCanaries(
+    context,
+    deployed.map(({ reply }) => reply),
   );
+  const ended = answers.map((answer, i) => withEnded(answer, canaries[i]));
+  context.value(ended.length === 1 ? ended[0] : ended, () =>
+    ended
+      .map(({ name, canary }) => (canary?.state === 'completed' ? `${name}: ${canaryText(canary)}\n` : ''))
+      .join(''),
+  );
+  demandCompleted(ended);
+}
+
+/** After a cancellation, `traffic` stays that of the deployment. */
+function withEnded(answer: Answer, canary: Answer['canary']): Answer {
+  if (canary === undefined || canary.state === 'canceled') return { ...answer, canary };
+  return {
+    ...answer,
+    canary,
+    traffic: { [canary.state === 'completed' ? canary.revision : canary.baseline]: 100 },
+  };
 }
 
 async function deployTarget(
@@ -194,13 +220,20 @@ async function deployPackaged(
   return { reply, described: { document, path, base: undefined, where: '' } };
 }
 
-function tell(context: Context, reply: PutFunctionReply, { document }: Described, { trial }: PutFlags): void {
+function tell(
+  context: Context,
+  reply: PutFunctionReply,
+  { document }: Described,
+  { trial, canary }: PutFlags,
+): void {
   const { name, revision, traffic, laggards } = reply;
   if (!trial) context.progress(`${name}: registered without a trial start`);
   tellTrial(context, reply);
   noteKeptSettings(context, reply);
   suggestPausing(context, reply, document);
   warnLaggards(context, name, laggards);
+  if (canary !== undefined && reply.canary === undefined)
+    context.progress(`${name}: no canary, because there is no other revision to compare it with`);
   if (Number(document['traffic'] ?? 100) < (traffic[revision] ?? 0))
     context.progress(`${name}: this revision gets all traffic, because it is the only one`);
 }
@@ -247,6 +280,7 @@ function answerOf({ reply, described }: Deployed): Answer {
     tagUrls,
     hostUrls,
     routeUrls: reply.routeUrls,
+    ...(reply.canary && { canary: reply.canary }),
     triggers: reply.triggers,
     laggards,
     ...(reply.stagedSecrets.length > 0 && { stagedSecrets: reply.stagedSecrets }),

@@ -108,7 +108,7 @@ async function follow(context: Context, flags: EventFlags): Promise<void> {
 }
 
 /** `stopped` settles with undefined on Ctrl-C. */
-function untilStopped(): { readonly signal: AbortSignal; readonly stopped: Promise<undefined> } {
+export function untilStopped(): { readonly signal: AbortSignal; readonly stopped: Promise<undefined> } {
   const stopping = new AbortController();
   const { signal } = stopping;
   for (const name of ['SIGINT', 'SIGTERM'] as const) process.once(name, () => stopping.abort());

@@ -9,6 +9,7 @@ import { describe } from './describe.ts';
 import { addEventsCommand } from './events.ts';
 import { functionRow, KIND_WORDS, kindOf, only, type FunctionRow, type Kind } from './kinds.ts';
 import { showRoutes } from './routes.ts';
+import { addTopCommand } from './top.ts';
 import { workerState, type Column } from '../output.ts';
 import type { Terminal } from '../terminal.ts';
 
@@ -50,6 +51,7 @@ Examples:
       await context.withClient((client) => describe(context, client, kind, second ?? first));
     });
 
+  addTopCommand(program, terminal);
   addEventsCommand(program, terminal);
 }
 

@@ -8,7 +8,6 @@ import { addDrainCommand } from './drain.ts';
 const LATER: readonly (readonly [name: string, feature: string])[] = [
   ['quota', 'quotas'],
   ['dashboard', 'the dashboard'],
-  ['top', 'live resource usage'],
 ];
 
 export function addOperateCommands(program: Command, terminal: Terminal): void {

@@ -69,7 +69,7 @@ export async function putCode(context: Context, client: ApiClient, wanted: Wante
       await confirmReplacement(context, current, { document, origin });
     await upload(context, client, name, packaged);
     try {
-      const put = { ifGeneration, trial: flags.trial, origin };
+      const put = { ifGeneration, trial: flags.trial, origin, canary: flags.canary, stepMs: flags.step };
       const reply = await withPulls(context, client, document, () => client.putFunction(document, put));
       return { reply, document };
     } catch (error) {

@@ -15,11 +15,12 @@ import { confirmRemovals } from '../removed-variables.ts';
 import { demandSecrets } from '../required-secrets.ts';
 import type { Change } from '../settings.ts';
 import { oneByOne, tellNotices } from './answers.ts';
+import type { CanaryFlags } from './canary.ts';
 import { currentFunction, demandRevisions } from './current.ts';
 import { withUsableDefaults } from './default-keys.ts';
 import { withPulls } from './pulls.ts';
 
-export interface PutFlags {
+export interface PutFlags extends CanaryFlags {
   readonly trial: boolean;
   readonly yes?: boolean;
   readonly ifGeneration?: number;
@@ -106,10 +107,10 @@ async function put(
   context: Context,
   client: ApiClient,
   { document, packaged, defaults }: Prepared,
-  { trial, ifGeneration }: PutFlags,
+  { trial, ifGeneration, canary, step }: PutFlags,
 ): Promise<PutFunctionReply> {
   if (packaged !== undefined) await upload(context, client, String(document.name), packaged);
-  const options = { ifGeneration, trial, ...(packaged && { origin: packaged.origin }) };
+  const options = { ifGeneration, trial, canary, stepMs: step, ...(packaged && { origin: packaged.origin }) };
   const sent = await withUsableDefaults(context, client, document, defaults);
   return withPulls(context, client, sent, () => client.putFunction(sent, options));
 }

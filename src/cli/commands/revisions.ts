@@ -1,8 +1,16 @@
 /** `baton revisions`, `traffic` and `rollback`: list a function's revisions and route its requests. */
 import type { Command } from 'commander';
-import type { ApiClient, FunctionMessage, Revision, RouteFunctionReply } from '../../api/client/client.ts';
+import type {
+  ApiClient,
+  FunctionMessage,
+  RequestFigures,
+  Revision,
+  RouteFunctionReply,
+} from '../../api/client/client.ts';
+import { isBatonError } from '../../lib/errors.ts';
 import { functionName, type FunctionName } from '../../lib/ids.ts';
 import { Context } from '../context.ts';
+import { canaryText, errorRateText, latencyText } from '../figures.ts';
 import { collect, usage, wholeNumber } from '../flags.ts';
 import { ageText, type Column } from '../output.ts';
 import { numberOf, pairOf, sharesOf, trafficOf, unknownRevision } from '../routing.ts';
@@ -19,12 +27,11 @@ interface TrafficFlags {
 export function addRevisionCommands(program: Command, terminal: Terminal): void {
   program
     .command('revisions')
-    .description('list the revisions of a function with their changes and traffic')
+    .description('list the revisions of a function with their changes, traffic, error rate and latency')
     .argument('<name>', 'function name')
     .action(async (name: string, _flags: object, command: Command) => {
       const context = new Context(terminal, command);
-      const fn = await context.withClient((client) => read(client, functionName(name)));
-      context.rows(fn.revisions, columns, 'no revisions');
+      await context.withClient((client) => list(context, client, functionName(name)));
     });
 
   program
@@ -72,17 +79,42 @@ export function addRevisionCommands(program: Command, terminal: Terminal): void 
     });
 }
 
-const columns: readonly Column<Revision>[] = [
+/** The figures cover the leader's term. An older cluster has none. */
+type Row = Revision & Partial<RequestFigures> & Pick<FunctionMessage, 'canary'>;
+
+const columns: readonly Column<Row>[] = [
   { title: 'REVISION', value: ({ number }) => number },
   { title: 'AGE', value: ({ createdMs }) => (createdMs === 0 ? undefined : ageText(Date.now() - createdMs)) },
   { title: 'TRAFFIC', value: ({ traffic }) => `${traffic}%` },
   { title: 'TAGS', value: ({ tags }) => tags.join(', ') || undefined },
   { title: 'SANDBOXES', value: ({ ready, desired }) => `${ready}/${desired}` },
+  { title: 'REQUESTS', value: ({ requests }) => requests },
+  { title: 'ERRORS', value: errorRateText },
+  { title: 'P99', value: (row) => latencyText(row, 'p99Ms') },
   { title: 'GENERATION', value: ({ generation }) => generation, wide: true },
   { title: 'FROM', value: ({ origin }) => origin || undefined, wide: true },
   { title: 'WHY', value: ({ reason }) => reason || undefined, wide: true },
   { title: 'CHANGED', value: ({ changes }) => keysText(changes) || undefined },
 ];
+
+async function list(context: Context, client: ApiClient, name: FunctionName): Promise<void> {
+  const fn = await read(client, name);
+  const request = { function: name, search: '', order: '', history: false };
+  const reply = await client.call('listMetrics', request).catch((error: unknown) => {
+    if (isBatonError(error, 'unsupported')) return undefined;
+    throw error;
+  });
+  const totals = new Map(
+    reply?.rows[0]?.revisions.map(({ revision, metrics }) => [revision, metrics?.total]),
+  );
+  const rows = fn.revisions.map((revision): Row => ({
+    ...revision,
+    ...totals.get(revision.number),
+    ...(fn.canary?.revision === revision.number && { canary: fn.canary }),
+  }));
+  context.rows(rows, columns, 'no revisions');
+  if (fn.canary !== undefined) context.progress(canaryText(fn.canary));
+}
 
 async function read(client: ApiClient, name: FunctionName): Promise<FunctionMessage> {
   const fn = await client.call('getFunction', { name });

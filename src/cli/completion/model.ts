@@ -93,6 +93,7 @@ const POSITION_VALUES: Readonly<Record<string, Values>> = {
   'restore file': 'files',
   'dev path': 'files',
   'revisions name': 'functions',
+  'top name': 'functions',
   'traffic name': 'functions',
   'rollback name': 'functions',
   'delete name': 'functions',

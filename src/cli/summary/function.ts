@@ -12,6 +12,7 @@ import { keysText } from '../commands/answers.ts';
 import { triggerLines } from '../commands/trigger.ts';
 import { hostUrl } from '../host-url.ts';
 import { ageText } from '../output.ts';
+import { canaryText } from '../figures.ts';
 import { amount, counted, millis } from '../quantities.ts';
 import { printable } from '../terminal.ts';
 import { backlogText } from './backlog.ts';
@@ -53,6 +54,7 @@ export function functionSummary(
       ['Runtime', [[spec?.runtime, spec?.image, spec?.command.join(' ')].filter(Boolean).join(', ')]],
       ['Source', [fn.origin]],
       ['Generation', [`${fn.generation}`]],
+      ['Canary', [fn.canary && masked(canaryText(fn.canary), env)]],
       ['Settings', [settings.join(' ') || 'all defaults']],
       ['Variables', [Object.keys(env).toSorted().join(', ')]],
       ['Triggers', triggerLines(fn.triggers)],

@@ -1,4 +1,5 @@
 /** The layout of summaries at a terminal. All text passes through {@link printable}, so callers need not escape it. */
+import { STYLES } from '../live-screen.ts';
 import { escaping, renderTable, type Column } from '../output.ts';
 import { printable, type Screen } from '../terminal.ts';
 
@@ -10,7 +11,6 @@ export type Field = readonly [label: string, lines: readonly (string | undefined
 /** Longer tables are cut, so that the first line stays on the screen. */
 const MAX_ROWS = 10;
 const MIN_COLUMNS = 60;
-const STYLES = { good: '1;32', warning: '1;33', bad: '1;31', bold: '1', dim: '2' } as const;
 
 export class Layout {
   readonly #hasColor: boolean;

@@ -286,6 +286,11 @@ export class Dispatcher<T> {
     return this.#revisions.loads(nowMs, restart);
   }
 
+  /** At this moment, whereas {@link loads} has averages. */
+  presentLoads(): RevisionLoad[] {
+    return this.#revisions.presentLoads();
+  }
+
   load(revision: RevisionId): RevisionLoad {
     return this.#revisions.load(revision);
   }

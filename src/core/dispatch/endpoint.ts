@@ -39,6 +39,8 @@ export class EndpointState {
 
   /** When it arrived here. */
   readonly sinceMs: number;
+  /** A request has waited for it, which was counted as one cold start. */
+  wasAwaited = false;
   /** Of its start, until a request that waited for it is dispatched. Undefined: not known. */
   times: StartTimes | undefined;
   #token: string | undefined = undefined;

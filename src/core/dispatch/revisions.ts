@@ -98,6 +98,11 @@ export class Revisions<T> {
     return { revision, inFlight: state?.inFlight ?? 0, queued: state?.queue.length ?? 0 };
   }
 
+  presentLoads(): RevisionLoad[] {
+    const loads = Array.from(this.#active, ({ id }) => this.load(id));
+    return loads.filter(({ inFlight, queued }) => inFlight + queued > 0);
+  }
+
   totals(): { readonly inFlight: number; readonly queued: number } {
     let inFlight = 0;
     let queued = 0;

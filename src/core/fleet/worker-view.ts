@@ -15,6 +15,7 @@ import type {
 } from '../model/worker-report.ts';
 
 const NO_ARTIFACTS: ReadonlySet<Digest> = new Set();
+const NO_MEMORY: ReadonlyMap<RevisionId, number> = new Map();
 const NO_CAPACITY: WorkerCapacity = { cpuMillis: 0, memoryMiB: 0, sandboxes: 0 };
 
 /** `before` undefined: it is new to this view. `after` undefined: the worker does not have it. */
@@ -55,6 +56,8 @@ export class WorkerView {
   sealingKey: string | undefined;
   labels: readonly Label[] = [];
   natsServer = '';
+  /** As last reported. An entry may outlast the revision's last sandbox on this worker. */
+  memoryMiB: ReadonlyMap<RevisionId, number> = NO_MEMORY;
   /** Ready and starting by revision, from the hello; used until the inventory arrives. */
   counts: readonly RevisionCounts[] = [];
   readonly sandboxes: Map<SandboxId, SandboxStatus> = new Map();
@@ -141,6 +144,9 @@ export class WorkerView {
       this.sealingKey = heartbeat.sealingKey;
       this.labels = heartbeat.labels;
       this.natsServer = heartbeat.natsServer;
+      const { memory } = heartbeat;
+      if (memory !== undefined)
+        this.memoryMiB = new Map(memory.revisions.map((id, i) => [id, memory.mebibytes[i] ?? 0]));
     }
     for (const status of heartbeat.changes) this.#apply(status, changes);
     const gap = heartbeat.sinceVersion > this.#version;

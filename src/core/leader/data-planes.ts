@@ -3,6 +3,7 @@ import type { DataPlaneId, RevisionId, SandboxId } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
 import type { EndpointSync, DataPlaneReport, Demand, RevisionLoad } from '../model/data-plane-report.ts';
 import { NO_INCARNATION, orderIncarnation, type Incarnation } from '../model/fence.ts';
+import { countRequests } from './activity.ts';
 import { acceptClaims, dropOwner } from './ownership.ts';
 import { noteRefused } from './refusals.ts';
 import { publishReady } from './handover.ts';
@@ -181,6 +182,7 @@ export function onReport(s: LeaderState, id: DataPlaneId, report: DataPlaneRepor
     const revision = s.revisions.get(times.revision);
     if (revision !== undefined) (revision.times ??= new TimesOfRevision()).add(times, s.nowMs);
   }
+  countRequests(s, report.counted?.rows ?? []);
   for (const sandbox of report.refused) {
     const placed = s.placed.get(sandbox);
     if (placed?.state !== 'ready') continue;

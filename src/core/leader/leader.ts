@@ -9,6 +9,9 @@ import type { FunctionChange } from '../metadata/metadata-state.ts';
 import type { WorkerReport } from '../model/worker-report.ts';
 import { unreachable } from '../../lib/assert.ts';
 import { limits } from '../../lib/limits.ts';
+import { allUsage, functionActivity, revisionActivity } from './activity.ts';
+import type { FunctionActivity, RevisionActivity, RevisionUsage } from './activity.ts';
+import { canaryProgress, judgeCanaries, noteCanary, type CanaryProgress } from './canaries.ts';
 import { advanceWaits, checkDataPlanes, observeMore, onDemand, onSync, onReport } from './data-planes.ts';
 import { drainOf, tellDraining } from './draining.ts';
 import { shutOutOutdated } from './outdated-data-planes.ts';
@@ -59,8 +62,12 @@ export class Leader {
     const { record } = change;
     const before = s.revisions.function(change.uid);
     s.paused.recheck(before?.revisions ?? []);
-    if (record === undefined) return deleteFunction(s, change.uid, token);
+    if (record === undefined) {
+      noteCanary(s, before, record, token);
+      return deleteFunction(s, change.uid, token);
+    }
     s.functionEvent('registered', record.name, `generation ${record.generation}`, token);
+    noteCanary(s, before, record, token);
     putFunction(s, record);
     shutOutOutdated(s, before, record);
   }
@@ -146,6 +153,7 @@ export class Leader {
       if (mayClose(s)) close(s);
       evictUnused(s);
       tellDraining(s);
+      judgeCanaries(s);
     }
     s.startsLeft = limits.startsPerTick;
     this.#decide(s, s.postponed, limits.startsPerTick);
@@ -349,6 +357,23 @@ export class Leader {
   scale(revision: RevisionId): ScaleView | undefined {
     const node = this.#s.revisions.get(revision);
     return node && scaleView(this.#s, node, scaleOf(this.#s, node));
+  }
+
+  /** Idle functions are missing. */
+  functionActivity(nowMs: number): ReadonlyMap<FunctionUid, FunctionActivity> {
+    return functionActivity(this.#s, nowMs);
+  }
+
+  revisionActivity(revision: RevisionId): RevisionActivity | undefined {
+    return revisionActivity(this.#s, revision);
+  }
+
+  canary(uid: FunctionUid): CanaryProgress | undefined {
+    return canaryProgress(this.#s, uid);
+  }
+
+  usage(): RevisionUsage[] {
+    return allUsage(this.#s);
   }
 
   /** The data plane that dispatches to a revision with a concurrency limit. */

@@ -10,6 +10,7 @@ import type {
 import { RevisionScaler, type ScaleDecision } from '../autoscaler/revision-scaler.ts';
 import type { CommandSession } from '../fleet/command-session.ts';
 import { WorkerView } from '../fleet/worker-view.ts';
+import type { RequestHistory } from '../metrics/request-history.ts';
 import type { RevisionLoad } from '../model/data-plane-report.ts';
 import { NO_FENCE, NO_INCARNATION, type Fence, type Incarnation } from '../model/fence.ts';
 import {
@@ -21,6 +22,7 @@ import {
   type FunctionSpec,
   type Revision,
 } from '../model/function.ts';
+import type { Outcomes } from '../model/request-counts.ts';
 import type { Label, ResourceSpec } from '../model/resources.ts';
 import type { SandboxOwner, SandboxStatus } from '../model/sandbox.ts';
 import { withSecretsStamp } from '../model/secret.ts';
@@ -205,6 +207,7 @@ export class RevisionNode {
   evictions: { readonly atMs: number; readonly sandboxes: readonly Placed[] }[] = [];
   /** Undefined: data planes have reported no request in this term. */
   times: TimesOfRevision | undefined = undefined;
+  history: RequestHistory | undefined = undefined;
   /** The last decision was made after reconciliation had closed. */
   isDecided = false;
   /** The last decision; undefined before the first. */
@@ -281,6 +284,16 @@ export class RevisionNode {
     this.#sinceMs = nowMs;
     this.#scaler = undefined;
   }
+}
+
+/** The current step of a canary, as this leader has seen it. */
+export interface CanaryWatch {
+  readonly sinceMs: number;
+  /** When it is judged next. */
+  nextMs: number;
+  /** The totals of the two revisions at `sinceMs`. Undefined: the step began before this term. */
+  readonly own?: Outcomes;
+  readonly baseline?: Outcomes;
 }
 
 export interface ScaleChange {

@@ -29,6 +29,11 @@ export class Revisions<Node extends { readonly revision: Revision }> {
     return this.#nodes.get(id) ?? this.#touch(id);
   }
 
+  /** Unlike `get`, it creates no record. */
+  peek(id: RevisionId): Node | undefined {
+    return this.#nodes.get(id);
+  }
+
   function(uid: FunctionUid): FunctionRecord | undefined {
     return this.#functions.get(uid);
   }

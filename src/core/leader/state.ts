@@ -13,6 +13,7 @@ import type {
 import { limits } from '../../lib/limits.ts';
 import { prng } from '../../lib/prng.ts';
 import { EndpointWriter } from '../endpoints/endpoint-writer.ts';
+import { runningCanary } from '../model/canary.ts';
 import type { WorkerCommand } from '../model/command.ts';
 import { orderIncarnation, type Incarnation } from '../model/fence.ts';
 import { hasLargeArtifact, percentOf, type FunctionRecord, type FunctionSpec } from '../model/function.ts';
@@ -29,6 +30,7 @@ import {
   RevisionNode,
   take,
   WorkerNode,
+  type CanaryWatch,
   type DataPlaneNode,
   type Placed,
   type Trial,
@@ -80,6 +82,10 @@ export class LeaderState {
     listedMs: Number.NEGATIVE_INFINITY,
     byWorker: new Map(),
   };
+  /** Revisions with requests in their history, the least recently used first. */
+  readonly requested: Set<RevisionNode> = new Set();
+  /** Functions with a running canary. */
+  readonly canaries: Map<FunctionUid, CanaryWatch> = new Map();
   readonly starts: Starts = new Starts();
   readonly trials: Map<SandboxId, Trial> = new Map();
   /** Trials that failed or were lost with their workers, to be repeated once: the fault may be the worker's. */
@@ -135,6 +141,8 @@ export class LeaderState {
     for (const record of functions)
       for (const { id, spec } of record.revisions)
         if (spec.scaling.min > 0 && percentOf(record, id) > 0) this.active.add(id);
+    for (const record of functions)
+      if (runningCanary(record) !== undefined) this.canaries.set(record.uid, { sinceMs: nowMs, nextMs: 0 });
     this.startedMs = nowMs;
     this.progress = new Progress(nowMs);
     this.nowMs = nowMs;

@@ -4,6 +4,7 @@
  */
 import type { DataPlaneId, FunctionName, RevisionId, SandboxId, WorkerId } from '../../lib/ids.ts';
 import type { EndpointBatch } from '../model/broadcast.ts';
+import type { CanaryVerdict } from '../model/canary.ts';
 import type { CommandEnvelope, WorkerNotice } from '../model/command.ts';
 import type { Fence } from '../model/fence.ts';
 import type { PlacementStrategy } from '../model/function.ts';
@@ -56,6 +57,13 @@ export type LeaderEffect =
   | { readonly kind: 'term-used'; readonly by: WorkerId | DataPlaneId; readonly term: number }
   | { readonly kind: 'endpoints'; readonly batch: EndpointBatch }
   | { readonly kind: 'trial'; readonly trial: number; readonly result: TrialResult }
+  /** To be proposed, on the condition that the function is still at this generation. */
+  | {
+      readonly kind: 'canary-verdict';
+      readonly name: FunctionName;
+      readonly generation: number;
+      readonly verdict: CanaryVerdict;
+    }
   /** Every live data plane follows the function's routes; `laggards` did not within the wait. */
   | { readonly kind: 'routes-followed'; readonly wait: number; readonly laggards: readonly DataPlaneId[] }
   | {

@@ -3,9 +3,26 @@
  *
  * A deployment adds a revision, unless one with traffic or a tag already has the same specification. The latest revisions are kept, all
  * with traffic or a tag, and the one that a rollback returns to.
+ *
+ * Any change of traffic ends a running canary, except the leader's verdict. A deployment of a third revision first returns the traffic to
+ * the baseline, so that an unproven revision becomes neither the next baseline nor the target of a rollback.
  */
 import { functionUid, revisionId, type RevisionId } from '../../lib/ids.ts';
-import { isInUse, type FunctionRecord, type Revision, type Route, type Tag } from '../model/function.ts';
+import {
+  afterVerdict,
+  runningCanary,
+  stepPercent,
+  type Canary,
+  type CanaryVerdict,
+} from '../model/canary.ts';
+import {
+  isInUse,
+  mainRevision,
+  type FunctionRecord,
+  type Revision,
+  type Route,
+  type Tag,
+} from '../model/function.ts';
 import type { PutFunction, RouteFunction } from '../model/metadata.ts';
 import { settingsAfter } from '../model/settings.ts';
 import { canonical, canonicalSpec } from './canonical.ts';
@@ -16,26 +33,97 @@ export function deploy(
   command: PutFunction,
   index: number,
 ): { readonly record: FunctionRecord; readonly revision: number } {
-  const { name, percent, tag, deployment } = command;
+  const { name, tag, deployment } = command;
   const known = current && revisionInUse(current, command);
   const generation = (current?.generation ?? 0) + 1;
   const revision = known ?? newRevision(current, command, index, generation);
   const { id, number } = revision;
   const revisions = known === undefined ? [...(current?.revisions ?? []), revision] : current?.revisions;
   const settings = settingsAfter(current?.settings, command);
+  const { from, ...traffic } = trafficAfter(current, revision, command);
   const next: FunctionRecord = {
     uid: current?.uid ?? functionUid(id),
     name,
     generation,
     specIndex: index,
-    routes: withShare(current?.routes ?? [], id, percent),
+    ...traffic,
     tags: tag === '' ? (current?.tags ?? []) : withTag(current?.tags ?? [], tag, id),
     revisions: revisions ?? [revision],
-    previous: current?.previous ?? [],
+    previous: from?.previous ?? [],
     ...(settings && { settings }),
   };
-  const record = pruned(withPrevious(current, next, command), deployment.keep);
+  const record = pruned(withPrevious(from, next, command), deployment.keep);
   return { record: changed(current, record), revision: number };
+}
+
+/** @returns the routes and the canary after a deployment, and in `from` the record that they replace */
+function trafficAfter(
+  current: FunctionRecord | undefined,
+  { id, number }: Revision,
+  { percent, canary: plan }: PutFunction,
+): Pick<FunctionRecord, 'routes' | 'canary'> & { readonly from: FunctionRecord | undefined } {
+  if (current === undefined) return { from: undefined, routes: [{ revision: id, percent: 100 }] };
+  const running = runningCanary(current);
+  const isThird = number !== running?.revision && number !== running?.baseline;
+  if (running !== undefined) {
+    const { steps, stepMs } = running;
+    const isRepeated = number === running.revision && canonical(plan) === canonical({ steps, stepMs });
+    if (isRepeated || (isThird && percent === 0))
+      return { from: current, routes: current.routes, canary: running };
+  }
+  const from = isThird || plan !== undefined ? atBaseline(current) : current;
+  const baseline = plan && mainRevision(from);
+  if (plan === undefined || baseline === undefined || baseline.id === id) {
+    const routes = withShare(from.routes, id, plan === undefined ? percent : 100);
+    const canary = canaryAfter(current, routes, `revision ${number} was deployed`);
+    return { from, routes, ...(canary && { canary }) };
+  }
+  const canary: Canary = {
+    ...plan,
+    revision: number,
+    baseline: baseline.number,
+    step: 0,
+    state: 'running',
+    reason: '',
+  };
+  return { from, canary, routes: withShare([{ revision: baseline.id, percent: 100 }], id, percent) };
+}
+
+/** The function's canary after a user has set the routes. */
+function canaryAfter(current: FunctionRecord, routes: readonly Route[], reason: string): Canary | undefined {
+  const running = runningCanary(current);
+  if (running === undefined)
+    return current.canary && canonical(routes) === canonical(current.routes) ? current.canary : undefined;
+  return canonical(routes) === canonical(splitOf(current, running, 100))
+    ? { ...running, state: 'completed', reason: 'it was given all traffic by hand' }
+    : { ...running, state: 'canceled', reason };
+}
+
+/** Routes that give the canary this share, and its baseline the rest. */
+function splitOf({ revisions }: FunctionRecord, canary: Canary, percent: number): readonly Route[] {
+  const shares = new Map([
+    [canary.revision, percent],
+    [canary.baseline, 100 - percent],
+  ]);
+  const routes = revisions.map(({ id, number }) => ({ revision: id, percent: shares.get(number) ?? 0 }));
+  return inOrder(routes.filter((route) => route.percent > 0));
+}
+
+/** The function with the routes that a rollback of its running canary would leave. */
+export function atBaseline(record: FunctionRecord): FunctionRecord {
+  const running = runningCanary(record);
+  if (running === undefined) return record;
+  return withPrevious(record, { ...record, routes: splitOf(record, running, 0) }, {});
+}
+
+function judged(current: FunctionRecord, verdict: CanaryVerdict, index: number): FunctionRecord {
+  const running = runningCanary(current);
+  if (running?.revision !== verdict.revision) return current;
+  const canary = afterVerdict(running, verdict);
+  const change = { canary, generation: current.generation + 1, specIndex: index };
+  if (!verdict.hasPassed) return { ...atBaseline(current), ...change };
+  const routes = splitOf(current, canary, canary.state === 'running' ? stepPercent(canary) : 100);
+  return withPrevious(current, { ...current, ...change, routes }, { isReversible: true });
 }
 
 /** A revision in use with the same specification: the deployment adds no new one. */
@@ -71,11 +159,13 @@ export function reroute(
   command: RouteFunction,
   index: number,
 ): FunctionRecord | number {
-  const { routes: wanted, tags: retagged } = command;
+  const { routes: wanted, tags: retagged, verdict } = command;
+  if (verdict !== undefined) return judged(current, verdict, index);
+  const running = runningCanary(current);
   const byNumber = new Map(current.revisions.map((revision) => [revision.number, revision.id]));
   let routes = current.routes;
   if (wanted === 'back') {
-    const revision = revisionBefore(current);
+    const revision = running === undefined ? revisionBefore(current) : byNumber.get(running.baseline);
     if (revision === undefined) return 0;
     routes = [{ revision, percent: 100 }];
   } else if (wanted !== 'keep') {
@@ -94,7 +184,10 @@ export function reroute(
     tags = withTag(tags, name, revision);
   }
   const generation = current.generation + 1;
-  const next = { ...current, generation, specIndex: index, routes, tags };
+  const { canary: before, ...rest } = current;
+  const reason = wanted === 'back' ? 'it was rolled back by hand' : 'the traffic was set by hand';
+  const canary = wanted === 'keep' ? before : canaryAfter(current, routes, reason);
+  const next = { ...rest, generation, specIndex: index, routes, tags, ...(canary && { canary }) };
   return changed(current, withPrevious(current, next, command));
 }
 
@@ -119,7 +212,7 @@ function revisionBefore({ routes, revisions, previous }: FunctionRecord): Revisi
 function withPrevious(
   current: FunctionRecord | undefined,
   next: FunctionRecord,
-  { isReversible }: PutFunction | RouteFunction,
+  { isReversible }: Pick<RouteFunction, 'isReversible'>,
 ): FunctionRecord {
   const before = current?.routes[0]?.revision;
   const main = next.routes[0]?.revision;
@@ -129,10 +222,10 @@ function withPrevious(
   return { ...next, previous: at === -1 ? [...next.previous, before] : next.previous.slice(0, at) };
 }
 
-/** Returns the current record if the next one has the same revisions, routes, tags and settings. */
+/** Returns the current record if the next one has the same revisions, routes, tags, settings and canary. */
 function changed(current: FunctionRecord | undefined, next: FunctionRecord): FunctionRecord {
   if (current === undefined || current.revisions.at(-1) !== next.revisions.at(-1)) return next;
-  const isSame = (['routes', 'tags', 'settings'] as const).every(
+  const isSame = (['routes', 'tags', 'settings', 'canary'] as const).every(
     (key) => canonical(current[key]) === canonical(next[key]),
   );
   return isSame ? current : next;

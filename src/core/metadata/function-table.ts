@@ -54,6 +54,8 @@ export class FunctionTable implements ReplicatedTable<Command, Snapshot> {
   readonly #artifacts = new Map<Digest, number>();
   readonly #restoring = new Map<FunctionName, FunctionRecord>();
   readonly #claims = new RouteClaims();
+  /** A cache for lists that are polled. */
+  #sorted: readonly FunctionRecord[] | undefined = undefined;
   #specIndex = 0;
   #lanes: Lanes = [0, 0, 0, 0];
   #digest = 0;
@@ -93,7 +95,7 @@ export class FunctionTable implements ReplicatedTable<Command, Snapshot> {
 
   /** Sorted by name. */
   list(): readonly FunctionRecord[] {
-    return [...this.#byName.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
+    return (this.#sorted ??= [...this.#byName.values()].sort((a, b) => (a.name < b.name ? -1 : 1)));
   }
 
   /** Whether a revision uses this artifact, which replicas keep. */
@@ -261,6 +263,7 @@ export class FunctionTable implements ReplicatedTable<Command, Snapshot> {
   }
 
   #put(record: FunctionRecord): void {
+    this.#sorted = undefined;
     this.#byName.set(record.name, record);
     this.#byUid.set(record.uid, record);
     this.#claims.add(record.name, record.settings?.routes ?? []);
@@ -275,6 +278,7 @@ export class FunctionTable implements ReplicatedTable<Command, Snapshot> {
   }
 
   #remove(record: FunctionRecord): void {
+    this.#sorted = undefined;
     this.#byName.delete(record.name);
     this.#byUid.delete(record.uid);
     this.#claims.remove(record.name, record.settings?.routes ?? []);

@@ -6,12 +6,14 @@ import { functionUid, revisionId, type RevisionId } from '../../lib/ids.ts';
 import type { FunctionRecord } from '../model/function.ts';
 import type { RestoredFunction, RestoreRevision } from '../model/metadata.ts';
 import { canonical } from './canonical.ts';
+import { atBaseline } from './changes.ts';
 import { NO_REQUEST } from './table.ts';
 
 export function* backupEntries(functions: readonly FunctionRecord[]): Generator<RestoreRevision> {
   for (const record of functions) yield* entriesOf(record);
 }
 
+/** A running canary is not restored, so its revision must have no traffic. */
 function entriesOf(record: FunctionRecord): RestoreRevision[] {
   const { name, revisions } = record;
   return revisions.map(({ id: _id, ...revision }, position) => ({
@@ -21,7 +23,7 @@ function entriesOf(record: FunctionRecord): RestoreRevision[] {
     epoch: 0,
     position,
     revision,
-    completes: position === revisions.length - 1 ? numbered(record) : undefined,
+    completes: position === revisions.length - 1 ? numbered(atBaseline(record)) : undefined,
   }));
 }
 

@@ -3,6 +3,7 @@ import type { FunctionName, FunctionUid, RevisionId, SandboxId, WorkerId } from 
 import type { RateUsage } from './access.ts';
 import type { Fence, Incarnation } from './fence.ts';
 import type { RoutedFunction } from './function.ts';
+import type { RequestCounts } from './request-counts.ts';
 import type { Endpoint } from './sandbox.ts';
 import type { RevisionTimes } from './timing.ts';
 
@@ -43,6 +44,8 @@ export interface DataPlaneReport {
   readonly settingsVersion?: number | undefined;
   /** Hosts under this domain name functions. Earlier releases do not report it. */
   readonly domain?: string | undefined;
+  /** Undefined: no request has ended, or the data plane is of an earlier release. */
+  readonly counted?: { readonly rows: readonly RequestCounts[] } | undefined;
 }
 
 /** The endpoints a data plane holds, in parts. They tell a new leader the current scale, and which workers exist that have not reported yet. */

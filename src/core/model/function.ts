@@ -8,6 +8,7 @@ import { hashLane } from '../../lib/lanes.ts';
 import { limits } from '../../lib/limits.ts';
 import { BALANCING } from '../dispatch/balancing.ts';
 import { PLACEMENT } from '../placement/placement.ts';
+import type { Canary } from './canary.ts';
 import type { Label, ResourceSpec } from './resources.ts';
 import { routedSettings, type FunctionSettings } from './settings.ts';
 
@@ -209,6 +210,8 @@ export interface FunctionRecord {
   readonly previous: readonly RevisionId[];
   /** Absent if there are none. */
   readonly settings?: FunctionSettings;
+  /** One that has ended stays until the next change of traffic, so that clients can read the result. */
+  readonly canary?: Canary;
 }
 
 /** The part of a function's record that data planes receive. */

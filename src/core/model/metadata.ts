@@ -1,5 +1,6 @@
 /** The closed union of replicated commands, and their outcomes. */
 import type { Digest, FunctionName, FunctionUid, RevisionId } from '../../lib/ids.ts';
+import type { CanaryPlan, CanaryVerdict } from './canary.ts';
 import type { FunctionSpec, Revision } from './function.ts';
 import type { FunctionSettings } from './settings.ts';
 import type { DataKey, Secret, SecretsEdit } from './secret.ts';
@@ -52,6 +53,8 @@ export interface PutFunction extends TrafficChange {
   readonly settings?: FunctionSettings;
   /** Of the token, if it has one and the settings have routes (metadata/route-claims.ts). */
   readonly prefix?: string;
+  /** `percent` is its first step. If no other revision serves, the revision gets all traffic instead. */
+  readonly canary?: CanaryPlan;
 }
 
 /** Revisions are given by number. */
@@ -62,6 +65,8 @@ export interface RouteFunction extends TrafficChange {
   readonly routes: 'keep' | 'back' | readonly { readonly number: number; readonly percent: number }[];
   /** Tags to set; number 0 removes the tag. */
   readonly tags: readonly { readonly name: string; readonly number: number }[];
+  /** From the leader. It decides the routes, and the other changes are empty. */
+  readonly verdict?: CanaryVerdict;
 }
 
 export interface DeleteFunction extends Mutation {

@@ -14,6 +14,12 @@ export interface WorkerCapacity {
   readonly sandboxes: number;
 }
 
+/** The sandboxes of `revisions[i]` use `mebibytes[i]` together. Paused ones do not count. */
+export interface MemoryUsage {
+  readonly revisions: readonly RevisionId[];
+  readonly mebibytes: readonly number[];
+}
+
 /** Sent periodically, and at once on a change. */
 export interface WorkerHeartbeat {
   readonly kind: 'heartbeat';
@@ -37,6 +43,8 @@ export interface WorkerHeartbeat {
   readonly specVersion?: number;
   /** The public key for which the leader seals secrets. Undefined: the worker is older. */
   readonly sealingKey?: string | undefined;
+  /** Sent every few seconds, while it has measured sandboxes. */
+  readonly memory?: MemoryUsage | undefined;
   /** Functions select workers by these. Sorted by name. */
   readonly labels: readonly Label[];
   /** Highest fence that this worker has seen. It is persisted before the worker acts under it. */

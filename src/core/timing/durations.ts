@@ -6,14 +6,19 @@ const LAST_BUCKET = 127;
 /** With more than this, all counts are halved, so that the latest durations have the most weight. */
 const MOST_COUNTED = 10_000;
 
-function bucketOf(ms: number): number {
+export function bucketOf(ms: number): number {
   const micros = ms * 1_000;
   return micros <= 1 ? 0 : Math.min(LAST_BUCKET, Math.round(Math.log2(micros) * BUCKETS_PER_DOUBLING));
 }
 
 export class Durations {
   readonly #counts = new Map<number, number>();
+  readonly #mostCounted: number;
   #total = 0;
+
+  constructor(mostCounted: number = MOST_COUNTED) {
+    this.#mostCounted = mostCounted;
+  }
 
   /** About how many durations the percentiles are of. */
   get total(): number {
@@ -26,7 +31,7 @@ export class Durations {
 
   /** @param bucket from another histogram's {@link entries} */
   addTo(bucket: number, count: number): void {
-    if (this.#total >= MOST_COUNTED) this.#halve();
+    if (this.#total >= this.#mostCounted) this.#halve();
     const at = Math.min(bucket, LAST_BUCKET);
     this.#counts.set(at, (this.#counts.get(at) ?? 0) + count);
     this.#total += count;

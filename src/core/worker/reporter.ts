@@ -5,6 +5,7 @@ import { SPEC_VERSION } from '../model/function.ts';
 import type { SandboxStatus } from '../model/sandbox.ts';
 import type { RevisionCounts, WorkerHeartbeat, WorkerReport } from '../model/worker-report.ts';
 import { NO_ARTIFACT_CHANGES, type ArtifactChanges, type HeldArtifacts } from './held-artifacts.ts';
+import { SandboxMemory } from './sandbox-memory.ts';
 import type { WorkerCoreOptions, WorkerEffect } from './types.ts';
 
 /** Splits a list into parts that fit one message. */
@@ -32,6 +33,7 @@ const ACK_DELAY_MS = 10;
 
 export class Reporter {
   natsServer = '';
+  readonly memory: SandboxMemory = new SandboxMemory();
   readonly #options: WorkerCoreOptions;
   readonly #worker: Reported;
   readonly #artifacts: HeldArtifacts;
@@ -71,6 +73,7 @@ export class Reporter {
   note(status: SandboxStatus): SandboxStatus {
     const versioned = { ...status, version: ++this.#version };
     this.#unsent.set(status.id, versioned);
+    if (status.state === 'gone') this.memory.forget(status.id);
     return versioned;
   }
 
@@ -144,7 +147,9 @@ export class Reporter {
       const artifacts = isLast ? this.#artifacts.takeChanges() : NO_ARTIFACT_CHANGES;
       // An earlier part must not acknowledge commands whose results are in a later one.
       if (isLast) this.#sentCommand = this.#worker.lastCommand;
-      this.#send(this.#heartbeat(this.#sentVersion, version, part, artifacts));
+      const heartbeat = this.#heartbeat(this.#sentVersion, version, part, artifacts);
+      const memory = isLast ? this.memory.takeUsage(this.#worker.sandboxes, nowMs) : undefined;
+      this.#send(memory === undefined ? heartbeat : { memory, ...heartbeat });
       this.#sentVersion = version;
     }
     this.#sent(nowMs);

@@ -74,6 +74,11 @@ export class WorkerCore {
     return this.#sandboxes;
   }
 
+  /** Of all sandboxes, as last measured. */
+  get usedMiB(): number {
+    return this.#reporter.memory.totalMiB;
+  }
+
   /** No sandbox is left, and the evicted ones have exited. */
   get isEmpty(): boolean {
     return this.#sources.size === 0;
@@ -191,6 +196,7 @@ export class WorkerCore {
 
   onMemory(id: SandboxId, usedMiB: number): void {
     this.#cache.measured(id, usedMiB);
+    if (this.#sandboxes.has(id)) this.#reporter.memory.measured(id, usedMiB);
   }
 
   onHostMemory(memory: HostMemory, nowMs: number): void {

@@ -289,6 +289,7 @@ export class LeaderProcess implements LeaderMember {
         this.#waits.delete(effect.wait);
         return void world.queue.soon(() => settle?.(effect.laggards));
       }
+      case 'canary-verdict':
       case 'event':
         return;
       case 'term-used':

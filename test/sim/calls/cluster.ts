@@ -152,6 +152,9 @@ export class CallCluster {
       const request = { method, target, headers: all, body: source, remoteAddress: 'client' };
       const leave = plane.front.receive(request, (status, answered, content) => {
         timeout.cancelled = true;
+        // A request ends only when its response has been read.
+        if (content !== undefined && !(content instanceof Uint8Array))
+          content.start({ write: () => true, end: () => undefined, fail: () => undefined });
         resolve({
           status,
           headers: answered,

@@ -77,7 +77,12 @@ export async function startReplica(): Promise<TestReplica> {
     },
     route: async (request: RouteRequest) => decide({ kind: 'route-function', ...request }),
     read: async () => state,
+    backlogs: () => new Map(),
     leading: () => ({
+      functionActivity: () => new Map(),
+      canary: () => undefined,
+      revisionActivity: () => undefined,
+      reconstruction: () => ({ ageMs: 0 }),
       scales: () =>
         state.records().flatMap(({ revisions }) => revisions.map(({ id }) => ({ revision: id, ...SCALE }))),
       scale: () => ({ ...SCALE, decision: undefined, beginsWith: 0, waitingFor: [], change: undefined }),

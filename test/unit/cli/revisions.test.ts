@@ -200,10 +200,10 @@ describe('traffic', () => {
   it('is shown with what each version changed', async () => {
     const { out } = await baton('revisions', 'hello');
     expect(out.split('\n').map((line) => line.split(/\s{2,}/))).toEqual([
-      ['REVISION', 'AGE', 'TRAFFIC', 'TAGS', 'SANDBOXES', 'CHANGED'],
-      ['1', expect.stringMatching(/^\ds$/), '0%', '-', '1/1', '-'],
-      ['2', expect.any(String), '100%', '-', '1/1', 'env.A'],
-      ['3', expect.any(String), '0%', 'next', '1/1', 'env.A'],
+      ['REVISION', 'AGE', 'TRAFFIC', 'TAGS', 'SANDBOXES', 'REQUESTS', 'ERRORS', 'P99', 'CHANGED'],
+      ['1', expect.stringMatching(/^\ds$/), '0%', '-', '1/1', '0', '-', '-', '-'],
+      ['2', expect.any(String), '100%', '-', '1/1', '0', '-', '-', 'env.A'],
+      ['3', expect.any(String), '0%', 'next', '1/1', '0', '-', '-', 'env.A'],
       [''],
     ]);
     expect(JSON.parse((await baton('revisions', 'hello', '--json')).out)).toMatchObject([

@@ -51,6 +51,7 @@ function reporting(
     specs: { specIndex: 90_000 },
     routes: { unfollowed: () => [...unfollowed] },
     times: { take: () => [] },
+    meter: { take: () => [] },
     self: { incarnation: { ms: 1, nonce: 1 } },
     intervalMs: DATA_PLANE_DEFAULTS.reportIntervalMs,
     caller: '',

@@ -30,6 +30,13 @@ const CLOSED = 'New connections are closed.';
 export const LIMIT_ENTRIES: Readonly<Record<keyof typeof limits, LimitEntry>> = {
   functions: [FUNCTIONS, 'Functions per cluster', NO_CAPACITY],
   tags: [FUNCTIONS, 'Tags per function', NO_CAPACITY],
+  canarySteps: [FUNCTIONS, 'Steps of a canary', INVALID],
+  canaryStepMs: [FUNCTIONS, 'Longest `--step` of a canary', INVALID],
+  canaryRequests: [
+    FUNCTIONS,
+    'Fewest requests of each revision for a verdict on a canary',
+    'With fewer, the step continues.',
+  ],
   settingsBytes: [FUNCTIONS, 'Settings of one function, such as its routes, as JSON', INVALID],
   routesPerFunction: [FUNCTIONS, 'Routes of one function', INVALID],
   hostRoutes: [FUNCTIONS, 'Routes in a cluster', NO_CAPACITY],
@@ -332,6 +339,26 @@ export const LIMIT_ENTRIES: Readonly<Record<keyof typeof limits, LimitEntry>> = 
     'The pull fails. Unused images are removed once less than twice this is free.',
   ],
 
+  revisionSeries: [
+    LOGS,
+    'Revisions with Prometheus series of their own, per process',
+    'The rest are summed as `function="(other)"`.',
+  ],
+  seriesIdleMs: [LOGS, 'Lifetime of a revision’s series after its last request', 'They are removed.'],
+  reportedRevisions: [
+    INTERNAL,
+    'Revisions with request counts in one report',
+    'The rest wait for the next report.',
+  ],
+  reportedBuckets: [INTERNAL, 'Latency buckets in one report', 'The rest wait for the next report.'],
+  metricsSlotMs: [LOGS, 'Resolution of the history in `/v1/metrics`', 'Requests within it are summed.'],
+  metricsSlots: [LOGS, 'Points of the history in `/v1/metrics`', OLDEST_DROPPED],
+  metricsWindowMs: [
+    LOGS,
+    'Window of the rates and percentiles in `baton top`',
+    'Older requests count only in the totals.',
+  ],
+  metricsRows: [LOGS, 'Functions in one page of `/v1/metrics`', 'The rest are on the next page.'],
   logLineBytes: [LOGS, 'Length of a log line', 'The line is split.'],
   logBytesPerSandbox: [LOGS, 'Log output kept per sandbox', 'The oldest lines are dropped.'],
   exitedSandboxLogs: [LOGS, 'Exited sandboxes per worker whose logs are kept', OLDEST_DROPPED],

@@ -141,12 +141,13 @@ describe('the host ports of a cluster', () => {
   };
   const pids = (): unknown[] => IDS.map((id) => processOf(join(folder, id))?.pid);
 
-  it('are all except those of its processes, with their TLS listeners', async () => {
+  it('are all except those of its processes, with their TLS and admin listeners', async () => {
     await up(folder, { ...options, tls: true, hostPorts: 'all' }, () => undefined);
     const cluster = loadLocalCluster(folder);
-    const entries = Object.values(loadHostAccess(folder, cluster).entryPorts);
+    const { entryPorts, adminPorts } = loadHostAccess(folder, cluster);
+    const entries = [...Object.values(entryPorts), ...Object.values(adminPorts)];
     const own = [...members.membersOf(folder, cluster).flatMap(({ ports }) => ports), ...entries];
-    expect(entries).toHaveLength(2);
+    expect(new Set(entries).size).toBe(4);
     expect(workerKeys()).toEqual({
       hostPorts: { except: expect.arrayContaining(own) as unknown, exact: true },
     });

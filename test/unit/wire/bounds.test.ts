@@ -196,41 +196,61 @@ describe('endpoints', () => {
 });
 
 describe('a report', () => {
-  it('with as much of everything as it may hold fits a message', () => {
-    const sandboxes = (count: number): SandboxId[] =>
-      Array.from({ length: count }, (_, i) => sandboxId(`${'s'.repeat(56)}-${String(i).padStart(6, '0')}`));
-    const revision = revisionId(Number.MAX_SAFE_INTEGER);
-    const uid = functionUid(Number.MAX_SAFE_INTEGER);
-    const most = Number.MAX_SAFE_INTEGER;
-    const report = encodeDataPlaneMessage({
-      kind: 'report',
-      incarnation: INCARNATION,
-      seq: Number.MAX_SAFE_INTEGER,
-      natsServer: 'n'.repeat(253),
-      caller: 'c'.repeat(300),
-      peer: 'p'.repeat(300),
-      fence: FENCE,
-      endpointSeq: Number.MAX_SAFE_INTEGER,
-      specIndex: Number.MAX_SAFE_INTEGER,
-      loads: Array.from({ length: reportBounds.loads }, () => ({
-        revision,
-        inFlight: 10_000,
-        queued: 10_000,
-      })),
-      withdrawing: sandboxes(reportBounds.withdrawing).map((sandbox) => ({ sandbox, inFlight: 10_000 })),
-      refused: sandboxes(reportBounds.refused),
-      quarantined: sandboxes(reportBounds.quarantined),
-      owned: Array.from({ length: reportBounds.owned }, () => revision),
-      unfollowed: Array.from({ length: reportBounds.unfollowed }, () => uid),
-      times: Array.from({ length: reportBounds.times }, () => ({
-        revision,
-        buckets: Array.from({ length: 128 }, (_, bucket) => bucket),
-        counts: Array.from({ length: 128 }, () => 10_000),
-        coldStart: { queue: most, placement: most, command: most, start: most, travel: most, dispatch: most },
-      })),
-    });
-    expect(report.length).toBeLessThanOrEqual(limits.messageBytes);
-  });
+  it.each([
+    ['withdrawals', reportBounds.withdrawing, 0],
+    ['request counts', reportBounds.withdrawingWithCounts, limits.reportedRevisions],
+  ])(
+    'with the most %s, and as much of all else as it may hold, fits a message',
+    (_what, withdrawn, counted) => {
+      const sandboxes = (count: number): SandboxId[] =>
+        Array.from({ length: count }, (_, i) => sandboxId(`${'s'.repeat(56)}-${String(i).padStart(6, '0')}`));
+      const revision = revisionId(Number.MAX_SAFE_INTEGER);
+      const uid = functionUid(Number.MAX_SAFE_INTEGER);
+      const most = Number.MAX_SAFE_INTEGER;
+      const report = encodeDataPlaneMessage({
+        kind: 'report',
+        incarnation: INCARNATION,
+        seq: Number.MAX_SAFE_INTEGER,
+        natsServer: 'n'.repeat(253),
+        caller: 'c'.repeat(300),
+        peer: 'p'.repeat(300),
+        fence: FENCE,
+        endpointSeq: Number.MAX_SAFE_INTEGER,
+        specIndex: Number.MAX_SAFE_INTEGER,
+        loads: Array.from({ length: reportBounds.loads }, () => ({
+          revision,
+          inFlight: 10_000,
+          queued: 10_000,
+        })),
+        withdrawing: sandboxes(withdrawn).map((sandbox) => ({ sandbox, inFlight: 10_000 })),
+        refused: sandboxes(reportBounds.refused),
+        quarantined: sandboxes(reportBounds.quarantined),
+        owned: Array.from({ length: reportBounds.owned }, () => revision),
+        unfollowed: Array.from({ length: reportBounds.unfollowed }, () => uid),
+        times: Array.from({ length: reportBounds.times }, () => ({
+          revision,
+          buckets: Array.from({ length: 128 }, (_, bucket) => bucket),
+          counts: Array.from({ length: 128 }, () => 10_000),
+          coldStart: {
+            queue: most,
+            placement: most,
+            command: most,
+            start: most,
+            travel: most,
+            dispatch: most,
+          },
+        })),
+        counted: {
+          rows: Array.from({ length: counted }, () => {
+            const buckets = Array.from({ length: limits.reportedBuckets / counted + 1 }, () => 127);
+            const counts = buckets.map(() => 1e9);
+            return { revision, requests: 1e9, errors: 1e9, coldStarts: 1e9, buckets, counts };
+          }),
+        },
+      });
+      expect(report.length).toBeLessThanOrEqual(limits.messageBytes);
+    },
+  );
 });
 
 /** With the longest names and numbers, and as many revisions. All of them have traffic, and half of them tags. */

@@ -184,7 +184,18 @@ export interface WorkerHeartbeat {
     | string
     | undefined;
   /** The X25519 public key of this process, in base64url. */
-  readonly sealingKey?: string | undefined;
+  readonly sealingKey?:
+    | string
+    | undefined;
+  /** In a heartbeat every few seconds, while it has measured sandboxes. */
+  readonly memory?: MemoryUsage | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+/** The sandboxes of revisions[i] use mebibytes[i] together. */
+export interface MemoryUsage {
+  readonly revisions: readonly number[];
+  readonly mebibytes: readonly number[];
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -254,6 +265,24 @@ export interface RevisionTimes {
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
+/** Requests that callers sent to this data plane, and that ended since the last report that names this revision. */
+export interface RequestCounts {
+  readonly revision: number;
+  readonly requests: number;
+  /** With a status of 500 or above. */
+  readonly errors: number;
+  readonly coldStarts: number;
+  /** A histogram of all requests, as in RevisionTimes. */
+  readonly buckets: readonly number[];
+  readonly counts: readonly number[];
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface RequestCountList {
+  readonly rows: readonly RequestCounts[];
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
 export interface WithdrawingEndpoint {
   readonly sandbox: string;
   readonly inFlight: number;
@@ -284,6 +313,7 @@ export interface DataPlaneReport {
     | undefined;
   /** Hosts under this domain name functions. */
   readonly domain?: string | undefined;
+  readonly counted?: RequestCountList | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -1731,6 +1761,7 @@ function createBaseWorkerHeartbeat(): WorkerHeartbeat {
     specVersion: undefined,
     hostPorts: undefined,
     sealingKey: undefined,
+    memory: undefined,
     _unknownFields: {},
   };
 }
@@ -1796,6 +1827,9 @@ export const WorkerHeartbeat: MessageFns<WorkerHeartbeat> = {
     }
     if (message.sealingKey !== undefined) {
       writer.uint32(1122).string(message.sealingKey);
+    }
+    if (message.memory !== undefined) {
+      MemoryUsage.encode(message.memory, writer.uint32(1922).fork()).join();
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -1980,6 +2014,115 @@ export const WorkerHeartbeat: MessageFns<WorkerHeartbeat> = {
 
             message.sealingKey = reader.string();
             continue;
+          }
+          case 240: {
+            if (tag !== 1922) {
+              break;
+            }
+
+            message.memory = MemoryUsage.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseMemoryUsage(): MemoryUsage {
+  return { revisions: [], mebibytes: [], _unknownFields: {} };
+}
+
+export const MemoryUsage: MessageFns<MemoryUsage> = {
+  encode(message: MemoryUsage, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.revisions.length !== 0) {
+      writer.uint32(10).fork();
+      for (const v of message.revisions) {
+        writer.uint64(v);
+      }
+      writer.join();
+    }
+    if (message.mebibytes.length !== 0) {
+      writer.uint32(18).fork();
+      for (const v of message.mebibytes) {
+        writer.uint32(v);
+      }
+      writer.join();
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): MemoryUsage {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseMemoryUsage() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag === 8) {
+              message.revisions.push(longToNumber(reader.uint64()));
+
+              continue;
+            }
+
+            if (tag === 10) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.revisions.push(longToNumber(reader.uint64()));
+              }
+
+              continue;
+            }
+
+            break;
+          }
+          case 2: {
+            if (tag === 16) {
+              message.mebibytes.push(reader.uint32());
+
+              continue;
+            }
+
+            if (tag === 18) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.mebibytes.push(reader.uint32());
+              }
+
+              continue;
+            }
+
+            break;
           }
         }
         if ((tag & 7) === 4 || tag === 0) {
@@ -2717,6 +2860,213 @@ export const RevisionTimes: MessageFns<RevisionTimes> = {
   },
 };
 
+function createBaseRequestCounts(): RequestCounts {
+  return { revision: 0, requests: 0, errors: 0, coldStarts: 0, buckets: [], counts: [], _unknownFields: {} };
+}
+
+export const RequestCounts: MessageFns<RequestCounts> = {
+  encode(message: RequestCounts, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.revision !== 0) {
+      writer.uint32(8).uint64(message.revision);
+    }
+    if (message.requests !== 0) {
+      writer.uint32(16).uint32(message.requests);
+    }
+    if (message.errors !== 0) {
+      writer.uint32(24).uint32(message.errors);
+    }
+    if (message.coldStarts !== 0) {
+      writer.uint32(32).uint32(message.coldStarts);
+    }
+    if (message.buckets.length !== 0) {
+      writer.uint32(42).fork();
+      for (const v of message.buckets) {
+        writer.uint32(v);
+      }
+      writer.join();
+    }
+    if (message.counts.length !== 0) {
+      writer.uint32(50).fork();
+      for (const v of message.counts) {
+        writer.uint32(v);
+      }
+      writer.join();
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RequestCounts {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRequestCounts() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.revision = longToNumber(reader.uint64());
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.requests = reader.uint32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.errors = reader.uint32();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.coldStarts = reader.uint32();
+            continue;
+          }
+          case 5: {
+            if (tag === 40) {
+              message.buckets.push(reader.uint32());
+
+              continue;
+            }
+
+            if (tag === 42) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.buckets.push(reader.uint32());
+              }
+
+              continue;
+            }
+
+            break;
+          }
+          case 6: {
+            if (tag === 48) {
+              message.counts.push(reader.uint32());
+
+              continue;
+            }
+
+            if (tag === 50) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.counts.push(reader.uint32());
+              }
+
+              continue;
+            }
+
+            break;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseRequestCountList(): RequestCountList {
+  return { rows: [], _unknownFields: {} };
+}
+
+export const RequestCountList: MessageFns<RequestCountList> = {
+  encode(message: RequestCountList, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.rows) {
+      RequestCounts.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RequestCountList {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRequestCountList() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.rows.push(RequestCounts.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
 function createBaseWithdrawingEndpoint(): WithdrawingEndpoint {
   return { sandbox: "", inFlight: 0, _unknownFields: {} };
 }
@@ -2809,6 +3159,7 @@ function createBaseDataPlaneReport(): DataPlaneReport {
     times: [],
     settingsVersion: undefined,
     domain: undefined,
+    counted: undefined,
     _unknownFields: {},
   };
 }
@@ -2873,6 +3224,9 @@ export const DataPlaneReport: MessageFns<DataPlaneReport> = {
     }
     if (message.domain !== undefined) {
       writer.uint32(810).string(message.domain);
+    }
+    if (message.counted !== undefined) {
+      RequestCountList.encode(message.counted, writer.uint32(1922).fork()).join();
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -3052,6 +3406,14 @@ export const DataPlaneReport: MessageFns<DataPlaneReport> = {
             }
 
             message.domain = reader.string();
+            continue;
+          }
+          case 240: {
+            if (tag !== 1922) {
+              break;
+            }
+
+            message.counted = RequestCountList.decode(reader, reader.uint32());
             continue;
           }
         }

@@ -58,6 +58,32 @@ export interface FunctionMessage {
   readonly previous: readonly number[];
   /** JSON (core/model/settings.ts). */
   readonly settings?: string | undefined;
+  readonly canary?: Canary | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface CanaryPlan {
+  readonly steps: readonly number[];
+  readonly stepMs: number;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+/** Revisions are given by number. */
+export interface Canary {
+  readonly steps: readonly number[];
+  readonly stepMs: number;
+  readonly revision: number;
+  readonly baseline: number;
+  readonly step: number;
+  readonly state: string;
+  readonly reason: string;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface CanaryVerdict {
+  readonly revision: number;
+  readonly hasPassed: boolean;
+  readonly reason: string;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -97,6 +123,7 @@ export interface DeployFunction {
     | undefined;
   /** Of the token that claims routes. */
   readonly prefix?: string | undefined;
+  readonly canary?: CanaryPlan | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -121,6 +148,7 @@ export interface RouteFunction {
   readonly routes: readonly NumberedRoute[];
   readonly tags: readonly NumberedTag[];
   readonly isReversible?: boolean | undefined;
+  readonly verdict?: CanaryVerdict | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -675,6 +703,7 @@ function createBaseFunctionMessage(): FunctionMessage {
     revisions: [],
     previous: [],
     settings: undefined,
+    canary: undefined,
     _unknownFields: {},
   };
 }
@@ -711,6 +740,9 @@ export const FunctionMessage: MessageFns<FunctionMessage> = {
     }
     if (message.settings !== undefined) {
       writer.uint32(802).string(message.settings);
+    }
+    if (message.canary !== undefined) {
+      Canary.encode(message.canary, writer.uint32(1922).fork()).join();
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -816,6 +848,327 @@ export const FunctionMessage: MessageFns<FunctionMessage> = {
             }
 
             message.settings = reader.string();
+            continue;
+          }
+          case 240: {
+            if (tag !== 1922) {
+              break;
+            }
+
+            message.canary = Canary.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseCanaryPlan(): CanaryPlan {
+  return { steps: [], stepMs: 0, _unknownFields: {} };
+}
+
+export const CanaryPlan: MessageFns<CanaryPlan> = {
+  encode(message: CanaryPlan, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.steps.length !== 0) {
+      writer.uint32(10).fork();
+      for (const v of message.steps) {
+        writer.uint32(v);
+      }
+      writer.join();
+    }
+    if (message.stepMs !== 0) {
+      writer.uint32(16).uint64(message.stepMs);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): CanaryPlan {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseCanaryPlan() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag === 8) {
+              message.steps.push(reader.uint32());
+
+              continue;
+            }
+
+            if (tag === 10) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.steps.push(reader.uint32());
+              }
+
+              continue;
+            }
+
+            break;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.stepMs = longToNumber(reader.uint64());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseCanary(): Canary {
+  return { steps: [], stepMs: 0, revision: 0, baseline: 0, step: 0, state: "", reason: "", _unknownFields: {} };
+}
+
+export const Canary: MessageFns<Canary> = {
+  encode(message: Canary, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.steps.length !== 0) {
+      writer.uint32(10).fork();
+      for (const v of message.steps) {
+        writer.uint32(v);
+      }
+      writer.join();
+    }
+    if (message.stepMs !== 0) {
+      writer.uint32(16).uint64(message.stepMs);
+    }
+    if (message.revision !== 0) {
+      writer.uint32(24).uint64(message.revision);
+    }
+    if (message.baseline !== 0) {
+      writer.uint32(32).uint64(message.baseline);
+    }
+    if (message.step !== 0) {
+      writer.uint32(40).uint32(message.step);
+    }
+    if (message.state !== "") {
+      writer.uint32(50).string(message.state);
+    }
+    if (message.reason !== "") {
+      writer.uint32(58).string(message.reason);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Canary {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseCanary() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag === 8) {
+              message.steps.push(reader.uint32());
+
+              continue;
+            }
+
+            if (tag === 10) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.steps.push(reader.uint32());
+              }
+
+              continue;
+            }
+
+            break;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.stepMs = longToNumber(reader.uint64());
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.revision = longToNumber(reader.uint64());
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.baseline = longToNumber(reader.uint64());
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.step = reader.uint32();
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.state = reader.string();
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.reason = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseCanaryVerdict(): CanaryVerdict {
+  return { revision: 0, hasPassed: false, reason: "", _unknownFields: {} };
+}
+
+export const CanaryVerdict: MessageFns<CanaryVerdict> = {
+  encode(message: CanaryVerdict, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.revision !== 0) {
+      writer.uint32(8).uint64(message.revision);
+    }
+    if (message.hasPassed !== false) {
+      writer.uint32(16).bool(message.hasPassed);
+    }
+    if (message.reason !== "") {
+      writer.uint32(26).string(message.reason);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): CanaryVerdict {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseCanaryVerdict() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.revision = longToNumber(reader.uint64());
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.hasPassed = reader.bool();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.reason = reader.string();
             continue;
           }
         }
@@ -1031,6 +1384,7 @@ function createBaseDeployFunction(): DeployFunction {
     isReversible: undefined,
     settings: undefined,
     prefix: undefined,
+    canary: undefined,
     _unknownFields: {},
   };
 }
@@ -1069,6 +1423,9 @@ export const DeployFunction: MessageFns<DeployFunction> = {
     }
     if (message.prefix !== undefined) {
       writer.uint32(810).string(message.prefix);
+    }
+    if (message.canary !== undefined) {
+      CanaryPlan.encode(message.canary, writer.uint32(1922).fork()).join();
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -1180,6 +1537,14 @@ export const DeployFunction: MessageFns<DeployFunction> = {
             }
 
             message.prefix = reader.string();
+            continue;
+          }
+          case 240: {
+            if (tag !== 1922) {
+              break;
+            }
+
+            message.canary = CanaryPlan.decode(reader, reader.uint32());
             continue;
           }
         }
@@ -1358,6 +1723,7 @@ function createBaseRouteFunction(): RouteFunction {
     routes: [],
     tags: [],
     isReversible: undefined,
+    verdict: undefined,
     _unknownFields: {},
   };
 }
@@ -1384,6 +1750,9 @@ export const RouteFunction: MessageFns<RouteFunction> = {
     }
     if (message.isReversible !== undefined) {
       writer.uint32(56).bool(message.isReversible);
+    }
+    if (message.verdict !== undefined) {
+      CanaryVerdict.encode(message.verdict, writer.uint32(1922).fork()).join();
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -1463,6 +1832,14 @@ export const RouteFunction: MessageFns<RouteFunction> = {
             }
 
             message.isReversible = reader.bool();
+            continue;
+          }
+          case 240: {
+            if (tag !== 1922) {
+              break;
+            }
+
+            message.verdict = CanaryVerdict.decode(reader, reader.uint32());
             continue;
           }
         }

@@ -239,7 +239,49 @@ export interface PutFunctionRequest {
   /** Start the new version once before it is registered. */
   readonly trial: boolean;
   /** Where it is deployed from, for people. */
-  readonly origin?: string | undefined;
+  readonly origin?:
+    | string
+    | undefined;
+  /** Gives the revision its traffic in steps, and rolls it back if it fails (docs/functions/canaries.md): rising percentages from 1 to 99. */
+  readonly canary?:
+    | CanarySteps
+    | undefined;
+  /** The shortest duration of a step. Default: one minute. */
+  readonly stepMs?: number | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface CanarySteps {
+  readonly percents: readonly number[];
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface Canary {
+  readonly revision: number;
+  /** The revision that it is compared with, and that gets the rest of the traffic. */
+  readonly baseline: number;
+  /** Percentages of the requests. */
+  readonly steps: readonly number[];
+  readonly stepMs: number;
+  /** Index of the current step, or of the one in which it ended. */
+  readonly step: number;
+  /** running, completed, rolled-back, or canceled by a deployment or a change of traffic. */
+  readonly state: string;
+  /** While it runs: why the step has not ended. Afterwards: the evidence, or the cause of the cancellation. */
+  readonly reason: string;
+  /** Absent once it has ended. */
+  readonly progress?: CanaryProgress | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+/** The current step. A new leader begins it again. */
+export interface CanaryProgress {
+  /** Until the step may end. It lasts longer if it has too few requests for a verdict. */
+  readonly leftMs: number;
+  readonly requests: number;
+  readonly errors: number;
+  readonly baselineRequests: number;
+  readonly baselineErrors: number;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -275,6 +317,10 @@ export interface PutFunctionReply {
   readonly routeUrls: readonly string[];
   /** Settings that the request omitted, and that stay in force. */
   readonly keptSettings: readonly string[];
+  /** Absent if the revision is no canary, as when no other revision served. */
+  readonly canary?:
+    | Canary
+    | undefined;
   /** Keys of the staged secrets that took effect with this deployment. */
   readonly stagedSecrets: readonly string[];
   readonly triggers: readonly TriggerState[];
@@ -417,6 +463,10 @@ export interface FunctionMessage {
   /** Paused sandboxes of the revisions with traffic. Absent if there are none. */
   readonly paused?:
     | number
+    | undefined;
+  /** The running canary, or the last one if the traffic has not changed since it ended. Absent in lists. */
+  readonly canary?:
+    | Canary
     | undefined;
   /** In the order of the key `triggers`. Empty in lists. */
   readonly triggers: readonly TriggerState[];
@@ -606,6 +656,139 @@ export interface HostRoute {
 export interface ListRoutesReply {
   readonly rows: readonly HostRoute[];
   readonly nextPageToken?: string | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface ListMetricsRequest {
+  readonly pageSize?: number | undefined;
+  readonly pageToken?:
+    | string
+    | undefined;
+  /** Only this function, with all its revisions. */
+  readonly function: string;
+  /** Only functions whose names contain this. */
+  readonly search: string;
+  /**
+   * `state` or empty: failing functions by error rate, then waiting and active ones by requests, then idle ones by name. A function whose
+   * place changes between two pages is missed or repeated. `name`: a stable order.
+   */
+  readonly order: string;
+  /** Adds `history` to each function; with `function`, also to each revision. */
+  readonly history: boolean;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface ListMetricsReply {
+  readonly rows: readonly FunctionMetrics[];
+  readonly nextPageToken?:
+    | string
+    | undefined;
+  /** Covers the functions of all pages. */
+  readonly summary:
+    | MetricsSummary
+    | undefined;
+  /** The period of `rate` and `recent`. */
+  readonly windowMs: number;
+  /** The period of one value in a history. */
+  readonly slotMs: number;
+  /** Unix time in milliseconds at which the last value of each history ends. */
+  readonly historyEndMs: number;
+  /** Duration of the leader's term. No figure covers an earlier time. */
+  readonly termMs: number;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface MetricsSummary {
+  readonly functions: number;
+  /** Numbers of functions by `state`. */
+  readonly failing: number;
+  readonly waiting: number;
+  readonly active: number;
+  readonly idle: number;
+  /** Requests per second. */
+  readonly rate: number;
+  /** Within the window. */
+  readonly requests: number;
+  readonly errors: number;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface FunctionMetrics {
+  readonly name: string;
+  /** failing: it had an error within the window; waiting: for sandboxes; active: it has requests, sandboxes or a backlog; idle. */
+  readonly state: string;
+  /** Number of the revision with the most traffic. */
+  readonly revision: number;
+  /** Asynchronous calls that are waiting or running. */
+  readonly backlog: number;
+  /** Sums over all revisions. */
+  readonly metrics:
+    | Metrics
+    | undefined;
+  /** The revisions with traffic, sandboxes or recent requests, ordered by number. */
+  readonly revisions: readonly RevisionMetrics[];
+  /** As in Function. */
+  readonly canary?: Canary | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface RevisionMetrics {
+  readonly revision: number;
+  /** Percentage of the function's requests. */
+  readonly traffic: number;
+  readonly metrics: Metrics | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface Metrics {
+  /** Requests per second. */
+  readonly rate: number;
+  /** Within the window. */
+  readonly recent:
+    | RequestFigures
+    | undefined;
+  /** In the leader's term. */
+  readonly total:
+    | RequestFigures
+    | undefined;
+  /** The average of the last quarter second. */
+  readonly inFlight: number;
+  readonly queued: number;
+  /** Sandboxes. */
+  readonly ready: number;
+  readonly starting: number;
+  readonly desired: number;
+  readonly paused: number;
+  /** Memory in use by the sandboxes that are not paused. */
+  readonly memoryMib: number;
+  /** The reason, if it waits for sandboxes; otherwise empty. */
+  readonly waiting: string;
+  /** Absent unless requested, and if it covers no request. */
+  readonly history: MetricsHistory | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface RequestFigures {
+  readonly requests: number;
+  /** Requests with a status of 500 or above, from the function or from baton. */
+  readonly errors: number;
+  /** From 0 to 1. */
+  readonly errorRate: number;
+  readonly coldStarts: number;
+  /** From a request's arrival to the response headers, including cold starts. Within 10 %; 0 without requests. */
+  readonly p50Ms: number;
+  readonly p99Ms: number;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+/** Lists of equal length with one value per slot, oldest first. */
+export interface MetricsHistory {
+  readonly requests: readonly number[];
+  readonly errors: readonly number[];
+  readonly coldStarts: readonly number[];
+  /** For a function: of its slowest revision. 0 without requests. */
+  readonly p50Ms: readonly number[];
+  readonly p99Ms: readonly number[];
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -2847,6 +3030,8 @@ function createBasePutFunctionRequest(): PutFunctionRequest {
     ifGeneration: undefined,
     trial: false,
     origin: undefined,
+    canary: undefined,
+    stepMs: undefined,
     _unknownFields: {},
   };
 }
@@ -2867,6 +3052,12 @@ export const PutFunctionRequest: MessageFns<PutFunctionRequest> = {
     }
     if (message.origin !== undefined) {
       writer.uint32(42).string(message.origin);
+    }
+    if (message.canary !== undefined) {
+      CanarySteps.encode(message.canary, writer.uint32(1922).fork()).join();
+    }
+    if (message.stepMs !== undefined) {
+      writer.uint32(1928).uint32(message.stepMs);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -2932,6 +3123,367 @@ export const PutFunctionRequest: MessageFns<PutFunctionRequest> = {
             message.origin = reader.string();
             continue;
           }
+          case 240: {
+            if (tag !== 1922) {
+              break;
+            }
+
+            message.canary = CanarySteps.decode(reader, reader.uint32());
+            continue;
+          }
+          case 241: {
+            if (tag !== 1928) {
+              break;
+            }
+
+            message.stepMs = reader.uint32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseCanarySteps(): CanarySteps {
+  return { percents: [], _unknownFields: {} };
+}
+
+export const CanarySteps: MessageFns<CanarySteps> = {
+  encode(message: CanarySteps, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.percents.length !== 0) {
+      writer.uint32(10).fork();
+      for (const v of message.percents) {
+        writer.uint32(v);
+      }
+      writer.join();
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): CanarySteps {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseCanarySteps() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag === 8) {
+              message.percents.push(reader.uint32());
+
+              continue;
+            }
+
+            if (tag === 10) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.percents.push(reader.uint32());
+              }
+
+              continue;
+            }
+
+            break;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseCanary(): Canary {
+  return {
+    revision: 0,
+    baseline: 0,
+    steps: [],
+    stepMs: 0,
+    step: 0,
+    state: "",
+    reason: "",
+    progress: undefined,
+    _unknownFields: {},
+  };
+}
+
+export const Canary: MessageFns<Canary> = {
+  encode(message: Canary, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.revision !== 0) {
+      writer.uint32(8).uint32(message.revision);
+    }
+    if (message.baseline !== 0) {
+      writer.uint32(16).uint32(message.baseline);
+    }
+    if (message.steps.length !== 0) {
+      writer.uint32(26).fork();
+      for (const v of message.steps) {
+        writer.uint32(v);
+      }
+      writer.join();
+    }
+    if (message.stepMs !== 0) {
+      writer.uint32(32).uint32(message.stepMs);
+    }
+    if (message.step !== 0) {
+      writer.uint32(40).uint32(message.step);
+    }
+    if (message.state !== "") {
+      writer.uint32(50).string(message.state);
+    }
+    if (message.reason !== "") {
+      writer.uint32(58).string(message.reason);
+    }
+    if (message.progress !== undefined) {
+      CanaryProgress.encode(message.progress, writer.uint32(66).fork()).join();
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Canary {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseCanary() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.revision = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.baseline = reader.uint32();
+            continue;
+          }
+          case 3: {
+            if (tag === 24) {
+              message.steps.push(reader.uint32());
+
+              continue;
+            }
+
+            if (tag === 26) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.steps.push(reader.uint32());
+              }
+
+              continue;
+            }
+
+            break;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.stepMs = reader.uint32();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.step = reader.uint32();
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.state = reader.string();
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.reason = reader.string();
+            continue;
+          }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.progress = CanaryProgress.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseCanaryProgress(): CanaryProgress {
+  return { leftMs: 0, requests: 0, errors: 0, baselineRequests: 0, baselineErrors: 0, _unknownFields: {} };
+}
+
+export const CanaryProgress: MessageFns<CanaryProgress> = {
+  encode(message: CanaryProgress, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.leftMs !== 0) {
+      writer.uint32(8).uint32(message.leftMs);
+    }
+    if (message.requests !== 0) {
+      writer.uint32(16).uint64(message.requests);
+    }
+    if (message.errors !== 0) {
+      writer.uint32(24).uint64(message.errors);
+    }
+    if (message.baselineRequests !== 0) {
+      writer.uint32(32).uint64(message.baselineRequests);
+    }
+    if (message.baselineErrors !== 0) {
+      writer.uint32(40).uint64(message.baselineErrors);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): CanaryProgress {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseCanaryProgress() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.leftMs = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.requests = longToNumber(reader.uint64());
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.errors = longToNumber(reader.uint64());
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.baselineRequests = longToNumber(reader.uint64());
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.baselineErrors = longToNumber(reader.uint64());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2972,6 +3524,7 @@ function createBasePutFunctionReply(): PutFunctionReply {
     trialStartMs: undefined,
     routeUrls: [],
     keptSettings: [],
+    canary: undefined,
     stagedSecrets: [],
     triggers: [],
     _unknownFields: {},
@@ -3030,6 +3583,9 @@ export const PutFunctionReply: MessageFns<PutFunctionReply> = {
     }
     for (const v of message.keptSettings) {
       writer.uint32(810).string(v!);
+    }
+    if (message.canary !== undefined) {
+      Canary.encode(message.canary, writer.uint32(1922).fork()).join();
     }
     for (const v of message.stagedSecrets) {
       writer.uint32(1122).string(v!);
@@ -3198,6 +3754,14 @@ export const PutFunctionReply: MessageFns<PutFunctionReply> = {
             }
 
             message.keptSettings.push(reader.string());
+            continue;
+          }
+          case 240: {
+            if (tag !== 1922) {
+              break;
+            }
+
+            message.canary = Canary.decode(reader, reader.uint32());
             continue;
           }
           case 140: {
@@ -4227,6 +4791,7 @@ function createBaseFunctionMessage(): FunctionMessage {
     times: undefined,
     origin: "",
     paused: undefined,
+    canary: undefined,
     triggers: [],
     _unknownFields: {},
   };
@@ -4293,6 +4858,9 @@ export const FunctionMessage: MessageFns<FunctionMessage> = {
     }
     if (message.paused !== undefined) {
       writer.uint32(160).uint32(message.paused);
+    }
+    if (message.canary !== undefined) {
+      Canary.encode(message.canary, writer.uint32(1922).fork()).join();
     }
     for (const v of message.triggers) {
       TriggerState.encode(v!, writer.uint32(1442).fork()).join();
@@ -4485,6 +5053,14 @@ export const FunctionMessage: MessageFns<FunctionMessage> = {
             }
 
             message.paused = reader.uint32();
+            continue;
+          }
+          case 240: {
+            if (tag !== 1922) {
+              break;
+            }
+
+            message.canary = Canary.decode(reader, reader.uint32());
             continue;
           }
           case 180: {
@@ -6272,6 +6848,1128 @@ export const ListRoutesReply: MessageFns<ListRoutesReply> = {
 
             message.nextPageToken = reader.string();
             continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseListMetricsRequest(): ListMetricsRequest {
+  return {
+    pageSize: undefined,
+    pageToken: undefined,
+    function: "",
+    search: "",
+    order: "",
+    history: false,
+    _unknownFields: {},
+  };
+}
+
+export const ListMetricsRequest: MessageFns<ListMetricsRequest> = {
+  encode(message: ListMetricsRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.pageSize !== undefined) {
+      writer.uint32(8).uint32(message.pageSize);
+    }
+    if (message.pageToken !== undefined) {
+      writer.uint32(18).string(message.pageToken);
+    }
+    if (message.function !== "") {
+      writer.uint32(26).string(message.function);
+    }
+    if (message.search !== "") {
+      writer.uint32(34).string(message.search);
+    }
+    if (message.order !== "") {
+      writer.uint32(42).string(message.order);
+    }
+    if (message.history !== false) {
+      writer.uint32(48).bool(message.history);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListMetricsRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListMetricsRequest() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.pageSize = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.pageToken = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.function = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.search = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.order = reader.string();
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.history = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseListMetricsReply(): ListMetricsReply {
+  return {
+    rows: [],
+    nextPageToken: undefined,
+    summary: undefined,
+    windowMs: 0,
+    slotMs: 0,
+    historyEndMs: 0,
+    termMs: 0,
+    _unknownFields: {},
+  };
+}
+
+export const ListMetricsReply: MessageFns<ListMetricsReply> = {
+  encode(message: ListMetricsReply, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.rows) {
+      FunctionMetrics.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message.nextPageToken !== undefined) {
+      writer.uint32(18).string(message.nextPageToken);
+    }
+    if (message.summary !== undefined) {
+      MetricsSummary.encode(message.summary, writer.uint32(26).fork()).join();
+    }
+    if (message.windowMs !== 0) {
+      writer.uint32(32).uint32(message.windowMs);
+    }
+    if (message.slotMs !== 0) {
+      writer.uint32(40).uint32(message.slotMs);
+    }
+    if (message.historyEndMs !== 0) {
+      writer.uint32(49).double(message.historyEndMs);
+    }
+    if (message.termMs !== 0) {
+      writer.uint32(57).double(message.termMs);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListMetricsReply {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListMetricsReply() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.rows.push(FunctionMetrics.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.nextPageToken = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.summary = MetricsSummary.decode(reader, reader.uint32());
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.windowMs = reader.uint32();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.slotMs = reader.uint32();
+            continue;
+          }
+          case 6: {
+            if (tag !== 49) {
+              break;
+            }
+
+            message.historyEndMs = reader.double();
+            continue;
+          }
+          case 7: {
+            if (tag !== 57) {
+              break;
+            }
+
+            message.termMs = reader.double();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseMetricsSummary(): MetricsSummary {
+  return {
+    functions: 0,
+    failing: 0,
+    waiting: 0,
+    active: 0,
+    idle: 0,
+    rate: 0,
+    requests: 0,
+    errors: 0,
+    _unknownFields: {},
+  };
+}
+
+export const MetricsSummary: MessageFns<MetricsSummary> = {
+  encode(message: MetricsSummary, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.functions !== 0) {
+      writer.uint32(8).uint32(message.functions);
+    }
+    if (message.failing !== 0) {
+      writer.uint32(16).uint32(message.failing);
+    }
+    if (message.waiting !== 0) {
+      writer.uint32(24).uint32(message.waiting);
+    }
+    if (message.active !== 0) {
+      writer.uint32(32).uint32(message.active);
+    }
+    if (message.idle !== 0) {
+      writer.uint32(40).uint32(message.idle);
+    }
+    if (message.rate !== 0) {
+      writer.uint32(49).double(message.rate);
+    }
+    if (message.requests !== 0) {
+      writer.uint32(56).uint64(message.requests);
+    }
+    if (message.errors !== 0) {
+      writer.uint32(64).uint64(message.errors);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): MetricsSummary {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseMetricsSummary() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.functions = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.failing = reader.uint32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.waiting = reader.uint32();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.active = reader.uint32();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.idle = reader.uint32();
+            continue;
+          }
+          case 6: {
+            if (tag !== 49) {
+              break;
+            }
+
+            message.rate = reader.double();
+            continue;
+          }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.requests = longToNumber(reader.uint64());
+            continue;
+          }
+          case 8: {
+            if (tag !== 64) {
+              break;
+            }
+
+            message.errors = longToNumber(reader.uint64());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseFunctionMetrics(): FunctionMetrics {
+  return {
+    name: "",
+    state: "",
+    revision: 0,
+    backlog: 0,
+    metrics: undefined,
+    revisions: [],
+    canary: undefined,
+    _unknownFields: {},
+  };
+}
+
+export const FunctionMetrics: MessageFns<FunctionMetrics> = {
+  encode(message: FunctionMetrics, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.state !== "") {
+      writer.uint32(18).string(message.state);
+    }
+    if (message.revision !== 0) {
+      writer.uint32(24).uint32(message.revision);
+    }
+    if (message.backlog !== 0) {
+      writer.uint32(32).uint32(message.backlog);
+    }
+    if (message.metrics !== undefined) {
+      Metrics.encode(message.metrics, writer.uint32(42).fork()).join();
+    }
+    for (const v of message.revisions) {
+      RevisionMetrics.encode(v!, writer.uint32(50).fork()).join();
+    }
+    if (message.canary !== undefined) {
+      Canary.encode(message.canary, writer.uint32(58).fork()).join();
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): FunctionMetrics {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseFunctionMetrics() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.state = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.revision = reader.uint32();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.backlog = reader.uint32();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.metrics = Metrics.decode(reader, reader.uint32());
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.revisions.push(RevisionMetrics.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.canary = Canary.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseRevisionMetrics(): RevisionMetrics {
+  return { revision: 0, traffic: 0, metrics: undefined, _unknownFields: {} };
+}
+
+export const RevisionMetrics: MessageFns<RevisionMetrics> = {
+  encode(message: RevisionMetrics, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.revision !== 0) {
+      writer.uint32(8).uint32(message.revision);
+    }
+    if (message.traffic !== 0) {
+      writer.uint32(16).uint32(message.traffic);
+    }
+    if (message.metrics !== undefined) {
+      Metrics.encode(message.metrics, writer.uint32(26).fork()).join();
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RevisionMetrics {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRevisionMetrics() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.revision = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.traffic = reader.uint32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.metrics = Metrics.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseMetrics(): Metrics {
+  return {
+    rate: 0,
+    recent: undefined,
+    total: undefined,
+    inFlight: 0,
+    queued: 0,
+    ready: 0,
+    starting: 0,
+    desired: 0,
+    paused: 0,
+    memoryMib: 0,
+    waiting: "",
+    history: undefined,
+    _unknownFields: {},
+  };
+}
+
+export const Metrics: MessageFns<Metrics> = {
+  encode(message: Metrics, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.rate !== 0) {
+      writer.uint32(9).double(message.rate);
+    }
+    if (message.recent !== undefined) {
+      RequestFigures.encode(message.recent, writer.uint32(18).fork()).join();
+    }
+    if (message.total !== undefined) {
+      RequestFigures.encode(message.total, writer.uint32(26).fork()).join();
+    }
+    if (message.inFlight !== 0) {
+      writer.uint32(32).uint32(message.inFlight);
+    }
+    if (message.queued !== 0) {
+      writer.uint32(40).uint32(message.queued);
+    }
+    if (message.ready !== 0) {
+      writer.uint32(48).uint32(message.ready);
+    }
+    if (message.starting !== 0) {
+      writer.uint32(56).uint32(message.starting);
+    }
+    if (message.desired !== 0) {
+      writer.uint32(64).uint32(message.desired);
+    }
+    if (message.paused !== 0) {
+      writer.uint32(72).uint32(message.paused);
+    }
+    if (message.memoryMib !== 0) {
+      writer.uint32(80).uint32(message.memoryMib);
+    }
+    if (message.waiting !== "") {
+      writer.uint32(90).string(message.waiting);
+    }
+    if (message.history !== undefined) {
+      MetricsHistory.encode(message.history, writer.uint32(98).fork()).join();
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Metrics {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseMetrics() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 9) {
+              break;
+            }
+
+            message.rate = reader.double();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.recent = RequestFigures.decode(reader, reader.uint32());
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.total = RequestFigures.decode(reader, reader.uint32());
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.inFlight = reader.uint32();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.queued = reader.uint32();
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.ready = reader.uint32();
+            continue;
+          }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.starting = reader.uint32();
+            continue;
+          }
+          case 8: {
+            if (tag !== 64) {
+              break;
+            }
+
+            message.desired = reader.uint32();
+            continue;
+          }
+          case 9: {
+            if (tag !== 72) {
+              break;
+            }
+
+            message.paused = reader.uint32();
+            continue;
+          }
+          case 10: {
+            if (tag !== 80) {
+              break;
+            }
+
+            message.memoryMib = reader.uint32();
+            continue;
+          }
+          case 11: {
+            if (tag !== 90) {
+              break;
+            }
+
+            message.waiting = reader.string();
+            continue;
+          }
+          case 12: {
+            if (tag !== 98) {
+              break;
+            }
+
+            message.history = MetricsHistory.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseRequestFigures(): RequestFigures {
+  return { requests: 0, errors: 0, errorRate: 0, coldStarts: 0, p50Ms: 0, p99Ms: 0, _unknownFields: {} };
+}
+
+export const RequestFigures: MessageFns<RequestFigures> = {
+  encode(message: RequestFigures, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.requests !== 0) {
+      writer.uint32(8).uint64(message.requests);
+    }
+    if (message.errors !== 0) {
+      writer.uint32(16).uint64(message.errors);
+    }
+    if (message.errorRate !== 0) {
+      writer.uint32(25).double(message.errorRate);
+    }
+    if (message.coldStarts !== 0) {
+      writer.uint32(32).uint64(message.coldStarts);
+    }
+    if (message.p50Ms !== 0) {
+      writer.uint32(41).double(message.p50Ms);
+    }
+    if (message.p99Ms !== 0) {
+      writer.uint32(49).double(message.p99Ms);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RequestFigures {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRequestFigures() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.requests = longToNumber(reader.uint64());
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.errors = longToNumber(reader.uint64());
+            continue;
+          }
+          case 3: {
+            if (tag !== 25) {
+              break;
+            }
+
+            message.errorRate = reader.double();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.coldStarts = longToNumber(reader.uint64());
+            continue;
+          }
+          case 5: {
+            if (tag !== 41) {
+              break;
+            }
+
+            message.p50Ms = reader.double();
+            continue;
+          }
+          case 6: {
+            if (tag !== 49) {
+              break;
+            }
+
+            message.p99Ms = reader.double();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseMetricsHistory(): MetricsHistory {
+  return { requests: [], errors: [], coldStarts: [], p50Ms: [], p99Ms: [], _unknownFields: {} };
+}
+
+export const MetricsHistory: MessageFns<MetricsHistory> = {
+  encode(message: MetricsHistory, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.requests.length !== 0) {
+      writer.uint32(10).fork();
+      for (const v of message.requests) {
+        writer.uint32(v);
+      }
+      writer.join();
+    }
+    if (message.errors.length !== 0) {
+      writer.uint32(18).fork();
+      for (const v of message.errors) {
+        writer.uint32(v);
+      }
+      writer.join();
+    }
+    if (message.coldStarts.length !== 0) {
+      writer.uint32(26).fork();
+      for (const v of message.coldStarts) {
+        writer.uint32(v);
+      }
+      writer.join();
+    }
+    if (message.p50Ms.length !== 0) {
+      writer.uint32(34).fork();
+      for (const v of message.p50Ms) {
+        writer.double(v);
+      }
+      writer.join();
+    }
+    if (message.p99Ms.length !== 0) {
+      writer.uint32(42).fork();
+      for (const v of message.p99Ms) {
+        writer.double(v);
+      }
+      writer.join();
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): MetricsHistory {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseMetricsHistory() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag === 8) {
+              message.requests.push(reader.uint32());
+
+              continue;
+            }
+
+            if (tag === 10) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.requests.push(reader.uint32());
+              }
+
+              continue;
+            }
+
+            break;
+          }
+          case 2: {
+            if (tag === 16) {
+              message.errors.push(reader.uint32());
+
+              continue;
+            }
+
+            if (tag === 18) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.errors.push(reader.uint32());
+              }
+
+              continue;
+            }
+
+            break;
+          }
+          case 3: {
+            if (tag === 24) {
+              message.coldStarts.push(reader.uint32());
+
+              continue;
+            }
+
+            if (tag === 26) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.coldStarts.push(reader.uint32());
+              }
+
+              continue;
+            }
+
+            break;
+          }
+          case 4: {
+            if (tag === 33) {
+              message.p50Ms.push(reader.double());
+
+              continue;
+            }
+
+            if (tag === 34) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.p50Ms.push(reader.double());
+              }
+
+              continue;
+            }
+
+            break;
+          }
+          case 5: {
+            if (tag === 41) {
+              message.p99Ms.push(reader.double());
+
+              continue;
+            }
+
+            if (tag === 42) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.p99Ms.push(reader.double());
+              }
+
+              continue;
+            }
+
+            break;
           }
         }
         if ((tag & 7) === 4 || tag === 0) {
@@ -12801,6 +14499,16 @@ export const BatonService = {
     responseSerialize: (value: CallBacklog): Buffer => Buffer.from(CallBacklog.encode(value).finish()),
     responseDeserialize: (value: Buffer): CallBacklog => CallBacklog.decode(value),
   },
+  /** Rate, errors, latency, sandboxes and backlog by function and revision, from the leader's memory. */
+  listMetrics: {
+    path: "/baton.api.v1.Baton/ListMetrics" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ListMetricsRequest): Buffer => Buffer.from(ListMetricsRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ListMetricsRequest => ListMetricsRequest.decode(value),
+    responseSerialize: (value: ListMetricsReply): Buffer => Buffer.from(ListMetricsReply.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ListMetricsReply => ListMetricsReply.decode(value),
+  },
   listWorkers: {
     path: "/baton.api.v1.Baton/ListWorkers" as const,
     requestStream: false as const,
@@ -13064,6 +14772,8 @@ export interface BatonServer extends UntypedServiceImplementation {
   /** Queues one batch of a function's dead letters again. */
   retryFailedCalls: handleUnaryCall<RetryFailedCallsRequest, RetryFailedCallsReply>;
   pauseCalls: handleUnaryCall<PauseCallsRequest, CallBacklog>;
+  /** Rate, errors, latency, sandboxes and backlog by function and revision, from the leader's memory. */
+  listMetrics: handleUnaryCall<ListMetricsRequest, ListMetricsReply>;
   listWorkers: handleUnaryCall<ListWorkersRequest, ListWorkersReply>;
   listSandboxes: handleUnaryCall<ListSandboxesRequest, ListSandboxesReply>;
   listDataPlanes: handleUnaryCall<ListDataPlanesRequest, ListDataPlanesReply>;
@@ -13441,6 +15151,22 @@ export interface BatonClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: CallBacklog) => void,
+  ): ClientUnaryCall;
+  /** Rate, errors, latency, sandboxes and backlog by function and revision, from the leader's memory. */
+  listMetrics(
+    request: ListMetricsRequest,
+    callback: (error: ServiceError | null, response: ListMetricsReply) => void,
+  ): ClientUnaryCall;
+  listMetrics(
+    request: ListMetricsRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: ListMetricsReply) => void,
+  ): ClientUnaryCall;
+  listMetrics(
+    request: ListMetricsRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: ListMetricsReply) => void,
   ): ClientUnaryCall;
   listWorkers(
     request: ListWorkersRequest,

@@ -1,0 +1,282 @@
+# Each alert with series that fire it, and with series that do not.
+rule_files: [alerts.yaml]
+evaluation_interval: 1m
+tests:
+  - name: BatonNoLeader fires
+    interval: 1m
+    input_series:
+      - { series: 'baton_raft_is_leader{instance="r1"}', values: '0x20' }
+      - { series: 'baton_raft_is_leader{instance="r2"}', values: '0x20' }
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: BatonNoLeader
+        exp_alerts:
+          - exp_labels: { severity: critical }
+            exp_annotations:
+              summary: The cluster has no leader, so cold starts and deployments fail.
+  - name: BatonNoLeader stays quiet
+    interval: 1m
+    input_series:
+      - { series: 'baton_raft_is_leader{instance="r1"}', values: '0x20' }
+      - { series: 'baton_raft_is_leader{instance="r2"}', values: '1x20' }
+    alert_rule_test: [{ eval_time: 20m, alertname: BatonNoLeader }]
+  - name: BatonReplicasUnreachable fires
+    interval: 1m
+    input_series:
+      - { series: 'baton_raft_is_leader{instance="r1"}', values: '1 stale' }
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: BatonReplicasUnreachable
+        exp_alerts:
+          - exp_labels: { severity: critical }
+            exp_annotations:
+              summary: No replica can be scraped.
+  - name: BatonReplicasUnreachable stays quiet
+    interval: 1m
+    input_series:
+      - { series: 'baton_raft_is_leader{instance="r1"}', values: '1x20' }
+    alert_rule_test: [{ eval_time: 20m, alertname: BatonReplicasUnreachable }]
+  - name: BatonFrequentElections fires
+    interval: 1m
+    input_series:
+      - { series: 'baton_raft_term{instance="r1"}', values: '1+1x20' }
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: BatonFrequentElections
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations:
+              summary: The leader changes often. Check the network and the CPU of the replicas.
+  - name: BatonFrequentElections stays quiet
+    interval: 1m
+    input_series:
+      - { series: 'baton_raft_term{instance="r1"}', values: '1x10 2x10' }
+    alert_rule_test: [{ eval_time: 20m, alertname: BatonFrequentElections }]
+  - name: BatonReplicaBehind fires
+    interval: 1m
+    input_series:
+      - { series: 'baton_raft_commit_index{instance="r1"}', values: '5000x20' }
+      - { series: 'baton_raft_applied_index{instance="r2"}', values: '10x20' }
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: BatonReplicaBehind
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: r2 }
+            exp_annotations:
+              summary: Replica r2 is far behind the leader.
+  - name: BatonReplicaBehind stays quiet
+    interval: 1m
+    input_series:
+      - { series: 'baton_raft_commit_index{instance="r1"}', values: '5000x20' }
+      - { series: 'baton_raft_applied_index{instance="r2"}', values: '4990x20' }
+    alert_rule_test: [{ eval_time: 20m, alertname: BatonReplicaBehind }]
+  - name: BatonNotReconciled fires
+    interval: 1m
+    input_series:
+      - { series: 'baton_reconciled', values: '0x20' }
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: BatonNotReconciled
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations:
+              summary: The leader has not finished rebuilding its state.
+  - name: BatonNotReconciled stays quiet
+    interval: 1m
+    input_series:
+      - { series: 'baton_reconciled', values: '1x19 0' }
+    alert_rule_test: [{ eval_time: 20m, alertname: BatonNotReconciled }]
+  - name: BatonNoWorkers fires
+    interval: 1m
+    input_series:
+      - { series: 'baton_workers', values: '0x20' }
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: BatonNoWorkers
+        exp_alerts:
+          - exp_labels: { severity: critical }
+            exp_annotations:
+              summary: No worker is alive.
+  - name: BatonNoWorkers stays quiet
+    interval: 1m
+    input_series:
+      - { series: 'baton_workers', values: '2x20' }
+    alert_rule_test: [{ eval_time: 20m, alertname: BatonNoWorkers }]
+  - name: BatonNoDataPlanes fires
+    interval: 1m
+    input_series:
+      - { series: 'baton_data_planes', values: '0x20' }
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: BatonNoDataPlanes
+        exp_alerts:
+          - exp_labels: { severity: critical }
+            exp_annotations:
+              summary: No data plane reports to the leader.
+  - name: BatonNoDataPlanes stays quiet
+    interval: 1m
+    input_series:
+      - { series: 'baton_data_planes', values: '2x20' }
+    alert_rule_test: [{ eval_time: 20m, alertname: BatonNoDataPlanes }]
+  - name: BatonDataPlaneNotSynced fires
+    interval: 1m
+    input_series:
+      - { series: 'baton_data_plane_synced{instance="d1"}', values: '0x20' }
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: BatonDataPlaneNotSynced
+        exp_alerts:
+          - exp_labels: { severity: critical, instance: d1 }
+            exp_annotations:
+              summary: Data plane d1 has no tables, and returns 503.
+  - name: BatonDataPlaneNotSynced stays quiet
+    interval: 1m
+    input_series:
+      - { series: 'baton_data_plane_synced{instance="d1"}', values: '0 1x19' }
+    alert_rule_test: [{ eval_time: 20m, alertname: BatonDataPlaneNotSynced }]
+  - name: BatonNoCapacity fires
+    interval: 1m
+    input_series:
+      - { series: 'baton_data_plane_requests_total{outcome="no-capacity"}', values: '0+9x20' }
+      - { series: 'baton_data_plane_requests_total{outcome="ok"}', values: '0+99x20' }
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: BatonNoCapacity
+        exp_alerts:
+          - exp_labels: { severity: warning, outcome: no-capacity }
+            exp_annotations:
+              summary: Requests are refused with no-capacity. Run baton top -o wide for the reasons.
+  - name: BatonNoCapacity stays quiet
+    interval: 1m
+    input_series:
+      - { series: 'baton_data_plane_requests_total{outcome="no-capacity"}', values: '9x20' }
+      - { series: 'baton_data_plane_requests_total{outcome="ok"}', values: '0+99x20' }
+    alert_rule_test: [{ eval_time: 20m, alertname: BatonNoCapacity }]
+  - name: BatonFunctionErrors fires
+    interval: 1m
+    input_series:
+      - {
+          series: 'baton_function_requests_total{function="shop",revision="2",status="2xx"}',
+          values: '0+80x20',
+        }
+      - {
+          series: 'baton_function_requests_total{function="shop",revision="2",status="5xx"}',
+          values: '0+20x20',
+        }
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: BatonFunctionErrors
+        exp_alerts:
+          - exp_labels: { severity: warning, function: shop, revision: '2' }
+            exp_annotations:
+              summary: Revision 2 of shop fails more than 5 % of its requests.
+  - name: BatonFunctionErrors stays quiet
+    interval: 1m
+    input_series:
+      - {
+          series: 'baton_function_requests_total{function="shop",revision="2",status="2xx"}',
+          values: '0+800x20',
+        }
+      - {
+          series: 'baton_function_requests_total{function="shop",revision="2",status="5xx"}',
+          values: '0+20x20',
+        }
+    alert_rule_test: [{ eval_time: 20m, alertname: BatonFunctionErrors }]
+  - name: BatonFunctionQueueing fires
+    interval: 1m
+    input_series:
+      - { series: 'baton_function_queued{function="shop",revision="2"}', values: '7x20' }
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: BatonFunctionQueueing
+        exp_alerts:
+          - exp_labels: { severity: warning, function: shop }
+            exp_annotations:
+              summary: Requests to shop keep waiting for a sandbox.
+  - name: BatonFunctionQueueing stays quiet
+    interval: 1m
+    input_series:
+      - { series: 'baton_function_queued{function="shop",revision="2"}', values: '0x18 7 7' }
+    alert_rule_test: [{ eval_time: 20m, alertname: BatonFunctionQueueing }]
+  - name: BatonCallsDelayed fires
+    interval: 1m
+    input_series:
+      - { series: 'baton_calls_oldest_age_seconds{function="shop"}', values: '900+60x20' }
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: BatonCallsDelayed
+        exp_alerts:
+          - exp_labels: { severity: warning, function: shop }
+            exp_annotations:
+              summary: An asynchronous call of shop has been open for more than 15 minutes.
+  - name: BatonCallsDelayed stays quiet
+    interval: 1m
+    input_series:
+      - { series: 'baton_calls_oldest_age_seconds{function="shop"}', values: '30x20' }
+    alert_rule_test: [{ eval_time: 20m, alertname: BatonCallsDelayed }]
+  - name: BatonQueueAlmostFull fires
+    interval: 1m
+    input_series:
+      - { series: 'baton_queue_fill_ratio', values: '0.9x20' }
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: BatonQueueAlmostFull
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations:
+              summary: The store of asynchronous calls is more than 80 % full.
+  - name: BatonQueueAlmostFull stays quiet
+    interval: 1m
+    input_series:
+      - { series: 'baton_queue_fill_ratio', values: '0.5x20' }
+    alert_rule_test: [{ eval_time: 20m, alertname: BatonQueueAlmostFull }]
+  - name: BatonWorkerDisconnected fires
+    interval: 1m
+    input_series:
+      - { series: 'baton_worker_connected{instance="w1"}', values: '0x20' }
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: BatonWorkerDisconnected
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: w1 }
+            exp_annotations:
+              summary: Worker w1 is not connected to NATS.
+  - name: BatonWorkerDisconnected stays quiet
+    interval: 1m
+    input_series:
+      - { series: 'baton_worker_connected{instance="w1"}', values: '1x20' }
+    alert_rule_test: [{ eval_time: 20m, alertname: BatonWorkerDisconnected }]
+  - name: BatonWorkerStartsFailing fires
+    interval: 1m
+    input_series:
+      - { series: 'baton_worker_starts_total{instance="w1",result="failed"}', values: '0+2x20' }
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: BatonWorkerStartsFailing
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: w1 }
+            exp_annotations:
+              summary: Sandboxes keep failing to start on w1. Run baton events --kind start-failed.
+  - name: BatonWorkerStartsFailing stays quiet
+    interval: 1m
+    input_series:
+      - { series: 'baton_worker_starts_total{instance="w1",result="failed"}', values: '0x18 1 1' }
+    alert_rule_test: [{ eval_time: 20m, alertname: BatonWorkerStartsFailing }]
+  - name: BatonWorkerMemoryHigh fires
+    interval: 1m
+    input_series:
+      - { series: 'baton_worker_memory_bytes{instance="w1"}', values: '95x20' }
+      - { series: 'baton_worker_memory_capacity_bytes{instance="w1"}', values: '100x20' }
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: BatonWorkerMemoryHigh
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: w1 }
+            exp_annotations:
+              summary: Sandboxes use more than 90 % of the memory of worker w1.
+  - name: BatonWorkerMemoryHigh stays quiet
+    interval: 1m
+    input_series:
+      - { series: 'baton_worker_memory_bytes{instance="w1"}', values: '50x20' }
+      - { series: 'baton_worker_memory_capacity_bytes{instance="w1"}', values: '100x20' }
+    alert_rule_test: [{ eval_time: 20m, alertname: BatonWorkerMemoryHigh }]

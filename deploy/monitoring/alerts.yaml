@@ -1,0 +1,103 @@
+# Prometheus alert rules for one cluster (docs/operate/monitoring.md). Test changes with: promtool test rules alerts.test.yaml
+groups:
+  - name: baton
+    rules:
+      - alert: BatonNoLeader
+        expr: max(baton_raft_is_leader) == 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: The cluster has no leader, so cold starts and deployments fail.
+      - alert: BatonReplicasUnreachable
+        expr: absent(baton_raft_is_leader)
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: No replica can be scraped.
+      - alert: BatonFrequentElections
+        expr: max(delta(baton_raft_term[15m])) > 5
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: The leader changes often. Check the network and the CPU of the replicas.
+      - alert: BatonReplicaBehind
+        expr: scalar(max(baton_raft_commit_index)) - baton_raft_applied_index > 1000
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: Replica {{ $labels.instance }} is far behind the leader.
+      - alert: BatonNotReconciled
+        expr: baton_reconciled == 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: The leader has not finished rebuilding its state.
+      - alert: BatonNoWorkers
+        expr: baton_workers == 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: No worker is alive.
+      - alert: BatonNoDataPlanes
+        expr: baton_data_planes == 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: No data plane reports to the leader.
+      - alert: BatonDataPlaneNotSynced
+        expr: baton_data_plane_synced == 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: Data plane {{ $labels.instance }} has no tables, and returns 503.
+      - alert: BatonNoCapacity
+        expr: sum by (outcome) (rate(baton_data_plane_requests_total{outcome=~"no-capacity|queue-full|overloaded"}[5m])) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: Requests are refused with {{ $labels.outcome }}. Run baton top -o wide for the reasons.
+      - alert: BatonFunctionErrors
+        expr: |
+          sum by (function, revision) (rate(baton_function_requests_total{status="5xx"}[5m]))
+            / sum by (function, revision) (rate(baton_function_requests_total[5m])) > 0.05
+          and sum by (function, revision) (increase(baton_function_requests_total{status="5xx"}[5m])) >= 5
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: Revision {{ $labels.revision }} of {{ $labels.function }} fails more than 5 % of its requests.
+      - alert: BatonFunctionQueueing
+        expr: sum by (function) (baton_function_queued) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: Requests to {{ $labels.function }} keep waiting for a sandbox.
+      - alert: BatonCallsDelayed
+        expr: baton_calls_oldest_age_seconds > 900
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: An asynchronous call of {{ $labels.function }} has been open for more than 15 minutes.
+      - alert: BatonQueueAlmostFull
+        expr: baton_queue_fill_ratio > 0.8
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: The store of asynchronous calls is more than 80 % full.
+      - alert: BatonWorkerDisconnected
+        expr: baton_worker_connected == 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: Worker {{ $labels.instance }} is not connected to NATS.
+      - alert: BatonWorkerStartsFailing
+        expr: sum by (instance) (rate(baton_worker_starts_total{result="failed"}[5m])) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: Sandboxes keep failing to start on {{ $labels.instance }}. Run baton events --kind start-failed.
+      - alert: BatonWorkerMemoryHigh
+        expr: baton_worker_memory_bytes / baton_worker_memory_capacity_bytes > 0.9
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: Sandboxes use more than 90 % of the memory of worker {{ $labels.instance }}.

@@ -1,0 +1,102 @@
+/** The API call for the metrics of functions and revisions. */
+import type { FunctionRecord } from '../../core/model/function.ts';
+import { reaches } from '../../core/model/token.ts';
+import { limits } from '../../lib/limits.ts';
+import type * as api from '../../wire/gen/baton/api/v1/api.ts';
+import { unknownFunction } from '../errors.ts';
+import { FUNCTION_STATES, groupOf, ranked, tokenOf, type Activities } from '../resources/function-ranking.ts';
+import { invalidField } from '../resources/invalid.ts';
+import { functionMetrics } from '../resources/metric-views.ts';
+import { reachedName } from '../resources/rights.ts';
+import type { Call, CallContext } from './call.ts';
+import { flag, text } from './http-input.ts';
+
+/** Upper bounds for an encoded `Metrics` without its `waiting`, and for a history. */
+const METRICS_BYTES = 300;
+const HISTORY_BYTES = 32 * limits.metricsSlots;
+
+export const listMetrics: Call<'listMetrics'> = {
+  role: 'view',
+  paged: ['rows'],
+  http: [
+    {
+      route: 'GET /v1/metrics',
+      summary: 'Lists rate, errors, latency, sandboxes and backlog of functions, failing ones first',
+      query: {
+        function: text('only this function, with all its revisions'),
+        search: text('only functions whose names contain this'),
+        order: text('`state` (default) or `name`'),
+        history: flag('adds the last five minutes', false),
+      },
+    },
+  ],
+  async handle(request, context) {
+    const { backend, clock } = context;
+    const { order, pageSize, pageToken } = request;
+    if (!['', 'state', 'name'].includes(order))
+      throw invalidField(
+        'order',
+        `${JSON.stringify(order.slice(0, 40))} is not an order`,
+        'use state or name',
+      );
+    const records = await selected(request, context);
+    const [leader, backlogs, nowMs] = [backend.leading(), backend.backlogs(), clock.now()];
+    const activities = { activity: leader.functionActivity(nowMs), backlogs };
+    const options = { leader, nowMs, withHistory: request.history, isDetailed: request.function !== '' };
+    const isPaged = pageSize !== undefined || pageToken !== undefined;
+    const rows: api.FunctionMetrics[] = [];
+    const reply = {
+      rows,
+      summary: summaryOf(records, activities),
+      windowMs: limits.metricsWindowMs,
+      slotMs: limits.metricsSlotMs,
+      historyEndMs: clock.wall() - (nowMs % limits.metricsSlotMs),
+      termMs: leader.reconstruction().ageMs,
+    };
+    let [bytes, last] = [0, ''];
+    for (const rank of ranked(records, order === 'name' ? undefined : activities, pageToken ?? '')) {
+      const isFull =
+        rows.length === pageSize || rows.length === limits.metricsRows || bytes > limits.pageBytes;
+      if (isPaged && isFull && rows.length > 0) return { nextPageToken: last, ...reply };
+      const { uid } = rank.record;
+      const state = FUNCTION_STATES[groupOf(uid, activities)] ?? 'idle';
+      const row = functionMetrics(
+        rank.record,
+        { state, backlog: backlogs.get(uid)?.byAge.size ?? 0 },
+        options,
+      );
+      rows.push(row);
+      for (const { metrics } of [row, ...row.revisions])
+        bytes += METRICS_BYTES + (metrics?.waiting.length ?? 0) + (metrics?.history ? HISTORY_BYTES : 0);
+      last = tokenOf(rank);
+    }
+    return reply;
+  },
+};
+
+/** Sorted by name. */
+async function selected(
+  { function: wanted, search }: api.ListMetricsRequest,
+  { backend, by }: CallContext,
+): Promise<readonly FunctionRecord[]> {
+  if (wanted === '')
+    return (await backend.read()).list().filter(({ name }) => reaches(by, name) && name.includes(search));
+  const name = reachedName(by, wanted, 'function');
+  const record = (await backend.read()).get(name);
+  if (record === undefined) throw unknownFunction(name);
+  return [record];
+}
+
+function summaryOf(records: readonly FunctionRecord[], activities: Activities): api.MetricsSummary {
+  const summary = { functions: records.length, failing: 0, waiting: 0, active: 0, idle: 0 };
+  const sums = { rate: 0, requests: 0, errors: 0 };
+  for (const { uid } of records) {
+    summary[FUNCTION_STATES[groupOf(uid, activities)] ?? 'idle']++;
+    const activity = activities.activity.get(uid);
+    if (activity === undefined) continue;
+    sums.rate += activity.rate;
+    sums.requests += activity.requests;
+    sums.errors += activity.errors;
+  }
+  return { ...summary, ...sums };
+}

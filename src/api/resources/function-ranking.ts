@@ -1,0 +1,76 @@
+/** The order of functions in a list of metrics. Only active functions are sorted: the others arrive in order of their names. */
+import type { FunctionActivity } from '../../core/leader/activity.ts';
+import type { FunctionRecord } from '../../core/model/function.ts';
+import { errorRateOf } from '../../core/model/request-counts.ts';
+import type { FunctionUid } from '../../lib/ids.ts';
+import { invalidField } from './invalid.ts';
+
+export const FUNCTION_STATES = ['failing', 'waiting', 'active', 'idle'] as const;
+const IDLE = FUNCTION_STATES.indexOf('idle');
+
+/** Lower groups come first, then higher scores, then names in ascending order. */
+interface Rank {
+  readonly group: number;
+  readonly score: number;
+  readonly name: string;
+}
+
+export interface Ranked extends Rank {
+  readonly record: FunctionRecord;
+}
+
+export interface Activities {
+  readonly activity: ReadonlyMap<FunctionUid, FunctionActivity>;
+  readonly backlogs: { has(uid: FunctionUid): boolean };
+}
+
+/** @returns an index of {@link FUNCTION_STATES} */
+export function groupOf(uid: FunctionUid, { activity, backlogs }: Activities): number {
+  const found = activity.get(uid);
+  if (found !== undefined && found.errors > 0) return 0;
+  if (found?.isWaiting === true) return 1;
+  return found !== undefined || backlogs.has(uid) ? 2 : IDLE;
+}
+
+/**
+ * The functions after a page token.
+ * @param records sorted by name
+ * @param activities undefined: the order is by name alone
+ */
+export function* ranked(
+  records: readonly FunctionRecord[],
+  activities: Activities | undefined,
+  pageToken: string,
+): Generator<Ranked> {
+  const after = pageToken === '' ? undefined : parseToken(pageToken);
+  const isNext = (rank: Rank): boolean => after === undefined || compare(rank, after) > 0;
+  const active: Ranked[] = [];
+  const idle: FunctionRecord[] = [];
+  for (const record of records) {
+    const group = activities === undefined ? IDLE : groupOf(record.uid, activities);
+    if (group === IDLE) idle.push(record);
+    else {
+      const found = activities?.activity.get(record.uid);
+      const score = found === undefined ? 0 : group === 0 ? errorRateOf(found) : found.requests;
+      active.push({ group, score, name: record.name, record });
+    }
+  }
+  yield* active.filter(isNext).sort(compare);
+  for (const record of idle) {
+    const rank = { group: IDLE, score: 0, name: record.name, record };
+    if (isNext(rank)) yield rank;
+  }
+}
+
+function compare(a: Rank, b: Rank): number {
+  return a.group - b.group || b.score - a.score || (a.name < b.name ? -1 : Number(a.name > b.name));
+}
+
+export const tokenOf = ({ group, score, name }: Rank): string => `${group}_${score}_${name}`;
+
+function parseToken(token: string): Rank {
+  const [, group, score, name] = /^([0-3])_([\d.e-]+)_(.+)$/.exec(token) ?? [];
+  if (name !== undefined && Number.isFinite(Number(score)))
+    return { group: Number(group), score: Number(score), name };
+  throw invalidField('pageToken', 'not a token of this list', 'send nextPageToken of the previous response');
+}

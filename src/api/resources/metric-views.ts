@@ -1,0 +1,67 @@
+/** Converts the leader's figures about a function and its revisions to API messages. */
+import type { RevisionActivity } from '../../core/leader/activity.ts';
+import { RequestHistory } from '../../core/metrics/request-history.ts';
+import { mainRevision, percentOf, type FunctionRecord } from '../../core/model/function.ts';
+import { errorRateOf } from '../../core/model/request-counts.ts';
+import type * as api from '../../wire/gen/baton/api/v1/api.ts';
+import type { LeaderState } from '../server/backend.ts';
+import { canaryView } from './canary.ts';
+
+export interface ViewOptions {
+  readonly leader: LeaderState;
+  readonly nowMs: number;
+  readonly withHistory: boolean;
+  /** Lists every revision, each with its own history. */
+  readonly isDetailed: boolean;
+}
+
+export function functionMetrics(
+  record: FunctionRecord,
+  { state, backlog }: Pick<api.FunctionMetrics, 'state' | 'backlog'>,
+  { leader, nowMs, withHistory, isDetailed }: ViewOptions,
+): api.FunctionMetrics {
+  const all = record.revisions.map(({ id, number }) => {
+    const activity = leader.revisionActivity(id);
+    return { revision: number, traffic: percentOf(record, id), activities: activity ? [activity] : [] };
+  });
+  const isShown = ({ traffic, activities: [one] }: (typeof all)[number]): boolean =>
+    isDetailed ||
+    traffic > 0 ||
+    (one !== undefined && one.ready + one.starting + (one.history?.recent(nowMs).requests ?? 0) > 0);
+  const activities = all.flatMap((one) => one.activities);
+  return {
+    name: record.name,
+    state,
+    revision: mainRevision(record).number,
+    backlog,
+    ...canaryView(record, leader),
+    metrics: metricsOf(activities, nowMs, withHistory),
+    revisions: all.filter(isShown).map(({ revision, traffic, activities: own }) => ({
+      revision,
+      traffic,
+      metrics: metricsOf(own, nowMs, withHistory && isDetailed),
+    })),
+  };
+}
+
+function metricsOf(all: readonly RevisionActivity[], nowMs: number, withHistory: boolean): api.Metrics {
+  const histories = all.flatMap(({ history }) => history ?? []);
+  const sum = (value: (one: RevisionActivity) => number): number =>
+    all.reduce((total, one) => total + value(one), 0);
+  const recent = RequestHistory.window(histories, nowMs);
+  const total = RequestHistory.total(histories);
+  return {
+    rate: sum(({ history }) => history?.recent(nowMs).rate ?? 0),
+    recent: { errorRate: errorRateOf(recent), ...recent },
+    total: { errorRate: errorRateOf(total), ...total },
+    inFlight: sum(({ inFlight }) => inFlight),
+    queued: sum(({ queued }) => queued),
+    ready: sum(({ ready }) => ready),
+    starting: sum(({ starting }) => starting),
+    desired: sum(({ desired }) => desired),
+    paused: sum(({ paused }) => paused),
+    memoryMib: sum(({ memoryMiB }) => memoryMiB),
+    waiting: all.findLast(({ waiting }) => waiting !== '')?.waiting ?? '',
+    history: withHistory ? RequestHistory.series(histories, nowMs) : undefined,
+  };
+}

@@ -1,0 +1,49 @@
+/** A worker's admin listener: `/metrics`, `/healthz` and `/readyz`. */
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { Listen } from '../../config/common.ts';
+import { BatonError } from '../../lib/errors.ts';
+import { family } from '../../lib/exposition.ts';
+import { workerMetrics } from '../../worker/metrics.ts';
+import type { Worker } from '../../worker/worker.ts';
+
+const MAX_CONNECTIONS = 256;
+const IDLE_MS = 120_000;
+const TEXT = 'text/plain; charset=utf-8';
+
+type Answer = readonly [status: number, type: string, body: string];
+
+/** It listens until the process exits. @throws BatonError `io` */
+export async function listenAdmin({ host, port }: Listen, workers: readonly Worker[]): Promise<void> {
+  const server = createServer(({ method, url = '' }, response) => {
+    const isRead = method === 'GET' || method === 'HEAD';
+    const [status, type, body] = answer(isRead ? url.split('?', 1)[0] : undefined, workers);
+    response.writeHead(status, { 'content-type': type }).end(body);
+  });
+  // Functions without jails can connect, and must not use up the worker's file descriptors.
+  server.maxConnections = MAX_CONNECTIONS;
+  await once(server.setTimeout(IDLE_MS).listen(port, host), 'listening').catch((cause: unknown) => {
+    throw new BatonError('io', `cannot listen on ${host}:${port}`, {
+      fields: { path: 'admin.port' },
+      hint: 'set admin.port to a free port',
+      cause,
+    });
+  });
+}
+
+function answer(path: string | undefined, workers: readonly Worker[]): Answer {
+  if (path === '/healthz') return [200, TEXT, 'ok\n'];
+  if (path === '/readyz') {
+    const reason = workers.map((worker) => worker.obstacle).find((one) => one !== undefined);
+    const ready = reason === undefined;
+    return [ready ? 200 : 503, 'application/json', `${JSON.stringify({ ready, reason })}\n`];
+  }
+  if (path !== '/metrics')
+    return [404, TEXT, 'the admin listener serves GET /metrics, /healthz and /readyz\n'];
+  const { user, system } = process.cpuUsage();
+  const text =
+    workerMetrics(workers.flatMap((worker) => worker.figures() ?? [])) +
+    family('process_resident_memory_bytes', 'gauge', 'Resident memory', process.memoryUsage.rss()) +
+    family('process_cpu_seconds_total', 'counter', 'User and system CPU time', (user + system) / 1e6);
+  return [200, 'text/plain; version=0.0.4; charset=utf-8', text];
+}

@@ -1,0 +1,112 @@
+/** The flags of `baton deploy --canary`, and following a canary to its end. The cluster runs it, so leaving early changes nothing. */
+import { setTimeout as delay } from 'node:timers/promises';
+import { Option, type Command } from 'commander';
+import type { ApiClient, Canary, CanarySteps, PutFunctionReply } from '../../api/client/client.ts';
+import { parseSteps, planOf } from '../../api/resources/canary.ts';
+import { BatonError, isBatonError } from '../../lib/errors.ts';
+import type { Context } from '../context.ts';
+import { canaryText } from '../figures.ts';
+import { duration, usage } from '../flags.ts';
+import { mayPass } from './events.ts';
+
+const POLL_MS = 250;
+const CALL_TIMEOUT_MS = 10_000;
+/** Within a step, progress is printed this often. */
+const PROGRESS_MS = 10_000;
+
+export interface CanaryFlags {
+  readonly canary?: CanarySteps;
+  readonly step?: number;
+  readonly wait?: boolean;
+}
+
+export function addCanaryOptions(command: Command): Command {
+  return command
+    .addOption(
+      new Option(
+        '--canary <percents>',
+        'move traffic in steps such as 10,50, and roll back if the revision fails more often',
+      )
+        .argParser((text) => parseSteps(text, '--canary'))
+        .conflicts('traffic'),
+    )
+    .option('--step <time>', 'shortest duration of each step of --canary (default: 1m)', duration('--step'))
+    .option('--no-wait', 'return once the canary has started; the cluster continues it');
+}
+
+/** Runs before anything is packaged. */
+export function demandCanaryFlags({ canary, step, wait }: CanaryFlags): void {
+  planOf({ canary, stepMs: step }, ['--canary', '--step']);
+  if (wait === false && canary === undefined)
+    throw usage('--no-wait', 'requires --canary', 'add --canary, or remove --no-wait');
+}
+
+/** @returns for each deployment its canary as it has ended; undefined if it has none */
+export function followCanaries(
+  context: Context,
+  replies: readonly PutFunctionReply[],
+): Promise<(Canary | undefined)[]> {
+  context.progress('the cluster runs the canary: it continues after Ctrl-C, and baton rollback ends it');
+  return context.withClient((client) =>
+    Promise.all(replies.map(async (reply) => reply.canary && follow(context, client, reply, reply.canary))),
+  );
+}
+
+async function follow(
+  context: Context,
+  client: ApiClient,
+  reply: PutFunctionReply,
+  begun: Canary,
+): Promise<Canary> {
+  let canary = begun;
+  let printed = { phase: '', atMs: 0 };
+  let hasLeader = true;
+  while (canary.state === 'running') {
+    const phase = `${hasLeader} ${canary.step} ${canary.progress?.leftMs === 0}`;
+    if (phase !== printed.phase || performance.now() - printed.atMs >= PROGRESS_MS) {
+      context.progress(
+        `${reply.name}: ${hasLeader ? canaryText(canary) : 'no leader; waiting for the next one'}`,
+      );
+      printed = { phase, atMs: performance.now() };
+    }
+    await delay(POLL_MS);
+    const next = await read(client, reply, canary);
+    hasLeader = next !== undefined;
+    canary = next ?? canary;
+  }
+  return canary;
+}
+
+/** Undefined: no leader answers at the moment. */
+async function read(
+  client: ApiClient,
+  { name, uid }: PutFunctionReply,
+  last: Canary,
+): Promise<Canary | undefined> {
+  const ended = (state: string, reason: string): Canary => ({ ...last, state, reason, progress: undefined });
+  try {
+    const fn = await client.call('getFunction', { name }, CALL_TIMEOUT_MS);
+    if (fn.uid !== uid) return ended('canceled', 'the function was deleted');
+    if (fn.canary?.revision === last.revision) return fn.canary;
+    return ended('canceled', 'a later deployment or change of traffic has replaced it');
+  } catch (error) {
+    if (isBatonError(error, 'not-found')) return ended('canceled', 'the function was deleted');
+    if (mayPass(error)) return undefined;
+    throw error;
+  }
+}
+
+/** @throws BatonError unless each canary has completed */
+export function demandCompleted(ended: readonly { name: string; canary?: Canary | undefined }[]): void {
+  const failed = ended.flatMap(({ name, canary }) =>
+    canary === undefined || canary.state === 'completed' ? [] : [{ name, canary }],
+  );
+  const [first] = failed;
+  if (first === undefined) return;
+  const message = failed.map(({ name, canary }) => `${name}: ${canaryText(canary)}`).join('; ');
+  if (first.canary.state === 'canceled')
+    throw new BatonError('conflict', message, { hint: `baton revisions ${first.name} shows the traffic` });
+  throw new BatonError('trial-failed', message, {
+    hint: `revision ${first.canary.baseline} has all traffic again; baton logs ${first.name} may show the cause`,
+  });
+}

@@ -1,0 +1,162 @@
+/** `baton top`: a live table of functions. Without a terminal it prints the table once. */
+import { setTimeout as delay } from 'node:timers/promises';
+import { Option, type Command } from 'commander';
+import type { ApiClient, FunctionMetrics, ListMetricsReply } from '../../api/client/client.ts';
+import { BatonError, isBatonError } from '../../lib/errors.ts';
+import { percentText } from '../../lib/quantities.ts';
+import { Context } from '../context.ts';
+import { errorRateText, latencyText, rateText } from '../figures.ts';
+import { duration, usage, wholeNumber } from '../flags.ts';
+import type { LiveScreen } from '../live-screen.ts';
+import { escaping, renderTable, type Column } from '../output.ts';
+import { counted } from '../quantities.ts';
+import type { Terminal } from '../terminal.ts';
+import { mayPass, streamed, untilStopped } from './events.ts';
+
+const DEFAULT_INTERVAL_MS = 1_000;
+const MIN_INTERVAL_MS = 100;
+const MAX_INTERVAL_MS = 3_600_000;
+const CALL_TIMEOUT_MS = 5_000;
+/** The summary, a status line, the titles, and the count of hidden rows. */
+const FRAME_LINES = 4;
+
+interface TopFlags {
+  readonly interval: number;
+  readonly lines?: number;
+  readonly once?: boolean;
+  readonly follow?: boolean;
+}
+
+export function addTopCommand(program: Command, terminal: Terminal): void {
+  program
+    .command('top')
+    .description('show rate, errors, latency, sandboxes and backlog of functions, failing ones first')
+    .argument('[name]', 'show only functions whose names contain this text')
+    .addOption(
+      new Option('--interval <time>', 'time between two updates')
+        .argParser(duration('--interval'))
+        .default(DEFAULT_INTERVAL_MS, '1s'),
+    )
+    .option('-n, --lines <n>', 'show only the first n functions', wholeNumber('-n'))
+    .addOption(
+      new Option('--once', 'print one table and exit (default without a terminal)').conflicts('follow'),
+    )
+    .option('-f, --follow', 'print one table or JSON line after another')
+    .addHelpText('after', '\nFigures cover the last minute. Press q or Ctrl-C to quit.\n')
+    .action(async (search: string | undefined, flags: TopFlags, command: Command) => {
+      const context = new Context(terminal, command);
+      if (flags.interval < MIN_INTERVAL_MS || flags.interval > MAX_INTERVAL_MS)
+        throw usage('--interval', 'out of range', 'use a duration from 100ms to 1h');
+      if (flags.lines === 0) throw usage('-n', 'would show nothing', 'use 1 or more');
+      await context.withClient((client) => top(context, client, search ?? '', flags));
+    });
+}
+
+async function top(context: Context, client: ApiClient, search: string, flags: TopFlags): Promise<void> {
+  const { format, terminal } = context;
+  const isWide = format === 'wide';
+  const isTable = isWide || format === 'table';
+  const open = isTable && flags.once !== true && flags.follow !== true ? terminal.openScreen : undefined;
+  const first = await read(client, search, flags.lines ?? (open && terminal.screen?.rows));
+  if (open !== undefined) {
+    const stopping = untilStopped();
+    const screen = open(() => process.emit('SIGINT', 'SIGINT'));
+    const next = (): Promise<ListMetricsReply> => read(client, search, flags.lines ?? screen.size().rows);
+    try {
+      for await (const [reply, status] of updates(first, next, flags.interval, stopping))
+        screen.draw(() => frameOf(reply, status, isWide, screen));
+    } finally {
+      screen.close();
+    }
+    return;
+  }
+  if (flags.follow !== true) return context.rows(first.rows, columns, 'no functions');
+  const next = (): Promise<ListMetricsReply> => read(client, search, flags.lines);
+  for await (const [reply, status] of updates(first, next, flags.interval, untilStopped())) {
+    if (status !== '') context.progress(status);
+    else terminal.out(isTable ? `${tableOf(reply.rows, isWide)}\n` : streamed(context, reply.rows, String));
+  }
+}
+
+/** @param most undefined: all functions */
+async function read(client: ApiClient, search: string, most: number | undefined): Promise<ListMetricsReply> {
+  const request = { function: '', search, order: '', history: false };
+  const rows = new Map<string, FunctionMetrics>();
+  try {
+    for (let pageToken = ''; ;) {
+      const pageSize = most === undefined ? 0 : Math.min(most - rows.size, 2 ** 31);
+      const page = await client.page('listMetrics', { ...request, pageSize, pageToken }, CALL_TIMEOUT_MS);
+      // A function may move to a later page between two calls.
+      for (const row of page.rows) rows.set(row.name, row);
+      if (page.nextPageToken === undefined || rows.size === most)
+        return { ...page, rows: [...rows.values()] };
+      pageToken = page.nextPageToken;
+    }
+  } catch (error) {
+    if (!isBatonError(error, 'unsupported')) throw error;
+    throw new BatonError('unsupported', 'this cluster has no metrics per function yet', {
+      hint: 'upgrade its control plane first',
+    });
+  }
+}
+
+/** Until Ctrl-C. While no leader answers, the last reply comes again with a status. */
+async function* updates(
+  first: ListMetricsReply,
+  next: () => Promise<ListMetricsReply>,
+  intervalMs: number,
+  { signal, stopped }: ReturnType<typeof untilStopped>,
+): AsyncGenerator<readonly [ListMetricsReply, status: string]> {
+  let [reply, status] = [first, ''];
+  while (!signal.aborted) {
+    yield [reply, status];
+    await delay(intervalMs, undefined, { signal }).catch(() => undefined);
+    if (signal.aborted) return;
+    try {
+      [reply, status] = [(await Promise.race([stopped, next()])) ?? reply, ''];
+    } catch (error) {
+      if (!mayPass(error)) throw error;
+      status = 'no leader; waiting for the next one';
+    }
+  }
+}
+
+function frameOf(
+  { rows, summary }: ListMetricsReply,
+  status: string,
+  isWide: boolean,
+  screen: LiveScreen,
+): string[] {
+  const { functions = 0, failing = 0, rate = 0, requests = 0, errors = 0 } = summary ?? {};
+  const shown = rows.slice(0, Math.max(1, screen.size().rows - FRAME_LINES));
+  const [titles = '', ...lines] = tableOf(shown, isWide).trimEnd().split('\n');
+  const errorRate = percentText(requests === 0 ? 0 : errors / requests);
+  const head = `${counted(functions, 'function')}, ${failing} failing   ${rateText(rate)} requests/s, ${errorRate} errors   last minute; q quits`;
+  const toneOf = (at: number): 'bad' | 'warning' | 'dim' | undefined =>
+    (({ failing: 'bad', waiting: 'warning', idle: 'dim' }) as const)[shown[at]?.state as 'idle'];
+  return [
+    screen.line(head),
+    screen.line(status, 'warning'),
+    screen.line(titles, 'bold'),
+    ...lines.map((line, at) => screen.line(line, toneOf(at))),
+    screen.line(functions > shown.length ? `… and ${functions - shown.length} more` : '', 'dim'),
+  ];
+}
+
+const tableOf = (rows: readonly FunctionMetrics[], isWide: boolean): string =>
+  renderTable(rows, columns.map(escaping), isWide);
+
+const columns: readonly Column<FunctionMetrics>[] = [
+  { title: 'NAME', value: ({ name }) => name },
+  { title: 'RATE', value: ({ metrics }) => `${rateText(metrics?.rate ?? 0)}/s` },
+  { title: 'ERRORS', value: ({ metrics }) => errorRateText(metrics?.recent) },
+  { title: 'P50', value: ({ metrics }) => latencyText(metrics?.recent, 'p50Ms') },
+  { title: 'P99', value: ({ metrics }) => latencyText(metrics?.recent, 'p99Ms') },
+  { title: 'COLD', value: ({ metrics }) => metrics?.recent?.coldStarts, wide: true },
+  { title: 'IN FLIGHT', value: ({ metrics }) => metrics?.inFlight, wide: true },
+  { title: 'QUEUED', value: ({ metrics }) => metrics?.queued },
+  { title: 'SANDBOXES', value: ({ metrics }) => metrics && `${metrics.ready}/${metrics.desired}` },
+  { title: 'MEMORY', value: ({ metrics }) => (metrics?.memoryMib ? `${metrics.memoryMib} MiB` : undefined) },
+  { title: 'BACKLOG', value: ({ backlog }) => backlog },
+  { title: 'WAITING', value: ({ metrics }) => metrics?.waiting || undefined, wide: true },
+];

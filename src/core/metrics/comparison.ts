@@ -1,0 +1,48 @@
+/**
+ * Compares the error rates of a canary and its baseline over the same period (ADR 40).
+ *
+ *   CP1  there is no verdict before each side has `limits.canaryRequests` requests;
+ *   CP2  `worse` needs strong evidence, because the leader repeats the test after every report;
+ *   CP3  `acceptable` needs evidence too: a lack of evidence for `worse` is not enough.
+ */
+import { limits } from '../../lib/limits.ts';
+import { errorRateOf, type Outcomes } from '../model/request-counts.ts';
+
+/** A smaller difference of error rates is never a reason to roll back or to wait. */
+const NEGLIGIBLE = 0.01;
+/** A canary passes only if a difference of this size is ruled out. */
+const RULED_OUT = 0.1;
+/** Standard deviations for one-sided probabilities of 1 in 100,000 and of 1 in 20. */
+const Z_CLEAR = 4.265;
+const Z_LIKELY = 1.645;
+
+export type Comparison = 'too-few' | 'unclear' | 'worse' | 'acceptable';
+
+export function compare(canary: Outcomes, baseline: Outcomes): Comparison {
+  if (Math.min(canary.requests, baseline.requests) < limits.canaryRequests) return 'too-few';
+  const difference = errorRateOf(canary) - errorRateOf(baseline);
+  const z = difference > NEGLIGIBLE ? Math.sqrt(gStatistic(canary, baseline)) : 0;
+  if (z >= Z_CLEAR) return 'worse';
+  // Newcombe's upper bound for a difference of proportions (Statistics in Medicine 17, 1998, method 10).
+  const above = wilsonBound(canary, Z_LIKELY) - errorRateOf(canary);
+  const below = errorRateOf(baseline) - wilsonBound(baseline, -Z_LIKELY);
+  return z < Z_LIKELY && difference + Math.hypot(above, below) < RULED_OUT ? 'acceptable' : 'unclear';
+}
+
+/** The likelihood-ratio test for equal rates. Unlike the z-test, it does not overrate a few errors on the smaller side. */
+function gStatistic(a: Outcomes, b: Outcomes): number {
+  const both = { requests: a.requests + b.requests, errors: a.errors + b.errors };
+  return 2 * (logLikelihood(a) + logLikelihood(b) - logLikelihood(both));
+}
+
+function logLikelihood({ requests, errors }: Outcomes): number {
+  const term = (count: number): number => (count === 0 ? 0 : count * Math.log(count / requests));
+  return term(errors) + term(requests - errors);
+}
+
+/** @param z negative for the lower bound */
+function wilsonBound(outcomes: Outcomes, z: number): number {
+  const [n, rate] = [outcomes.requests, errorRateOf(outcomes)];
+  const spread = z * Math.sqrt((rate * (1 - rate)) / n + z ** 2 / (4 * n ** 2));
+  return (rate + z ** 2 / (2 * n) + spread) / (1 + z ** 2 / n);
+}

@@ -1,0 +1,139 @@
+/** The leader's record of one revision's requests: totals of its term, and the last minutes in slots. */
+import { limits } from '../../lib/limits.ts';
+import type { Outcomes, RequestCounts } from '../model/request-counts.ts';
+import { Durations } from '../timing/durations.ts';
+
+const { metricsSlotMs: SLOT_MS, metricsSlots: SLOTS } = limits;
+const WINDOW_SLOTS = limits.metricsWindowMs / SLOT_MS;
+/** A rate over less time would be mostly noise. */
+const MIN_SPAN_MS = 1_000;
+
+export interface RequestFigures extends Outcomes {
+  readonly coldStarts: number;
+  readonly p50Ms: number;
+  readonly p99Ms: number;
+}
+
+/** One value per slot, oldest first. */
+export type RequestSeries = Record<keyof RequestFigures, number[]>;
+
+interface Slot {
+  readonly index: number;
+  requests: number;
+  errors: number;
+  coldStarts: number;
+  /** Once the slot has left the window, only its percentiles are kept. */
+  latencies: Durations | Pick<RequestFigures, 'p50Ms' | 'p99Ms'>;
+}
+
+const ZEROES: readonly number[] = Array.from({ length: SLOTS }, () => 0);
+
+const slotAt = (nowMs: number): number => Math.floor(nowMs / SLOT_MS);
+
+export class RequestHistory implements Outcomes {
+  requests = 0;
+  errors = 0;
+  coldStarts = 0;
+  readonly latencies: Durations = new Durations();
+  lastMs = 0;
+  /** Only slots with requests, oldest first. */
+  #slots: Slot[] = [];
+  /** When the first of them was created. */
+  #sinceMs = 0;
+
+  add({ requests, errors, coldStarts, buckets, counts }: RequestCounts, nowMs: number): void {
+    const slot = this.#slotAt(nowMs);
+    this.lastMs = nowMs;
+    for (const sum of [this, slot]) {
+      sum.requests += requests;
+      sum.errors += errors;
+      sum.coldStarts += coldStarts;
+      if (!(sum.latencies instanceof Durations)) continue;
+      for (const [i, bucket] of buckets.entries()) sum.latencies.addTo(bucket, counts[i] ?? 0);
+    }
+  }
+
+  /** Frees the slots of a revision that has become idle. */
+  clearSlots(): void {
+    this.#slots = [];
+  }
+
+  /** Counts of the window, and requests per second: over the window, or since the first request if that is later. */
+  recent(nowMs: number): Outcomes & { readonly rate: number } {
+    const first = slotAt(nowMs) - WINDOW_SLOTS + 1;
+    let requests = 0;
+    let errors = 0;
+    for (let at = this.#slots.length - 1; at >= 0; at--) {
+      const slot = this.#slots[at];
+      if (slot === undefined || slot.index < first) break;
+      requests += slot.requests;
+      errors += slot.errors;
+    }
+    const spanMs = Math.max(MIN_SPAN_MS, nowMs - Math.max(first * SLOT_MS, this.#sinceMs));
+    return { requests, errors, rate: (1_000 * requests) / spanMs };
+  }
+
+  static total(histories: readonly RequestHistory[]): RequestFigures {
+    return sumOf(histories);
+  }
+
+  static window(histories: readonly RequestHistory[], nowMs: number): RequestFigures {
+    const first = slotAt(nowMs) - WINDOW_SLOTS + 1;
+    return sumOf(histories.flatMap((history) => history.#slots.filter(({ index }) => index >= first)));
+  }
+
+  /** Complete slots only. Percentiles are those of the slowest revision. Undefined: there was no request. */
+  static series(histories: readonly RequestHistory[], nowMs: number): RequestSeries | undefined {
+    const first = slotAt(nowMs) - SLOTS;
+    const slots = histories.flatMap((history) => history.#slots.filter(({ index }) => index >= first));
+    if (slots.length === 0) return undefined;
+    const zeroes = (): number[] => ZEROES.slice();
+    const [requests, errors, coldStarts] = [zeroes(), zeroes(), zeroes()];
+    const series = { requests, errors, coldStarts, p50Ms: zeroes(), p99Ms: zeroes() };
+    for (const slot of slots) {
+      const at = slot.index - first;
+      if (at >= SLOTS) continue;
+      const percentiles = percentilesOf(slot.latencies);
+      for (const key of ['requests', 'errors', 'coldStarts'] as const)
+        series[key][at] = (series[key][at] ?? 0) + slot[key];
+      for (const key of ['p50Ms', 'p99Ms'] as const)
+        series[key][at] = Math.max(series[key][at] ?? 0, percentiles[key]);
+    }
+    return series;
+  }
+
+  #slotAt(nowMs: number): Slot {
+    const index = slotAt(nowMs);
+    const last = this.#slots.at(-1);
+    if (last?.index === index) return last;
+    this.#slots = this.#slots.filter((slot) => slot.index >= index - SLOTS);
+    if (this.#slots.length === 0) this.#sinceMs = nowMs;
+    for (const slot of this.#slots)
+      if (slot.index <= index - WINDOW_SLOTS) slot.latencies = percentilesOf(slot.latencies);
+    const slot = { index, requests: 0, errors: 0, coldStarts: 0, latencies: new Durations() };
+    this.#slots.push(slot);
+    return slot;
+  }
+}
+
+function percentilesOf(latencies: Slot['latencies']): Pick<RequestFigures, 'p50Ms' | 'p99Ms'> {
+  if (!(latencies instanceof Durations)) return latencies;
+  // Three significant digits: the histogram is not more precise.
+  const at = (share: number): number => Number(latencies.percentile(share).toPrecision(3));
+  return { p50Ms: at(0.5), p99Ms: at(0.99) };
+}
+
+function sumOf(parts: readonly Omit<Slot, 'index'>[]): RequestFigures {
+  const sum = { requests: 0, errors: 0, coldStarts: 0 };
+  const merged = new Durations(Number.POSITIVE_INFINITY);
+  for (const { requests, errors, coldStarts, latencies } of parts) {
+    sum.requests += requests;
+    sum.errors += errors;
+    sum.coldStarts += coldStarts;
+    if (!(latencies instanceof Durations) || latencies.total === 0) continue;
+    // A full histogram has halved its counts, so each is weighted by its requests.
+    for (const [bucket, count] of latencies.entries())
+      merged.addTo(bucket, (count * requests) / latencies.total);
+  }
+  return { ...sum, ...percentilesOf(merged) };
+}

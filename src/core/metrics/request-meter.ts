@@ -1,0 +1,152 @@
+/**
+ * A data plane's counts of requests by revision: totals for its `/metrics`, and increments for the leader.
+ *
+ *   RM1  at most `limits.revisionSeries` revisions have totals of their own, and all others share one set;
+ *   RM2  a revision is forgotten `limits.seriesIdleMs` after its last request.
+ */
+import type { RevisionId } from '../../lib/ids.ts';
+import { limits } from '../../lib/limits.ts';
+import type { RequestCounts } from '../model/request-counts.ts';
+import { bucketOf } from '../timing/durations.ts';
+
+/** Upper bounds of the exported histogram. */
+export const LATENCY_BOUNDS_MS: readonly number[] = [
+  1, 2.5, 5, 10, 25, 50, 100, 250, 500, 1_000, 2_500, 5_000, 10_000, 30_000,
+];
+
+const EXPIRE_EVERY_MS = 10_000;
+/** Older increments were counted without a leader, and would distort the next one's rates. */
+const STALE_MS = 30_000;
+
+export class Totals {
+  /** Index 0 counts 1xx. */
+  readonly byClass: Float64Array = new Float64Array(5);
+  /** Not cumulative. The last one has no upper bound. */
+  readonly byLatency: Float64Array = new Float64Array(LATENCY_BOUNDS_MS.length + 1);
+  sumMs = 0;
+  coldStarts = 0;
+}
+
+interface Increment {
+  readonly sinceMs: number;
+  readonly latencies: Map<number, number>;
+  requests: number;
+  errors: number;
+  coldStarts: number;
+}
+
+interface Metered {
+  totals: Totals;
+  lastMs: number;
+  increment: Increment | undefined;
+}
+
+export class RequestMeter {
+  readonly #revisions = new Map<RevisionId, Metered>();
+  /** Revisions with an increment, oldest first. */
+  readonly #unreported = new Map<RevisionId, Metered>();
+  readonly #shared = new Totals();
+  #ownTotals = 0;
+  #expiredMs = 0;
+
+  /** @param ms from the request's arrival to the response headers */
+  ended(revision: RevisionId, status: number, ms: number, nowMs: number): void {
+    const metered = this.#touch(revision, nowMs);
+    const { totals } = metered;
+    let at = 0;
+    while (ms > (LATENCY_BOUNDS_MS[at] ?? Number.POSITIVE_INFINITY)) at++;
+    addOne(totals.byLatency, at);
+    addOne(totals.byClass, classOf(status));
+    totals.sumMs += ms;
+    const increment = metered.increment ?? this.#begin(revision, metered);
+    const bucket = bucketOf(ms);
+    increment.latencies.set(bucket, (increment.latencies.get(bucket) ?? 0) + 1);
+    increment.requests++;
+    if (status >= 500) increment.errors++;
+  }
+
+  /** A request that was refused before a revision was chosen. It is no result of that revision, so the leader does not get it. */
+  refused(main: RevisionId, status: number, nowMs: number): void {
+    addOne(this.#touch(main, nowMs).totals.byClass, classOf(status));
+  }
+
+  coldStart(revision: RevisionId, nowMs: number): void {
+    const metered = this.#touch(revision, nowMs);
+    metered.totals.coldStarts++;
+    (metered.increment ?? this.#begin(revision, metered)).coldStarts++;
+  }
+
+  /** Removes and returns the oldest increments, as many as fit a report. */
+  take(nowMs: number): RequestCounts[] {
+    this.#expire(nowMs);
+    const taken: RequestCounts[] = [];
+    let buckets = 0;
+    for (const [revision, metered] of this.#unreported) {
+      if (taken.length === limits.reportedRevisions || buckets >= limits.reportedBuckets) break;
+      const { increment } = metered;
+      this.#unreported.delete(revision);
+      metered.increment = undefined;
+      if (increment === undefined || nowMs - increment.sinceMs > STALE_MS) continue;
+      const { requests, errors, coldStarts, latencies } = increment;
+      const counts = [...latencies.values()];
+      taken.push({ revision, requests, errors, coldStarts, buckets: [...latencies.keys()], counts });
+      buckets += counts.length;
+    }
+    return taken;
+  }
+
+  /**
+   * @param busy revisions with requests in flight or queued. They are not idle, even if no request has ended
+   * @returns `shared` is undefined while no revision uses it
+   */
+  totals(
+    busy: readonly RevisionId[],
+    nowMs: number,
+  ): { readonly own: ReadonlyMap<RevisionId, Totals>; readonly shared: Totals | undefined } {
+    for (const revision of busy) this.#touch(revision, nowMs);
+    this.#expire(nowMs);
+    const own = new Map<RevisionId, Totals>();
+    for (const [revision, { totals }] of this.#revisions)
+      if (totals !== this.#shared) own.set(revision, totals);
+    return { own, shared: own.size < this.#revisions.size ? this.#shared : undefined };
+  }
+
+  #touch(revision: RevisionId, nowMs: number): Metered {
+    let metered = this.#revisions.get(revision);
+    if (metered === undefined) {
+      this.#expire(nowMs);
+      metered = { totals: this.#shared, lastMs: nowMs, increment: undefined };
+      this.#revisions.set(revision, metered);
+    }
+    if (metered.totals === this.#shared && this.#ownTotals < limits.revisionSeries) {
+      metered.totals = new Totals();
+      this.#ownTotals++;
+    }
+    metered.lastMs = nowMs;
+    return metered;
+  }
+
+  #begin(revision: RevisionId, metered: Metered): Increment {
+    this.#unreported.set(revision, metered);
+    const latencies = new Map<number, number>();
+    metered.increment = { sinceMs: metered.lastMs, latencies, requests: 0, errors: 0, coldStarts: 0 };
+    return metered.increment;
+  }
+
+  #expire(nowMs: number): void {
+    if (nowMs - this.#expiredMs < EXPIRE_EVERY_MS) return;
+    this.#expiredMs = nowMs;
+    for (const [revision, { totals, lastMs }] of this.#revisions) {
+      if (nowMs - lastMs < limits.seriesIdleMs) continue;
+      this.#revisions.delete(revision);
+      this.#unreported.delete(revision);
+      if (totals !== this.#shared) this.#ownTotals--;
+    }
+  }
+}
+
+const classOf = (status: number): number => Math.min(4, Math.max(0, Math.floor(status / 100) - 1));
+
+function addOne(counts: Float64Array, at: number): void {
+  counts[at] = (counts[at] ?? 0) + 1;
+}

@@ -1,0 +1,54 @@
+/** The metrics of a worker process. docs/reference/metrics.md documents them. */
+import type { SandboxState } from '../core/model/sandbox.ts';
+import type { WorkerCapacity } from '../core/model/worker-report.ts';
+import { family, type Sample } from '../lib/exposition.ts';
+
+const MIB = 1_048_576;
+const STATES = ['starting', 'ready', 'draining', 'paused'] as const;
+const RESULTS = ['started', 'resumed', 'failed'] as const;
+
+export type StartCounts = Record<(typeof RESULTS)[number], number>;
+
+export interface WorkerFigures {
+  readonly states: readonly SandboxState[];
+  readonly starts: Readonly<StartCounts>;
+  readonly usedMiB: number;
+  readonly capacity: WorkerCapacity;
+  readonly isCordoned: boolean;
+  readonly isConnected: boolean;
+  readonly term: number;
+  readonly droppedMessages: number;
+}
+
+/** @param workers several only with the simulated driver; their figures are summed */
+export function workerMetrics(workers: readonly WorkerFigures[]): string {
+  const sum = (value: (worker: WorkerFigures) => number): number =>
+    workers.reduce((total, worker) => total + value(worker), 0);
+  const gauge = (name: string, help: string, samples: number | Sample[]): string =>
+    family(`baton_worker_${name}`, 'gauge', help, samples);
+  const sandboxes = STATES.map((state): Sample => [
+    { state },
+    sum(({ states }) => states.filter((one) => one === state).length),
+  ]);
+  const starts = RESULTS.map((result): Sample => [{ result }, sum((worker) => worker.starts[result])]);
+  return [
+    gauge('sandboxes', 'Sandboxes, by state', sandboxes),
+    gauge(
+      'sandboxes_capacity',
+      'Limit of sandboxes',
+      sum(({ capacity }) => capacity.sandboxes),
+    ),
+    gauge('memory_bytes', 'Memory in use by sandboxes', Math.round(MIB * sum(({ usedMiB }) => usedMiB))),
+    gauge('memory_capacity_bytes', 'Memory for sandboxes', MIB * sum(({ capacity }) => capacity.memoryMiB)),
+    gauge('cordoned', '1 while it accepts no new sandboxes', Number(workers.some((one) => one.isCordoned))),
+    gauge('connected', '1 while it is connected to NATS', Number(workers.every((one) => one.isConnected))),
+    gauge('term', 'Highest term seen', Math.max(0, ...workers.map(({ term }) => term))),
+    family('baton_worker_starts_total', 'counter', 'Starts of sandboxes, by result', starts),
+    family(
+      'baton_worker_dropped_messages_total',
+      'counter',
+      'Bus messages that were malformed, repeated or from a former leader',
+      sum(({ droppedMessages }) => droppedMessages),
+    ),
+  ].join('');
+}

@@ -1,0 +1,41 @@
+/** Canaries in a simulated cluster. canaries.long.test.ts repeats them with many seeds. */
+import { expect, it } from 'vitest';
+import { CanaryRun, STEP_MS } from './canaries.ts';
+
+it('a canary that fails 20 % of its requests is rolled back, although the leader is killed midway', async () => {
+  const run = new CanaryRun(1, { 2: 0.2 });
+  await run.run(async () => {
+    await run.until('some requests', ({ progress }) => (progress?.requests ?? 0) >= 5);
+    run.killLeader();
+    const { canary, traffic } = await run.ended();
+    expect([canary?.state, canary?.step, traffic]).toEqual(['rolled-back', 0, { 1: 100 }]);
+    expect(canary?.reason).toMatch(
+      /^\d+ of \d+ requests failed \([\d.]+%\), against 0 of \d+ \(0%\) on revision 1$/,
+    );
+  });
+});
+
+it('a healthy canary waits for enough requests, gives the reason, and then completes', async () => {
+  const run = new CanaryRun(2, {});
+  run.hasTraffic = false;
+  await run.run(async () => {
+    await run.cluster.sleep(3 * STEP_MS);
+    expect(await run.read()).toMatchObject({
+      traffic: { 1: 90, 2: 10 },
+      canary: { state: 'running', reason: 'too few requests for a verdict: revision 2 has had 0 of 30' },
+    });
+    run.hasTraffic = true;
+    expect((await run.until('the second step', ({ step }) => step === 1)).traffic).toEqual({ 1: 50, 2: 50 });
+    await run.cluster.sleep(STEP_MS / 2);
+    expect((await run.read()).canary?.state).toBe('running');
+    expect(await run.ended()).toMatchObject({ traffic: { 2: 100 }, canary: { state: 'completed' } });
+    const { rows } = await run.cluster.api('listEvents', {
+      after: 0,
+      afterTerm: 0,
+      kinds: [],
+      function: 'shop',
+    });
+    const kinds = rows.map(({ kind }) => kind).filter((kind) => kind.startsWith('canary'));
+    expect(kinds).toEqual(['canary-step', 'canary-step', 'canary-completed']);
+  });
+});

@@ -1,0 +1,80 @@
+/** Counts of requests in a data plane and in the leader. */
+import { describe, expect, it } from 'vitest';
+import { functionSeries } from '../../../src/control-plane/function-series.ts';
+import { RequestHistory } from '../../../src/core/metrics/request-history.ts';
+import { RequestMeter } from '../../../src/core/metrics/request-meter.ts';
+import { functionName, revisionId } from '../../../src/lib/ids.ts';
+import { limits } from '../../../src/lib/limits.ts';
+
+const ONE = revisionId(1);
+const ids = (count: number) => Array.from({ length: count }, (_, i) => revisionId(i + 1));
+
+describe('a data plane', () => {
+  it('sums the revisions beyond the limit, and still reports each to the leader', () => {
+    const meter = new RequestMeter();
+    for (const id of ids(limits.revisionSeries + 30)) meter.ended(id, 500, 1, 0);
+    const { own, shared } = meter.totals([], 0);
+    expect([own.size, shared?.byClass[4]]).toEqual([limits.revisionSeries, 30]);
+    const reports = [meter.take(0), meter.take(0), meter.take(0)].map(({ length }) => length);
+    expect(reports).toEqual([
+      limits.reportedRevisions,
+      limits.revisionSeries + 30 - limits.reportedRevisions,
+      0,
+    ]);
+  });
+
+  it('gives the series of idle revisions to others, and keeps those with a request in flight', () => {
+    const meter = new RequestMeter();
+    const late = revisionId(9_999);
+    for (const id of [...ids(limits.revisionSeries), late]) meter.ended(id, 200, 1, 0);
+    meter.totals([ONE], limits.seriesIdleMs);
+    meter.ended(late, 200, 1, limits.seriesIdleMs);
+    const { own, shared } = meter.totals([], limits.seriesIdleMs);
+    expect([[...own.keys()], shared]).toEqual([[ONE, late], undefined]);
+  });
+
+  it('keeps refused requests out of the error rate of a revision', () => {
+    const meter = new RequestMeter();
+    meter.refused(ONE, 429, 0);
+    expect(meter.totals([], 0).own.get(ONE)?.byClass[3]).toBe(1);
+    expect(meter.take(0)).toEqual([]);
+  });
+});
+
+describe('the leader', () => {
+  /** 100 requests a second, of which two fail and take 400 ms. */
+  function historyOf(seconds: number): RequestHistory {
+    const [meter, history] = [new RequestMeter(), new RequestHistory()];
+    for (let nowMs = 0; nowMs < seconds * 1_000; nowMs += 1_000) {
+      for (let i = 0; i < 100; i++) meter.ended(ONE, i < 2 ? 502 : 200, i < 2 ? 400 : 10, nowMs);
+      for (const counts of meter.take(nowMs)) history.add(counts, nowMs);
+    }
+    return history;
+  }
+
+  it.each([3, 42, 400])('has the rate and the percentiles after %i s', (seconds) => {
+    const history = historyOf(seconds);
+    const { requests, errors, p50Ms, p99Ms } = RequestHistory.window([history], seconds * 1_000);
+    expect([history.recent(seconds * 1_000).rate, errors / requests]).toEqual([100, 0.02]);
+    expect(Math.max(Math.abs(p50Ms / 10 - 1), Math.abs(p99Ms / 400 - 1))).toBeLessThan(0.1);
+  });
+
+  it('has a history with zeroes for the time without requests', () => {
+    const series = RequestHistory.series([historyOf(400)], 410_000);
+    expect(series?.requests).toEqual([...Array.from({ length: limits.metricsSlots - 2 }, () => 500), 0, 0]);
+    expect(series?.p99Ms[0]).toBeGreaterThan(360);
+  });
+
+  it('caps its series too', () => {
+    const usage = ids(limits.revisionSeries + 7).map((number) => ({
+      name: functionName('f'),
+      number,
+      ready: 2,
+      starting: 0,
+      memoryMiB: 1,
+    }));
+    const lines = functionSeries(usage).split('\n');
+    expect(lines.filter((line) => line.includes('state="ready"'))).toHaveLength(limits.revisionSeries + 1);
+    expect(lines).toContain('baton_function_sandboxes{function="(other)",revision="",state="ready"} 14');
+  });
+});
