@@ -5,6 +5,7 @@ import type { EndpointSync, DataPlaneReport, Demand, RevisionLoad } from '../mod
 import { NO_INCARNATION, orderIncarnation, type Incarnation } from '../model/fence.ts';
 import { countRequests } from './activity.ts';
 import { acceptClaims, dropOwner } from './ownership.ts';
+import { publishWithheld } from './outdated.ts';
 import { noteRefused } from './refusals.ts';
 import { publishReady } from './handover.ts';
 import { advanceRollouts, follows, resumeRollouts } from './rollout.ts';
@@ -220,7 +221,11 @@ export function onSync(s: LeaderState, id: DataPlaneId, sync: EndpointSync): voi
   if (node === undefined || s.closed) return;
   for (const id of sync.workers) workerNode(s, id);
   for (const endpoint of sync.endpoints) {
-    if (s.placed.has(endpoint.sandbox)) continue;
+    const known = s.placed.get(endpoint.sandbox);
+    if (known !== undefined) {
+      publishWithheld(s, known);
+      continue;
+    }
     const worker = workerNode(s, endpoint.worker);
     if (worker.view.hasInventory || worker.state === 'dead') {
       // The worker does not have it (WL1), and this data plane still uses it.

@@ -8,7 +8,7 @@ import { withdraw } from './withdrawal.ts';
 /** Publishes a sandbox that its worker reports ready; one that is held back is published with the others (RO1). */
 export function publish(s: LeaderState, node: RevisionNode, placed: Placed): void {
   if (node.isHeldBack) publishReady(s, node);
-  else s.writer.put(s.endpointOf(placed), s.starts.take(placed.id));
+  else if (!s.withheld.has(placed)) s.writer.put(s.endpointOf(placed), s.starts.take(placed.id));
 }
 
 /** Publishes ready sandboxes. Those that are held back (RO1) are published once nothing else is starting, or a request waits for them. */
@@ -19,7 +19,7 @@ export function publishReady(s: LeaderState, node: RevisionNode): void {
     node.isHeldBack = false;
   }
   for (const placed of node.placed)
-    if (placed.state === 'ready' && !s.writer.has(placed.id))
+    if (placed.state === 'ready' && !s.writer.has(placed.id) && !s.withheld.has(placed))
       s.writer.put(s.endpointOf(placed), s.starts.take(placed.id));
 }
 

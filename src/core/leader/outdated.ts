@@ -4,12 +4,14 @@
  *   OU1  workers report the stamp of each sandbox's secrets, so a new leader finds the outdated ones by itself;
  *   OU2  they are moved as from a drained worker (draining.ts): each serves until its replacement is ready;
  *   OU3  where no worker has room for a replacement, they are withdrawn one at a time to make room;
- *   OU4  an outdated sandbox is never paused, and a paused one is evicted.
+ *   OU4  an outdated sandbox is never paused, and a paused one is evicted;
+ *   OU5  one that a leader finds on a worker is published only if a data plane still uses it. Otherwise it may have been withdrawn before a
+ *        failover, or its worker counted as dead, and the change has been answered.
  */
 import type { FunctionUid } from '../../lib/ids.ts';
 import { compareFence } from '../model/fence.ts';
 import type { SandboxStatus } from '../model/sandbox.ts';
-import { wouldFit } from './handover.ts';
+import { publish, wouldFit } from './handover.ts';
 import type { Placed, RevisionNode } from './nodes.ts';
 import type { LeaderState } from './state.ts';
 import { withdraw } from './withdrawal.ts';
@@ -35,10 +37,28 @@ export function secretsChanged(s: LeaderState, uid: FunctionUid): void {
 }
 
 /** OU1. */
-export function noteSecrets(s: LeaderState, placed: Placed, { secretsStamp }: SandboxStatus): void {
-  const node = s.revisions.get(placed.revision);
-  if (node !== undefined && node.spec.sandbox.secretsStamp !== secretsStamp) s.outdated.add(placed);
+export function noteSecrets(s: LeaderState, placed: Placed, status: SandboxStatus): void {
+  if (isOutdated(s, placed, status)) s.outdated.add(placed);
   else s.outdated.delete(placed);
+}
+
+export function isOutdated(s: LeaderState, placed: Placed, { secretsStamp }: SandboxStatus): boolean {
+  const node = s.revisions.get(placed.revision);
+  return node !== undefined && node.spec.sandbox.secretsStamp !== secretsStamp;
+}
+
+/** OU5: a data plane still uses it. */
+export function publishWithheld(s: LeaderState, placed: Placed): void {
+  if (!s.withheld.delete(placed) || placed.state !== 'ready') return;
+  const node = s.revisions.get(placed.revision);
+  if (node !== undefined) publish(s, node, placed);
+}
+
+/** OU5. Data planes report their endpoints only until reconciliation closes. */
+export function withdrawWithheld(s: LeaderState): void {
+  if (!s.closed) return;
+  for (const placed of s.withheld) withdraw(s, placed, placed.graceMs, 'its secrets have changed');
+  s.withheld.clear();
 }
 
 /** OU3. @returns false: none was withdrawn */

@@ -3,6 +3,7 @@
  * reported or counts as dead, and then sweeps.
  */
 import type { Placed } from './nodes.ts';
+import { withdrawWithheld } from './outdated.ts';
 import type { LeaderState } from './state.ts';
 import { advanceRollouts, resumeRollouts } from './rollout.ts';
 import { replaceForeign } from './scaling.ts';
@@ -25,6 +26,7 @@ export function close(s: LeaderState): void {
   s.closed = true;
   s.progress.reconciled(s.nowMs);
   s.writer.complete();
+  withdrawWithheld(s);
   let swept = 0;
   for (const placed of [...s.placed.values()]) {
     const { worker } = placed;

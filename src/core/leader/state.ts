@@ -75,6 +75,8 @@ export class LeaderState {
   readonly refusing: Map<Placed, Set<DataPlaneId>> = new Map();
   /** Sandboxes with earlier secrets: to be replaced (outdated.ts). */
   readonly outdated: Set<Placed> = new Set();
+  /** Those of them that this leader found on a worker, and that no data plane has reported: they are not published. */
+  readonly withheld: Set<Placed> = new Set();
   /** Revisions that need not wait for the next tick: room was made for them, or a sandbox became ready while others are to be moved. */
   readonly arrived: Set<RevisionId> = new Set();
   /** A cache of idle.ts. */
@@ -268,6 +270,7 @@ export class LeaderState {
     this.confirmed.delete(placed);
     this.refusing.delete(placed);
     this.outdated.delete(placed);
+    this.withheld.delete(placed);
     this.starts.take(placed.id);
     take(placed.worker.reserved, placed.resources, -1);
     this.active.add(placed.revision);

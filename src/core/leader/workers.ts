@@ -24,7 +24,7 @@ import { confirm } from './refusals.ts';
 import { publish } from './handover.ts';
 import { endedByItself, startFailed, withNextTry } from './failures.ts';
 import { newPlaced, type Placed, type WorkerNode } from './nodes.ts';
-import { noteSecrets } from './outdated.ts';
+import { isOutdated, noteSecrets, withdrawWithheld } from './outdated.ts';
 import { notePaused, notePauseEnded, noteResumed } from './pausing.ts';
 import { NO_RESOURCES, type LeaderState } from './state.ts';
 import { proceed, settleTrial } from './trials.ts';
@@ -205,6 +205,7 @@ function applyChange(s: LeaderState, node: WorkerNode, change: SandboxChange): v
     return;
   }
   adoptStatus(s, node, placed ?? discover(s, node, after), after);
+  withdrawWithheld(s);
 }
 
 /** The worker has a sandbox that a previous leader created. */
@@ -222,6 +223,7 @@ function discover(s: LeaderState, node: WorkerNode, status: SandboxStatus): Plac
     readySinceMs: status.state === 'ready' ? Number.NEGATIVE_INFINITY : undefined,
   });
   s.addPlaced(placed);
+  if (isOutdated(s, placed, status)) s.withheld.add(placed);
   return placed;
 }
 

@@ -73,6 +73,8 @@ export class Stage {
   readonly commands: string[] = [];
   /** What each batch of the endpoint stream did. */
   readonly batches: string[][] = [];
+  /** The sandbox of each endpoint that was published, in order. */
+  readonly published: SandboxId[] = [];
   readonly #options: Partial<LeaderOptions>;
 
   constructor(options: Partial<LeaderOptions> = {}) {
@@ -275,7 +277,11 @@ export class Stage {
       } else if (effect.kind === 'notice') this.workers.get(effect.worker)?.core.onNotice(effect.notice, 0);
       else if (effect.kind === 'event') this.events.push(effect);
       else if (effect.kind === 'trial') this.trials.push(effect.result);
-      else if (effect.kind === 'endpoints') this.batches.push(effect.batch.changes.map(({ kind }) => kind));
+      else if (effect.kind === 'endpoints') {
+        const { changes } = effect.batch;
+        this.batches.push(changes.map(({ kind }) => kind));
+        for (const change of changes) if (change.kind === 'put') this.published.push(change.endpoint.sandbox);
+      }
     }
     return some;
   }
