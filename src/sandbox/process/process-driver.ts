@@ -26,12 +26,11 @@ import type {
 import { commonEnvironment, needsFreshProcess, ownEnvironment } from './environment.ts';
 import { maskOf, type Mask } from './masking.ts';
 import { MemoryWatch } from './memory-watch.ts';
-import { listenersOf } from './listeners.ts';
 import { freezeWhenIdle, thawAndCheck } from './pausing.ts';
 import type { Place, PlaceOptions, Places } from './place.ts';
 import { PlainPlaces } from './plain-places.ts';
 import { callerVariable, environmentOf, programOf, tmpVariable } from './program-command.ts';
-import { isReady, statusAt } from './readiness.ts';
+import { progressOf, untilListening, untilReady, type StartingProgram } from './program-start.ts';
 import { SandboxLifecycle } from './sandbox-lifecycle.ts';
 import { withSecretVariables } from './secrets.ts';
 import { StartGate } from './start-gate.ts';
@@ -41,9 +40,6 @@ const START_TIMEOUT_MS = 10_000;
 const SLOW_START_HINT = 'if it needs longer, raise the function’s startTimeoutMs (--start-timeout)';
 const PORT_HINT =
   'set the function’s port (--port) to the one that serves requests, or raise its startTimeoutMs';
-/** A program that starts is looked at after this part of the time that it has taken so far. */
-const READY_POLL_SHARE = 1 / 25;
-const MAX_READY_POLL_MS = 50;
 const IN_USE_POLL_MS = 50;
 /** The part of a drain's grace that is left for a program's own work at SIGTERM, or for the closing of sockets. */
 const LAST_WORD_MS = 1_000;
@@ -57,16 +53,12 @@ export interface ProcessDriverOptions extends PlaceOptions {
 }
 
 /** A running sandbox. */
-interface Running {
-  readonly lifecycle: SandboxLifecycle;
+interface Running extends StartingProgram {
   /** Rejects when the sandbox ends, so that a start does not wait for it in vain. */
   readonly ended: Promise<never>;
   place: Place | undefined;
   /** The shim of a JavaScript sandbox. */
   cell: Cell | undefined;
-  port: number | undefined;
-  /** The last answer of a program at the path that its function names as `ready`. */
-  status?: number;
   /** Where a program listens. */
   host?: string;
   /** Undefined: it is starting. */
@@ -172,7 +164,7 @@ export class ProcessDriver implements SandboxDriver {
     const { startTimeoutMs = this.#startTimeoutMs } = request.spec;
     const late = new Promise<never>((_resolve, reject) => {
       const fail = (): void => {
-        const what = isModule ? 'did not load' : this.#howFarItCame(running, request.spec);
+        const what = isModule ? 'did not load' : progressOf(running, request.spec, this.#places.listenHost);
         const hint = what.startsWith('listens on') && this.isolates ? PORT_HINT : SLOW_START_HINT;
         reject(new BatonError('trial-failed', `the function ${what} within ${startTimeoutMs} ms; ${hint}`));
       };
@@ -272,8 +264,8 @@ export class ProcessDriver implements SandboxDriver {
     );
     this.#limitMemory(running, child, request.spec);
     const spawnedMs = clock.now();
-    const host = await this.#untilListening(running.lifecycle, place, port);
-    if (host !== undefined) await this.#untilReady(running, host, request);
+    const host = await untilListening(running.lifecycle, place, port, clock);
+    if (host !== undefined) await untilReady(running, host, request, clock);
     isStarting = false;
     if (host === undefined || running.lifecycle.isEnding) return running.ended;
     running.host = host;
@@ -296,37 +288,6 @@ export class ProcessDriver implements SandboxDriver {
     return true;
   }
 
-  /** @returns the host under which data planes reach the program; undefined: it has ended */
-  async #untilListening(
-    lifecycle: SandboxLifecycle,
-    place: Place,
-    port: number,
-  ): Promise<string | undefined> {
-    const beganMs = this.#options.clock.now();
-    while (!lifecycle.isEnding) {
-      const host = await place.findListener(port);
-      if (host !== undefined) return host;
-      await this.#pause(beganMs);
-    }
-    return undefined;
-  }
-
-  async #untilReady(running: Running, host: string, { name, spec: { ready } }: StartRequest): Promise<void> {
-    const { lifecycle, port } = running;
-    if (ready === undefined || port === undefined) return;
-    const beganMs = this.#options.clock.now();
-    while (!lifecycle.isEnding) {
-      running.status = await statusAt(host, port, ready, name);
-      if (isReady(running.status)) return;
-      await this.#pause(beganMs);
-    }
-  }
-
-  #pause(beganMs: number): Promise<void> {
-    const ms = Math.min(MAX_READY_POLL_MS, (this.#options.clock.now() - beganMs) * READY_POLL_SHARE);
-    return new Promise((resolve) => setTimeout(resolve, ms));
-  }
-
   #limitMemory(running: Running, { pid }: ChildProcess, spec: SandboxSpec): void {
     const { lifecycle, place } = running;
     if (pid === undefined) return;
@@ -339,20 +300,6 @@ export class ProcessDriver implements SandboxDriver {
     const onMeasured = (usedMiB: number): void => this.#onMemory(lifecycle.id, usedMiB);
     const isPaused = (): boolean => running.isPaused === true;
     void lifecycle.over.then(this.#memory.add({ pid, limitMiB, count, onOver, onMeasured, isPaused }));
-  }
-
-  /** For a program that is late. */
-  #howFarItCame({ lifecycle, port, status }: Running, { ready, port: fixed }: SandboxSpec): string {
-    if (status !== undefined)
-      return `returned ${status === 0 ? 'no response' : status} at ${ready}, and no 2xx or 3xx`;
-    const places = listenersOf(lifecycle.id);
-    const named = fixed === undefined ? undefined : `${this.#places.listenHost}:${fixed}`;
-    if (places.length === 0) return `did not listen on ${named ?? '$HOST:$PORT'}`;
-    const told = places.some((place) => place.port === port)
-      ? `$HOST:$PORT (${this.#places.listenHost}:${port})`
-      : `$PORT (${port})`;
-    const own = places.slice(0, 3).map((place) => `${place.host}:${place.port}`);
-    return `listens on ${own.join(', ')}, but did not listen on ${named ?? told}`;
   }
 
   drain(sandbox: SandboxId, graceMs: number, isInUse = false): void {
