@@ -59,11 +59,11 @@ export async function functionsIn(file: string): Promise<readonly Described[]> {
   const source = nameOfInput(file);
   const base = resolve(file === '-' || PIPES.test(file) ? '.' : dirname(file));
   const ownPath = PROJECT_FILES.includes(basename(file)) ? base : undefined;
-  const described = yamlDocuments(await readTextInput(file), source).flatMap(({ where, content }) =>
-    entriesOf(content, where).map((entry) =>
-      withEnvFiles(describe(entry.content, entry.where, base, ownPath), base),
-    ),
+  const written = yamlDocuments(await readTextInput(file), source).flatMap(({ where, content }) =>
+    entriesOf(content, where).map((entry) => describe(entry.content, entry.where, base, ownPath)),
   );
+  const secrets = new Set(written.flatMap(({ document }) => document['secrets']));
+  const described = written.map((one) => withEnvFiles(one, base, secrets));
   if (described.length === 0) throw usage(source, 'no documents', 'see docs/reference/function-keys.md');
   const own = file === '-' || PIPES.test(file) ? [] : [resolve(file)];
   return described.map((one) => ({ ...one, settingFiles: [...own, ...(one.envFiles ?? [])] }));
@@ -125,8 +125,11 @@ function describe(content: unknown, where: string, base: string, ownPath: string
   return { document: { name: defaultName(path), ...document }, path, base, where: `${where}: ` };
 }
 
-/** Replaces the key `envFile` by the variables in its files. Later files override earlier ones, and `env` overrides all. Listed secrets are left out. */
-function withEnvFiles(described: Described, base: string): Described {
+/**
+ * Replaces the key `envFile` by the variables in its files. Later files override earlier ones, and `env` overrides all.
+ * @param secrets the names that any function lists. A function that lists its secrets gets none of them as a variable, as under `baton dev`
+ */
+function withEnvFiles(described: Described, base: string, secrets: ReadonlySet<unknown>): Described {
   const { envFile, ...document } = described.document;
   if (envFile === undefined) return described;
   const key = `${described.where}envFile`;
@@ -139,8 +142,9 @@ function withEnvFiles(described: Described, base: string): Described {
   });
   const variables = envFiles.map((file) => parseVariables(readTextFile(file), relative('.', file)));
   const fileVariables = Object.assign({}, ...variables) as Record<string, string>;
-  const secrets = new Set<unknown>([document['secrets']].flat());
-  const plain = Object.entries(fileVariables).filter(([name]) => !secrets.has(name));
+  const plain = Object.entries(fileVariables).filter(
+    ([name]) => document['secrets'] === undefined || !secrets.has(name),
+  );
   const env = { ...Object.fromEntries(plain), ...(document['env'] as object | undefined) };
   return { ...described, document: { ...document, env }, envFiles, fileVariables };
 }

@@ -1,6 +1,6 @@
 /** Reads and writes the file with the keys that encrypt secrets: one key per line, newest first (docs/operate/secrets-key.md). */
 import { createHash, randomBytes } from 'node:crypto';
-import { existsSync, mkdirSync, renameSync, writeFileSync } from 'node:fs';
+import { closeSync, existsSync, fsyncSync, mkdirSync, openSync, renameSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { BatonError } from '../lib/errors.ts';
 import { readTextFile } from './text.ts';
@@ -46,6 +46,13 @@ export function writeKeyFile(path: string, keys: readonly FileKey[], mode = 0o60
   mkdirSync(dirname(path), { recursive: true });
   writeFileSync(beside, keyFileText(keys), { mode, flush: true });
   renameSync(beside, path);
+  // A rotation that outlasts a power failure must not lose its key.
+  const directory = openSync(dirname(path), 'r');
+  try {
+    fsyncSync(directory);
+  } finally {
+    closeSync(directory);
+  }
 }
 
 /** Puts a new key before those that the file has, and creates the file if there is none. */

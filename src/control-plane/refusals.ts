@@ -106,3 +106,11 @@ export function refusal(
       return outcome satisfies never;
   }
 }
+
+/** A retry of a request that was refused before it was proposed. Only the refusal is remembered, not its reason. */
+export function refusedBefore(name: string): BatonError {
+  return new BatonError('conflict', `${name}: this request was already rejected`, {
+    fields: { path: 'requestId' },
+    hint: 'it will not take effect; use a new request id to try again',
+  });
+}

@@ -26,8 +26,8 @@ import type { ControlPlaneConfig } from './config.ts';
 import type { Leadership } from './leadership.ts';
 import { isTooNew } from './proposal-errors.ts';
 import type { RaftDriver } from './raft-driver.ts';
-import { refusal } from './refusals.ts';
-import { demandListedSecrets, untilSecretsReplaced } from './secret-rollout.ts';
+import { refusal, refusedBefore } from './refusals.ts';
+import { demandListedSecrets, secretsRefusalOf, untilSecretsReplaced } from './secret-rollout.ts';
 import { demandEffective } from './setting-checks.ts';
 
 /** No function reaches this generation: each put adds one. */
@@ -36,8 +36,8 @@ const GENERATION_OF_NONE = Number.MAX_SAFE_INTEGER;
 /** Of deployments that never take over. */
 const MOST_KEPT = 100;
 
-/** A deployment waits this long for the next sandbox with staged secrets, as it does for data planes. */
-const SECRETS_STALL_MS = 5_000;
+/** A deployment waits this long for the next sandbox with staged secrets. Its client gives up after a minute. */
+const SECRETS_STALL_MS = 30_000;
 
 /** A put that may be proposed, under the leadership that prepared it. */
 export interface Prepared {
@@ -102,6 +102,9 @@ export class Registrations {
     } as const;
     const secrets = this.#replica.driver().state.tables.secrets.of(request.name);
     const stagedSecrets = differingKeys(secrets.live, nextSecrets(secrets));
+    // An earlier attempt may have made staged secrets live.
+    const isRetryWithSecrets =
+      secrets.live.length > 0 && this.#replica.driver().state.hasDecided(request.requestId);
     let outcome: MetadataOutcome;
     this.#count(request.name, 1);
     try {
@@ -117,7 +120,8 @@ export class Registrations {
       throw refusedBefore(request.name);
     const result = await this.#followed(leadership, outcome, request.name);
     const { record } = result;
-    if (stagedSecrets.length > 0) await untilSecretsReplaced(this.#replica, record.uid, SECRETS_STALL_MS);
+    if (stagedSecrets.length > 0 || isRetryWithSecrets)
+      await untilSecretsReplaced(this.#replica, record, SECRETS_STALL_MS);
     const { generation } = record;
     const number = (outcome.kind === 'put' ? outcome.revision : undefined) ?? generation;
     const { spec, origin } = request;
@@ -165,6 +169,8 @@ export class Registrations {
     const leadership = this.#replica.leading();
     const { isRollback, ...asked } = request;
     const command = { kind: 'route-function', ...asked } as const;
+    const refused = secretsRefusalOf(this.#replica.driver().state, command);
+    if (refused !== undefined && (await this.spend(request, by))) throw refused;
     const outcome = await (isRollback
       ? this.#replica.commit(command, by)
       : this.#commitReversibly(command, by));
@@ -348,12 +354,4 @@ const REFUSALS = [
 /** The error says that the request did not take effect, so it must not take effect later either. */
 function isRefusal(error: unknown): boolean {
   return REFUSALS.some((code) => isBatonError(error, code));
-}
-
-/** A retry of a request that was refused before it was proposed. Only the refusal is remembered, not its reason. */
-function refusedBefore(name: string): BatonError {
-  return new BatonError('conflict', `${name}: this request was already rejected`, {
-    fields: { path: 'requestId' },
-    hint: 'it will not take effect; use a new request id to try again',
-  });
 }

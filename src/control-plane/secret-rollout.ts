@@ -1,18 +1,44 @@
 /** The checks of secrets before a change or a deployment, and the wait for the sandboxes after it. */
+import { reroute } from '../core/metadata/changes.ts';
 import type { MetadataState } from '../core/metadata/metadata-state.ts';
-import { isInUse, type FunctionSpec } from '../core/model/function.ts';
-import { exceededLimit, findSecret, nextSecrets, type FunctionSecrets } from '../core/model/secret.ts';
+import { isInUse, type FunctionRecord, type FunctionSpec } from '../core/model/function.ts';
+import type { RouteFunction } from '../core/model/metadata.ts';
+import {
+  exceededLimit,
+  findSecret,
+  nextSecrets,
+  type FunctionSecrets,
+  type Secret,
+} from '../core/model/secret.ts';
 import { BatonError } from '../lib/errors.ts';
 import type { FunctionName, FunctionUid } from '../lib/ids.ts';
 import { limits } from '../lib/limits.ts';
 import { missingSecrets } from '../api/errors.ts';
 import type { Replica } from './replica.ts';
 
+/** The keys that the specification lists, and that are not among these secrets. */
+export function unsetKeys({ sandbox }: FunctionSpec, secrets: readonly Secret[]): readonly string[] {
+  return sandbox.secrets?.filter((key) => findSecret(secrets, key) === undefined) ?? [];
+}
+
 /** @throws BatonError `not-found` with the commands that set the missing ones */
 export function demandListedSecrets(state: MetadataState, name: FunctionName, spec: FunctionSpec): void {
-  const stored = nextSecrets(state.tables.secrets.of(name));
-  const missing = spec.sandbox.secrets?.filter((key) => findSecret(stored, key) === undefined) ?? [];
+  const missing = unsetKeys(spec, nextSecrets(state.tables.secrets.of(name)));
   if (missing.length > 0) throw missingSecrets(missing.map((key) => ({ name, key })));
+}
+
+/** The error for a command that gives traffic or a tag to an unused revision whose listed secrets have been deleted. */
+export function secretsRefusalOf(state: MetadataState, command: RouteFunction): BatonError | undefined {
+  const { name } = command;
+  const before = state.get(name);
+  const after = before && reroute(before, command, before.specIndex + 1);
+  if (before === undefined || typeof after !== 'object') return undefined;
+  const missing = after.revisions
+    .filter((revision) => isInUse(after, revision) && !isInUse(before, revision))
+    .flatMap(({ spec }) => unsetKeys(spec, state.tables.secrets.of(name).live));
+  return missing.length === 0
+    ? undefined
+    : missingSecrets([...new Set(missing)].map((key) => ({ name, key })));
 }
 
 /** @throws BatonError `conflict` if a revision with traffic or a tag lists one of these keys */
@@ -40,11 +66,28 @@ export function demandWithinLimits(secrets: FunctionSecrets): void {
 
 /**
  * Waits until no live data plane sends requests to a sandbox of the function that has earlier secrets.
- * @param stallMs gives up after this long without progress
- * @returns what still uses them; undefined: nothing does
- * @throws BatonError `not-leader`: the caller retries, and the next leader continues
+ * @param stallMs gives up after this long without progress, plus the function's `startTimeoutMs`
+ * @throws BatonError `timeout`; `not-leader`: the caller retries, and the next leader continues
  */
 export async function untilSecretsReplaced(
+  replica: Pick<Replica, 'leading' | 'until'>,
+  { name, uid, revisions }: FunctionRecord,
+  stallMs: number,
+): Promise<void> {
+  const startMs = Math.max(0, ...revisions.map(({ spec }) => spec.sandbox.startTimeoutMs ?? 0));
+  const left = await remainingUsers(replica, uid, stallMs + startMs);
+  if (left === undefined) return;
+  throw new BatonError(
+    'timeout',
+    `${name}: the change is stored, but ${left} may still use the earlier secrets`,
+    {
+      hint: `the rollout continues; baton describe ${name} shows why sandboxes do not start`,
+    },
+  );
+}
+
+/** @returns the users of the earlier secrets when the wait has stalled; undefined: there are none */
+async function remainingUsers(
   replica: Pick<Replica, 'leading' | 'until'>,
   uid: FunctionUid,
   stallMs: number,

@@ -1,18 +1,19 @@
 /**
- * Sets, deletes and restores secrets. A change is encrypted, tried with each revision that has traffic, and committed. It is answered once
+ * Sets, deletes and restores secrets. A change is encrypted, tried with each revision in use, and committed. It is answered once
  * no request can reach a sandbox with the earlier values. A retry with the same request id takes effect once.
  */
 import type { KeyCheck, SecretsBackend, SecretsRequest, SecretsResult } from '../api/server/backend.ts';
 import { canonical } from '../core/metadata/canonical.ts';
 import type { MetadataState } from '../core/metadata/metadata-state.ts';
-import { percentOf } from '../core/model/function.ts';
-import type { PutSecrets, RestoreSecrets } from '../core/model/metadata.ts';
+import { isInUse } from '../core/model/function.ts';
+import type { MetadataOutcome, PutSecrets, RestoreSecrets } from '../core/model/metadata.ts';
 import {
   edited,
   findSecret,
   nextSecrets,
   stampOf,
   withSecretsStamp,
+  type DataKey,
   type Secret,
   type SecretValue,
 } from '../core/model/secret.ts';
@@ -23,12 +24,12 @@ import type { FunctionName } from '../lib/ids.ts';
 import { limits } from '../lib/limits.ts';
 import { encodeSecretValues } from '../wire/secret-codec.ts';
 import type { ControlPlanePorts } from './config.ts';
-import { refusal } from './refusals.ts';
+import { refusal, refusedBefore } from './refusals.ts';
 import type { Registrations } from './registrations.ts';
 import type { Replica } from './replica.ts';
 import { cipherOf, contextOf, valueOf } from './secret-delivery.ts';
 import { SecretKeys } from './secret-keys.ts';
-import { demandUnlisted, demandWithinLimits, untilSecretsReplaced } from './secret-rollout.ts';
+import { demandUnlisted, demandWithinLimits, unsetKeys, untilSecretsReplaced } from './secret-rollout.ts';
 
 type Ports = Pick<ControlPlanePorts, 'cipher' | 'clock'>;
 
@@ -64,7 +65,7 @@ export class Secrets implements SecretsBackend {
       const isRefusal = isBatonError(error) && ['conflict', 'too-large', 'trial-failed'].includes(error.code);
       if (!isRefusal || (await this.#registrations.spend(request, by))) throw error;
     }
-    const outcome = await this.#replica.commit(command, by);
+    const outcome = await this.#commit(command, request, by);
     if (outcome.kind === 'not-found') throw unknownSecret(request);
     if (outcome.kind !== 'done') throw refusal(outcome, name);
     const secrets = this.#state.tables.secrets.of(name);
@@ -73,13 +74,35 @@ export class Secrets implements SecretsBackend {
     return { secrets, isUnchanged, trialSkipped, isDeployed: this.#state.get(name) !== undefined };
   }
 
-  #commandOf({ requestId, name, stage, set, remove }: SecretsRequest): PutSecrets {
-    const [oldest] = this.#state.tables.secrets.dataKeys;
-    assert(oldest !== undefined, 'a data key exists before the first secret');
-    // The oldest data key gives a retry the same digest, also after a rotation.
-    const digest = set.length === 0 ? 0 : cipherOf(this.#ports).digest(oldest, encodeSecretValues(set));
+  #commandOf(request: SecretsRequest): PutSecrets {
+    const { requestId, name, stage, set, remove } = request;
+    const digest = this.#digestOf(request, this.#newestKey());
     const encrypted = set.map((secret) => this.#stored(name, secret) ?? this.#encrypted(name, secret));
     return { kind: 'put-secrets', requestId, name, stage, set: encrypted, remove, digest };
+  }
+
+  /** A key from before a rotation must not confirm guesses of later values, so the digest uses the newest one too. */
+  #newestKey(): DataKey {
+    const dataKey = this.#state.tables.secrets.dataKeys.at(-1);
+    assert(dataKey !== undefined, 'a data key exists before the first secret');
+    return dataKey;
+  }
+
+  /** Includes the request id, so that the log does not show which values are equal. */
+  #digestOf({ requestId, name, set }: SecretsRequest, dataKey: DataKey): number {
+    if (set.length === 0) return 0;
+    const context = Buffer.from(canonical([requestId, name]));
+    return cipherOf(this.#ports).digest(dataKey, Buffer.concat([context, encodeSecretValues(set)]));
+  }
+
+  async #commit(command: PutSecrets, request: SecretsRequest, by: ApiToken): Promise<MetadataOutcome> {
+    const outcome = await this.#replica.commit(command, by);
+    if (outcome.kind !== 'request-id-reused') return outcome;
+    if (await this.#registrations.spend(request, by)) throw refusedBefore(request.name);
+    // The key may have been rotated since the first attempt.
+    const previous = this.#state.tables.secrets.dataKeys.at(-2);
+    if (previous === undefined) return outcome;
+    return this.#replica.commit({ ...command, digest: this.#digestOf(request, previous) }, by);
   }
 
   /** The secret that has this value already: setting it again replaces no sandbox. */
@@ -97,14 +120,13 @@ export class Secrets implements SecretsBackend {
 
   #encrypted(name: FunctionName, secret: SecretValue): Omit<Secret, 'version'> {
     const { key, asFile, value } = secret;
-    const dataKey = this.#state.tables.secrets.dataKeys.at(-1);
-    assert(dataKey !== undefined, 'a data key exists before the first secret');
+    const dataKey = this.#newestKey();
     const ciphertext = cipherOf(this.#ports).encrypt(dataKey, contextOf(name, secret), value);
     const updatedMs = Math.floor(this.#ports.clock.wall());
     return { key, asFile, updatedMs, bytes: value.length, dataKey: dataKey.id, ciphertext };
   }
 
-  /** Checks the change, and starts each revision with traffic once with the new values. @returns why a trial was skipped, or nothing */
+  /** Checks the change, and starts each revision with traffic or a tag once with the new values. @returns why a trial was skipped, or nothing */
   async #prepare(command: PutSecrets, hasTrial: boolean): Promise<string> {
     const { name } = command;
     const current = this.#state.tables.secrets.of(name);
@@ -120,12 +142,17 @@ export class Secrets implements SecretsBackend {
     await this.#replica.until(limits.secretsStallMs, () => this.#replica.leading().leader.isReconciled);
     let skipped = '';
     await leadership.secrets.whileTried(next.live, async () => {
-      for (const { id, number, generation, spec } of record.revisions) {
-        if (percentOf(record, id) === 0) continue;
+      for (const { number, generation, spec } of record.revisions.filter((one) => isInUse(record, one))) {
+        // After a restore without secrets they are set one by one, and only the last one lets the function start.
+        const unset = unsetKeys(spec, next.live);
+        if (unset.length > 0) {
+          skipped ||= `revision ${number} also requires ${unset.join(', ')}`;
+          continue;
+        }
         const plan = { uid: record.uid, name, number, generation, spec: withSecretsStamp(spec, stamp) };
         const tried = await this.#registrations
           .trial(leadership, plan)
-          .catch((error: unknown) => Promise.reject(withUnchangedHint(error)));
+          .catch((error: unknown) => Promise.reject(withUnchangedHint(error, number)));
         if (tried.sandbox !== undefined) leadership.endTrial(tried.sandbox);
         skipped ||= tried.skipped;
       }
@@ -135,17 +162,7 @@ export class Secrets implements SecretsBackend {
 
   async #rollOut(name: FunctionName): Promise<void> {
     const record = this.#state.get(name);
-    if (record === undefined) return;
-    const startMs = Math.max(...record.revisions.map(({ spec }) => spec.sandbox.startTimeoutMs ?? 0));
-    const left = await untilSecretsReplaced(this.#replica, record.uid, limits.secretsStallMs + startMs);
-    if (left === undefined) return;
-    throw new BatonError(
-      'timeout',
-      `${name}: the change is stored, but ${left} may still use the earlier values`,
-      {
-        hint: `the rollout continues; baton describe ${name} shows why sandboxes do not start`,
-      },
-    );
+    if (record !== undefined) await untilSecretsReplaced(this.#replica, record, limits.secretsStallMs);
   }
 
   /** A list that the cluster has already is left as it is. @throws BatonError `already-exists` if it differs */
@@ -182,9 +199,9 @@ function unknownSecret({ name, remove }: SecretsRequest): BatonError {
   });
 }
 
-function withUnchangedHint(error: unknown): unknown {
+function withUnchangedHint(error: unknown, revision: number): unknown {
   if (!isBatonError(error, 'trial-failed')) return error;
-  return new BatonError(error.code, error.message, {
+  return new BatonError(error.code, `revision ${revision} of ${error.message}`, {
     fields: error.fields,
     hint: 'the secrets were not changed; --stage keeps the change for the next deployment, and --no-trial skips this check',
   });

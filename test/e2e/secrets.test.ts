@@ -174,7 +174,7 @@ it('keeps a staged value for the next deployment, even one that changes nothing 
   ]);
   expect(await hashAt('staged')).toBe(hashOf('first'));
   expect(await deploy('staged')).toMatchObject({ unchanged: true, stagedSecrets: ['PASSWORD'] });
-  await until('the staged value', async () => (await hashAt('staged')) === hashOf('second'));
+  expect(await hashAt('staged')).toBe(hashOf('second'));
   await client.mutate('deleteSecret', { name: 'staged', key: 'PASSWORD', stage: false });
   expect(await hashAt('staged')).toBe('unset');
 });
@@ -189,6 +189,11 @@ it('delivers secrets up to the limits, and refuses more', async () => {
   await expect(set('full', { MORE: '' })).rejects.toThrow('more than 100 secrets');
   await expect(set('full', { E0_FILE: 'x' })).rejects.toThrow('more than 256 KiB');
   await expect(set('other', { A: `${text}x` })).rejects.toThrow('A: over 64 KiB');
+  await expect(set('other', { A: text, B: text, C: text, D: text, E: text })).rejects.toThrow(
+    '256 KiB in total',
+  );
+  const huge = await setSecret(cluster, 'x'.repeat(limits.apiMessageBytes + 1), 'other', 'A');
+  expect(huge.stderr).toContain('A: over 64 KiB');
   await expect(set('other', { A: binary })).rejects.toThrow('only UTF-8 text');
   await expect(set('other', { PORT: '1' })).rejects.toMatchObject({
     hint: 'baton sets PORT itself; use another name',
@@ -212,6 +217,34 @@ it('refuses a project whose secrets are not set, and names the commands', async 
   await deploy('needy', { secrets: ['A'] });
   const removal = client.mutate('deleteSecret', { name: 'needy', key: 'A', stage: false });
   await expect(removal).rejects.toThrow('revision 1 of needy requires the secret A');
+});
+
+it('refuses a value that a tagged revision rejects, and a rollback to a revision without its secret', async () => {
+  const lenient = await cluster.upload('export default { fetch: () => new Response() };');
+  await set('tagged', { PASSWORD: 'first' });
+  await deploy('tagged', { secrets: ['PASSWORD'] });
+  await deploy('tagged', { tag: 'old' });
+  await deploy('tagged', { artifact: lenient.digest, entry: lenient.entry });
+  await expect(set('tagged', { PASSWORD: 'broken' })).rejects.toThrow('revision 2 of tagged failed to start');
+  expect(await hashAt('tagged--old')).toBe(hashOf('first'));
+  await client.mutate('deleteSecret', { name: 'tagged', key: 'PASSWORD', stage: false });
+  await expect(client.rollbackFunction('tagged', { ifGeneration: undefined, to: 1 })).rejects.toMatchObject({
+    hint: 'run baton secret set tagged PASSWORD',
+  });
+  await client.deleteFunction('tagged');
+});
+
+it('applies a request once that is retried after a rotation of the key', async () => {
+  const requestId = await client.newRequestId();
+  const send = (value: string): Promise<unknown> => {
+    const secrets = [{ key: 'A', asFile: false, value: Buffer.from(value) }];
+    return client.call('setSecrets', { requestId, name: 'retried', secrets, stage: false });
+  };
+  await set('retried', { A: 'first' });
+  await send('second');
+  await cluster.json('secret', 'rotate-key');
+  expect(await send('second')).toMatchObject({ rows: [{ version: 2 }] });
+  await expect(send('third')).rejects.toThrow('used for another request');
 });
 
 it('holds a token to its role and prefix, over HTTP too', async () => {

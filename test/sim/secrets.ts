@@ -94,8 +94,8 @@ class SecretsClient {
       } else {
         this.#allowed = value;
         await this.#set(value, false);
-        this.#returned = value;
       }
+      this.#returned = value;
       await failover;
     }
     this.#isCalling = false;

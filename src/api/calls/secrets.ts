@@ -10,7 +10,6 @@ import {
   type SecretValue,
 } from '../../core/model/secret.ts';
 import { reaches } from '../../core/model/token.ts';
-import { BatonError } from '../../lib/errors.ts';
 import { limits } from '../../lib/limits.ts';
 import * as api from '../../wire/gen/baton/api/v1/api.ts';
 import { invalidField } from '../resources/invalid.ts';
@@ -18,13 +17,14 @@ import { bytesOf, pageOf } from '../resources/pages.ts';
 import { keysOfReplicas } from '../resources/replica-keys.ts';
 import { parseRequestId } from '../resources/request-id.ts';
 import { reachedName } from '../resources/rights.ts';
+import { demandSecretSizes } from '../resources/secret-sizes.ts';
 import type { SecretsRequest } from '../server/backend.ts';
 import type { Call, CallContext } from './call.ts';
 import { flag, jsonBody, type Body } from './http-input.ts';
 
 const query = {
   stage: flag('keeps the change for the next deployment', false),
-  trial: flag('starts each revision with traffic once with the change before it is stored', true),
+  trial: flag('starts each revision with traffic or a tag once with the change before it is stored', true),
 };
 
 interface WrittenValue {
@@ -236,28 +236,11 @@ function demandKey(key: string): void {
 /** @returns the values, sorted by key */
 function parseValues(secrets: readonly api.SecretInput[]): SecretValue[] {
   if (secrets.length === 0) throw invalidField('secrets', 'empty', 'send at least one secret');
-  if (secrets.length > limits.secrets)
-    throw new BatonError(
-      'too-large',
-      `secrets: more than ${limits.secrets}, which is the limit for a function`,
-      {
-        fields: { path: 'secrets' },
-        hint: 'combine several values in one secret',
-      },
-    );
+  for (const { key } of secrets) demandKey(key);
+  demandSecretSizes(secrets);
   const sorted = secrets.toSorted((a, b) => (a.key < b.key ? -1 : 1));
   return sorted.map(({ key, asFile, value }, i) => {
-    demandKey(key);
     if (key === sorted[i - 1]?.key) throw invalidField(key, 'given twice', 'remove one of them');
-    if (value.length > limits.secretBytes)
-      throw new BatonError(
-        'too-large',
-        `${key}: over ${limits.secretBytes / 1_024} KiB, which is the limit`,
-        {
-          fields: { path: key },
-          hint: 'deploy the data encrypted with the function, and set its key as the secret',
-        },
-      );
     if (!asFile && (value.includes(0) || !isUtf8(value)))
       throw invalidField(
         key,

@@ -23,6 +23,7 @@ export { documentFromWire } from '../resources/document.ts';
 export { missingSecrets } from '../errors.ts';
 export { obstacleToNewerKeys } from './newer-keys.ts';
 export { withoutUnknown } from '../resources/plain.ts';
+export { demandSecretSizes } from '../resources/secret-sizes.ts';
 export { changedKeys } from '../resources/spec-changes.ts';
 export { SHORT_KEYS } from '../resources/keys.ts';
 export { canonicalDocument } from '../resources/written.ts';

@@ -1,7 +1,13 @@
 /** `baton secret set|list|delete` (docs/functions/secrets.md), and `key|rotate-key` (docs/operate/secrets-key.md). */
 import type { Command } from 'commander';
 import { localKeyFile } from '../../../cluster/local/members.ts';
-import type { ApiClient, ChangeSecretsReply, ReplicaKeys, Secret } from '../../api/client/client.ts';
+import {
+  demandSecretSizes,
+  type ApiClient,
+  type ChangeSecretsReply,
+  type ReplicaKeys,
+  type Secret,
+} from '../../api/client/client.ts';
 import { addKey } from '../../config/key-file.ts';
 import { BatonError, isBatonError } from '../../lib/errors.ts';
 import { functionName } from '../../lib/ids.ts';
@@ -109,6 +115,7 @@ async function set(
   const name = functionName(text);
   const { stage = false, trial } = flags;
   const secrets = await readSecrets(key, flags);
+  demandSecretSizes(secrets);
   const reply = await change(context, name, (client) =>
     client.mutate('setSecrets', { name, secrets, stage, trial }),
   );

@@ -39,6 +39,17 @@ describe('a file of functions', () => {
     ]);
   });
 
+  it('does not turn a secret of one function into a variable of another that shares its envFile', async () => {
+    writeFileSync(join(folder, 'shared.env'), 'A=a\nB=b\nPLAIN=p\n');
+    const text = `functions:
+      - { path: hello.js, envFile: shared.env, secrets: [A] }
+      - { path: web, envFile: shared.env, secrets: [B] }`;
+    expect(await described(text)).toEqual([
+      ['hello', '/hello.js', { secrets: ['A'], env: { PLAIN: 'p' } }],
+      ['web', '/web', { secrets: ['B'], env: { PLAIN: 'p' } }],
+    ]);
+  });
+
   it.each([
     'functions:\n  - path: hello.js\n  - { name: b, path: web }\n',
     'functions:\n  hello: { path: hello.js }\n  b: { path: web }\n',

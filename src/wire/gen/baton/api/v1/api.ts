@@ -1044,7 +1044,7 @@ export interface SetSecretsRequest {
   readonly secrets: readonly SecretInput[];
   /** Keep the change for the next deployment. */
   readonly stage: boolean;
-  /** Start each revision with traffic once with the change before it is stored. Absent: true. */
+  /** Start each revision with traffic or a tag once with the change before it is stored. Absent: true. */
   readonly trial?: boolean | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
