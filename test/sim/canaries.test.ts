@@ -39,3 +39,19 @@ it('a healthy canary waits for enough requests, gives the reason, and then compl
     expect(kinds).toEqual(['canary-step', 'canary-step', 'canary-completed']);
   });
 });
+
+it('a canary that hangs until its callers leave is rolled back', async () => {
+  const run = new CanaryRun(3, {});
+  const { world } = run.cluster;
+  run.hasTraffic = false;
+  world.sandboxes.script = (_name, _request, revision) => (revision === 2 ? { takesMs: 20_000 } : {});
+  await run.run(async () => {
+    for (let i = 0; i < 600; i++) {
+      const request = { target: '/function/shop', headers: [], remoteAddress: 'client' };
+      const leave = world.planes[0]?.front.receive(request, () => undefined);
+      world.scheduler.after(200, () => leave?.());
+      await run.cluster.sleep(10);
+    }
+    expect((await run.ended()).canary?.state).toBe('rolled-back');
+  });
+});

@@ -98,8 +98,9 @@ export function canaryProgress(s: LeaderState, uid: FunctionUid): CanaryProgress
 function totalsOf(s: LeaderState, { revisions }: FunctionRecord, canary: Canary): [Outcomes, Outcomes] {
   const of = (number: number): Outcomes => {
     const revision = revisions.find((one) => one.number === number);
-    const { requests, errors } = (revision && s.revisions.peek(revision.id))?.history ?? NONE;
-    return { requests, errors };
+    const history = (revision && s.revisions.peek(revision.id))?.history;
+    // A revision that hangs until its callers give up returns no error.
+    return history ? { requests: history.requests, errors: history.errors + history.abandoned } : NONE;
   };
   return [of(canary.revision), of(canary.baseline)];
 }

@@ -33,6 +33,7 @@ const slotAt = (nowMs: number): number => Math.floor(nowMs / SLOT_MS);
 export class RequestHistory implements Outcomes {
   requests = 0;
   errors = 0;
+  abandoned = 0;
   coldStarts = 0;
   readonly latencies: Durations = new Durations();
   lastMs = 0;
@@ -41,9 +42,10 @@ export class RequestHistory implements Outcomes {
   /** When the first of them was created. */
   #sinceMs = 0;
 
-  add({ requests, errors, coldStarts, buckets, counts }: RequestCounts, nowMs: number): void {
+  add({ requests, errors, abandoned, coldStarts, buckets, counts }: RequestCounts, nowMs: number): void {
     const slot = this.#slotAt(nowMs);
     this.lastMs = nowMs;
+    this.abandoned += abandoned;
     for (const sum of [this, slot]) {
       sum.requests += requests;
       sum.errors += errors;

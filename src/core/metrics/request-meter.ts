@@ -14,6 +14,7 @@ export const LATENCY_BOUNDS_MS: readonly number[] = [
   1, 2.5, 5, 10, 25, 50, 100, 250, 500, 1_000, 2_500, 5_000, 10_000, 30_000,
 ];
 
+const CLIENT_LEFT = 499;
 const EXPIRE_EVERY_MS = 10_000;
 /** Older increments were counted without a leader, and would distort the next one's rates. */
 const STALE_MS = 30_000;
@@ -32,6 +33,7 @@ interface Increment {
   readonly latencies: Map<number, number>;
   requests: number;
   errors: number;
+  abandoned: number;
   coldStarts: number;
 }
 
@@ -63,6 +65,7 @@ export class RequestMeter {
     increment.latencies.set(bucket, (increment.latencies.get(bucket) ?? 0) + 1);
     increment.requests++;
     if (status >= 500) increment.errors++;
+    else if (status === CLIENT_LEFT) increment.abandoned++;
   }
 
   /** A request that was refused before a revision was chosen. It is no result of that revision, so the leader does not get it. */
@@ -87,9 +90,17 @@ export class RequestMeter {
       this.#unreported.delete(revision);
       metered.increment = undefined;
       if (increment === undefined || nowMs - increment.sinceMs > STALE_MS) continue;
-      const { requests, errors, coldStarts, latencies } = increment;
+      const { requests, errors, abandoned, coldStarts, latencies } = increment;
       const counts = [...latencies.values()];
-      taken.push({ revision, requests, errors, coldStarts, buckets: [...latencies.keys()], counts });
+      taken.push({
+        revision,
+        requests,
+        errors,
+        abandoned,
+        coldStarts,
+        buckets: [...latencies.keys()],
+        counts,
+      });
       buckets += counts.length;
     }
     return taken;
@@ -129,7 +140,14 @@ export class RequestMeter {
   #begin(revision: RevisionId, metered: Metered): Increment {
     this.#unreported.set(revision, metered);
     const latencies = new Map<number, number>();
-    metered.increment = { sinceMs: metered.lastMs, latencies, requests: 0, errors: 0, coldStarts: 0 };
+    metered.increment = {
+      sinceMs: metered.lastMs,
+      latencies,
+      requests: 0,
+      errors: 0,
+      abandoned: 0,
+      coldStarts: 0,
+    };
     return metered.increment;
   }
 

@@ -10,6 +10,8 @@ export interface Outcomes {
 /** The requests of one revision that have ended since the last report that named it. */
 export interface RequestCounts extends Outcomes {
   readonly revision: RevisionId;
+  /** Requests whose callers left before the response. They are not among the errors. */
+  readonly abandoned: number;
   readonly coldStarts: number;
   /** Their latencies: `counts[i]` of them are in bucket `buckets[i]` (timing/durations.ts). */
   readonly buckets: readonly number[];

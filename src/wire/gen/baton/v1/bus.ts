@@ -275,6 +275,8 @@ export interface RequestCounts {
   /** A histogram of all requests, as in RevisionTimes. */
   readonly buckets: readonly number[];
   readonly counts: readonly number[];
+  /** Their callers left before the response. */
+  readonly abandoned: number;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -2861,7 +2863,16 @@ export const RevisionTimes: MessageFns<RevisionTimes> = {
 };
 
 function createBaseRequestCounts(): RequestCounts {
-  return { revision: 0, requests: 0, errors: 0, coldStarts: 0, buckets: [], counts: [], _unknownFields: {} };
+  return {
+    revision: 0,
+    requests: 0,
+    errors: 0,
+    coldStarts: 0,
+    buckets: [],
+    counts: [],
+    abandoned: 0,
+    _unknownFields: {},
+  };
 }
 
 export const RequestCounts: MessageFns<RequestCounts> = {
@@ -2891,6 +2902,9 @@ export const RequestCounts: MessageFns<RequestCounts> = {
         writer.uint32(v);
       }
       writer.join();
+    }
+    if (message.abandoned !== 0) {
+      writer.uint32(56).uint32(message.abandoned);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -2983,6 +2997,14 @@ export const RequestCounts: MessageFns<RequestCounts> = {
             }
 
             break;
+          }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.abandoned = reader.uint32();
+            continue;
           }
         }
         if ((tag & 7) === 4 || tag === 0) {
