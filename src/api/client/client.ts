@@ -19,6 +19,7 @@ import { allPages } from '../resources/pages.ts';
 
 export type { Uploaded };
 export { isSettingName, SETTINGS, type SettingName } from '../../core/model/settings.ts';
+export { parseSteps, planOf } from '../resources/canary.ts';
 export { documentFromWire } from '../resources/document.ts';
 export { missingSecrets } from '../errors.ts';
 export { obstacleToNewerKeys } from './newer-keys.ts';

@@ -2,7 +2,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { Option, type Command } from 'commander';
 import type { ApiClient, Canary, CanarySteps, PutFunctionReply } from '../../api/client/client.ts';
-import { parseSteps, planOf } from '../../api/resources/canary.ts';
+import { parseSteps, planOf } from '../../api/client/client.ts';
 import { BatonError, isBatonError } from '../../lib/errors.ts';
 import type { Context } from '../context.ts';
 import { canaryText } from '../figures.ts';
