@@ -38,25 +38,36 @@ export interface AccessRow extends WarmRow {
   readonly wantedRatio: number | undefined;
 }
 
-interface Case extends Target {
+export interface Case extends Target {
   readonly generator: LoadGenerator;
   readonly wantedRatio: number | undefined;
 }
 
 export async function measureAccess(bench: Bench, options: AccessOptions): Promise<AccessRow[]> {
-  const { before, rounds: times, seconds, warmUp } = options;
+  const { before } = options;
   const cases = [
     ...(before === undefined
       ? []
-      : [await publicCase(bench, 'public, before', await upBefore(bench, before))]),
+      : [await publicCase(bench, 'public, before', await upBefore(bench, before, 'before'))]),
     await publicCase(bench, 'public', await up(bench, 'public')),
     ...(await restrictedCases(bench, options.routes)),
   ];
+  return compareCases(bench, 'access', cases, options);
+}
+
+/** The first case is the baseline. */
+export async function compareCases(
+  bench: Bench,
+  part: string,
+  cases: readonly Case[],
+  options: AccessOptions,
+): Promise<AccessRow[]> {
+  const { rounds: times, seconds, warmUp } = options;
   bench.say(`warming up for ${warmUp} s each`);
   if (warmUp > 0) for (const { generator, address } of cases) await generator.run(address, LOAD, warmUp);
   const rounds: WarmRow[][] = [];
   while (rounds.length < times) {
-    bench.say(`access: round ${rounds.length + 1} of ${times}`);
+    bench.say(`${part}: round ${rounds.length + 1} of ${times}`);
     const rows = new Map<Case, WarmRow>();
     // The order alternates, so that a drift of the machine favours none.
     for (const one of rounds.length % 2 === 0 ? cases : cases.toReversed())
@@ -78,9 +89,9 @@ export function meetsTarget({
   return cpuRatio <= wantedRatio && failed === 0;
 }
 
-export function accessTable(rows: readonly AccessRow[]): string {
+export function accessTable(title: string, rows: readonly AccessRow[]): string {
   return table([
-    ['routes and access', 'req/s', 'CPU, µs/req', 'ratio', 'target', 'failed'],
+    [title, 'req/s', 'CPU, µs/req', 'ratio', 'target', 'failed'],
     ...rows.map(({ target, rps, cpuUsPerReq, cpuRatio, wantedRatio, failed }) => [
       target,
       rps.toLocaleString('en'),
@@ -92,19 +103,19 @@ export function accessTable(rows: readonly AccessRow[]): string {
   ]);
 }
 
-async function up(bench: Bench, name: string): Promise<ClusterView> {
+export async function up(bench: Bench, name: string): Promise<ClusterView> {
   const topology = { replicas: 1, dataPlanes: 1, workers: 1, isolation: 'none', keepAll: true } as const;
   return (await ReplicaSet.open(bench, join(bench.directory, `cluster-${name}`), topology)).view;
 }
 
-async function upBefore(bench: Bench, checkout: string): Promise<ClusterView> {
+export async function upBefore(bench: Bench, checkout: string, name: string): Promise<ClusterView> {
   const program = join(checkout, 'dist/src/bin/baton.js');
   const baton = (...args: string[]): Promise<{ stdout: string }> =>
     promisify(execFile)(process.execPath, [
       program,
       ...args,
       '--dir',
-      join(bench.directory, 'cluster-before'),
+      join(bench.directory, `cluster-${name}`),
     ]);
   bench.atEnd(async () => void (await baton('down').catch(() => undefined)));
   const topology = ['--replicas', '1', '--data-planes', '1', '--workers', '1', '--isolation', 'none'];
@@ -115,7 +126,7 @@ function targetOf(name: string, { dataPlanes: [dataPlane] }: ClusterView): Targe
   return { name, address: new URL(dataPlane?.url ?? '').host, pid: dataPlane?.pid };
 }
 
-async function publicCase(bench: Bench, name: string, cluster: ClusterView): Promise<Case> {
+export async function publicCase(bench: Bench, name: string, cluster: ClusterView): Promise<Case> {
   await deployUpstream(cluster, bench.directory, [SMALL_BYTES]);
   return {
     ...targetOf(name, cluster),

@@ -2,7 +2,8 @@
  * `npm run bench:warm [-- --rounds 5 --seconds 3 --warm-up 30 --json FILE --svg FILE]`: warm invocations beside nginx, haproxy and a plain
  * proxy of `node:http` and undici, all before the same upstream, one after the other in each round. Figures are medians over the rounds.
  * Where the host has jails, a second cluster has that upstream in one. A second part measures routes and access rules (access.ts), against
- * another built checkout with `--before DIR`. `--only proxies` or `--only access` runs one part; `--routes N` shrinks the second.
+ * another built checkout with `--before DIR`. A third measures records, metrics and tracing in the same way (tracing.ts).
+ * `--only proxies`, `access` or `tracing` runs one part; `--routes N` shrinks the second.
  *
  * Exit code 1: baton needs more CPU per request, or has a higher p99, than wanted beside nginx; an access rule costs more than wanted; or a request failed.
  *
@@ -22,6 +23,7 @@ import { measure } from './measure.ts';
 import { startProxies, type Target } from './proxies.ts';
 import { warmSvg, warmTable } from './report.ts';
 import { LOADS, overRounds, SMALL_BYTES, type WarmResult, type WarmRow } from './result.ts';
+import { measureTracing } from './tracing.ts';
 import { deployUpstream, FUNCTION } from './upstream.ts';
 
 await runBench('bench:warm', async (bench) => {
@@ -40,17 +42,20 @@ await runBench('bench:warm', async (bench) => {
   const warmUp = whole('warm-up', flags['warm-up']);
   const { json, svg } = resultFiles(flags);
   const { only, before } = flags;
-  if (only !== undefined && only !== 'proxies' && only !== 'access')
-    throw new BatonError('invalid-argument', '--only: write proxies or access');
+  if (only !== undefined && !['proxies', 'access', 'tracing'].includes(only))
+    throw new BatonError('invalid-argument', '--only: write proxies, access or tracing');
+  const runs = (part: string): boolean => (only ?? part) === part;
   const options = { before, routes: count('routes', flags.routes), rounds: times, seconds, warmUp };
-  demandPrograms('nginx', ...(only === 'access' ? [] : ['haproxy']), 'wrk');
-  const proxies = only === 'access' ? undefined : await compareProxies(bench, times, seconds, warmUp);
-  const access = only === 'proxies' ? [] : await measureAccess(bench, options);
+  demandPrograms('nginx', ...(runs('proxies') ? ['haproxy'] : []), 'wrk');
+  const proxies = runs('proxies') ? await compareProxies(bench, times, seconds, warmUp) : undefined;
+  const access = runs('access') ? await measureAccess(bench, options) : [];
+  const tracing = runs('tracing') ? await measureTracing(bench, options) : [];
   const machine = describeMachine(bench.directory);
   if (proxies !== undefined) process.stdout.write(warmTable(proxies, machine));
-  if (access.length > 0) process.stdout.write(`\n${accessTable(access)}`);
-  const ok = proxies?.ok !== false && access.every(meetsTarget);
-  const rows = [...(proxies?.rows ?? []), ...access];
+  if (access.length > 0) process.stdout.write(`\n${accessTable('routes and access', access)}`);
+  if (tracing.length > 0) process.stdout.write(`\n${accessTable('records and tracing', tracing)}`);
+  const ok = proxies?.ok !== false && [...access, ...tracing].every(meetsTarget);
+  const rows = [...(proxies?.rows ?? []), ...access, ...tracing];
   writeJson(json, { ...proxies, ok, rows, rounds: times, seconds, loadAverage: loadAverage(), machine });
   if (svg !== undefined && proxies !== undefined) writeFileSync(svg, warmSvg(proxies, machine));
   return ok;

@@ -9,6 +9,7 @@ import { createHmac } from 'node:crypto';
 import { cancelled } from '../core/calls/transitions.ts';
 import { isOpen } from '../core/model/call.ts';
 import type { AsyncPolicy, CallContent, CallHead, CallId, CallState } from '../core/model/call.ts';
+import { traceHeadersOf } from '../core/requests/trace-context.ts';
 import { BatonError, isBatonError } from '../lib/errors.ts';
 import type { FunctionUid } from '../lib/ids.ts';
 import type { CallStore, RecordHead, StoreInfo } from '../ports/call-store.ts';
@@ -173,7 +174,7 @@ export class CallRecords {
     isPatient: Patience,
   ): Promise<Written> {
     if (isOpen(head)) return this.write(head, { request }, isPatient);
-    const kept = head.state === 'failed' ? request : undefined;
+    const kept = head.state === 'failed' ? request : traceOnly(head, request);
     const { bytes, maxBytes } = await this.info(isPatient);
     const hasBody = response !== undefined && response.body.length > 0;
     if (!hasBody || bytes < maxBytes * NO_RESULTS) {
@@ -229,4 +230,12 @@ export class CallRecords {
       });
     });
   }
+}
+
+/** The part of a request that a follow-up call needs to continue its trace. */
+function traceOnly({ next }: CallHead, request: CallContent['request']): CallContent['request'] {
+  const headers = next === '' ? [] : traceHeadersOf(request?.headers ?? []);
+  return request === undefined || headers.length === 0
+    ? undefined
+    : { ...request, target: '/', headers, body: new Uint8Array(0) };
 }

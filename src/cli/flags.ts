@@ -2,6 +2,7 @@
 import { isAddressRange } from '../config/address-range.ts';
 import { hostNetworksField, portListField } from '../config/jail-network.ts';
 import { parseSourceFlag, type Sources } from '../config/sources.ts';
+import { isCallId } from '../lib/call-id.ts';
 import { BatonError } from '../lib/errors.ts';
 import { millisecondsOf } from '../lib/quantities.ts';
 
@@ -38,6 +39,31 @@ export function duration(flag: string): (text: string) => number {
 /** Parses a duration, or a number of milliseconds. */
 export function milliseconds(flag: string): (text: string) => number {
   return (text) => (/^\d{1,12}$/.test(text) ? Number(text) : duration(flag)(text));
+}
+
+/** Parses a duration before now, or an ISO 8601 date. Without a zone, a time of day is local. @returns ms since 1970 */
+export function pointInTime(flag: string): (text: string) => number {
+  return (text) => {
+    const agoMs = millisecondsOf(text);
+    if (agoMs !== undefined) return Math.max(0, Date.now() - agoMs);
+    const atMs = /^\d{4}-\d\d-\d\d(?:[T ]\d|$)/.test(text) ? Date.parse(text) : Number.NaN;
+    if (!Number.isNaN(atMs)) return atMs;
+    throw usage(
+      flag,
+      `${JSON.stringify(text)} is not a time`,
+      'use a value such as 10m or 2030-01-31T08:00:00Z',
+    );
+  };
+}
+
+/** A header that was cut from the output of curl ends in a carriage return. */
+export function callIdFlag(text: string): string {
+  if (isCallId(text.trim())) return text.trim();
+  throw usage(
+    '--call-id',
+    `${JSON.stringify(text)} is not a call id`,
+    'copy the X-Call-Id header of the response',
+  );
 }
 
 /** Parses IP addresses and ranges, one each time that the flag is given. */

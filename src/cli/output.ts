@@ -73,10 +73,15 @@ export function printValue(to: Terminal, format: OutputFormat, value: unknown): 
 
 /** Each text stays on its line, so that grep finds all of it. */
 export function yamlText(value: unknown): string {
-  return stringify(value, withoutUnknown, { lineWidth: 0 });
+  return withoutControls(stringify(value, withoutUnknown, { lineWidth: 0 }));
 }
 
 /** @param indent undefined: one line, for streams of objects */
 export function jsonText(value: unknown, indent?: number): string {
-  return `${JSON.stringify(value, withoutUnknown, indent)}\n`;
+  return withoutControls(`${JSON.stringify(value, withoutUnknown, indent)}\n`);
+}
+
+/** Both formats put the controls from U+007F to U+009F in double quotes, but do not escape them. Some terminals obey them. */
+function withoutControls(text: string): string {
+  return text.replaceAll(/[\x7f-\x9f]/g, (control) => `\\u00${control.charCodeAt(0).toString(16)}`);
 }

@@ -27,6 +27,7 @@ import {
 } from './common.ts';
 import { load, type ParseContext } from './parse.ts';
 import { queueAccessField, type QueueAccess } from './queue.ts';
+import { tracingField, type TracingKey } from './tracing.ts';
 
 export interface DataPlaneFile {
   readonly cluster: ClusterId;
@@ -62,6 +63,11 @@ export interface DataPlaneFile {
   readonly callerKeepAliveMs: number;
   /** How long an idle connection to a sandbox is kept. */
   readonly sandboxIdleMs: number;
+  /** Every request that takes this long is recorded. */
+  readonly slowRequestMs: number;
+  /** Logs every request. */
+  readonly accessLog: boolean;
+  readonly tracing: TracingKey | undefined;
   /** For the bus, other data planes and sandboxes. */
   readonly tls: TlsFiles | undefined;
   readonly log: LogSettings;
@@ -105,11 +111,21 @@ export function dataPlaneSchema(context: ParseContext): z.ZodType<DataPlaneFile>
       // Longer than balancers keep theirs (the longest 600 s), or they would send requests on connections that are being closed.
       callerKeepAliveMs: milliseconds(620_000, 1_000, 3_600_000),
       sandboxIdleMs: milliseconds(30_000, 100, 600_000),
+      slowRequestMs: milliseconds(500, 1, 600_000),
+      accessLog: z.boolean().default(false),
+      tracing: tracingField,
       tls: tlsField(context),
       log: logField,
     })
     .superRefine((file, refinement) => {
       const { caller, peer, admin } = file;
+      if (file.accessLog && file.log.level !== 'info' && file.log.level !== 'debug')
+        complain(
+          refinement,
+          ['accessLog'],
+          `log.level ${file.log.level} would drop its lines`,
+          'set log.level to info',
+        );
       if (caller.port !== 0 && caller.port === peer.port && caller.host === peer.host)
         complain(refinement, ['peer', 'port'], 'same as caller.port', 'give each listener its own port');
       const taken = (['caller', 'peer'] as const).find(

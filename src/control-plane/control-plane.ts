@@ -6,7 +6,6 @@ import {
   type FunctionName,
   type FunctionUid,
   type ReplicaId,
-  type SandboxId,
   type WorkerId,
 } from '../lib/ids.ts';
 import { limits } from '../lib/limits.ts';
@@ -21,23 +20,26 @@ import type {
   EventQuery,
   LeaderState,
   LeaderView,
-  LogCursors,
   LogPage,
+  LogsQuery,
   MemberView,
   PutRequest,
   PutResult,
+  ReadEvents,
   ReplicatedState,
   RouteRequest,
   RouteResult,
   TermView,
   TriggerBackend,
 } from '../api/server/backend.ts';
+import type { RequestPage, RequestsQuery } from '../api/server/requests-backend.ts';
 import type { StoredArtifact } from '../ports/artifact-store.ts';
 import { Artifacts, transferMs } from './artifacts.ts';
 import { Backups } from './backups.ts';
 import { CallOperations } from './calls/operations.ts';
 import type { ControlPlaneConfig, ControlPlanePorts } from './config.ts';
 import { Cordons } from './cordons.ts';
+import { EarlierEvents } from './earlier-events.ts';
 import { functionSeries } from './function-series.ts';
 import { Keys } from './keys.ts';
 import { transferLeadership } from './leadership-transfer.ts';
@@ -45,6 +47,7 @@ import { replicaMetrics } from './metrics.ts';
 import { refusal } from './refusals.ts';
 import { Registrations } from './registrations.ts';
 import { Replica } from './replica.ts';
+import { requestRecords } from './request-records.ts';
 import { Secrets } from './secrets.ts';
 import { Tokens } from './tokens.ts';
 import { replicateByLeader } from './upload.ts';
@@ -68,6 +71,7 @@ export class ControlPlane implements ControlPlaneBackend {
   readonly #artifacts: Artifacts;
   readonly #registrations: Registrations;
   readonly #cordons: Cordons;
+  readonly #earlierEvents: EarlierEvents;
 
   constructor(config: ControlPlaneConfig, ports: ControlPlanePorts) {
     const self = config.members.find((member) => member.id === config.replica);
@@ -111,6 +115,7 @@ export class ControlPlane implements ControlPlaneBackend {
     this.keys = new Keys(replica, ports);
     this.backups = new Backups(replica, this.#artifacts);
     this.calls = new CallOperations(replica, ports.clock);
+    this.#earlierEvents = new EarlierEvents(replica.events, ports.clock);
     this.#cordons = new Cordons({
       leader: () => replica.leading().leader,
       now: () => ports.clock.now(),
@@ -224,6 +229,12 @@ export class ControlPlane implements ControlPlaneBackend {
     return this.#replica.events.list(query);
   }
 
+  collectEvents(read: ReadEvents): Promise<void> {
+    const { term, reachable } = this.raft();
+    const others = this.members.filter(({ id }) => id !== this.self.id);
+    return this.#earlierEvents.collect(term, others, reachable, read);
+  }
+
   addEvent(kind: EventKind, subject: string, message: string, by: ApiToken): void {
     this.#replica.events.add(this.#replica.leading().fence.term, {
       kind,
@@ -259,13 +270,7 @@ export class ControlPlane implements ControlPlaneBackend {
     );
   }
 
-  async logs(query: {
-    function: FunctionName | '';
-    sandbox: SandboxId | '';
-    cursors: readonly LogCursors[];
-    limit: number;
-    prefix: string;
-  }): Promise<LogPage> {
+  async logs(query: LogsQuery): Promise<LogPage> {
     const { leader } = this.#replica.leading();
     const record = query.function === '' ? undefined : (await this.read()).get(query.function);
     if (query.function !== '' && record === undefined) throw refusal({ kind: 'not-found' }, query.function);
@@ -276,7 +281,13 @@ export class ControlPlane implements ControlPlaneBackend {
       { ...query, uid },
     );
     const { state } = this.#replica.driver();
-    return { ...page, rows: page.rows.filter((row) => reaches(query, state.byUid(row.uid)?.name ?? '')) };
+    const rows = page.rows.map((row) => ({ function: state.byUid(row.uid)?.name ?? '', ...row }));
+    return { ...page, rows: rows.filter((row) => reaches(query, row.function)) };
+  }
+
+  requests(query: RequestsQuery): Promise<RequestPage> {
+    const link = { bus: this.#ports.bus, subjects: this.#replica.subjects, self: this.#config.replica };
+    return requestRecords(link, this.leading().dataPlanes(), query);
   }
 
   hasArtifact(digest: Digest): boolean {

@@ -1,6 +1,6 @@
 /**
- * What the leader did and why, bounded, for `baton events`. Each replica keeps the events of the terms in which it led: (term, seq) orders
- * the events of all of them, for a term has one leader.
+ * The leader's decisions and their reasons, bounded, for `baton events`. Each replica keeps the events of the terms in which it led, and the
+ * earlier ones that it has copied as a leader. A term has one leader, so (term, seq) orders all events.
  */
 import { limits } from '../lib/limits.ts';
 import type { EventKind } from '../core/leader/event-kinds.ts';
@@ -25,6 +25,8 @@ export class EventLog {
   readonly #logger: Logger;
   readonly #counts = new Map<string, number>();
   #events: EventView[] = [];
+  /** Events that another replica has numbered. */
+  readonly #adopted = new WeakSet<EventView>();
   #seq = 0;
   /** The latest event that was dropped. */
   #forgotten: EventCursor = NOTHING;
@@ -50,16 +52,28 @@ export class EventLog {
       token,
     });
     this.#counts.set(kind, (this.#counts.get(kind) ?? 0) + 1);
-    if (this.#events.length >= 2 * limits.events) {
-      const forgotten = this.#events.splice(0, this.#events.length - limits.events).at(-1);
-      if (forgotten !== undefined) this.#forgotten = { term: forgotten.term, seq: forgotten.seq };
-    }
+    if (this.#events.length >= 2 * limits.events) this.#trim();
     // Events end with the process. Its log keeps who changed what.
     if (isNamed || kind.startsWith('token-')) this.#logger.info({ term, kind, subject, token }, message);
     else this.#logger.debug({ term, kind, subject }, message);
   }
 
-  /** Events of all terms, by kind. */
+  /** Adds the events of another replica that this one lacks. */
+  adopt(events: readonly EventView[]): void {
+    const keyOf = ({ term, seq }: EventCursor): string => `${term}.${seq}`;
+    const held = new Set(this.#events.map(keyOf));
+    const added = events.filter((event) => !held.has(keyOf(event)));
+    for (const event of added) this.#adopted.add(event);
+    this.#events = [...this.#events, ...added].sort((a, b) => a.term - b.term || a.seq - b.seq);
+    if (this.#events.length >= 2 * limits.events) this.#trim();
+  }
+
+  #trim(): void {
+    const forgotten = this.#events.splice(0, this.#events.length - limits.events).at(-1);
+    if (forgotten !== undefined) this.#forgotten = { term: forgotten.term, seq: forgotten.seq };
+  }
+
+  /** This replica's own events of all terms, by kind. */
   get counts(): ReadonlyMap<string, number> {
     return this.#counts;
   }
@@ -68,6 +82,7 @@ export class EventLog {
     const rows = this.#events.filter(
       (event) =>
         isAfter(event, after) &&
+        !(after.term === 0 && after.seq > 0 && this.#adopted.has(event)) &&
         reaches({ prefix }, event.function) &&
         (kinds.length === 0 || kinds.includes(event.kind)) &&
         (name === '' || event.function === name),

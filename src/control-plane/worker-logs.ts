@@ -3,13 +3,14 @@ import { isBatonError } from '../lib/errors.ts';
 import type { FunctionUid, ReplicaId, SandboxId, WorkerId } from '../lib/ids.ts';
 import { limits } from '../lib/limits.ts';
 import type { LogCursors, LogPage } from '../api/server/backend.ts';
+import type { LogFilter, LogRecord } from '../core/model/query.ts';
 import type { Bus } from '../ports/bus.ts';
 import type { Subjects } from '../wire/subjects.ts';
 import { decodeLogReply, encodeLogQuery } from '../wire/worker-codec.ts';
 
 const LOG_TIMEOUT_MS = 1_000;
-/** Of a line in a reply, beside its text: time, worker, sandbox and stream. */
-const LINE_BYTES = 160;
+/** Of a line in a reply, beside its text: time, worker, sandbox, stream and function. */
+const LINE_BYTES = 230;
 
 export interface WorkerLogsQuery {
   /** 0: of all functions. */
@@ -19,17 +20,18 @@ export interface WorkerLogsQuery {
   readonly cursors: readonly LogCursors[];
   /** Most lines of each worker. */
   readonly limit: number;
+  readonly filter?: LogFilter | undefined;
 }
 
 export async function workerLogs(
   { bus, subjects, self }: { bus: Bus; subjects: Subjects; self: ReplicaId },
   workers: readonly WorkerId[],
-  { uid, sandbox, cursors, limit }: WorkerLogsQuery,
-): Promise<LogPage> {
+  { uid, sandbox, cursors, limit, filter }: WorkerLogsQuery,
+): Promise<LogPage<LogRecord>> {
   const after = new Map(cursors.map((cursor) => [cursor.worker, cursor.after]));
   const answers = await Promise.all(
     workers.map(async (worker) => {
-      const payload = encodeLogQuery({ uid, sandbox, after: after.get(worker) ?? 0, limit });
+      const payload = encodeLogQuery({ uid, sandbox, after: after.get(worker) ?? 0, limit, filter });
       try {
         const reply = await bus.request(subjects.query(worker, self), payload, LOG_TIMEOUT_MS);
         return { worker, ...decodeLogReply(reply.payload) };
@@ -44,7 +46,8 @@ export async function workerLogs(
   const pages = answers
     .toSorted((a, b) => (a.lines[0]?.wallMs ?? 0) - (b.lines[0]?.wallMs ?? 0))
     .map((page) => {
-      for (const { text } of page.lines) bytes += Buffer.byteLength(text) + LINE_BYTES;
+      for (const { text, callId = '' } of page.lines)
+        bytes += Buffer.byteLength(text) + callId.length + LINE_BYTES;
       if (bytes <= limits.pageBytes) return page;
       return { ...page, lines: [], cursor: after.get(page.worker) ?? 0, dropped: 0, more: true };
     });

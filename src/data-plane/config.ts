@@ -7,6 +7,7 @@ import type { HttpFront } from '../ports/http-front.ts';
 import type { JwtPort } from '../ports/jwt.ts';
 import type { Clock, Logger, Random } from '../ports/system.ts';
 import type { TableFile } from '../ports/table-file.ts';
+import type { Tracer } from '../ports/tracer.ts';
 import type { Upstream } from '../ports/upstream.ts';
 
 export interface ListenAddress {
@@ -49,6 +50,10 @@ export interface DataPlaneConfig {
   readonly drainGraceMs: number;
   /** How long the streams of a withdrawn sandbox may continue. */
   readonly streamGraceMs: number;
+  /** Every request that takes this long is recorded. */
+  readonly slowRequestMs: number;
+  /** Logs every request. */
+  readonly accessLog: boolean;
 }
 
 export const DATA_PLANE_DEFAULTS: Omit<DataPlaneConfig, 'cluster' | 'id' | 'caller' | 'peer' | 'peerToken'> =
@@ -67,6 +72,8 @@ export const DATA_PLANE_DEFAULTS: Omit<DataPlaneConfig, 'cluster' | 'id' | 'call
     saveDelayMs: 250,
     drainGraceMs: 10_000,
     streamGraceMs: 300_000,
+    slowRequestMs: 500,
+    accessLog: false,
   };
 
 export interface DataPlanePorts {
@@ -87,6 +94,8 @@ export interface DataPlanePorts {
   readonly keySetFile?: TableFile;
   /** Without it, asynchronous calls are refused. */
   readonly callStore?: CallStore | undefined;
+  /** Undefined: tracing is off. */
+  readonly tracer?: Tracer | undefined;
   readonly logger: Logger;
   /** Created when not given. */
   readonly registry?: Registry;

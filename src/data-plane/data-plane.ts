@@ -31,6 +31,7 @@ import { MalformedMessages } from './malformed.ts';
 import { DataPlaneMetrics } from './metrics.ts';
 import { Reception } from './reception.ts';
 import { Reporter } from './reporter.ts';
+import { RequestLog } from './requests/request-log.ts';
 import { StartupGate } from './startup-gate.ts';
 import { Tables } from './tables.ts';
 import { throttledWarning } from './warnings.ts';
@@ -57,6 +58,7 @@ export class DataPlane {
   readonly #access: Access;
   readonly #reception: Reception;
   readonly #calls: Calls;
+  readonly #requests: RequestLog;
   readonly #endings: Endings;
   readonly #startupGate: StartupGate;
   #askedAnew = false;
@@ -95,6 +97,7 @@ export class DataPlane {
     });
     this.#metrics = new DataPlaneMetrics(ports.registry ?? new Registry(), this.#gauges());
     const malformed = new MalformedMessages(logger, this.#metrics.malformed);
+    this.#requests = new RequestLog(config, ports, malformed);
     this.#tables = new Tables({
       clock,
       bus,
@@ -178,6 +181,7 @@ export class DataPlane {
     const { clock, upstream, logger } = this.#ports;
     return {
       clock,
+      tracer: this.#ports.tracer,
       onEnded: (ended) => this.#onEnded(ended),
       upstream,
       dispatcher: this.#dispatcher,
@@ -196,14 +200,13 @@ export class DataPlane {
         this.#reporter?.soon();
       },
       onSilent: () => this.#reporter?.soon(),
-      logLeft: (callId, name) =>
-        logger.debug({ callId, function: name, status: 499 }, 'the caller disconnected'),
       logBadAnswer: throttledWarning(clock, logger, 'a sandbox sent an invalid HTTP response'),
     };
   }
 
   /** Runs once for each request, in the data plane where it arrived. */
   #onEnded(ended: EndedRequest): void {
+    this.#requests.add(ended);
     if (ended.reason === 'broken-response') this.#metrics.brokenResponses.inc();
     countRequest(this.#meter, this.#tables.specs, ended);
   }
@@ -236,6 +239,7 @@ export class DataPlane {
     });
     this.#tables.start();
     this.#calls.start();
+    this.#requests.start();
     this.#reporter.start();
   }
 
@@ -271,6 +275,7 @@ export class DataPlane {
     lastWord.cancel();
     this.#stopped = true;
     this.#calls.close();
+    this.#requests.stop();
     this.#lookups.stop();
     this.#reporter?.stop();
     this.#demand.stop();
@@ -278,7 +283,7 @@ export class DataPlane {
     this.#wake?.cancel();
     this.#asking?.cancel();
     await this.#tables.stop();
-    await Promise.all([upstream.close(), this.#ports.adminFront?.close(0)]);
+    await Promise.all([upstream.close(), this.#ports.adminFront?.close(0), this.#ports.tracer?.close()]);
   }
 
   async #within(limitMs: number, done: Promise<void>): Promise<void> {

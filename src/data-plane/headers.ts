@@ -2,6 +2,7 @@
  * Converts headers between callers and sandboxes. Hop-by-hop headers and those named in Connection are removed. Forwarding headers and all
  * `x-baton-` headers are set by the platform.
  */
+import { isCallId } from '../lib/call-id.ts';
 import type { HeaderList } from '../ports/http-front.ts';
 
 const HOP_BY_HOP: ReadonlySet<string> = new Set([
@@ -127,12 +128,10 @@ export function headerOf(headers: HeaderList, wanted: string): string | undefine
   return undefined;
 }
 
-const CALL_ID = /^[A-Za-z0-9._:-]{1,128}$/;
-
 /** The caller's own call id, if it is safe to write into logs and headers. */
 export function callerCallId(headers: HeaderList): string | undefined {
   const given = headerOf(headers, 'x-call-id');
-  return given !== undefined && CALL_ID.test(given) ? given : undefined;
+  return given !== undefined && isCallId(given) ? given : undefined;
 }
 
 function hasToken(value: string, wanted: string): boolean {

@@ -70,7 +70,6 @@ export interface InvocationContext extends RequestObserver {
   readonly run: () => void;
   readonly onRefused: (endpoint: EndpointState) => void;
   readonly onSilent: () => void;
-  readonly logLeft: (callId: string, functionName: string) => void;
   readonly logBadAnswer: Warning;
 }
 
@@ -153,7 +152,7 @@ export class Invocation {
 
   /** The caller disconnected, or its body cannot be passed on. */
   gone(how: Gone): void {
-    const { clock, dispatcher, metrics, logLeft } = this.#context;
+    const { clock, dispatcher, metrics } = this.#context;
     if (this.#left) return;
     this.#left = true;
     if (how === 'left') this.#options.observed.left();
@@ -161,7 +160,6 @@ export class Invocation {
     else if (!this.#answered) {
       this.#answered = true;
       metrics.requests.inc({ outcome: 'client-left' });
-      logLeft(this.#options.callId, this.#options.name);
     }
     if (this.#ticket !== undefined && dispatcher.cancel(this.#ticket, clock.now())) this.#context.run();
     else this.#exchange?.cancel();
@@ -213,7 +211,7 @@ export class Invocation {
         address: endpoint.endpoint.address,
         method: request.method,
         target,
-        headers: this.#headers(),
+        headers: observed.traced(this.#headers()),
         body: this.#body,
         contentLength: request.contentLength,
         upgrade: request.upgrade,
@@ -295,7 +293,7 @@ export class Invocation {
         method: request.method,
         target,
         headers: [
-          ...this.#headers(),
+          ...observed.traced(this.#headers()),
           ...hopHeaders({ revision: revision.id, queueMs, position: position() }, peerToken),
           [REPORT_HEADER, '1'],
           ...timingWish(request.headers),

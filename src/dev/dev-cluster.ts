@@ -17,6 +17,7 @@ import { MemoryBroker } from '../adapters/memory-bus/broker.ts';
 import { processDriver } from '../sandbox/process/process-driver.ts';
 import { secretOpener } from '../adapters/secret-crypto/secret-crypto.ts';
 import { freePort } from '../adapters/system/free-port.ts';
+import { otelTracer } from '../adapters/otel/otel-tracer.ts';
 import { systemClock } from '../adapters/system/clock.ts';
 import { systemNonce, systemRandom } from '../adapters/system/random.ts';
 import { FileTable } from '../adapters/table-file/file.ts';
@@ -25,6 +26,7 @@ import { withinRanges } from '../config/address-range.ts';
 import { addKey } from '../config/key-file.ts';
 import type { Sources } from '../config/sources.ts';
 import { controlPlaneDefaults } from '../control-plane/config.ts';
+import { tracingOf } from '../config/tracing.ts';
 import { DATA_PLANE_DEFAULTS } from '../data-plane/config.ts';
 import { DataPlane } from '../data-plane/data-plane.ts';
 import { clusterId, dataPlaneId, replicaId, workerId } from '../lib/ids.ts';
@@ -211,6 +213,7 @@ function devDataPlane(
       tableFile: new FileTable(join(directory, 'tables')),
       callStore,
       jwt: joseJwt,
+      tracer: otelTracer(tracingOf(undefined, process.env), 'dp1', logger),
       logger,
     },
   );

@@ -273,6 +273,18 @@ export const limits = {
   metricsWindowMs: 60_000,
   /** Functions in one page of metrics. */
   metricsRows: 1_000,
+  /** Records of a data plane in each class: errors, refusals, slow requests, cold starts, and the sample. */
+  requestRecords: 4_000,
+  /** Other requests are sampled for each function: all of a burst, and then at this rate. */
+  sampledBurst: 100,
+  sampledPerSecond: 2,
+  /** Of the path and the message in a record. */
+  recordTextChars: 512,
+  requestStages: 24,
+  requestPageRows: 1_000,
+  /** Log lines of a data plane for errors, and as many for refusals. */
+  loggedFailuresBurst: 50,
+  loggedFailuresPerSecond: 5,
 
   logLineBytes: 16_384,
   logBytesPerSandbox: 262_144,

@@ -44,6 +44,8 @@ export interface LogLine {
   readonly wallMs: number;
   readonly stream: 'stdout' | 'stderr';
   readonly text: string;
+  /** The request during which a JavaScript function wrote it. */
+  readonly callId?: string | undefined;
 }
 
 export interface SandboxDriver {

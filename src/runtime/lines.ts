@@ -8,7 +8,7 @@ export function eachLine(
   onLine: (text: string) => void,
   maxBytes: number = limits.logLineBytes,
 ): void {
-  const lines = new Lines(onLine, maxBytes);
+  const lines = new Lines((text) => onLine(text), maxBytes, false);
   eachText(
     stream,
     (text) => lines.add(text),
@@ -21,13 +21,17 @@ export const STDERR_BEGINS = '\x0e';
 export const STDERR_ENDS = '\x0f';
 // oxlint-disable-next-line no-control-regex
 const MARKS = /([\x0e\x0f])/;
+/** A line of a shim may have a call id between two of these: at its start, unless a child process has left a line open. */
+export const CALL_MARK = '\x10';
+// oxlint-disable-next-line no-control-regex
+const MARKED_CALL = /\x10([\w.:-]{1,128})\x10/;
 
 export function eachLineOfShim(
   stdout: Readable,
-  onLine: (stream: 'stdout' | 'stderr', text: string) => void,
+  onLine: (stream: 'stdout' | 'stderr', text: string, callId: string | undefined) => void,
 ): void {
-  const out = new Lines((text) => onLine('stdout', text), limits.logLineBytes);
-  const err = new Lines((text) => onLine('stderr', text), limits.logLineBytes);
+  const out = new Lines((text, callId) => onLine('stdout', text, callId), limits.logLineBytes, true);
+  const err = new Lines((text, callId) => onLine('stderr', text, callId), limits.logLineBytes, true);
   let current = out;
   const add = (text: string): void => {
     for (const part of text.split(MARKS)) {
@@ -57,34 +61,47 @@ function eachText(stream: Readable, onText: (text: string) => void, onEnd: () =>
   stream.on('error', () => undefined);
 }
 
+type OnLine = (text: string, callId: string | undefined) => void;
+
 /** A line that is too long is passed on in pieces at once. */
 class Lines {
-  readonly #onLine: (text: string) => void;
+  readonly #onLine: OnLine;
   readonly #maxBytes: number;
+  readonly #hasCallIds: boolean;
   #rest = '';
+  /** Of the current line. */
+  #callId: string | undefined;
 
-  constructor(onLine: (text: string) => void, maxBytes: number) {
+  constructor(onLine: OnLine, maxBytes: number, hasCallIds: boolean) {
     this.#onLine = onLine;
     this.#maxBytes = maxBytes;
+    this.#hasCallIds = hasCallIds;
   }
 
   add(text: string): void {
     const lines = (this.#rest + text).split('\n');
-    this.#rest = this.#inPieces(lines.pop() ?? '');
-    for (const line of lines) this.#onLine(this.#inPieces(line));
+    const open = lines.pop() ?? '';
+    for (const line of lines) {
+      const last = this.#inPieces(line);
+      this.#onLine(last, this.#callId);
+      this.#callId = undefined;
+    }
+    this.#rest = this.#inPieces(open);
   }
 
   end(): void {
-    if (this.#rest !== '') this.#onLine(this.#rest);
+    if (this.#rest !== '') this.#onLine(this.#rest, this.#callId);
     this.#rest = '';
   }
 
-  /** @returns what is left of it */
+  /** @returns the rest, which fits */
   #inPieces(text: string): string {
-    let left = text;
+    const marked = this.#hasCallIds ? MARKED_CALL.exec(text) : null;
+    this.#callId = marked?.[1] ?? this.#callId;
+    let left = marked === null ? text : text.replace(MARKED_CALL, '');
     while (Buffer.byteLength(left) > this.#maxBytes) {
       const piece = fitting(left, this.#maxBytes);
-      this.#onLine(piece);
+      this.#onLine(piece, this.#callId);
       left = left.slice(piece.length);
     }
     return left;

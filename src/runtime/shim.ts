@@ -2,17 +2,19 @@
  * The program inside a JavaScript sandbox: a generic process (a stem cell), booted ahead of time, that loads one function on command. It
  * ends when the worker closes the channel.
  */
-import type { IncomingMessage, Server, ServerResponse } from 'node:http';
+import type { IncomingMessage, RequestListener, Server, ServerResponse } from 'node:http';
 import { Socket } from 'node:net';
 import { pathToFileURL } from 'node:url';
 import { inspect } from 'node:util';
 import { keepRequests } from './caller-signal.ts';
 import { contextFactory } from './context.ts';
+import { bindEvents, inCallOf, propagateCalls } from './current-call.ts';
 import { DrainingServer } from './draining-server.ts';
 import { findServer, forwardEvents } from './exported-server.ts';
 import { noteFetchedBodies } from './fetched-bodies.ts';
-import { eachLine, STDERR_BEGINS, STDERR_ENDS } from './lines.ts';
+import { eachLine } from './lines.ts';
 import { adviceFor, findApplication } from './node-application.ts';
+import { markOutput } from './output.ts';
 import {
   CHANNEL,
   encodeMessage,
@@ -50,23 +52,6 @@ function tell(message: FromShim): void {
   channel.write(encodeMessage(message));
 }
 
-/** stderr goes out by stdout, between marks: two pipes would lose the order of their lines. */
-function joinOutputs(): void {
-  const write = process.stdout.write.bind(process.stdout);
-  const [begin, end] = [Buffer.from(STDERR_BEGINS), Buffer.from(STDERR_ENDS)];
-  type Done = (error?: Error | null) => void;
-  const writeMarked = (
-    chunk: string | Uint8Array,
-    encoding?: BufferEncoding | Done,
-    done?: Done,
-  ): boolean => {
-    const isEncoding = typeof encoding === 'string';
-    const bytes = typeof chunk === 'string' ? Buffer.from(chunk, isEncoding ? encoding : 'utf8') : chunk;
-    return write(Buffer.concat([begin, bytes, end]), isEncoding ? done : (encoding ?? done));
-  };
-  process.stderr.write = writeMarked;
-}
-
 /** Writes to the function's own output. */
 function complain(error: unknown): void {
   process.stderr.write(`${typeof error === 'string' ? error : inspect(error)}\n`);
@@ -89,12 +74,13 @@ async function start(command: StartModule): Promise<void> {
     const application = await findApplication(module);
     const handler = findHandler(module);
     exported = application && findServer(module);
-    if (application !== undefined) answer = (incoming, response) => application(incoming, response);
+    if (application !== undefined) answer = applicationAnswerer(application);
     else if (handler !== undefined) answer = answerer(handler, command);
   } catch (error) {
     return fail(error);
   }
   if (answer === undefined) return fail(new TypeError(NO_HANDLER));
+  propagateCalls(process.env['BATON_URL']);
   const loadedMs = performance.now();
   server = new DrainingServer(answer, command.isLimited, answer);
   if (exported !== undefined) forwardEvents(server, exported);
@@ -123,6 +109,15 @@ async function webSocketFor(incoming: IncomingMessage, head: Buffer): Promise<We
 /** With a `head` the request asks for another protocol. */
 type Answerer = (incoming: IncomingMessage, response: ServerResponse, head?: Buffer) => void;
 
+function applicationAnswerer(application: RequestListener): Answerer {
+  return (incoming, response) =>
+    inCallOf(incoming, () => {
+      bindEvents(incoming);
+      bindEvents(response);
+      application(incoming, response);
+    });
+}
+
 function answerer(handler: Handler, command: StartModule): Answerer {
   const advice = adviceFor(handler);
   const env = Object.freeze({ ...command.env });
@@ -148,7 +143,7 @@ function answerer(handler: Handler, command: StartModule): Answerer {
       handling--;
     }
   };
-  return (incoming, response, head) => void answer(incoming, response, head);
+  return (incoming, response, head) => inCallOf(incoming, () => void answer(incoming, response, head));
 }
 
 function reportActivity(): void {
@@ -195,7 +190,7 @@ async function untilSettled(): Promise<void> {
 
 keepRequests();
 noteFetchedBodies();
-joinOutputs();
+markOutput();
 process.on('unhandledRejection', (reason) => complain(`unhandled rejection: ${inspect(reason)}`));
 // Ctrl-C at a terminal reaches the whole group; the worker decides when a sandbox ends.
 process.on('SIGINT', () => undefined);

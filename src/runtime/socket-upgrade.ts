@@ -2,6 +2,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { WebSocketServer, type WebSocket } from 'ws';
 import { limits } from '../lib/limits.ts';
+import { bindEvents } from './current-call.ts';
 import { FunctionSocket } from './function-socket.ts';
 
 const GOING_AWAY = 1001;
@@ -79,6 +80,7 @@ export class SocketUpgrade {
     let isOpen = false;
     server.handleUpgrade(this.#incoming, connection, this.#head, (opened) => {
       isOpen = true;
+      bindEvents(opened);
       open.add(opened);
       opened.once('close', () => open.delete(opened));
       socket.attach(opened);

@@ -6,6 +6,7 @@ import { readFile } from 'node:fs/promises';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import { devNull } from 'node:os';
 import { duplexPair } from 'node:stream';
+import { inCallOf, pauseTracking } from './current-call.ts';
 import { sendResponse, toRequest } from './web-handler.ts';
 
 const REQUESTS =
@@ -28,7 +29,7 @@ export async function warmUp(): Promise<boolean> {
     await sendResponse(Response.json({ path: new URL(request.url).pathname, said }), response);
   };
   const server = createServer((incoming, response) => {
-    answer(incoming, response).catch(() => response.destroy());
+    inCallOf(incoming, () => void answer(incoming, response).catch(() => response.destroy()));
   });
   const over = new Promise<boolean>((resolve) => {
     let text = '';
@@ -46,5 +47,6 @@ export async function warmUp(): Promise<boolean> {
   near.destroy();
   far.destroy();
   server.close();
+  pauseTracking();
   return isWarm;
 }

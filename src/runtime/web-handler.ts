@@ -5,6 +5,7 @@ import type { Context, Env } from '../../function.d.ts';
 import { toBytes, toResponse } from './answer.ts';
 import { keep } from './caller-signal.ts';
 import { isDecodedByFetch, isEncoded, mayBeDecodedByFetch } from './codings.ts';
+import { boundToCall } from './current-call.ts';
 import { isFetched } from './fetched-bodies.ts';
 
 /** Node's own: caller-signal.ts and functions put others in its place. */
@@ -41,7 +42,10 @@ export function toRequest(incoming: IncomingMessage, response: ServerResponse): 
     (incoming.headers['transfer-encoding'] !== undefined ||
       Number(incoming.headers['content-length'] ?? 0) > 0);
   const aborter = new AbortController();
-  whenLeft(response, () => aborter.abort(new Error('the caller disconnected')));
+  whenLeft(
+    response,
+    boundToCall(() => aborter.abort(new Error('the caller disconnected'))),
+  );
   const init: RequestInit & { duplex?: 'half' } = { method, signal: aborter.signal };
   if (hasBody) {
     init.body = bodyOf(incoming, response);

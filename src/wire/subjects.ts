@@ -54,6 +54,9 @@ export interface Subjects {
   /** Asynchronous calls that one data plane is to run. */
   calls(to: DataPlaneId, from: ReplicaId): string;
   callsInbox(to: DataPlaneId): string;
+  /** Queries for the request records of one data plane. */
+  requests(to: DataPlaneId, from: ReplicaId): string;
+  requestsInbox(to: DataPlaneId): string;
 }
 
 export function subjects(cluster: ClusterId): Subjects {
@@ -76,6 +79,8 @@ export function subjects(cluster: ClusterId): Subjects {
     query: (to, from) => `${root}.worker.${to}.query.${from}`,
     queryInbox: (to) => `${root}.worker.${to}.query.*`,
     calls: (to, from) => `${root}.calls.${to}.${from}`,
+    requests: (to, from) => `${root}.requests.${to}.${from}`,
+    requestsInbox: (to) => `${root}.requests.${to}.*`,
     callsInbox: (to) => `${root}.calls.${to}.*`,
   };
 }

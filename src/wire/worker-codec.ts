@@ -270,14 +270,17 @@ export function splitStatuses(sandboxes: readonly SandboxStatus[]): SandboxStatu
 
 const streams = enumeration<'stdout' | 'stderr'>('stream', { stdout: 1, stderr: 2 });
 
-export const encodeLogQuery = (query: LogQuery): Uint8Array => pack(wire.LogQuery, query);
+export function encodeLogQuery({ filter, ...query }: LogQuery): Uint8Array {
+  return pack(wire.LogQuery, { filter: filter && { ...filter, windows: [...filter.windows] }, ...query });
+}
 
 export function decodeLogQuery(bytes: Uint8Array): LogQuery {
-  return unpack('log query', wire.LogQuery, bytes, ({ uid, sandbox, after, limit }) => ({
+  return unpack('log query', wire.LogQuery, bytes, ({ uid, sandbox, after, limit, filter }) => ({
     uid: functionUid(uid),
     sandbox: sandbox === '' ? '' : sandboxId(sandbox),
     after,
     limit,
+    filter,
   }));
 }
 
@@ -297,6 +300,7 @@ export function decodeLogReply(bytes: Uint8Array): LogReply {
       wallMs: line.wallMs,
       stream: streams.from(line.stream),
       text: line.text,
+      callId: line.callId,
     })),
     cursor,
     dropped,

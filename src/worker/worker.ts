@@ -146,8 +146,8 @@ export class Worker {
       this.#core?.onHostMemory(memory, clock.now());
       this.#flushSoon();
     });
-    driver.onLog(({ sandbox, stream, text, wallMs }) => {
-      this.#logs.add(sandbox, stream, text, wallMs);
+    driver.onLog(({ sandbox, stream, text, wallMs, callId }) => {
+      this.#logs.add(sandbox, stream, text, wallMs, callId);
       this.#keeper?.soon();
     });
     this.#subscribe();

@@ -289,6 +289,13 @@ describe('the API', () => {
   });
 });
 
+async function firstLine({ body }: Response): Promise<string> {
+  let text = '';
+  for await (const piece of body?.pipeThrough(new TextDecoderStream()) ?? [])
+    if ((text += piece).includes('\n')) break;
+  return text.slice(0, text.indexOf('\n'));
+}
+
 describe('the responses of a cluster with real sandboxes', () => {
   const cluster = new TestCluster();
   beforeAll(async () => {
@@ -319,8 +326,8 @@ describe('the responses of a cluster with real sandboxes', () => {
         }),
       });
       const contentType = response.headers.get('content-type') ?? '';
-      const text = await response.text();
-      const reply = (contentType === 'application/json' ? JSON.parse(text) : text) as Record<string, unknown>;
+      const text = await (contentType.endsWith('ndjson') ? firstLine(response) : response.text());
+      const reply = (contentType.endsWith('json') ? JSON.parse(text) : text) as Record<string, unknown>;
       expect({ route, status: response.status, reply }).toMatchObject({ status });
       expect(checker.problems(route.replace(/\?.*/, ''), status, reply, contentType)).toEqual([]);
       return reply;
@@ -379,6 +386,10 @@ describe('the responses of a cluster with real sandboxes', () => {
       'sandboxes',
       'data-planes',
       'events',
+      'events/follow',
+      'requests',
+      'requests/follow',
+      `logs/follow?function=${role}`,
       'tokens',
       'functions/{function}/keys',
       'secrets',

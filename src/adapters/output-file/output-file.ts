@@ -44,7 +44,10 @@ function parse(content: Buffer | undefined): LogRecord[] {
 /** Undefined for the rest of a line that a crash has cut off. */
 function parseLine(line: string): LogRecord | undefined {
   try {
-    const { cursor, sandbox, uid, wallMs, stream, text } = JSON.parse(line) as Record<string, unknown>;
+    const { cursor, sandbox, uid, wallMs, stream, text, callId } = JSON.parse(line) as Record<
+      string,
+      unknown
+    >;
     if (typeof cursor !== 'number' || typeof wallMs !== 'number' || typeof text !== 'string')
       return undefined;
     return {
@@ -54,6 +57,7 @@ function parseLine(line: string): LogRecord | undefined {
       wallMs,
       stream: stream === 'stderr' ? 'stderr' : 'stdout',
       text,
+      callId: typeof callId === 'string' ? callId : undefined,
     };
   } catch {
     return undefined;

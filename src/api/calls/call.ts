@@ -70,6 +70,8 @@ export interface HttpRoute<Request, Reply> {
   readonly sets?: () => Partial<Request>;
   /** Set if a repeated HTTP request is never the same request: the route then takes no `requestId`. */
   readonly isNeverRetried?: true;
+  /** For a stream: each reply is one line of JSON. */
+  readonly isJsonLines?: true;
   /** Responds with only this list of the reply, as `rows`. */
   readonly rows?: ListField<Reply>;
   /** Converts function documents in the reply to the keys that users write. */
@@ -86,7 +88,7 @@ interface Unary<Request, Reply> {
   readonly handle: (request: Request, context: CallContext) => Reply | Promise<Reply>;
 }
 
-/** Runs on the replica that received the call. Over HTTP, the `data` of the replies is the response body. */
+/** Runs on the replica that received the call. Over HTTP, the `data` of the replies is the response body, unless the route has `isJsonLines`. */
 interface Stream<Request, Reply> {
   readonly stream: (request: Request, context: CallContext, signal: AbortSignal) => AsyncIterable<Reply>;
 }

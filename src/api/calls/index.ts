@@ -7,8 +7,10 @@ import type { AnyCall, Call } from './call.ts';
 import * as cluster from './cluster.ts';
 import * as functions from './functions.ts';
 import * as keys from './keys.ts';
+import * as logs from './logs.ts';
 import * as metrics from './metrics.ts';
 import * as monitoring from './monitoring.ts';
+import * as requests from './requests.ts';
 import * as routes from './routes.ts';
 import * as secrets from './secrets.ts';
 import * as tokens from './tokens.ts';
@@ -26,6 +28,8 @@ const CALLS: { readonly [M in Method]: Call<M> } = {
   ...artifacts,
   ...workers,
   ...monitoring,
+  ...logs,
+  ...requests,
   ...metrics,
   ...tokens,
   ...keys,
@@ -42,7 +46,7 @@ export const RESOURCES: Readonly<Record<string, object>> = {
   'Asynchronous calls': asyncCalls,
   Artifacts: artifacts,
   Workers: workers,
-  Monitoring: monitoring,
+  Monitoring: { ...monitoring, ...logs, ...requests },
   Metrics: metrics,
   Tokens: tokens,
   Keys: keys,

@@ -20,9 +20,10 @@ import type {
 } from '../../core/model/metadata.ts';
 import type { FunctionSecrets, SecretValue } from '../../core/model/secret.ts';
 import type { ApiToken } from '../../core/model/token.ts';
-import type { LogRecord } from '../../core/model/query.ts';
+import type { LogFilter, LogRecord } from '../../core/model/query.ts';
 import type { RaftStatus } from '../../core/raft/types.ts';
 import type { StoredArtifact } from '../../ports/artifact-store.ts';
+import type { RequestPage, RequestsQuery } from './requests-backend.ts';
 import type { CallsBackend } from './calls-backend.ts';
 
 export interface MemberView {
@@ -70,6 +71,9 @@ export interface EventView extends EventCursor {
   readonly token: string;
 }
 
+/** Reads the events that another replica holds. */
+export type ReadEvents = (member: MemberView) => Promise<readonly EventView[]>;
+
 export interface EventQuery {
   /** The cursor of the previous answer; zeroes: from the beginning. */
   readonly after: EventCursor;
@@ -105,8 +109,18 @@ export interface LogCursors {
   readonly after: number;
 }
 
-export interface LogPage {
-  readonly rows: readonly (LogRecord & { readonly worker: WorkerId })[];
+export interface LogsQuery {
+  readonly function: FunctionName | '';
+  readonly sandbox: SandboxId | '';
+  readonly cursors: readonly LogCursors[];
+  readonly limit: number;
+  /** Only lines of functions whose names begin with this. */
+  readonly prefix: string;
+  readonly filter?: LogFilter;
+}
+
+export interface LogPage<Line = LogRecord & { readonly function: string }> {
+  readonly rows: readonly (Line & { readonly worker: WorkerId })[];
   readonly cursors: readonly LogCursors[];
   readonly dropped: number;
   /** More lines are available now. */
@@ -272,6 +286,8 @@ export interface ControlPlaneBackend {
   /** The functions with open asynchronous calls. Empty while a new leader reads them. */
   backlogs(): ReadonlyMap<FunctionUid, CallQueue>;
   events(query: EventQuery): EventPage;
+  /** Adds the events of earlier terms that other replicas hold. */
+  collectEvents(read: ReadEvents): Promise<void>;
   addEvent(kind: EventKind, subject: string, message: string, by: ApiToken): void;
   term(): TermView;
   /**
@@ -282,14 +298,8 @@ export interface ControlPlaneBackend {
   drain(worker: WorkerId): Promise<DrainRow>;
   drainOf(worker: WorkerId): DrainRow;
   transferLeadership(to: ReplicaId | ''): Promise<{ leader: ReplicaId | ''; term: number }>;
-  logs(query: {
-    function: FunctionName | '';
-    sandbox: SandboxId | '';
-    cursors: readonly LogCursors[];
-    limit: number;
-    /** Only lines of functions whose names begin with this. */
-    prefix: string;
-  }): Promise<LogPage>;
+  logs(query: LogsQuery): Promise<LogPage>;
+  requests(query: RequestsQuery): Promise<RequestPage>;
 
   // Artifacts: on any replica.
   hasArtifact(digest: Digest): boolean;

@@ -15,6 +15,7 @@ import type { ControlPlaneBackend } from './backend.ts';
 import { errorBody, httpStatusOf } from '../errors.ts';
 import { certificateRefused } from '../grpc-tls.ts';
 import { METRICS_CONTENT_TYPE, renderMetrics } from './metrics.ts';
+import { sendDownload, sendJsonLines } from './http-streams.ts';
 import { demandArtifact, requestDeadline, uploadOf } from './http-upload.ts';
 import { laterFeature, matchPath, matchRoute, requestOf, responseOf, type Route } from './http-routes.ts';
 import { openApiDocument } from './openapi.ts';
@@ -168,7 +169,10 @@ export class HttpServer {
     const freshRequestId = (): string =>
       `${this.#backend.raft().commit}-${randomBytes(9).toString('base64url')}`;
     const message = requestOf(route, { params, query, body, freshRequestId });
-    if (responseStream) return this.#download(response, route.calls as StreamMethod, message, secret);
+    if (responseStream)
+      return (route.isJsonLines ? sendJsonLines : sendDownload)(response, (closed) =>
+        this.#service.stream(route.calls as StreamMethod, message, closed, secret),
+      );
     const reply = requestStream
       ? await this.#service.upload(
           route.calls as UploadMethod,
@@ -184,27 +188,6 @@ export class HttpServer {
     const ready = this.#backend.isReady();
     const leads = this.#backend.leader();
     sendJson(response, ready ? 200 : 503, { ready, leader: leads.kind !== 'none' });
-  }
-
-  async #download(
-    response: ServerResponse,
-    method: StreamMethod,
-    request: object,
-    secret: string | undefined,
-  ): Promise<void> {
-    const closed = new AbortController();
-    response.once('close', () => closed.abort());
-    const replies = this.#service.stream(method, request, closed.signal, secret);
-    const pieces = (async function* () {
-      for await (const reply of replies) yield (reply as { data: Uint8Array }).data;
-    })();
-    // An error before the first piece can still be sent as the response.
-    const first = await pieces.next();
-    response.writeHead(200, { 'content-type': 'application/octet-stream', 'cache-control': 'no-store' });
-    if (first.done !== true) response.write(first.value);
-    await pipeline(Readable.from(pieces), response).catch((cause: unknown) => {
-      throw new BatonError('canceled', 'the download was interrupted', { cause });
-    });
   }
 
   /** For replicas and workers. The API's token is not accepted here. */

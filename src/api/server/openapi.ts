@@ -4,6 +4,7 @@ import { callOf } from '../calls/index.ts';
 import { ERROR_CODES } from '../errors.ts';
 import { functionDocumentSchema } from '../resources/spec.ts';
 import { routes, type Route } from './http-routes.ts';
+import { JSON_LINES } from './http-streams.ts';
 import { reference, ReplySchemas } from './reply-schemas.ts';
 
 const json = (schema: object): object => ({ 'application/json': { schema } });
@@ -54,7 +55,12 @@ function operation(route: Route, replies: ReplySchemas): object {
     ...(requestStream && { requestBody: { required: true, content: BYTES } }),
     ...(body && { requestBody: { required: body.isRequired, content: json(body.schema()) } }),
     responses: {
-      200: { description: 'Success', content: responseStream ? BYTES : json(replies.of(route)) },
+      200: route.isJsonLines
+        ? {
+            description: 'One such object per line',
+            content: { [JSON_LINES]: { schema: replies.of(route) } },
+          }
+        : { description: 'Success', content: responseStream ? BYTES : json(replies.of(route)) },
       default: { description: 'An error', content: json(reference('Error')) },
     },
   };

@@ -7,11 +7,13 @@ import { Certificates } from '../../proxy/server/tls.ts';
 import { SocketUpstream } from '../../proxy/client/upstream.ts';
 import { joseJwt } from '../../adapters/jwt/jose-jwt.ts';
 import { natsBus } from '../../adapters/nats/nats-bus.ts';
+import { otelTracer } from '../../adapters/otel/otel-tracer.ts';
 import { systemClock } from '../../adapters/system/clock.ts';
 import { systemRandom } from '../../adapters/system/random.ts';
 import { FileTable } from '../../adapters/table-file/file.ts';
 import { withinRanges } from '../../config/address-range.ts';
 import { loadDataPlaneFile } from '../../config/data-plane.ts';
+import { tracingOf } from '../../config/tracing.ts';
 import { DATA_PLANE_DEFAULTS } from '../../data-plane/config.ts';
 import { DataPlane } from '../../data-plane/data-plane.ts';
 import { collectProcessMetrics } from '../../data-plane/metrics.ts';
@@ -72,6 +74,8 @@ export async function runDataPlane(path: string): Promise<void> {
       lookupTimeoutMs: file.lookupTimeoutMs,
       drainGraceMs: file.drainGraceMs,
       streamGraceMs: file.streamGraceMs,
+      slowRequestMs: file.slowRequestMs,
+      accessLog: file.accessLog,
     },
     {
       clock: systemClock,
@@ -96,6 +100,7 @@ export async function runDataPlane(path: string): Promise<void> {
       upstream: new SocketUpstream({ idleMs: file.sandboxIdleMs, identity }),
       tableFile: new FileTable(join(file.stateDir, 'tables')),
       jwt: joseJwt,
+      tracer: otelTracer(tracingOf(file.tracing, process.env), file.dataPlane, logger),
       keySetFile: new FileTable(join(file.stateDir, 'key-sets')),
       logger,
       registry,

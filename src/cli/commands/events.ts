@@ -43,7 +43,7 @@ export function addEventsCommand(program: Command, terminal: Terminal): void {
       const context = new Context(terminal, command);
       if (flags.follow === true) return follow(context, flags);
       const { rows } = await context.withClient((client) => ask(client, flags, BEGINNING, flags.lines));
-      context.rows(rows, columns, 'no matching events since this leader was elected');
+      context.rows(rows, columns, 'no matching events');
     });
 }
 

@@ -1,4 +1,4 @@
-/** Commands that only read: get, describe, events. */
+/** Commands that only read: get, describe, events, requests. */
 import type { Command } from 'commander';
 import type { ApiClient } from '../../api/client/client.ts';
 import type * as api from '../../api/client/client.ts';
@@ -8,6 +8,7 @@ import { pairsText } from './answers.ts';
 import { describe } from './describe.ts';
 import { addEventsCommand } from './events.ts';
 import { functionRow, KIND_WORDS, kindOf, only, type FunctionRow, type Kind } from './kinds.ts';
+import { addRequestsCommand } from './requests.ts';
 import { showRoutes } from './routes.ts';
 import { addTopCommand } from './top.ts';
 import { workerState, type Column } from '../output.ts';
@@ -53,6 +54,7 @@ Examples:
 
   addTopCommand(program, terminal);
   addEventsCommand(program, terminal);
+  addRequestsCommand(program, terminal);
 }
 
 async function get(context: Context, client: ApiClient, kind: Kind, name: string | undefined): Promise<void> {

@@ -2,10 +2,11 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Command } from 'commander';
 import type { ApiClient, GetLogsReply } from '../../api/client/client.ts';
+import { BatonError } from '../../lib/errors.ts';
 import { functionName } from '../../lib/ids.ts';
 import { Context } from '../context.ts';
-import { usage, wholeNumber } from '../flags.ts';
-import type { Terminal } from '../terminal.ts';
+import { callIdFlag, pointInTime, usage, wholeNumber } from '../flags.ts';
+import { printable, type Terminal } from '../terminal.ts';
 import { mayPass, streamed } from './events.ts';
 
 /** Limits on reading: a function may write faster than pages are read, and a worker that hangs delays each page by a second. */
@@ -18,6 +19,9 @@ export interface LogFlags {
   readonly follow?: boolean;
   readonly sandbox?: string;
   readonly tail?: number;
+  readonly callId?: string;
+  readonly since?: number;
+  readonly grep?: string;
 }
 
 type LogRow = GetLogsReply['rows'][number];
@@ -30,6 +34,17 @@ export function addLogsCommand(program: Command, terminal: Terminal): void {
     .argument('[name]', 'function name')
     .option('-f, --follow', 'print new lines as they are written')
     .option('--sandbox <id>', 'show only the output of this sandbox')
+    .option(
+      '--call-id <id>',
+      'show only the lines of the request with this X-Call-Id, in all functions',
+      callIdFlag,
+    )
+    .option(
+      '--since <time>',
+      'show only lines since this time, such as 10m or 2030-01-31T08:00:00Z',
+      pointInTime('--since'),
+    )
+    .option('--grep <pattern>', 'show only lines that contain this text or match it as a regular expression')
     .option('--tail <n>', 'show only the last n lines', wholeNumber('--tail'))
     .action(async (name: string | undefined, flags: LogFlags, command: Command) =>
       logs(new Context(terminal, command), name ?? '', flags),
@@ -37,25 +52,56 @@ export function addLogsCommand(program: Command, terminal: Terminal): void {
 }
 
 export async function logs(context: Context, name: string, flags: LogFlags): Promise<void> {
-  const { sandbox = '' } = flags;
-  if (name === '' && sandbox === '') throw usage('NAME', 'missing', 'pass a function name, or --sandbox ID');
-  const request = { function: name === '' ? '' : functionName(name), sandbox, cursors: [], limit: 0 };
+  const { sandbox = '', callId, since: sinceMs = 0, grep = '' } = flags;
+  if (name === '' && sandbox === '' && callId === undefined)
+    throw usage('NAME', 'missing', 'pass a function name, --sandbox ID or --call-id ID');
+  // Workers search only for plain text: a regular expression can take very long.
+  const contains = /[\\^$.*+?()[\]{}|]/.test(grep) ? '' : grep;
+  const filters = { callId, sinceMs, contains };
+  const request = {
+    function: name === '' ? '' : functionName(name),
+    sandbox,
+    cursors: [],
+    limit: 0,
+    ...filters,
+  };
+  const hasPattern = matcherOf(grep);
+  const isShown = (row: LogRow): boolean => row.wallMs >= sinceMs && hasPattern(row.text);
   await context.withClient(async (client) => {
-    const { rows, dropped, cursors, more } = await held(client, request);
+    const page = await held(client, request);
+    if (callId !== undefined && page.filters !== true)
+      throw new BatonError('unsupported', '--call-id: the cluster runs an earlier release', {
+        hint: 'upgrade its replicas',
+      });
+    const rows = page.rows.filter(isShown);
     show(context, rows.slice(Math.max(0, rows.length - (flags.tail ?? rows.length))));
-    if (dropped > 0) context.progress(`${dropped} older lines were discarded`);
-    if (flags.follow === true) return follow(context, client, { ...request, cursors });
-    if (more)
+    if (page.dropped > 0) context.progress(`${page.dropped} older lines were discarded`);
+    if (flags.follow === true) return follow(context, client, { ...request, cursors: page.cursors }, isShown);
+    if (page.more)
       context.progress('output truncated: use --follow for newer lines, or --sandbox for one sandbox');
+    else if (rows.length === 0 && callId !== undefined)
+      context.progress('no lines of this request: it wrote none, or they were discarded');
   });
 }
 
-function show(context: Context, rows: readonly LogRow[]): void {
-  for (const row of rows) context.terminal.out(streamed(context, row, lineOf));
+function matcherOf(pattern: string): (text: string) => boolean {
+  try {
+    const expression = new RegExp(pattern);
+    return (text) => text.includes(pattern) || expression.test(text);
+  } catch {
+    return (text) => text.includes(pattern);
+  }
 }
 
-function lineOf({ wallMs, sandbox, text }: LogRow): string {
-  return `${new Date(wallMs).toISOString()} ${sandbox} ${text}`;
+/** Scripts read the three columns of a pipe, so call ids appear only at a terminal and with `-o wide`. */
+function show(context: Context, rows: readonly LogRow[]): void {
+  const isWide = context.format === 'wide';
+  const lineOf = ({ wallMs, sandbox, stream, callId, text }: LogRow): string => {
+    const hasId = isWide || (context.terminal.screen !== undefined && callId !== undefined);
+    const start = `${new Date(wallMs).toISOString()} ${sandbox || '-'}${hasId ? ` [${callId ?? '-'}]` : ''}`;
+    return `${start} ${stream === 'baton' ? printable(text) : text}`;
+  };
+  for (const row of rows) context.terminal.out(streamed(context, row, lineOf));
 }
 
 /** Reads all pages, up to the limits. */
@@ -74,7 +120,12 @@ async function held(client: ApiClient, request: LogRequest): Promise<GetLogsRepl
   return { ...page, rows, dropped };
 }
 
-async function follow(context: Context, client: ApiClient, from: LogRequest): Promise<void> {
+async function follow(
+  context: Context,
+  client: ApiClient,
+  from: LogRequest,
+  isShown: (row: LogRow) => boolean,
+): Promise<void> {
   const stopping = new AbortController();
   const { signal } = stopping;
   for (const name of ['SIGINT', 'SIGTERM'] as const) process.once(name, () => stopping.abort());
@@ -83,7 +134,7 @@ async function follow(context: Context, client: ApiClient, from: LogRequest): Pr
   const take = (page: GetLogsReply): void => {
     if (page.dropped > 0)
       context.progress('some lines are missing: a worker retains only the most recent ones');
-    show(context, page.rows);
+    show(context, page.rows.filter(isShown));
     request = { ...request, cursors: page.cursors };
     waits = false;
   };

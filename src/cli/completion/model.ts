@@ -100,6 +100,7 @@ const POSITION_VALUES: Readonly<Record<string, Values>> = {
   'invoke name': 'functions',
   'trigger name': 'functions',
   'logs name': 'functions',
+  'requests name': 'functions',
   'start id': 'processes',
   'stop id': 'processes',
   'cordon worker': 'workers',

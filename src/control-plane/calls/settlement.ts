@@ -9,6 +9,7 @@ import { outcomeOf } from '../../calls/status.ts';
 import { submitted } from '../../core/calls/transitions.ts';
 import type { CallHead } from '../../core/model/call.ts';
 import type { FunctionRecord } from '../../core/model/function.ts';
+import { traceHeadersOf } from '../../core/requests/trace-context.ts';
 import { BatonError, explain } from '../../lib/errors.ts';
 import { limits } from '../../lib/limits.ts';
 import type { Clock, Logger } from '../../ports/system.ts';
@@ -101,6 +102,7 @@ export class Settlement {
       ['host', name],
       ['content-type', 'application/json'],
       ['x-baton-caller', `function:${ended.name}`],
+      ...traceHeadersOf(stored?.content.request?.headers ?? []),
     ] as const;
     const nowMs = clock.wall();
     const head = submitted({ id, name, dueMs: nowMs, bytes: body.length, depth: ended.depth + 1 }, nowMs);

@@ -9,6 +9,22 @@ export interface LogQuery {
   /** Return lines after this cursor; 0 starts with the oldest line kept. */
   readonly after: number;
   readonly limit: number;
+  readonly filter?: LogFilter | undefined;
+}
+
+/** Empty texts and 0 do not filter. */
+export interface LogFilter {
+  readonly callId: string;
+  /** With a call id: lines that have none match within these. */
+  readonly windows: readonly LogWindow[];
+  readonly sinceMs: number;
+  readonly contains: string;
+}
+
+export interface LogWindow {
+  readonly sandbox: string;
+  readonly fromMs: number;
+  readonly toMs: number;
 }
 
 export interface LogRecord {
@@ -18,6 +34,8 @@ export interface LogRecord {
   readonly wallMs: number;
   readonly stream: 'stdout' | 'stderr';
   readonly text: string;
+  /** The request during which a JavaScript function wrote it. */
+  readonly callId?: string | undefined;
 }
 
 export interface LogReply {

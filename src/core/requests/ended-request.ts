@@ -2,6 +2,7 @@
 import type { FunctionName, SandboxId } from '../../lib/ids.ts';
 import type { RoutedRevision } from '../model/function.ts';
 import type { ColdStart } from '../model/timing.ts';
+import type { RequestTrace } from './trace-context.ts';
 
 /**
  * `request`: a synchronous one. `submission`: it submits an asynchronous call. `status`: it reads or cancels one. `attempt`: one attempt of
@@ -17,6 +18,8 @@ export interface Stage {
   readonly sandbox?: string | undefined;
   /** Why this send failed. */
   readonly failure?: string | undefined;
+  /** The parent span that the sandbox has received. */
+  readonly spanId?: string | undefined;
 }
 
 /** The part of a forwarded request that the owner of its revision has seen. */
@@ -35,6 +38,8 @@ export interface Send {
   readonly sandbox: SandboxId | undefined;
   /** Undefined: the request has not waited for the whole start of a sandbox. */
   readonly coldStart: ColdStart | undefined;
+  /** Undefined unless the request is traced. */
+  readonly spanId: string | undefined;
   failure: { readonly why: string; readonly atMs: number } | undefined;
   report: OwnerReport | undefined;
 }
@@ -54,13 +59,17 @@ export interface EndedRequest {
   readonly grpcStatus: number | undefined;
   /** The platform's `X-Baton-Error`, `client-left`, `interrupted` or `broken-response`. Undefined: the response is the function's, and complete. */
   readonly reason: string | undefined;
-  /** Explains the reason. */
+  /** Explains the reason, or names the class of the error that the handler threw. */
   readonly message: string;
   /** Of an accepted submission: the id of the asynchronous call. */
   readonly acceptedId: string;
   /** It waited for a sandbox to start or resume. */
   readonly isCold: boolean;
   readonly sends: readonly Send[];
+  /** Undefined: tracing is off. */
+  readonly trace: RequestTrace | undefined;
+  /** Of an attempt: when its call became due, by the wall clock. */
+  readonly dueMs: number | undefined;
   readonly arrivedMs: number;
   /** Undefined: it never entered the queue of a revision. */
   readonly queuedMs: number | undefined;

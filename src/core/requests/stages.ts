@@ -1,4 +1,5 @@
 /** Divides the time of a request into stages. */
+import { limits } from '../../lib/limits.ts';
 import type { ColdStart } from '../model/timing.ts';
 import { stagesOf, totalOf } from '../timing/cold-start.ts';
 import type { EndedRequest, OwnerReport, Send, Stage } from './ended-request.ts';
@@ -16,7 +17,14 @@ export function requestStages({ arrivedMs, queuedMs, sends, headMs, endMs }: Tim
   }
   if (atMs < headMs) stages.push({ name: 'queue', durationMs: headMs - atMs });
   if (headMs < endMs) stages.push({ name: 'response', durationMs: endMs - headMs });
-  return stages;
+  return stages.length > limits.requestStages ? shortened(stages) : stages;
+}
+
+/** The first of very many sends become one stage. */
+function shortened(stages: Stage[]): Stage[] {
+  const removed = stages.splice(1, stages.length - limits.requestStages + 1);
+  const durationMs = removed.reduce((sum, stage) => sum + stage.durationMs, 0);
+  return stages.toSpliced(1, 0, { name: 'retries', durationMs });
 }
 
 /** The stages of a cold start count from the first arrival in the queue, so after a retry only their last part belongs to this wait. */
@@ -30,15 +38,23 @@ function waitStages(waitMs: number, coldStart: ColdStart | undefined): Stage[] {
   });
 }
 
-function sendStages({ sentMs, sandbox, failure, report }: Send, untilMs: number): Stage[] {
+function sendStages({ sentMs, sandbox, spanId, failure, report }: Send, untilMs: number): Stage[] {
   const durationMs = untilMs - sentMs;
-  if (sandbox !== undefined) return [{ name: 'function', durationMs, sandbox, failure: failure?.why }];
+  if (sandbox !== undefined)
+    return [{ name: 'function', durationMs, sandbox, spanId, failure: failure?.why }];
   const remote = report?.stages ?? [];
   const remoteMs = remote.reduce((sum, stage) => sum + stage.durationMs, 0);
-  return [
+  const stages = [
     { name: 'forward', durationMs: Math.max(0, durationMs - remoteMs), failure: failure?.why },
     ...remote,
   ];
+  if (spanId === undefined) return stages;
+  // The owner passes the same parent to each sandbox that it tries.
+  const parent = Math.max(
+    0,
+    stages.findLastIndex(({ name }) => name === 'function'),
+  );
+  return stages.map((stage, at) => (at === parent ? { spanId, ...stage } : stage));
 }
 
 /** The last sandbox that was tried, and the number of sends beyond the first, in both data planes. */

@@ -5,12 +5,14 @@
 import type { FunctionUid, SandboxId } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
 import type { LogQuery, LogRecord, LogReply } from '../model/query.ts';
+import { matchesFilter } from '../requests/call-logs.ts';
 
 interface Stored {
   readonly cursor: number;
   readonly wallMs: number;
   readonly stream: 'stdout' | 'stderr';
   readonly text: string;
+  readonly callId?: string | undefined;
 }
 
 interface SandboxLog {
@@ -28,6 +30,8 @@ interface SandboxLog {
 const REPLY_CHARACTERS = 120_000;
 const LINE_OVERHEAD = 100;
 
+const sizeOf = ({ text, callId = '' }: Stored): number => text.length + callId.length + LINE_OVERHEAD;
+
 export class LogBuffer {
   /** Ended sandboxes come in the order of their ends. */
   readonly #logs = new Map<SandboxId, SandboxLog>();
@@ -44,14 +48,15 @@ export class LogBuffer {
     this.#log(sandbox).uid = uid;
   }
 
-  add(sandbox: SandboxId, stream: 'stdout' | 'stderr', text: string, wallMs: number): void {
+  add(sandbox: SandboxId, stream: 'stdout' | 'stderr', text: string, wallMs: number, callId?: string): void {
     const log = this.#log(sandbox);
-    log.lines.push({ cursor: ++this.#cursor, wallMs, stream, text: text.slice(0, limits.logLineBytes) });
-    log.bytes += text.length + LINE_OVERHEAD;
+    const line = { cursor: ++this.#cursor, wallMs, stream, text: text.slice(0, limits.logLineBytes), callId };
+    log.lines.push(line);
+    log.bytes += sizeOf(line);
     while (log.bytes > limits.logBytesPerSandbox && log.lines.length > 1) {
       const gone = log.lines.shift();
       if (gone === undefined) break;
-      log.bytes -= gone.text.length + LINE_OVERHEAD;
+      log.bytes -= sizeOf(gone);
       log.dropped++;
       log.lastDropped = gone.cursor;
     }
@@ -75,10 +80,10 @@ export class LogBuffer {
   /** Of an earlier incarnation, before anything is added: oldest first. */
   restore(lines: readonly LogRecord[]): void {
     const own = this.#cursor;
-    for (const { sandbox, uid, stream, text, wallMs, cursor } of lines) {
+    for (const { sandbox, uid, stream, text, wallMs, cursor, callId } of lines) {
       this.belongsTo(sandbox, uid);
       this.#cursor = cursor - 1;
-      this.add(sandbox, stream, text, wallMs);
+      this.add(sandbox, stream, text, wallMs, callId);
     }
     this.#cursor = own;
     const lastCursor = (id: SandboxId): number => this.#log(id).lines.at(-1)?.cursor ?? 0;
@@ -102,25 +107,30 @@ export class LogBuffer {
     return unsaved.sort((a, b) => a.cursor - b.cursor);
   }
 
-  query({ uid, sandbox, after, limit }: LogQuery): LogReply {
+  query({ uid, sandbox, after, limit, filter }: LogQuery): LogReply {
     const found: LogRecord[] = [];
     let dropped = 0;
+    let end = Math.max(after, 0);
     for (const [id, log] of this.#logs) {
       if ((sandbox !== '' && id !== sandbox) || (uid !== 0 && log.uid !== uid)) continue;
-      if (log.lastDropped > after) dropped += Math.min(log.dropped, log.lastDropped - after);
+      const isCovered = (log.lines[0]?.wallMs ?? 0) < (filter?.sinceMs ?? 0);
+      if (log.lastDropped > after && !isCovered) dropped += Math.min(log.dropped, log.lastDropped - after);
+      end = Math.max(end, log.lines.at(-1)?.cursor ?? 0);
       for (const line of log.lines)
-        if (line.cursor > after) found.push({ ...line, sandbox: id, uid: log.uid });
+        if (line.cursor > after && (filter === undefined || matchesFilter(id, line, filter)))
+          found.push({ sandbox: id, uid: log.uid, ...line });
     }
     found.sort((a, b) => a.cursor - b.cursor);
     const lines: LogRecord[] = [];
     let characters = 0;
     for (const line of found) {
-      characters += line.text.length + LINE_OVERHEAD;
+      characters += sizeOf(line);
       if (lines.length >= limit || (lines.length > 0 && characters > REPLY_CHARACTERS)) break;
       lines.push(line);
     }
-    const cursor = lines.at(-1)?.cursor ?? Math.max(after, 0);
-    return { lines, cursor, dropped, more: lines.length < found.length };
+    const more = lines.length < found.length;
+    // The cursor also passes the lines that the filter has rejected.
+    return { lines, cursor: more ? (lines.at(-1)?.cursor ?? after) : end, dropped, more };
   }
 
   #log(sandbox: SandboxId): SandboxLog {

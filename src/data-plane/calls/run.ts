@@ -161,6 +161,7 @@ export class CallRun {
       },
     });
     const observed = new ObservedRequest(request, head.id, this.#context, 'attempt');
+    observed.dueMs = head.dueMs;
     this.#invocation = new Invocation(this.#context, {
       request: observed,
       observed,

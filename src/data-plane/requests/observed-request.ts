@@ -7,16 +7,20 @@
 import type { RoutedRevision } from '../../core/model/function.ts';
 import type { ColdStart } from '../../core/model/timing.ts';
 import type { EndedRequest, RequestKind, Send } from '../../core/requests/ended-request.ts';
+import type { RequestTrace } from '../../core/requests/trace-context.ts';
 import type { FunctionName, SandboxId } from '../../lib/ids.ts';
 import type { ByteSink, ByteSource, Trailers } from '../../ports/byte-stream.ts';
 import type { Gone, HeaderList, InboundRequest } from '../../ports/http-front.ts';
 import type { Clock } from '../../ports/system.ts';
+import type { Tracer } from '../../ports/tracer.ts';
 import { ANSWERS, errorMessageOf, type ErrorReason } from '../answers.ts';
 import { headerOf } from '../headers.ts';
 import { readReport, REPORT_HEADER, writeReport } from './owner-report.ts';
+import { beginTrace, withTraceparent } from './tracing.ts';
 
 export interface RequestObserver {
   readonly clock: Clock;
+  readonly tracer: Tracer | undefined;
   /** Runs for every request. It must not keep `ended`, which holds the request's headers. */
   readonly onEnded: (ended: EndedRequest) => void;
 }
@@ -38,6 +42,8 @@ export class ObservedRequest implements InboundRequest, EndedRequest {
   readonly callId: string;
   readonly arrivedMs: number;
   readonly sends: Send[] = [];
+  readonly trace: RequestTrace | undefined;
+  dueMs: number | undefined = undefined;
   kind: RequestKind;
   function: FunctionName | undefined = undefined;
   revision: RoutedRevision | undefined = undefined;
@@ -61,7 +67,10 @@ export class ObservedRequest implements InboundRequest, EndedRequest {
   constructor(request: InboundRequest, callId: string, observer: RequestObserver, kind: RequestKind | 'hop') {
     this.method = request.method;
     this.host = request.host;
-    this.headers = request.headers;
+    const { tracer } = observer;
+    this.trace = tracer === undefined || kind === 'hop' ? undefined : beginTrace(request.headers, tracer);
+    // A submitted call is stored with these headers, so its attempts continue the trace.
+    this.headers = this.trace === undefined ? request.headers : withTraceparent(request.headers, this.trace);
     this.body = request.body;
     this.contentLength = request.contentLength;
     this.upgrade = request.upgrade;
@@ -93,9 +102,19 @@ export class ObservedRequest implements InboundRequest, EndedRequest {
 
   /** @param sandbox undefined: it goes to the data plane that owns the revision */
   sent(sentMs: number, sandbox: SandboxId | undefined, coldStart: ColdStart | undefined): Send {
-    const send = { sentMs, sandbox, coldStart, failure: undefined, report: undefined };
+    const spanId = this.trace?.isSampled === true ? this.#observer.tracer?.newSpanId() : undefined;
+    const send = { sentMs, sandbox, coldStart, spanId, failure: undefined, report: undefined };
     this.sends.push(send);
     return send;
+  }
+
+  /** Makes the span of the latest send the parent of the function's spans. */
+  traced(headers: [string, string][]): [string, string][] {
+    const { trace, sends } = this;
+    const spanId = trace === undefined ? undefined : sends.at(-1)?.spanId;
+    return trace === undefined || spanId === undefined
+      ? headers
+      : withTraceparent(headers, { ...trace, spanId });
   }
 
   /** Takes the owner's report out of its response headers. */
@@ -163,6 +182,8 @@ export class ObservedRequest implements InboundRequest, EndedRequest {
   #readError(headers: HeaderList, body: Uint8Array | undefined): void {
     if (this.isGrpc === true) this.#readGrpcStatus(headers);
     this.reason = headerOf(headers, 'x-baton-error');
+    const thrown = this.status === 500 ? headerOf(headers, 'x-function-error') : undefined;
+    if (thrown !== undefined) this.message = `the handler threw ${thrown}`;
     if (this.reason === undefined) return;
     if (Object.hasOwn(ANSWERS, this.reason)) this.status = ANSWERS[this.reason as ErrorReason].status;
     this.message ||= errorMessageOf(headers, body) ?? '';

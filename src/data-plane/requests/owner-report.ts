@@ -4,18 +4,16 @@
  */
 import type { EndedRequest, OwnerReport } from '../../core/requests/ended-request.ts';
 import { deliveryOf, requestStages } from '../../core/requests/stages.ts';
+import { limits } from '../../lib/limits.ts';
 
 export const REPORT_HEADER = 'x-baton-report';
-/** A request that is sent again and again must not outgrow the response headers. */
-const MAX_STAGES = 32;
-const MAX_MESSAGE_CHARS = 500;
 
 /** JSON in ASCII. */
 export function writeReport(ended: EndedRequest): string {
   const report: OwnerReport = {
     isCold: ended.isCold,
-    message: ended.message.slice(0, MAX_MESSAGE_CHARS),
-    stages: requestStages(ended).slice(1).slice(-MAX_STAGES),
+    message: ended.message.slice(0, limits.recordTextChars),
+    stages: requestStages(ended).slice(1),
     ...deliveryOf(ended.sends),
   };
   return JSON.stringify(report).replace(

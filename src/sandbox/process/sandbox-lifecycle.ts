@@ -121,10 +121,10 @@ export class SandboxLifecycle {
     this.#killTimer.unref();
   }
 
-  #log(stream: LogLine['stream'], line: string): void {
+  #log(stream: LogLine['stream'], line: string, callId?: string): void {
     const text = this.#options.mask?.(line) ?? line;
     this.#tail.add(text);
-    this.#options.onLog({ sandbox: this.id, wallMs: this.#options.clock.wall(), stream, text });
+    this.#options.onLog({ sandbox: this.id, wallMs: this.#options.clock.wall(), stream, text, callId });
   }
 
   #collect(child: ChildProcess, isShim: boolean): Promise<void> {

@@ -119,6 +119,7 @@ describe('a list of over 4 MB', () => {
       dataPlanes: () => [],
     };
     Object.assign(replica.backend, {
+      collectEvents: () => Promise.resolve(),
       events: events.list.bind(events),
       leading: () => leader,
       triggers: () => ({ failing: () => [] }),

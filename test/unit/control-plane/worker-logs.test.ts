@@ -2,6 +2,7 @@
 import { expect, it } from 'vitest';
 import type { LogPage } from '../../../src/api/server/backend.ts';
 import { workerLogs } from '../../../src/control-plane/worker-logs.ts';
+import type { LogRecord } from '../../../src/core/model/query.ts';
 import { clusterId, replicaId, sandboxId, workerId, type FunctionUid } from '../../../src/lib/ids.ts';
 import type { Bus } from '../../../src/ports/bus.ts';
 import { subjects } from '../../../src/wire/subjects.ts';
@@ -51,7 +52,7 @@ it('brings the lines of many workers in pages under 4 MB, each line once', async
   };
   const workers = Array.from({ length: 20 }, (_, i) => workerId(`w${i}`));
   const heard: string[] = [];
-  for (let page: LogPage | undefined; page?.more !== false;) {
+  for (let page: LogPage<LogRecord> | undefined; page?.more !== false;) {
     page = await workerLogs(from, workers, { uid, sandbox: '', cursors: page?.cursors ?? [], limit: 10 });
     expect(Buffer.byteLength(JSON.stringify(page))).toBeLessThan(4e6);
     heard.push(...page.rows.map(({ worker }) => worker));

@@ -531,6 +531,22 @@ export interface LogQuery {
   readonly sandbox: string;
   readonly after: number;
   readonly limit: number;
+  readonly filter: LogFilter | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface LogFilter {
+  readonly callId: string;
+  readonly windows: readonly LogWindow[];
+  readonly sinceMs: number;
+  readonly contains: string;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface LogWindow {
+  readonly sandbox: string;
+  readonly fromMs: number;
+  readonly toMs: number;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -541,6 +557,7 @@ export interface LogRecord {
   readonly wallMs: number;
   readonly stream: LogStream;
   readonly text: string;
+  readonly callId?: string | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -5463,7 +5480,7 @@ export const SpecSnapshot: MessageFns<SpecSnapshot> = {
 };
 
 function createBaseLogQuery(): LogQuery {
-  return { uid: 0, sandbox: "", after: 0, limit: 0, _unknownFields: {} };
+  return { uid: 0, sandbox: "", after: 0, limit: 0, filter: undefined, _unknownFields: {} };
 }
 
 export const LogQuery: MessageFns<LogQuery> = {
@@ -5479,6 +5496,9 @@ export const LogQuery: MessageFns<LogQuery> = {
     }
     if (message.limit !== 0) {
       writer.uint32(32).uint32(message.limit);
+    }
+    if (message.filter !== undefined) {
+      LogFilter.encode(message.filter, writer.uint32(1762).fork()).join();
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -5536,6 +5556,193 @@ export const LogQuery: MessageFns<LogQuery> = {
             message.limit = reader.uint32();
             continue;
           }
+          case 220: {
+            if (tag !== 1762) {
+              break;
+            }
+
+            message.filter = LogFilter.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseLogFilter(): LogFilter {
+  return { callId: "", windows: [], sinceMs: 0, contains: "", _unknownFields: {} };
+}
+
+export const LogFilter: MessageFns<LogFilter> = {
+  encode(message: LogFilter, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.callId !== "") {
+      writer.uint32(10).string(message.callId);
+    }
+    for (const v of message.windows) {
+      LogWindow.encode(v!, writer.uint32(18).fork()).join();
+    }
+    if (message.sinceMs !== 0) {
+      writer.uint32(25).double(message.sinceMs);
+    }
+    if (message.contains !== "") {
+      writer.uint32(34).string(message.contains);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): LogFilter {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseLogFilter() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.callId = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.windows.push(LogWindow.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 3: {
+            if (tag !== 25) {
+              break;
+            }
+
+            message.sinceMs = reader.double();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.contains = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseLogWindow(): LogWindow {
+  return { sandbox: "", fromMs: 0, toMs: 0, _unknownFields: {} };
+}
+
+export const LogWindow: MessageFns<LogWindow> = {
+  encode(message: LogWindow, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.sandbox !== "") {
+      writer.uint32(10).string(message.sandbox);
+    }
+    if (message.fromMs !== 0) {
+      writer.uint32(17).double(message.fromMs);
+    }
+    if (message.toMs !== 0) {
+      writer.uint32(25).double(message.toMs);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): LogWindow {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseLogWindow() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.sandbox = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 17) {
+              break;
+            }
+
+            message.fromMs = reader.double();
+            continue;
+          }
+          case 3: {
+            if (tag !== 25) {
+              break;
+            }
+
+            message.toMs = reader.double();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -5558,7 +5765,7 @@ export const LogQuery: MessageFns<LogQuery> = {
 };
 
 function createBaseLogRecord(): LogRecord {
-  return { cursor: 0, sandbox: "", uid: 0, wallMs: 0, stream: 0, text: "", _unknownFields: {} };
+  return { cursor: 0, sandbox: "", uid: 0, wallMs: 0, stream: 0, text: "", callId: undefined, _unknownFields: {} };
 }
 
 export const LogRecord: MessageFns<LogRecord> = {
@@ -5580,6 +5787,9 @@ export const LogRecord: MessageFns<LogRecord> = {
     }
     if (message.text !== "") {
       writer.uint32(50).string(message.text);
+    }
+    if (message.callId !== undefined) {
+      writer.uint32(1762).string(message.callId);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -5651,6 +5861,14 @@ export const LogRecord: MessageFns<LogRecord> = {
             }
 
             message.text = reader.string();
+            continue;
+          }
+          case 220: {
+            if (tag !== 1762) {
+              break;
+            }
+
+            message.callId = reader.string();
             continue;
           }
         }

@@ -891,7 +891,21 @@ export interface ListEventsRequest {
   /** Only this many of the latest events; absent: all. */
   readonly limit?: number | undefined;
   readonly pageSize?: number | undefined;
-  readonly pageToken?: string | undefined;
+  readonly pageToken?:
+    | string
+    | undefined;
+  /** The events that this replica holds, whether or not it leads. A new leader reads those of earlier terms this way. */
+  readonly local?: boolean | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+/** As in ListEventsRequest. The limit applies to the first reply. */
+export interface FollowEventsRequest {
+  readonly after: number;
+  readonly afterTerm: number;
+  readonly kinds: readonly string[];
+  readonly function: string;
+  readonly limit?: number | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -974,11 +988,14 @@ export interface LogCursor {
 }
 
 export interface GetLogsRequest {
-  /** A function, or a sandbox. */
+  /** A function, a sandbox or a call id. */
   readonly function: string;
   readonly sandbox: string;
   readonly cursors: readonly LogCursor[];
   readonly limit: number;
+  readonly callId?: string | undefined;
+  readonly sinceMs?: number | undefined;
+  readonly contains?: string | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -986,8 +1003,15 @@ export interface LogLine {
   readonly wallMs: number;
   readonly worker: string;
   readonly sandbox: string;
+  /** stdout or stderr; baton for the platform's lines about the request of a call id. */
   readonly stream: string;
   readonly text: string;
+  /** The request during which a JavaScript function wrote the line. */
+  readonly callId?:
+    | string
+    | undefined;
+  /** Empty if the function was deleted. */
+  readonly function?: string | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -998,6 +1022,92 @@ export interface GetLogsReply {
   readonly dropped: number;
   /** True if more lines are available now; repeat the request with `cursors`. */
   readonly more: boolean;
+  /** True if the replica applies `callId`, `sinceMs` and `contains`. Earlier releases ignore them. */
+  readonly filters?: boolean | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface RequestCursor {
+  readonly dataPlane: string;
+  readonly after: number;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface ListRequestsRequest {
+  /** Empty texts and zeroes do not filter. */
+  readonly function: string;
+  readonly callId: string;
+  readonly failed: boolean;
+  readonly slowerMs: number;
+  readonly sinceMs: number;
+  /** Only requests that have ended since the reply with these cursors. */
+  readonly cursors: readonly RequestCursor[];
+  /** Only this many of the latest requests; absent: 100. */
+  readonly limit?: number | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface RequestStage {
+  /** admission, queue, placement, command, start, resume, travel, dispatch, forward, function, response or retries. */
+  readonly name: string;
+  readonly durationMs: number;
+  /** The sandbox of a `function` stage. */
+  readonly sandbox: string;
+  /** Why this attempt failed: refused, unsent, lost, timeout, protocol, unsupported or not-owner. Empty if it got a response. */
+  readonly failure: string;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface RequestRecord {
+  /** When the request arrived, in milliseconds since 1970. */
+  readonly wallMs: number;
+  readonly callId: string;
+  /** request (synchronous), or the submission, status query or attempt of an asynchronous call: request, submission, status, attempt. */
+  readonly kind: string;
+  /** Empty if no function has the name or route. */
+  readonly function: string;
+  /** 0 if the request was answered before a revision was chosen. */
+  readonly revision: number;
+  /** The last sandbox that it was sent to. */
+  readonly sandbox: string;
+  /** The data plane where it arrived. */
+  readonly dataPlane: string;
+  readonly method: string;
+  /** As the caller sent it, without the query. */
+  readonly path: string;
+  /** 499 if the caller left before the response. */
+  readonly status: number;
+  readonly grpcStatus?:
+    | number
+    | undefined;
+  /** baton's `X-Baton-Error`, or client-left, interrupted or broken-response. Empty for a complete response of the function. */
+  readonly reason: string;
+  /** Explains the reason. */
+  readonly message: string;
+  readonly retries: number;
+  /** True if it has a reason, a status from 500 up, or the gRPC status of a server error. */
+  readonly failed: boolean;
+  /** True if it waited for a sandbox to start or resume. */
+  readonly cold: boolean;
+  /** Until the last byte of the response; for a WebSocket, until the handshake. */
+  readonly durationMs: number;
+  /** In order and without gaps: they add up to `durationMs`. */
+  readonly stages: readonly RequestStage[];
+  /** For a submission: the id of the asynchronous call. */
+  readonly acceptedId: string;
+  /** Set if its spans were exported. */
+  readonly traceId: string;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface ListRequestsReply {
+  readonly rows: readonly RequestRecord[];
+  /** Send them in the next request to get only newer records. */
+  readonly cursors: readonly RequestCursor[];
+  /** Data planes that did not answer. Their records are missing. */
+  readonly unanswered: readonly string[];
+  /** True if earlier records match too. */
+  readonly truncated: boolean;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -9037,6 +9147,7 @@ function createBaseListEventsRequest(): ListEventsRequest {
     limit: undefined,
     pageSize: undefined,
     pageToken: undefined,
+    local: undefined,
     _unknownFields: {},
   };
 }
@@ -9063,6 +9174,9 @@ export const ListEventsRequest: MessageFns<ListEventsRequest> = {
     }
     if (message.pageToken !== undefined) {
       writer.uint32(58).string(message.pageToken);
+    }
+    if (message.local !== undefined) {
+      writer.uint32(1760).bool(message.local);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -9142,6 +9256,120 @@ export const ListEventsRequest: MessageFns<ListEventsRequest> = {
             }
 
             message.pageToken = reader.string();
+            continue;
+          }
+          case 220: {
+            if (tag !== 1760) {
+              break;
+            }
+
+            message.local = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseFollowEventsRequest(): FollowEventsRequest {
+  return { after: 0, afterTerm: 0, kinds: [], function: "", limit: undefined, _unknownFields: {} };
+}
+
+export const FollowEventsRequest: MessageFns<FollowEventsRequest> = {
+  encode(message: FollowEventsRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.after !== 0) {
+      writer.uint32(8).uint64(message.after);
+    }
+    if (message.afterTerm !== 0) {
+      writer.uint32(16).uint64(message.afterTerm);
+    }
+    for (const v of message.kinds) {
+      writer.uint32(26).string(v!);
+    }
+    if (message.function !== "") {
+      writer.uint32(34).string(message.function);
+    }
+    if (message.limit !== undefined) {
+      writer.uint32(40).uint32(message.limit);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): FollowEventsRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseFollowEventsRequest() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.after = longToNumber(reader.uint64());
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.afterTerm = longToNumber(reader.uint64());
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.kinds.push(reader.string());
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.function = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.limit = reader.uint32();
             continue;
           }
         }
@@ -10016,7 +10244,16 @@ export const LogCursor: MessageFns<LogCursor> = {
 };
 
 function createBaseGetLogsRequest(): GetLogsRequest {
-  return { function: "", sandbox: "", cursors: [], limit: 0, _unknownFields: {} };
+  return {
+    function: "",
+    sandbox: "",
+    cursors: [],
+    limit: 0,
+    callId: undefined,
+    sinceMs: undefined,
+    contains: undefined,
+    _unknownFields: {},
+  };
 }
 
 export const GetLogsRequest: MessageFns<GetLogsRequest> = {
@@ -10032,6 +10269,15 @@ export const GetLogsRequest: MessageFns<GetLogsRequest> = {
     }
     if (message.limit !== 0) {
       writer.uint32(32).uint32(message.limit);
+    }
+    if (message.callId !== undefined) {
+      writer.uint32(1762).string(message.callId);
+    }
+    if (message.sinceMs !== undefined) {
+      writer.uint32(1769).double(message.sinceMs);
+    }
+    if (message.contains !== undefined) {
+      writer.uint32(1778).string(message.contains);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -10089,6 +10335,30 @@ export const GetLogsRequest: MessageFns<GetLogsRequest> = {
             message.limit = reader.uint32();
             continue;
           }
+          case 220: {
+            if (tag !== 1762) {
+              break;
+            }
+
+            message.callId = reader.string();
+            continue;
+          }
+          case 221: {
+            if (tag !== 1769) {
+              break;
+            }
+
+            message.sinceMs = reader.double();
+            continue;
+          }
+          case 222: {
+            if (tag !== 1778) {
+              break;
+            }
+
+            message.contains = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -10111,7 +10381,16 @@ export const GetLogsRequest: MessageFns<GetLogsRequest> = {
 };
 
 function createBaseLogLine(): LogLine {
-  return { wallMs: 0, worker: "", sandbox: "", stream: "", text: "", _unknownFields: {} };
+  return {
+    wallMs: 0,
+    worker: "",
+    sandbox: "",
+    stream: "",
+    text: "",
+    callId: undefined,
+    function: undefined,
+    _unknownFields: {},
+  };
 }
 
 export const LogLine: MessageFns<LogLine> = {
@@ -10130,6 +10409,12 @@ export const LogLine: MessageFns<LogLine> = {
     }
     if (message.text !== "") {
       writer.uint32(42).string(message.text);
+    }
+    if (message.callId !== undefined) {
+      writer.uint32(1762).string(message.callId);
+    }
+    if (message.function !== undefined) {
+      writer.uint32(1770).string(message.function);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -10195,6 +10480,22 @@ export const LogLine: MessageFns<LogLine> = {
             message.text = reader.string();
             continue;
           }
+          case 220: {
+            if (tag !== 1762) {
+              break;
+            }
+
+            message.callId = reader.string();
+            continue;
+          }
+          case 221: {
+            if (tag !== 1770) {
+              break;
+            }
+
+            message.function = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -10217,7 +10518,7 @@ export const LogLine: MessageFns<LogLine> = {
 };
 
 function createBaseGetLogsReply(): GetLogsReply {
-  return { rows: [], cursors: [], dropped: 0, more: false, _unknownFields: {} };
+  return { rows: [], cursors: [], dropped: 0, more: false, filters: undefined, _unknownFields: {} };
 }
 
 export const GetLogsReply: MessageFns<GetLogsReply> = {
@@ -10233,6 +10534,9 @@ export const GetLogsReply: MessageFns<GetLogsReply> = {
     }
     if (message.more !== false) {
       writer.uint32(32).bool(message.more);
+    }
+    if (message.filters !== undefined) {
+      writer.uint32(1760).bool(message.filters);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -10288,6 +10592,707 @@ export const GetLogsReply: MessageFns<GetLogsReply> = {
             }
 
             message.more = reader.bool();
+            continue;
+          }
+          case 220: {
+            if (tag !== 1760) {
+              break;
+            }
+
+            message.filters = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseRequestCursor(): RequestCursor {
+  return { dataPlane: "", after: 0, _unknownFields: {} };
+}
+
+export const RequestCursor: MessageFns<RequestCursor> = {
+  encode(message: RequestCursor, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.dataPlane !== "") {
+      writer.uint32(10).string(message.dataPlane);
+    }
+    if (message.after !== 0) {
+      writer.uint32(16).uint64(message.after);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RequestCursor {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRequestCursor() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.dataPlane = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.after = longToNumber(reader.uint64());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseListRequestsRequest(): ListRequestsRequest {
+  return {
+    function: "",
+    callId: "",
+    failed: false,
+    slowerMs: 0,
+    sinceMs: 0,
+    cursors: [],
+    limit: undefined,
+    _unknownFields: {},
+  };
+}
+
+export const ListRequestsRequest: MessageFns<ListRequestsRequest> = {
+  encode(message: ListRequestsRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.function !== "") {
+      writer.uint32(10).string(message.function);
+    }
+    if (message.callId !== "") {
+      writer.uint32(18).string(message.callId);
+    }
+    if (message.failed !== false) {
+      writer.uint32(24).bool(message.failed);
+    }
+    if (message.slowerMs !== 0) {
+      writer.uint32(33).double(message.slowerMs);
+    }
+    if (message.sinceMs !== 0) {
+      writer.uint32(41).double(message.sinceMs);
+    }
+    for (const v of message.cursors) {
+      RequestCursor.encode(v!, writer.uint32(50).fork()).join();
+    }
+    if (message.limit !== undefined) {
+      writer.uint32(56).uint32(message.limit);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListRequestsRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListRequestsRequest() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.function = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.callId = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.failed = reader.bool();
+            continue;
+          }
+          case 4: {
+            if (tag !== 33) {
+              break;
+            }
+
+            message.slowerMs = reader.double();
+            continue;
+          }
+          case 5: {
+            if (tag !== 41) {
+              break;
+            }
+
+            message.sinceMs = reader.double();
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.cursors.push(RequestCursor.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.limit = reader.uint32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseRequestStage(): RequestStage {
+  return { name: "", durationMs: 0, sandbox: "", failure: "", _unknownFields: {} };
+}
+
+export const RequestStage: MessageFns<RequestStage> = {
+  encode(message: RequestStage, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.durationMs !== 0) {
+      writer.uint32(17).double(message.durationMs);
+    }
+    if (message.sandbox !== "") {
+      writer.uint32(26).string(message.sandbox);
+    }
+    if (message.failure !== "") {
+      writer.uint32(34).string(message.failure);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RequestStage {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRequestStage() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 17) {
+              break;
+            }
+
+            message.durationMs = reader.double();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.sandbox = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.failure = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseRequestRecord(): RequestRecord {
+  return {
+    wallMs: 0,
+    callId: "",
+    kind: "",
+    function: "",
+    revision: 0,
+    sandbox: "",
+    dataPlane: "",
+    method: "",
+    path: "",
+    status: 0,
+    grpcStatus: undefined,
+    reason: "",
+    message: "",
+    retries: 0,
+    failed: false,
+    cold: false,
+    durationMs: 0,
+    stages: [],
+    acceptedId: "",
+    traceId: "",
+    _unknownFields: {},
+  };
+}
+
+export const RequestRecord: MessageFns<RequestRecord> = {
+  encode(message: RequestRecord, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.wallMs !== 0) {
+      writer.uint32(9).double(message.wallMs);
+    }
+    if (message.callId !== "") {
+      writer.uint32(18).string(message.callId);
+    }
+    if (message.kind !== "") {
+      writer.uint32(26).string(message.kind);
+    }
+    if (message.function !== "") {
+      writer.uint32(34).string(message.function);
+    }
+    if (message.revision !== 0) {
+      writer.uint32(40).uint32(message.revision);
+    }
+    if (message.sandbox !== "") {
+      writer.uint32(50).string(message.sandbox);
+    }
+    if (message.dataPlane !== "") {
+      writer.uint32(58).string(message.dataPlane);
+    }
+    if (message.method !== "") {
+      writer.uint32(66).string(message.method);
+    }
+    if (message.path !== "") {
+      writer.uint32(74).string(message.path);
+    }
+    if (message.status !== 0) {
+      writer.uint32(80).uint32(message.status);
+    }
+    if (message.grpcStatus !== undefined) {
+      writer.uint32(88).uint32(message.grpcStatus);
+    }
+    if (message.reason !== "") {
+      writer.uint32(98).string(message.reason);
+    }
+    if (message.message !== "") {
+      writer.uint32(106).string(message.message);
+    }
+    if (message.retries !== 0) {
+      writer.uint32(112).uint32(message.retries);
+    }
+    if (message.failed !== false) {
+      writer.uint32(120).bool(message.failed);
+    }
+    if (message.cold !== false) {
+      writer.uint32(128).bool(message.cold);
+    }
+    if (message.durationMs !== 0) {
+      writer.uint32(137).double(message.durationMs);
+    }
+    for (const v of message.stages) {
+      RequestStage.encode(v!, writer.uint32(146).fork()).join();
+    }
+    if (message.acceptedId !== "") {
+      writer.uint32(154).string(message.acceptedId);
+    }
+    if (message.traceId !== "") {
+      writer.uint32(162).string(message.traceId);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RequestRecord {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRequestRecord() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 9) {
+              break;
+            }
+
+            message.wallMs = reader.double();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.callId = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.kind = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.function = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.revision = reader.uint32();
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.sandbox = reader.string();
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.dataPlane = reader.string();
+            continue;
+          }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.method = reader.string();
+            continue;
+          }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.path = reader.string();
+            continue;
+          }
+          case 10: {
+            if (tag !== 80) {
+              break;
+            }
+
+            message.status = reader.uint32();
+            continue;
+          }
+          case 11: {
+            if (tag !== 88) {
+              break;
+            }
+
+            message.grpcStatus = reader.uint32();
+            continue;
+          }
+          case 12: {
+            if (tag !== 98) {
+              break;
+            }
+
+            message.reason = reader.string();
+            continue;
+          }
+          case 13: {
+            if (tag !== 106) {
+              break;
+            }
+
+            message.message = reader.string();
+            continue;
+          }
+          case 14: {
+            if (tag !== 112) {
+              break;
+            }
+
+            message.retries = reader.uint32();
+            continue;
+          }
+          case 15: {
+            if (tag !== 120) {
+              break;
+            }
+
+            message.failed = reader.bool();
+            continue;
+          }
+          case 16: {
+            if (tag !== 128) {
+              break;
+            }
+
+            message.cold = reader.bool();
+            continue;
+          }
+          case 17: {
+            if (tag !== 137) {
+              break;
+            }
+
+            message.durationMs = reader.double();
+            continue;
+          }
+          case 18: {
+            if (tag !== 146) {
+              break;
+            }
+
+            message.stages.push(RequestStage.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 19: {
+            if (tag !== 154) {
+              break;
+            }
+
+            message.acceptedId = reader.string();
+            continue;
+          }
+          case 20: {
+            if (tag !== 162) {
+              break;
+            }
+
+            message.traceId = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseListRequestsReply(): ListRequestsReply {
+  return { rows: [], cursors: [], unanswered: [], truncated: false, _unknownFields: {} };
+}
+
+export const ListRequestsReply: MessageFns<ListRequestsReply> = {
+  encode(message: ListRequestsReply, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.rows) {
+      RequestRecord.encode(v!, writer.uint32(10).fork()).join();
+    }
+    for (const v of message.cursors) {
+      RequestCursor.encode(v!, writer.uint32(18).fork()).join();
+    }
+    for (const v of message.unanswered) {
+      writer.uint32(26).string(v!);
+    }
+    if (message.truncated !== false) {
+      writer.uint32(32).bool(message.truncated);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListRequestsReply {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListRequestsReply() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.rows.push(RequestRecord.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.cursors.push(RequestCursor.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.unanswered.push(reader.string());
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.truncated = reader.bool();
             continue;
           }
         }
@@ -14547,6 +15552,35 @@ export const BatonService = {
     responseSerialize: (value: ListEventsReply): Buffer => Buffer.from(ListEventsReply.encode(value).finish()),
     responseDeserialize: (value: Buffer): ListEventsReply => ListEventsReply.decode(value),
   },
+  /** The Follow calls repeat their query with the cursors of the last reply. They send the first reply, each one with news, and an empty one every 15 s. */
+  followEvents: {
+    path: "/baton.api.v1.Baton/FollowEvents" as const,
+    requestStream: false as const,
+    responseStream: true as const,
+    requestSerialize: (value: FollowEventsRequest): Buffer => Buffer.from(FollowEventsRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): FollowEventsRequest => FollowEventsRequest.decode(value),
+    responseSerialize: (value: ListEventsReply): Buffer => Buffer.from(ListEventsReply.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ListEventsReply => ListEventsReply.decode(value),
+  },
+  /** The data planes' records of recent requests: docs/operate/requests.md. */
+  listRequests: {
+    path: "/baton.api.v1.Baton/ListRequests" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ListRequestsRequest): Buffer => Buffer.from(ListRequestsRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ListRequestsRequest => ListRequestsRequest.decode(value),
+    responseSerialize: (value: ListRequestsReply): Buffer => Buffer.from(ListRequestsReply.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ListRequestsReply => ListRequestsReply.decode(value),
+  },
+  followRequests: {
+    path: "/baton.api.v1.Baton/FollowRequests" as const,
+    requestStream: false as const,
+    responseStream: true as const,
+    requestSerialize: (value: ListRequestsRequest): Buffer => Buffer.from(ListRequestsRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ListRequestsRequest => ListRequestsRequest.decode(value),
+    responseSerialize: (value: ListRequestsReply): Buffer => Buffer.from(ListRequestsReply.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ListRequestsReply => ListRequestsReply.decode(value),
+  },
   setCordon: {
     path: "/baton.api.v1.Baton/SetCordon" as const,
     requestStream: false as const,
@@ -14779,6 +15813,11 @@ export interface BatonServer extends UntypedServiceImplementation {
   listDataPlanes: handleUnaryCall<ListDataPlanesRequest, ListDataPlanesReply>;
   /** The leader's recent events, oldest first. */
   listEvents: handleUnaryCall<ListEventsRequest, ListEventsReply>;
+  /** The Follow calls repeat their query with the cursors of the last reply. They send the first reply, each one with news, and an empty one every 15 s. */
+  followEvents: handleServerStreamingCall<FollowEventsRequest, ListEventsReply>;
+  /** The data planes' records of recent requests: docs/operate/requests.md. */
+  listRequests: handleUnaryCall<ListRequestsRequest, ListRequestsReply>;
+  followRequests: handleServerStreamingCall<ListRequestsRequest, ListRequestsReply>;
   setCordon: handleUnaryCall<SetCordonRequest, SetCordonReply>;
   /**
    * Cordons a worker and moves its sandboxes away, each after its replacement is ready. The worker persists the drain, which
@@ -15229,6 +16268,35 @@ export interface BatonClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ListEventsReply) => void,
   ): ClientUnaryCall;
+  /** The Follow calls repeat their query with the cursors of the last reply. They send the first reply, each one with news, and an empty one every 15 s. */
+  followEvents(request: FollowEventsRequest, options?: Partial<CallOptions>): ClientReadableStream<ListEventsReply>;
+  followEvents(
+    request: FollowEventsRequest,
+    metadata?: Metadata,
+    options?: Partial<CallOptions>,
+  ): ClientReadableStream<ListEventsReply>;
+  /** The data planes' records of recent requests: docs/operate/requests.md. */
+  listRequests(
+    request: ListRequestsRequest,
+    callback: (error: ServiceError | null, response: ListRequestsReply) => void,
+  ): ClientUnaryCall;
+  listRequests(
+    request: ListRequestsRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: ListRequestsReply) => void,
+  ): ClientUnaryCall;
+  listRequests(
+    request: ListRequestsRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: ListRequestsReply) => void,
+  ): ClientUnaryCall;
+  followRequests(request: ListRequestsRequest, options?: Partial<CallOptions>): ClientReadableStream<ListRequestsReply>;
+  followRequests(
+    request: ListRequestsRequest,
+    metadata?: Metadata,
+    options?: Partial<CallOptions>,
+  ): ClientReadableStream<ListRequestsReply>;
   setCordon(
     request: SetCordonRequest,
     callback: (error: ServiceError | null, response: SetCordonReply) => void,

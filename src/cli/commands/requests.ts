@@ -1,0 +1,133 @@
+/** `baton requests` prints the data planes' records of recent requests. */
+import { setTimeout as delay } from 'node:timers/promises';
+import type { Command } from 'commander';
+import type { ApiClient, ListRequestsReply, ListRequestsRequest } from '../../api/client/client.ts';
+import { functionName } from '../../lib/ids.ts';
+import { limits } from '../../lib/limits.ts';
+import { Context } from '../context.ts';
+import { callIdFlag, milliseconds, pointInTime, wholeNumber } from '../flags.ts';
+import { renderTable } from '../output.ts';
+import { REQUEST_COLUMNS, requestDetails, requestLine } from '../summary/request.ts';
+import type { Terminal } from '../terminal.ts';
+import { mayPass, streamed, untilStopped } from './events.ts';
+
+const FOLLOW_EVERY_MS = 250;
+const RETRY_MS = 1_000;
+const LISTED = 50;
+const FOLLOWED = 10;
+
+interface RequestFlags {
+  readonly failed?: boolean;
+  readonly slower?: number;
+  readonly callId?: string;
+  readonly since?: number;
+  readonly lines?: number;
+  readonly follow?: boolean;
+}
+
+export function addRequestsCommand(program: Command, terminal: Terminal): void {
+  program
+    .command('requests')
+    .description('list recent requests: all failed, slow and cold ones, and a sample of the others')
+    .argument('[name]', 'function name')
+    .option('--failed', 'show only failed requests')
+    .option(
+      '--slower <duration>',
+      'show only requests that took at least this long',
+      milliseconds('--slower'),
+    )
+    .option('--call-id <id>', 'show the stages of the requests with this X-Call-Id', callIdFlag)
+    .option(
+      '--since <time>',
+      'show only requests since this time, such as 10m or 2030-01-31T08:00:00Z',
+      pointInTime('--since'),
+    )
+    .option(
+      '-n, --lines <n>',
+      `show the last n requests, up to ${limits.requestPageRows} (default: ${LISTED}; ${FOLLOWED} with --follow)`,
+      wholeNumber('-n'),
+    )
+    .option('-f, --follow', 'print new requests as they end')
+    .addHelpText(
+      'after',
+      '\nExamples:\n  baton requests hello --failed\n  baton requests --slower 1s -f\n  baton requests --call-id 5c1e0a7d92b34f6688a1c0de\n',
+    )
+    .action(async (name: string | undefined, flags: RequestFlags, command: Command) => {
+      const context = new Context(terminal, command);
+      const request = {
+        function: name === undefined ? '' : functionName(name),
+        callId: flags.callId ?? '',
+        failed: flags.failed === true,
+        slowerMs: flags.slower ?? 0,
+        sinceMs: flags.since ?? 0,
+        cursors: [],
+        limit: Math.min(flags.lines ?? (flags.follow === true ? FOLLOWED : LISTED), limits.requestPageRows),
+      };
+      await context.withClient(async (client) => {
+        const page = await client.call('listRequests', request);
+        // The records of a deleted function remain, so only an empty list may be a misspelled name.
+        if (page.rows.length === 0 && name !== undefined) await client.call('getFunction', { name });
+        if (flags.follow === true) return follow(context, client, request, page);
+        list(context, request, page);
+        warnOfUnanswered(context, page.unanswered);
+      });
+    });
+}
+
+function list(
+  context: Context,
+  { callId }: ListRequestsRequest,
+  { rows, truncated }: ListRequestsReply,
+): void {
+  context.value(rows, () => {
+    if (rows.length === 0) return '';
+    return callId === ''
+      ? renderTable(rows, REQUEST_COLUMNS, context.format === 'wide')
+      : rows.map(requestDetails).join('\n');
+  });
+  if (truncated) context.progress('earlier requests match too: use -n or a filter');
+  else if (rows.length === 0)
+    context.progress(
+      'no matching requests: data planes keep recent ones in memory, and only a sample of the fast and successful',
+    );
+}
+
+function warnOfUnanswered({ progress }: Context, dataPlanes: readonly string[]): void {
+  for (const id of dataPlanes)
+    progress(`warning: data plane ${id} did not answer, so its requests are missing; run baton status`);
+}
+
+async function follow(
+  context: Context,
+  client: ApiClient,
+  request: ListRequestsRequest,
+  first: ListRequestsReply,
+): Promise<void> {
+  const { signal, stopped } = untilStopped();
+  let page: ListRequestsReply | undefined = first;
+  let last: ListRequestsReply | undefined;
+  while (!signal.aborted) {
+    if (page !== undefined) {
+      if (page.truncated && last !== undefined) context.progress('some requests are skipped: use a filter');
+      for (const row of page.rows) context.terminal.out(streamed(context, row, requestLine));
+      const known = last?.unanswered ?? [];
+      warnOfUnanswered(
+        context,
+        page.unanswered.filter((id) => !known.includes(id)),
+      );
+      last = page;
+    }
+    const waits: boolean = page === undefined;
+    await delay(waits ? RETRY_MS : FOLLOW_EVERY_MS, undefined, { signal }).catch(() => undefined);
+    const next: ListRequestsRequest = {
+      ...request,
+      cursors: last?.cursors ?? [],
+      limit: limits.requestPageRows,
+    };
+    page = await Promise.race([stopped, client.call('listRequests', next)]).catch((error: unknown) => {
+      if (!mayPass(error)) throw error;
+      if (!waits) context.progress('no leader; waiting for the next one');
+      return undefined;
+    });
+  }
+}

@@ -1,0 +1,83 @@
+/**
+ * Selects the log lines of one call. Some causes leave no line with a call id: a crash, the output of a module that loads, a timeout. The
+ * request's record fills these gaps.
+ */
+import type { LogFilter, LogRecord, LogWindow } from '../model/query.ts';
+import type { RequestRecord } from './record.ts';
+
+/** Clocks of hosts differ, and a worker reads output a little after it was written. */
+const SLACK_MS = 250;
+/** The output of a crash may be read after its connection was lost. */
+const LAST_OUTPUT_MS = 1_000;
+/** A cold start below this needs no explanation. */
+const SLOW_START_MS = 500;
+/** A program may print its `X-Call-Id` itself. A shorter id would also occur by chance. */
+const MIN_QUOTED_CHARS = 8;
+
+/** @param from the sandbox that wrote the line */
+export function matchesFilter(
+  from: string,
+  line: Pick<LogRecord, 'wallMs' | 'text' | 'callId'>,
+  { callId, windows, sinceMs, contains }: LogFilter,
+): boolean {
+  if (line.wallMs < sinceMs || !line.text.includes(contains)) return false;
+  if (callId === '') return true;
+  if (line.callId !== undefined) return line.callId === callId;
+  return (
+    (callId.length >= MIN_QUOTED_CHARS && quotes(line.text, callId)) ||
+    windows.some(
+      ({ sandbox, fromMs, toMs }) => sandbox === from && fromMs <= line.wallMs && line.wallMs <= toMs,
+    )
+  );
+}
+
+/** `order-123` is not part of `order-1234`. */
+function quotes(text: string, id: string): boolean {
+  for (let at = text.indexOf(id); at !== -1; at = text.indexOf(id, at + 1))
+    if (!/[\w-]/.test(text.charAt(at - 1) + text.charAt(at + id.length))) return true;
+  return false;
+}
+
+/** The times in which a sandbox's lines without a call id may explain the request. */
+export function windowsOf(record: RequestRecord): LogWindow[] {
+  const windows: LogWindow[] = [];
+  const startsSlowly = slowStartOf(record) !== undefined;
+  let atMs = record.wallMs;
+  for (const { sandbox, durationMs, failure } of record.stages) {
+    const hasFailed = failure !== '' || record.failed;
+    const endMs = record.failed && failure === '' ? record.wallMs + record.durationMs : atMs + durationMs;
+    if (sandbox !== '' && (hasFailed || startsSlowly))
+      windows.push({
+        sandbox,
+        fromMs: (startsSlowly ? record.wallMs : atMs) - SLACK_MS,
+        toMs: hasFailed ? endMs + LAST_OUTPUT_MS : atMs + SLACK_MS,
+      });
+    atMs += durationMs;
+  }
+  return windows;
+}
+
+/** The platform's own lines about a request. */
+export function platformLinesOf(record: RequestRecord): { wallMs: number; text: string }[] {
+  const { wallMs, durationMs, method, path, status, grpcStatus, reason, message, failed } = record;
+  const lines = [];
+  const start = slowStartOf(record);
+  if (start !== undefined) lines.push({ wallMs: wallMs + start.waitMs, text: start.text });
+  const outcome =
+    reason === ''
+      ? `${grpcStatus === undefined ? status : `gRPC status ${grpcStatus}`} from the function`
+      : `${status} ${reason}`;
+  const text = `${method} ${path} failed after ${Math.round(durationMs)} ms: ${outcome}${message && `: ${message}`}`;
+  if (failed) lines.push({ wallMs: wallMs + durationMs, text });
+  return lines.map((line) => ({ wallMs: Math.ceil(line.wallMs), text: `baton: ${line.text}` }));
+}
+
+function slowStartOf({ cold, stages }: RequestRecord): { waitMs: number; text: string } | undefined {
+  const sentAt = stages.findLastIndex(({ name }) => name === 'function');
+  const waits = stages.slice(0, Math.max(0, sentAt)).filter(({ name }) => name !== 'function');
+  const waitMs = waits.reduce((sum, { durationMs }) => sum + durationMs, 0);
+  const [longest] = waits.toSorted((a, b) => b.durationMs - a.durationMs);
+  if (!cold || longest === undefined || waitMs < SLOW_START_MS) return undefined;
+  const text = `cold start: waited ${Math.round(waitMs)} ms for a sandbox, ${Math.round(longest.durationMs)} ms of it in the stage ${longest.name}`;
+  return { waitMs, text };
+}

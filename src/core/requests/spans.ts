@@ -1,0 +1,109 @@
+/** The spans of an ended request, from the same stages as its record. Attributes follow OpenTelemetry's conventions for HTTP. */
+import { isServerError, type EndedRequest, type Stage } from './ended-request.ts';
+import type { RequestRecord } from './record.ts';
+import { requestStages } from './stages.ts';
+import type { RequestTrace } from './trace-context.ts';
+
+export interface Span {
+  readonly traceId: string;
+  readonly spanId: string;
+  readonly parentId: string | undefined;
+  readonly name: string;
+  readonly kind: 'server' | 'client' | 'consumer' | 'internal';
+  /** Wall-clock times. */
+  readonly startMs: number;
+  readonly endMs: number;
+  readonly attributes: Readonly<Record<string, string | number | boolean | undefined>>;
+  /** Undefined: it has succeeded. */
+  readonly error: string | undefined;
+}
+
+interface Ids {
+  newSpanId(): string;
+}
+
+/** Callers choose the method, and the names of spans must be few. */
+const METHODS: ReadonlySet<string> = new Set([
+  'GET',
+  'HEAD',
+  'POST',
+  'PUT',
+  'PATCH',
+  'DELETE',
+  'OPTIONS',
+  'TRACE',
+]);
+
+export function spansOf(ended: EndedRequest, trace: RequestTrace, record: RequestRecord, ids: Ids): Span[] {
+  const root = requestSpan(ended, trace, record);
+  const spans = [root];
+  const add = (name: string, startMs: number, endMs: number, more: Partial<Span>): Span => {
+    const { traceId, spanId: parentId } = root;
+    const plain = { kind: 'internal', attributes: {}, error: undefined } as const;
+    const span = {
+      traceId,
+      parentId,
+      name,
+      startMs,
+      endMs,
+      ...plain,
+      ...more,
+      spanId: more.spanId ?? ids.newSpanId(),
+    };
+    spans.push(span);
+    return span;
+  };
+  if (ended.dueMs !== undefined && ended.dueMs < root.startMs)
+    add('backlog', ended.dueMs, root.startMs, { parentId: trace.parentId ?? root.spanId });
+  const stages = requestStages(ended);
+  const last = stages.findLast(({ name }) => name === 'function');
+  let atMs = root.startMs;
+  let coldStart: Span | undefined;
+  for (const [at, stage] of stages.entries()) {
+    const { name, durationMs, failure, sandbox, spanId } = stage;
+    if (name === 'placement') coldStart = add('cold start', atMs, atMs + coldStartMs(stages.slice(at)), {});
+    add(name === 'function' ? 'attempt' : name, atMs, atMs + durationMs, {
+      ...(coldStart && { parentId: coldStart.spanId }),
+      ...(spanId !== undefined && { spanId }),
+      ...(name === 'function' && { kind: 'client', attributes: { 'faas.instance': sandbox } }),
+      error: failure ?? (stage === last ? root.error : undefined),
+    });
+    if (name === 'dispatch') coldStart = undefined;
+    atMs += durationMs;
+  }
+  return spans;
+}
+
+function coldStartMs(stages: readonly Stage[]): number {
+  const end = stages.findIndex(({ name }) => name === 'dispatch');
+  return stages.slice(0, end + 1).reduce((sum, { durationMs }) => sum + durationMs, 0);
+}
+
+function requestSpan(ended: EndedRequest, trace: RequestTrace, record: RequestRecord): Span {
+  const method = METHODS.has(record.method) ? record.method : undefined;
+  const error = isServerError(ended) ? record.reason || `${record.grpcStatus ?? record.status}` : undefined;
+  return {
+    traceId: record.traceId,
+    spanId: trace.spanId,
+    parentId: trace.parentId,
+    name: `${ended.kind === 'attempt' ? 'process' : (method ?? 'HTTP')} ${record.function}`.trimEnd(),
+    kind: ended.kind === 'attempt' ? 'consumer' : 'server',
+    startMs: record.wallMs,
+    endMs: record.wallMs + record.durationMs,
+    attributes: {
+      'http.request.method': method ?? '_OTHER',
+      'http.response.status_code': record.status,
+      'rpc.grpc.status_code': record.grpcStatus,
+      'url.path': record.path,
+      'error.type': error,
+      'faas.name': record.function || undefined,
+      'faas.version': record.revision === 0 ? undefined : `${record.revision}`,
+      'faas.coldstart': record.cold,
+      'baton.call_id': record.callId,
+      'baton.kind': record.kind,
+      'baton.reason': record.reason || undefined,
+      'baton.retries': record.retries,
+    },
+    error: error && (record.message || error),
+  };
+}

@@ -1,0 +1,88 @@
+/** Records ended requests, logs and traces them, and answers the replicas' queries for records. */
+import type { EndedRequest } from '../../core/requests/ended-request.ts';
+import { RecordStore } from '../../core/requests/record-store.ts';
+import { recordOf, type RequestRecord } from '../../core/requests/record.ts';
+import { spansOf } from '../../core/requests/spans.ts';
+import { TokenBucket } from '../../core/requests/token-bucket.ts';
+import { limits } from '../../lib/limits.ts';
+import type { BusSubscription } from '../../ports/bus.ts';
+import type { LogFields } from '../../ports/system.ts';
+import { decodeRequestQuery, encodeRequestReply } from '../../wire/request-codec.ts';
+import { subjects } from '../../wire/subjects.ts';
+import type { DataPlaneConfig, DataPlanePorts } from '../config.ts';
+import type { MalformedMessages } from '../malformed.ts';
+
+interface LogBudget {
+  readonly bucket: TokenBucket;
+  /** Failures that were not logged since the last line. */
+  suppressed: number;
+}
+
+export class RequestLog {
+  readonly #config: DataPlaneConfig;
+  readonly #ports: DataPlanePorts;
+  readonly #malformed: MalformedMessages;
+  readonly #store: RecordStore;
+  readonly #budgets: Readonly<Record<'error' | 'refusal', LogBudget>>;
+  #subscription: BusSubscription | undefined;
+
+  constructor(config: DataPlaneConfig, ports: DataPlanePorts, malformed: MalformedMessages) {
+    const { clock } = ports;
+    this.#config = config;
+    this.#ports = ports;
+    this.#malformed = malformed;
+    this.#store = new RecordStore(config.slowRequestMs, Math.floor(clock.wall()) * 1_000);
+    const budget = (): LogBudget => ({
+      bucket: new TokenBucket(limits.loggedFailuresBurst, limits.loggedFailuresPerSecond, clock.now()),
+      suppressed: 0,
+    });
+    this.#budgets = { error: budget(), refusal: budget() };
+  }
+
+  start(): void {
+    const { bus } = this.#ports;
+    const inbox = subjects(this.#config.cluster).requestsInbox(this.#config.id);
+    this.#subscription = bus.subscribe(inbox, ({ subject, payload, reply }) => {
+      const query = this.#malformed.decode('requests', subject, payload, decodeRequestQuery);
+      if (query !== undefined && reply !== '')
+        bus.publish(reply, encodeRequestReply(this.#store.query(query)));
+    });
+  }
+
+  stop(): void {
+    this.#subscription?.unsubscribe();
+  }
+
+  add(ended: EndedRequest): void {
+    const { clock, logger, tracer } = this.#ports;
+    const { accessLog } = this.#config;
+    const { trace } = ended;
+    const kept = this.#store.classify(ended);
+    if (kept === undefined && !accessLog && trace?.isSampled !== true) return;
+    const record = recordOf(ended, clock.wall() - (clock.now() - ended.arrivedMs));
+    if (kept !== undefined) this.#store.add(kept, record);
+    if (trace?.isSampled === true) tracer?.export(spansOf(ended, trace, record, tracer));
+    if (accessLog) logger.info(logFieldsOf(record), 'request');
+    if (kept === 'error' || kept === 'refusal') this.#logFailure(kept, record, ended.endMs);
+  }
+
+  #logFailure(kind: 'error' | 'refusal', record: RequestRecord, nowMs: number): void {
+    const { logger } = this.#ports;
+    const budget = this.#budgets[kind];
+    if (!budget.bucket.take(nowMs)) return void budget.suppressed++;
+    const fields = { ...logFieldsOf(record), suppressed: budget.suppressed || undefined };
+    budget.suppressed = 0;
+    if (kind === 'error') logger.warn(fields, 'request failed');
+    else logger.info(fields, 'request refused or abandoned');
+  }
+}
+
+/** Without empty texts. The times of stages with the same name are added up. */
+function logFieldsOf({ wallMs: _arrival, stages, ...record }: RequestRecord): LogFields {
+  const fields: Record<string, unknown> = {};
+  for (const [key, value] of Object.entries(record)) if (value !== '') fields[key] = value;
+  const stagesMs: Record<string, number> = {};
+  for (const { name, durationMs } of stages) stagesMs[name] = (stagesMs[name] ?? 0) + durationMs;
+  fields['stagesMs'] = stagesMs;
+  return fields;
+}

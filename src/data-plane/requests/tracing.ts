@@ -1,0 +1,25 @@
+/** Continues a caller's trace, or begins one. Without a tracer the trace headers pass unchanged. */
+import { parseTraceparent, traceparentOf, type RequestTrace } from '../../core/requests/trace-context.ts';
+import type { HeaderList } from '../../ports/http-front.ts';
+import type { Tracer } from '../../ports/tracer.ts';
+import { headerOf } from '../headers.ts';
+
+export function beginTrace(headers: HeaderList, tracer: Tracer): RequestTrace {
+  const text = headerOf(headers, 'traceparent');
+  const parent = text === undefined ? undefined : parseTraceparent(text);
+  const traceId = parent?.traceId ?? tracer.newTraceId();
+  const isSampled = tracer.isSampled(traceId, parent);
+  // A span that is not exported must not become a parent.
+  const spanId = isSampled || parent === undefined ? tracer.newSpanId() : parent.spanId;
+  return { traceId, spanId, isSampled, parentId: parent?.spanId };
+}
+
+/** A `tracestate` without a valid `traceparent` is removed too. */
+export function withTraceparent(headers: HeaderList, trace: RequestTrace): [string, string][] {
+  const out: [string, string][] = [];
+  for (const field of headers)
+    if (field[0] !== 'traceparent' && (field[0] !== 'tracestate' || trace.parentId !== undefined))
+      out.push(field as [string, string]);
+  out.push(['traceparent', traceparentOf(trace)]);
+  return out;
+}
