@@ -100,7 +100,7 @@ module.exports = {
     rule(
       'cli-is-a-client',
       cli,
-      [...apiClient, packaging, imageName, portChoice, lib, tls, config, cluster],
+      [...apiClient, `${api}dashboard/proxy`, packaging, imageName, portChoice, lib, tls, config, cluster],
       'it talks to the API',
     ),
     {

@@ -5,6 +5,7 @@ import { relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { build as bundle, type Plugin } from 'esbuild';
 import { NODE_FLAGS } from '../config/cluster.ts';
+import { buildDashboard } from './build-dashboard.ts';
 import type * as CommandLine from './command-line.ts';
 import { restoreEsbuildLauncher } from './esbuild-launcher.ts';
 import {
@@ -135,6 +136,7 @@ else {
   // The commit changes also when no source file does.
   recordCommit(ROOT);
   restoreEsbuildLauncher(ROOT);
+  buildDashboard(ROOT);
   if (!isFresh()) {
     await writeBundles();
     await writeShim();

@@ -4,6 +4,7 @@ import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { ApiClient } from '../api/client/client.ts';
+import { DASHBOARD_PATH } from '../api/dashboard/files.ts';
 import { ArtifactCache } from '../sandbox/artifacts/artifact-cache.ts';
 import { FileArtifactStore } from '../adapters/artifact-file/artifact-file.ts';
 import { artifactHttp } from '../adapters/artifact-http/artifact-http.ts';
@@ -47,6 +48,7 @@ const TOKENS = { api: undefined, replica: randomUUID(), worker: randomUUID(), da
 export interface DevCluster {
   readonly client: ApiClient;
   readonly url: string;
+  readonly dashboardUrl: string;
   /** By digest: the directories of programs that run in place. */
   readonly inPlace: Map<string, string>;
   stop(): Promise<void>;
@@ -68,7 +70,7 @@ export async function startDevCluster(wanted: DevClusterOptions): Promise<DevClu
   const broker = new MemoryBroker(systemClock, options.logger);
   const peers = artifactHttp(TOKENS.replica);
   const callStore = new MemoryCallStore(systemClock, randomBytes(16).toString('hex'), CALL_STORE_BYTES);
-  const { replica, grpc } = await startReplica(options, broker, peers, callStore);
+  const { replica, grpc, http } = await startReplica(options, broker, peers, callStore);
   const inPlace = new Map<string, string>();
   const worker = devWorker(options, broker, peers, inPlace);
   await worker.start();
@@ -79,6 +81,7 @@ export async function startDevCluster(wanted: DevClusterOptions): Promise<DevClu
   return {
     client,
     inPlace,
+    dashboardUrl: `${http}${DASHBOARD_PATH}`,
     url: `http://${HOST}:${dataPlane.callerPort}`,
     async stop() {
       await dataPlane.stop();
@@ -96,7 +99,7 @@ async function startReplica(
   broker: MemoryBroker,
   peers: Peers,
   callStore: CallStore,
-): Promise<{ readonly replica: { stop(): Promise<void> }; readonly grpc: string }> {
+): Promise<{ readonly replica: { stop(): Promise<void> }; readonly grpc: string; readonly http: string }> {
   const [grpcPort, httpPort] = [await freePort(HOST), await freePort(HOST)];
   const id = replicaId('r1');
   const log = join(directory, 'log');
@@ -108,7 +111,8 @@ async function startReplica(
   const keyFile = join(directory, 'secrets.key');
   addKey(keyFile);
   const grpc = `${HOST}:${grpcPort}`;
-  const members = [{ id, grpc, http: `http://${HOST}:${httpPort}` }];
+  const http = `http://${HOST}:${httpPort}`;
+  const members = [{ id, grpc, http }];
   const replica = await serveReplica(
     { ...controlPlaneDefaults, cluster: CLUSTER, replica: id, members },
     {
@@ -135,7 +139,7 @@ async function startReplica(
       },
     },
   );
-  return { replica, grpc };
+  return { replica, grpc, http };
 }
 
 function devWorker(

@@ -40,6 +40,7 @@ export async function runDev(command: Command, flags: DevFlags, terminal: Termin
   };
   const { port = 0, trustedProxy: trustedProxies = [], source: sources = {} } = flags;
   const cluster = await startDevCluster({ directory, port, trustedProxies, sources, logger, onFatal });
+  terminal.err(`dashboard: ${cluster.dashboardUrl}\n`);
   followEnds(cluster.client, terminal, signal);
   await new DevLoop(plan, cluster, terminal, signal).run();
   cluster.client.close();

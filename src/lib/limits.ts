@@ -68,6 +68,10 @@ export const limits = {
   apiWindowBytes: 8_388_608,
   /** Time to receive a whole request of the HTTP API, or the next part of an upload. */
   apiRequestMs: 120_000,
+  /** A test call through the API: its whole duration, the time to read the response body, and the part of the body that is returned. */
+  testCallMs: 60_000,
+  testCallBodyMs: 5_000,
+  testCallBytes: 262_144,
   /** A path is 4,096 bytes at most, and a host name 255. */
   originChars: 4_400,
   artifactBytes: 1_073_741_824,
@@ -232,6 +236,10 @@ export const limits = {
   callWaiters: 4_096,
   /** Calls in one listing. */
   callRows: 1_000,
+  /** Attempts whose times and status a call's record keeps: the last. */
+  callHistory: 10,
+  /** Backlogs, and separately triggers, in the overview of asynchronous calls. */
+  overviewRows: 20,
   /** Calls that one data plane runs or queues for a slot, and the size of their bodies. */
   callsPerDataPlane: 4_096,
   heldCallsBytes: 536_870_912,

@@ -60,6 +60,12 @@ export function decodeCallHead({ key, seq, meta }: { key: string; seq: number; m
     keptUntilMs: stored.keptUntilMs,
     next: stored.next,
     leftovers: stored.leftovers,
+    history: stored.history.map(({ attempt, startedMs, durationMs, status }) => ({
+      attempt,
+      startedMs,
+      durationMs,
+      status,
+    })),
   }));
 }
 

@@ -171,6 +171,7 @@ function callView(head: CallHead): api.AsyncCall {
     status,
     error,
     truncated: isTruncated,
+    history: [...head.history],
     result: undefined,
   };
 }

@@ -17,12 +17,31 @@ import type { Right } from '../resources/rights.ts';
 import type { ControlPlaneBackend, MemberView } from '../server/backend.ts';
 import type { Body, Parameter } from './http-input.ts';
 
+export interface TestRequest {
+  readonly method: string;
+  readonly target: string;
+  readonly headers: Readonly<Record<string, string>>;
+  readonly body: string;
+}
+
+export interface TestResponse {
+  readonly status: number;
+  readonly headers: Record<string, string>;
+  readonly body: Buffer;
+  readonly truncated: boolean;
+}
+
+/** @param urls of data planes, in the order to try */
+export type SendTestCall = (urls: readonly string[], request: TestRequest) => Promise<TestResponse>;
+
 export interface ServiceOptions {
   readonly pid: number;
   readonly version: string;
   /** How long a call may wait for a leader. */
   readonly leaderWaitMs: number;
   readonly peerTimeoutMs: number;
+  /** Absent in simulations. */
+  readonly sendTestCall?: SendTestCall;
 }
 
 export interface CallContext {

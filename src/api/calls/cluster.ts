@@ -9,7 +9,7 @@ import { allScales, sumOf } from '../resources/function-views.ts';
 import { bytesOf, pageOf } from '../resources/pages.ts';
 import type { MemberView } from '../server/backend.ts';
 import type { Call, CallContext } from './call.ts';
-import { jsonBody } from './http-input.ts';
+import { flag, jsonBody } from './http-input.ts';
 
 const RETRY_MS = 20;
 
@@ -20,6 +20,7 @@ export const getStatus: Call<'getStatus'> = {
     {
       route: 'GET /v1/status',
       summary: 'Returns the leader’s view of the cluster and the state of every replica',
+      query: { brief: flag('leave out the functions', false) },
     },
   ],
   isLocal: ({ pageToken = '' }, backend) => pageToken === '' && backend.leader().kind === 'none',
@@ -33,7 +34,12 @@ export const getStatus: Call<'getStatus'> = {
     ]);
     const term = leads ? backend.term() : undefined;
     const { rows, nextPageToken } = pageOf(
-      leads ? [...backend.leading().workers().map(workerView), ...(await functionScales(context))] : [],
+      leads
+        ? [
+            ...backend.leading().workers().map(workerView),
+            ...(request.brief === true ? [] : await functionScales(context)),
+          ]
+        : [],
       request,
       (row) => ('id' in row ? `worker.${row.id}` : `function.${row.name}`),
       (row) => ('id' in row ? bytesOf(api.Worker, row) : bytesOf(api.FunctionScale, row)),

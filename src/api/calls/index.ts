@@ -4,13 +4,16 @@ import * as artifacts from './artifacts.ts';
 import * as asyncCalls from './async-calls.ts';
 import * as backups from './backups.ts';
 import type { AnyCall, Call } from './call.ts';
+import * as callsOverview from './calls-overview.ts';
 import * as cluster from './cluster.ts';
 import * as functions from './functions.ts';
+import * as invoke from './invoke.ts';
 import * as keys from './keys.ts';
 import * as logs from './logs.ts';
 import * as metrics from './metrics.ts';
 import * as monitoring from './monitoring.ts';
 import * as requests from './requests.ts';
+import * as revisionDiff from './revision-diff.ts';
 import * as routes from './routes.ts';
 import * as secrets from './secrets.ts';
 import * as tokens from './tokens.ts';
@@ -21,10 +24,13 @@ import * as workers from './workers.ts';
 const CALLS: { readonly [M in Method]: Call<M> } = {
   ...cluster,
   ...functions,
+  ...revisionDiff,
+  ...invoke,
   ...routes,
   ...secrets,
   ...triggers,
   ...asyncCalls,
+  ...callsOverview,
   ...artifacts,
   ...workers,
   ...monitoring,
@@ -39,11 +45,11 @@ const CALLS: { readonly [M in Method]: Call<M> } = {
 /** The sections of the reference page and the tags of OpenAPI, in order. */
 export const RESOURCES: Readonly<Record<string, object>> = {
   Cluster: cluster,
-  Functions: functions,
+  Functions: { ...functions, ...revisionDiff, ...invoke },
   Routes: routes,
   Secrets: secrets,
   Triggers: triggers,
-  'Asynchronous calls': asyncCalls,
+  'Asynchronous calls': { ...asyncCalls, ...callsOverview },
   Artifacts: artifacts,
   Workers: workers,
   Monitoring: { ...monitoring, ...logs, ...requests },

@@ -104,12 +104,19 @@ export class ApiClient {
     request: RequestOf<M>,
     timeoutMs: number = this.#timeoutOf(method),
   ): Promise<ReplyOf<M>> {
-    const ask = (asked: RequestOf<M>): Promise<ReplyOf<M>> =>
-      this.#withRetries(timeoutMs, (channel, leftMs) => channel.call(method, asked, leftMs));
     const fields = callOf<UnaryMethod>(method).paged;
     return fields === undefined
-      ? ask(request)
-      : allPages(fields, (pageToken) => ask({ ...request, pageToken }));
+      ? this.callPage(method, request, timeoutMs)
+      : allPages(fields, (pageToken) => this.callPage(method, { ...request, pageToken }, timeoutMs));
+  }
+
+  /** Like {@link call}, but returns only the requested page of a list. */
+  callPage<M extends UnaryMethod>(
+    method: M,
+    request: RequestOf<M>,
+    timeoutMs: number = this.#timeoutOf(method),
+  ): Promise<ReplyOf<M>> {
+    return this.#withRetries(timeoutMs, (channel, leftMs) => channel.call(method, request, leftMs));
   }
 
   /** Reads one page of a list. */

@@ -21,6 +21,15 @@ export function differencesOf(before: object, after: object): Differences {
   };
 }
 
+/** {@link changedKeys} with both values as JSON text. Undefined: the document lacks the key. */
+export function changedValues(
+  before: object,
+  after: object,
+): { key: string; before: string | undefined; after: string | undefined }[] {
+  const [old, current] = [leavesOf(before), leavesOf(after)];
+  return changedKeys(before, after).map((key) => ({ key, before: old.get(key), after: current.get(key) }));
+}
+
 /** Values as JSON text, by path. */
 function leavesOf(document: object): ReadonlyMap<string, string> {
   const leaves = new Map<string, string>();

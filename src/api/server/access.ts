@@ -7,6 +7,7 @@ import { BatonError } from '../../lib/errors.ts';
 import { isSecret } from '../resources/token-secret.ts';
 import type { TokenBackend } from './backend.ts';
 import { unauthorized } from '../errors.ts';
+import { isLoopbackHost } from './origins.ts';
 
 export interface AccessTokens {
   /** Undefined: callers need no token. */
@@ -58,12 +59,16 @@ export function demandOneOf(authorization: string | undefined, allowed: readonly
   if (!allowed.some((token) => sameSecret(given, token))) throw unauthorized();
 }
 
-const LOOPBACK_HOST = /^(localhost|127(\.\d{1,3}){3}|\[::1\])(:\d+)?$/i;
-
 /** @throws BatonError `unauthorized` */
 export function demandLoopbackHost(host: string | undefined, tokens: AccessTokens): void {
-  if (tokens.api !== undefined || LOOPBACK_HOST.test(host ?? '')) return;
+  if (tokens.api !== undefined || isLoopbackHost(host)) return;
   throw new BatonError('unauthorized', 'without a token, the API accepts only loopback host names', {
     hint: 'use 127.0.0.1 or localhost, or set tokens.api in the replica’s configuration',
+  });
+}
+
+export function otherPageRefused(): BatonError {
+  return new BatonError('unauthorized', 'without a token, the API accepts no requests of other web pages', {
+    hint: 'use the dashboard, or a client that sends no Origin header',
   });
 }

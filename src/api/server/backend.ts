@@ -242,6 +242,8 @@ export interface TriggerBackend {
   view(record: FunctionRecord): TriggerView[];
   /** The first few. */
   failing(isShown: (name: FunctionName) => boolean): TriggerView[];
+  /** The first few: those with a problem, then schedules by their next tick, then the others. */
+  soonest(isShown: (name: FunctionName) => boolean): TriggerView[];
   /** @param index undefined: its first schedule */
   fire(
     record: FunctionRecord,

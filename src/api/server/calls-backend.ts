@@ -2,7 +2,7 @@
 import type { QueueFigures } from '../../core/calls/queue.ts';
 import type { CallContent, CallHead, CallId } from '../../core/model/call.ts';
 import type { FunctionRecord } from '../../core/model/function.ts';
-import type { FunctionUid } from '../../lib/ids.ts';
+import type { FunctionName, FunctionUid } from '../../lib/ids.ts';
 
 export interface QueueState {
   readonly state: 'ok' | 'starting' | 'unsupported' | 'unavailable' | 'full' | 'lost' | 'stalled';
@@ -33,6 +33,8 @@ export interface CallsBackend {
   status(): Promise<QueueView>;
   /** Undefined: it has no open calls and is not paused, or the leader is still reading the queue. */
   backlog(uid: FunctionUid): (QueueFigures & { readonly paused: boolean }) | undefined;
+  /** Of all functions that have open calls. */
+  backlogs(): (QueueFigures & { readonly name: FunctionName; readonly paused: boolean })[];
   /** Open calls, oldest first; then ended ones, latest first. @returns `before` is 0 if there are no more ended calls */
   list(query: CallQuery): Promise<{ readonly rows: readonly CallHead[]; readonly before: number }>;
   read(id: CallId): Promise<{ readonly head: CallHead; readonly content: CallContent } | undefined>;

@@ -68,10 +68,7 @@ export function responseOf({ rows, toJson }: Route, reply: Readonly<Record<strin
 }
 
 /** Planned features: a request for them gets an error that names the feature. */
-const LATER: readonly (readonly [pattern: RegExp, feature: string])[] = [
-  [/^\/v1\/quotas\b/, 'quotas'],
-  [/^\/dashboard\b/, 'the dashboard'],
-];
+const LATER: readonly (readonly [pattern: RegExp, feature: string])[] = [[/^\/v1\/quotas\b/, 'quotas']];
 
 export function laterFeature(path: string): string | undefined {
   return LATER.find(([pattern]) => pattern.test(path))?.[1];

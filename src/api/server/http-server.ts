@@ -5,14 +5,14 @@ import { createServer as createTlsServer } from 'node:https';
 import type { TLSSocket } from 'node:tls';
 import { pipeline } from 'node:stream/promises';
 import { Readable } from 'node:stream';
-import { BatonError, explain } from '../../lib/errors.ts';
+import { BatonError } from '../../lib/errors.ts';
 import { digest } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
 import type { Logger } from '../../ports/system.ts';
 import { SERVER_OPTIONS, type Identity } from '../../tls/identity.ts';
-import { demandApi, demandLoopbackHost, demandOneOf, type AccessTokens } from './access.ts';
+import { demandApi, demandLoopbackHost, demandOneOf, otherPageRefused, type AccessTokens } from './access.ts';
 import type { ControlPlaneBackend } from './backend.ts';
-import { errorBody, httpStatusOf } from '../errors.ts';
+import { isDashboardRequest, sendDashboard } from '../dashboard/files.ts';
 import { certificateRefused } from '../grpc-tls.ts';
 import { METRICS_CONTENT_TYPE, renderMetrics } from './metrics.ts';
 import { sendDownload, sendJsonLines } from './http-streams.ts';
@@ -21,7 +21,8 @@ import { laterFeature, matchPath, matchRoute, requestOf, responseOf, type Route 
 import { openApiDocument } from './openapi.ts';
 import { BatonService } from '../../wire/gen/baton/api/v1/api.ts';
 import type { StreamMethod, UnaryMethod, UploadMethod } from '../methods.ts';
-import { withoutUnknown } from '../resources/plain.ts';
+import { readJson, sendError, sendJson } from './http-json.ts';
+import { isFromOtherPage, sendPreflight, shareWithReplicas } from './origins.ts';
 import type { ApiService } from './service.ts';
 
 const CLOSE_GRACE_MS = 2_000;
@@ -118,13 +119,20 @@ export class HttpServer {
     const isRead = request.method === 'GET' || request.method === 'HEAD';
     if (isRead && path === '/healthz') return sendText(response, 200, 'ok\n');
     if (isRead && path === '/readyz') return this.#ready(response);
+    const isReplicasPage = shareWithReplicas(request, response, () => this.#backend.members);
+    // Browsers send a preflight without a token or a certificate.
+    if (isReplicasPage && request.method === 'OPTIONS') return sendPreflight(response);
     const problem = this.#options.identity?.refusalOf(request.socket as TLSSocket);
     if (problem !== undefined) throw certificateRefused(problem);
     if (path.startsWith('/internal/')) return this.#internal(call);
-    const { host, origin } = request.headers;
-    demandLoopbackHost(host, tokens);
-    // A browser lets any web page send a POST without a body to a loopback name.
-    if (origin !== undefined) demandLoopbackHost(origin.replace(/^https?:\/\//, ''), tokens);
+    demandLoopbackHost(request.headers.host, tokens);
+    if (tokens.api === undefined && !isReplicasPage && isFromOtherPage(request.headers))
+      throw otherPageRefused();
+    if (isDashboardRequest(request, path))
+      return sendDashboard(response, path, {
+        replicas: this.#backend.members.map(({ http }) => http),
+        isProxy: false,
+      });
     const secret = demandApi(request.headers.authorization, tokens, this.#backend.tokens);
     const prefix = secret === undefined ? '' : (await this.#service.identify(secret)).prefix;
     if (isRead && path === '/metrics') {
@@ -231,57 +239,8 @@ function wrongMethod({ request, response }: Call, allowed: readonly string[]): v
   });
 }
 
-async function readJson(
-  request: IncomingMessage,
-  required: boolean,
-  parse: (json: string) => unknown = JSON.parse,
-): Promise<unknown> {
-  const chunks: Buffer[] = [];
-  let bytes = 0;
-  for await (const chunk of request as AsyncIterable<Buffer>) {
-    bytes += chunk.length;
-    if (bytes > limits.apiBodyBytes)
-      throw new BatonError('too-large', 'body: over 1 MiB', {
-        fields: { path: 'body' },
-        hint: 'put files into the artifact',
-      });
-    chunks.push(chunk);
-  }
-  if (bytes === 0 && !required) return undefined;
-  // A browser needs a CORS preflight before another site's page may send this content type.
-  if (!(request.headers['content-type'] ?? '').startsWith('application/json')) {
-    throw new BatonError('invalid-argument', 'content-type: send application/json', {
-      fields: { path: 'content-type' },
-      hint: 'curl -H "content-type: application/json"',
-    });
-  }
-  try {
-    // Drops a byte order mark, and refuses other encodings.
-    return parse(new TextDecoder('utf-8', { fatal: true }).decode(Buffer.concat(chunks)));
-  } catch (cause) {
-    throw new BatonError('invalid-argument', 'body: not JSON', {
-      fields: { path: 'body' },
-      hint: explain(cause),
-    });
-  }
-}
-
-function sendJson(response: ServerResponse, status: number, value: unknown): void {
-  response.statusCode = status;
-  response.setHeader('content-type', 'application/json');
-  response.end(`${JSON.stringify(value, withoutUnknown)}\n`);
-}
-
 function sendText(response: ServerResponse, status: number, text: string, type = 'text/plain'): void {
   response.statusCode = status;
   response.setHeader('content-type', type);
   response.end(text);
-}
-
-function sendError(response: ServerResponse, error: unknown): void {
-  const { code, message, hint, fields } = errorBody(error);
-  if (httpStatusOf(code) === 503) response.setHeader('retry-after', '1');
-  if (code === 'unauthorized') response.setHeader('www-authenticate', 'Bearer');
-  response.setHeader('x-baton-error', code);
-  sendJson(response, httpStatusOf(code), { component: 'control-plane', reason: code, message, hint, fields });
 }

@@ -11,15 +11,17 @@ export const SERVICE = 'baton.api.v1.Baton';
 const FILE = 'proto/baton/api/v1/api.proto';
 
 /** The distance to `proto/` differs between the sources and the build output. */
-export function protoFile(): string {
+export function installationRoot(): string {
   let directory = dirname(fileURLToPath(import.meta.url));
   while (!existsSync(join(directory, FILE))) {
     const parent = dirname(directory);
     if (parent === directory) throw new BatonError('io', `${FILE} is missing from the installation`);
     directory = parent;
   }
-  return join(directory, FILE);
+  return directory;
 }
+
+export const protoFile = (): string => join(installationRoot(), FILE);
 
 /**
  * The compiler's descriptors of the API and the health service, for reflection; `npm run proto` writes them. Those that protobufjs derives from the source misname the entries

@@ -1,5 +1,6 @@
 /** One replica of the control plane as a process. */
 import { ApiService } from '../../api/server/service.ts';
+import { testCallSender } from '../../api/server/test-call.ts';
 import { Forwarder } from '../../api/server/forward.ts';
 import { GrpcServer } from '../../api/server/grpc-server.ts';
 import { HttpServer } from '../../api/server/http-server.ts';
@@ -123,6 +124,7 @@ export async function serveReplica(
     version,
     leaderWaitMs: LEADER_WAIT_MS,
     peerTimeoutMs: PEER_TIMEOUT_MS,
+    sendTestCall: testCallSender(identity),
   });
   const tokens: AccessTokens = file.tokens;
   const grpc = new GrpcServer(service, controlPlane, { ...file.grpc, tokens, identity, logger });

@@ -191,7 +191,12 @@ async function runUp(context: Context, flags: UpFlags, self: readonly string[]):
   let isDown: boolean;
   try {
     if (flags.detach === true && flags.supervise === true) startSupervisor(directory, self);
-    context.value(view, () => renderView(view));
+    // With TLS a browser would need a client certificate.
+    const dashboard = view.certs === undefined ? `${view.replicas[0]?.http}/dashboard/` : undefined;
+    context.value(
+      { ...view, dashboard },
+      () => `${renderView(view)}\ndashboard: ${dashboard ?? 'run baton dashboard'}\n`,
+    );
     if (view.certs !== undefined && context.format === 'table')
       context.progress(`clients must trust the cluster's CA certificate: curl --cacert ${view.certs}/ca.crt`);
     if (flags.detach === true) return;

@@ -4,6 +4,7 @@ import type { Terminal } from '../terminal.ts';
 import { addBackupCommands } from './backup.ts';
 import { addClusterCommands } from './cluster.ts';
 import { addCompletionCommands } from './completion.ts';
+import { addDashboardCommand } from './dashboard.ts';
 import { addFunctionCommands } from './functions.ts';
 import { addInspectCommands } from './inspect.ts';
 import { addKeyCommands } from './key.ts';
@@ -17,6 +18,7 @@ export function addPeoplesCommands(program: Command, terminal: Terminal, self: r
   addFunctionCommands(program, terminal);
   addSecretCommands(program, terminal);
   addInspectCommands(program, terminal);
+  addDashboardCommand(program, terminal);
   addOperateCommands(program, terminal);
   addTokenCommands(program, terminal);
   addKeyCommands(program, terminal);

@@ -5,10 +5,7 @@ import { Context } from '../context.ts';
 import type { Terminal } from '../terminal.ts';
 import { addDrainCommand } from './drain.ts';
 
-const LATER: readonly (readonly [name: string, feature: string])[] = [
-  ['quota', 'quotas'],
-  ['dashboard', 'the dashboard'],
-];
+const LATER: readonly (readonly [name: string, feature: string])[] = [['quota', 'quotas']];
 
 export function addOperateCommands(program: Command, terminal: Terminal): void {
   for (const [name, on] of [

@@ -44,6 +44,17 @@ export class CallOperations implements CallsBackend {
       : { paused, waiting: 0, running: 0, oldestAgeMs: 0, ...figures };
   }
 
+  backlogs(): ReturnType<CallsBackend['backlogs']> {
+    const scheduler = this.#calls.index?.scheduler;
+    if (scheduler === undefined) return [];
+    const nowMs = this.#clock.wall();
+    return Array.from(scheduler.queues.values(), (queue) => ({
+      name: queue.name,
+      paused: scheduler.isPaused(queue.uid),
+      ...queue.figures(nowMs),
+    }));
+  }
+
   async list(query: CallQuery): ReturnType<CallsBackend['list']> {
     const calls = this.#calls;
     const index = await calls.current(WAIT_MS);

@@ -6,6 +6,7 @@ import type { FunctionRecord } from '../../core/model/function.ts';
 import { identityOf, isSchedule, triggerText, type Trigger } from '../../core/model/trigger.ts';
 import { BatonError, explain, isBatonError } from '../../lib/errors.ts';
 import type { FunctionName, FunctionUid } from '../../lib/ids.ts';
+import { limits } from '../../lib/limits.ts';
 import type { MessageSources } from '../../ports/message-sources.ts';
 import type { TriggerHost } from './host.ts';
 import { tickRequest } from './requests.ts';
@@ -115,6 +116,16 @@ export class Triggers implements TriggerBackend {
       .flat()
       .filter(({ problem, owner }) => problem !== '' && isShown(owner.name));
     return all.slice(0, MAX_PROBLEMS).map((running) => viewOf(running, 0));
+  }
+
+  soonest(isShown: (name: FunctionName) => boolean): TriggerView[] {
+    const rank = (running: RunningTrigger): number =>
+      running.problem !== '' ? 0 : running instanceof RunningSchedule ? running.dueMs : Number.MAX_VALUE;
+    const all = [...this.#running.values()].flat().filter(({ owner }) => isShown(owner.name));
+    return all
+      .sort((a, b) => rank(a) - rank(b))
+      .slice(0, limits.overviewRows)
+      .map((running) => viewOf(running, 1));
   }
 
   async fire(

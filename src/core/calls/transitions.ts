@@ -57,6 +57,7 @@ export function submitted(
     keptUntilMs: 0,
     next: '',
     leftovers: [],
+    history: [],
   };
 }
 
@@ -65,6 +66,20 @@ export function claimed(head: CallHead, holder: DataPlaneId): CallHead {
   const error =
     head.state === 'running' ? `data plane ${head.holder} was lost during the attempt` : head.error;
   return { ...head, state: 'running', holder, attempts: head.attempts + 1, error };
+}
+
+/** Adds the running attempt to the history, before {@link afterAttempt}. */
+export function withAttempt(
+  head: CallHead,
+  outcome: AttemptOutcome,
+  startedMs: number,
+  nowMs: number,
+): CallHead {
+  if (outcome.kind === 'no-capacity') return head;
+  const status = outcome.kind === 'response' ? outcome.status : 0;
+  const durationMs = Math.max(0, Math.round(nowMs - startedMs));
+  const attempt = { attempt: head.attempts, startedMs: Math.round(startedMs), durationMs, status };
+  return { ...head, history: [...head.history, attempt].slice(-limits.callHistory) };
 }
 
 export function afterAttempt(

@@ -52,6 +52,15 @@ export function asyncPolicy(set: AsyncSettings = {}): AsyncPolicy {
   };
 }
 
+export interface EndedAttempt {
+  /** From 1. */
+  readonly attempt: number;
+  readonly startedMs: number;
+  readonly durationMs: number;
+  /** 0: it was interrupted. */
+  readonly status: number;
+}
+
 /** A call's record without its request and response. Times are wall-clock milliseconds. */
 export interface CallHead {
   readonly id: CallId;
@@ -88,6 +97,8 @@ export interface CallHead {
   readonly next: string;
   /** Earlier records of this call under other keys, which the leader removes after its end. */
   readonly leftovers: readonly number[];
+  /** Its last attempts, oldest first. */
+  readonly history: readonly EndedAttempt[];
 }
 
 export type CallHeaders = readonly (readonly [name: string, value: string])[];

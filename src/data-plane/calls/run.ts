@@ -11,6 +11,7 @@ import {
   afterAttempt,
   claimed,
   isTooOld,
+  withAttempt,
   type AttemptOutcome,
 } from '../../core/calls/transitions.ts';
 import { asyncPolicy, isOpen, uidOfCall } from '../../core/model/call.ts';
@@ -47,6 +48,7 @@ export class CallRun {
   readonly #context: CallsContext;
   readonly #isPatient: Patience = () => this.#ending !== 'aborted';
   #claim: CallHead | undefined;
+  #claimedMs = 0;
   #isClaiming = false;
   #ending: 'withdrawn' | 'interrupted' | 'aborted' | undefined;
   #invocation: Invocation | undefined;
@@ -97,10 +99,9 @@ export class CallRun {
     });
     this.#drain?.cancel();
     if (this.#claim === undefined || this.#ending === 'aborted') return 'dropped';
-    const next = afterAttempt(this.#claim, outcome, this.#policy(), {
-      nowMs: clock.wall(),
-      fraction: random.float(),
-    });
+    const nowMs = clock.wall();
+    const attempted = withAttempt(this.#claim, outcome, this.#claimedMs, nowMs);
+    const next = afterAttempt(attempted, outcome, this.#policy(), { nowMs, fraction: random.float() });
     await records.retrying(async () => {
       const { kind } = await records.writeOutcome(next, { request, response }, this.#isPatient);
       // Giving up would run the call again.
@@ -206,6 +207,7 @@ export class CallRun {
     this.#isClaiming = false;
     timer.cancel();
     if (written?.kind === 'written') this.#claim = written.head;
+    this.#claimedMs = clock.wall();
     if (this.#claim === undefined || this.#ending !== undefined) {
       freeSlot();
       this.#settle(NO_CAPACITY);

@@ -11,7 +11,8 @@ let url: string;
 beforeEach(async () => {
   const echo = { call: (_method: string, request: unknown) => Promise.resolve(request) };
   const logger = { error: () => undefined } as unknown as Logger;
-  server = new HttpServer(echo as unknown as ApiService, {} as ControlPlaneBackend, {
+  const backend = { members: [{ http: 'http://127.0.0.1:7201' }] };
+  server = new HttpServer(echo as unknown as ApiService, backend as unknown as ControlPlaneBackend, {
     host: '127.0.0.1',
     port: 0,
     tokens: { api: undefined, replica: 'r', worker: 'w' },
@@ -48,8 +49,11 @@ it.each([
   ['http://localhost.evil.example:80', 401],
   // Of a sandboxed frame, or a file.
   ['null', 401],
-  ['http://localhost:3000', 200],
-  ['https://127.0.0.1', 200],
+  ['http://localhost:3000', 401],
+  ['https://127.0.0.1', 401],
+  // The dashboard of another replica.
+  ['http://127.0.0.1:7201', 200],
+  ['http://localhost:7201', 200],
 ])('without a token, a page of %s is answered %i', async (origin, status) => {
   const response = await fetch(url, { method: 'POST', headers: { origin } });
   expect(response.status).toBe(status);

@@ -34,6 +34,15 @@ export interface CallMeta {
   readonly leftovers: readonly number[];
   /** Random for each write, so that a writer recognizes its record after a lost acknowledgement. */
   readonly nonce: number;
+  readonly history: readonly StoredAttempt[];
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface StoredAttempt {
+  readonly attempt: number;
+  readonly startedMs: number;
+  readonly durationMs: number;
+  readonly status: number;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -122,6 +131,7 @@ function createBaseCallMeta(): CallMeta {
     next: "",
     leftovers: [],
     nonce: 0,
+    history: [],
     _unknownFields: {},
   };
 }
@@ -188,6 +198,9 @@ export const CallMeta: MessageFns<CallMeta> = {
     }
     if (message.nonce !== 0) {
       writer.uint32(157).fixed32(message.nonce);
+    }
+    for (const v of message.history) {
+      StoredAttempt.encode(v!, writer.uint32(2242).fork()).join();
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -373,6 +386,109 @@ export const CallMeta: MessageFns<CallMeta> = {
             }
 
             message.nonce = reader.fixed32();
+            continue;
+          }
+          case 280: {
+            if (tag !== 2242) {
+              break;
+            }
+
+            message.history.push(StoredAttempt.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseStoredAttempt(): StoredAttempt {
+  return { attempt: 0, startedMs: 0, durationMs: 0, status: 0, _unknownFields: {} };
+}
+
+export const StoredAttempt: MessageFns<StoredAttempt> = {
+  encode(message: StoredAttempt, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.attempt !== 0) {
+      writer.uint32(8).uint32(message.attempt);
+    }
+    if (message.startedMs !== 0) {
+      writer.uint32(16).uint64(message.startedMs);
+    }
+    if (message.durationMs !== 0) {
+      writer.uint32(24).uint32(message.durationMs);
+    }
+    if (message.status !== 0) {
+      writer.uint32(32).uint32(message.status);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): StoredAttempt {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseStoredAttempt() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.attempt = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.startedMs = longToNumber(reader.uint64());
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.durationMs = reader.uint32();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.status = reader.uint32();
             continue;
           }
         }

@@ -30,7 +30,11 @@ export const protobufFileName = "baton/api/v1/api.proto";
 
 export interface GetStatusRequest {
   readonly pageSize?: number | undefined;
-  readonly pageToken?: string | undefined;
+  readonly pageToken?:
+    | string
+    | undefined;
+  /** Leave out the functions. */
+  readonly brief?: boolean | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -591,6 +595,68 @@ export interface ScaleChange {
   readonly to: number;
   readonly why: string;
   readonly msAgo: number;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface DiffRevisionsRequest {
+  readonly name: string;
+  /** 0: the retained revision before `to`, if any. */
+  readonly from: number;
+  /** 0: the latest. */
+  readonly to: number;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface RevisionDiff {
+  /** 0: there is no earlier revision, and all keys are listed. */
+  readonly from: number;
+  readonly to: number;
+  readonly rows: readonly ChangedKey[];
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface ChangedKey {
+  /** Such as env.GREETING. */
+  readonly key: string;
+  /** JSON text, like `after`. Absent if the revision lacks the key. The role view does not get the values of variables. */
+  readonly before?: string | undefined;
+  readonly after?: string | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface InvokeFunctionRequest {
+  /** NAME, NAME--TAG or NAME--REVISION. */
+  readonly name: string;
+  /** Empty: GET, or POST with a body. */
+  readonly method: string;
+  /** Path and query; empty: /. */
+  readonly path: string;
+  readonly headers: { [key: string]: string };
+  readonly body: string;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface InvokeFunctionRequest_HeadersEntry {
+  readonly key: string;
+  readonly value: string;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface InvokeFunctionReply {
+  readonly status: number;
+  readonly headers: { [key: string]: string };
+  readonly body: string;
+  /** utf8 or base64. */
+  readonly encoding: string;
+  /** The body is incomplete: it was too long, too slow or broken. */
+  readonly truncated: boolean;
+  readonly durationMs: number;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface InvokeFunctionReply_HeadersEntry {
+  readonly key: string;
+  readonly value: string;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -1417,7 +1483,46 @@ export interface AsyncCall {
   readonly truncated: boolean;
   /** Method and path, while the request is stored. Like `result`, only from GetCall with the role deploy. */
   readonly request?: string | undefined;
-  readonly result: CallResult | undefined;
+  readonly result:
+    | CallResult
+    | undefined;
+  /** Its last ten attempts that have ended, oldest first. One that was lost with its data plane is missing. */
+  readonly history: readonly CallAttempt[];
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface CallAttempt {
+  /** From 1. */
+  readonly attempt: number;
+  /** Unix time in milliseconds. */
+  readonly startedMs: number;
+  readonly durationMs: number;
+  /** HTTP status; 0: its data plane stopped. */
+  readonly status: number;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface GetCallsOverviewRequest {
+  /** Empty: all functions. */
+  readonly function: string;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface CallsOverview {
+  /** Over all functions, also those that are not listed. */
+  readonly total:
+    | CallBacklog
+    | undefined;
+  /** The 20 functions with the most open calls. */
+  readonly backlogs: readonly FunctionBacklog[];
+  /** 20 triggers: those with a problem, then schedules by their next tick, then stream triggers. */
+  readonly triggers: readonly TriggerState[];
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface FunctionBacklog {
+  readonly function: string;
+  readonly calls: CallBacklog | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -1505,7 +1610,7 @@ export interface PauseCallsRequest {
 }
 
 function createBaseGetStatusRequest(): GetStatusRequest {
-  return { pageSize: undefined, pageToken: undefined, _unknownFields: {} };
+  return { pageSize: undefined, pageToken: undefined, brief: undefined, _unknownFields: {} };
 }
 
 export const GetStatusRequest: MessageFns<GetStatusRequest> = {
@@ -1515,6 +1620,9 @@ export const GetStatusRequest: MessageFns<GetStatusRequest> = {
     }
     if (message.pageToken !== undefined) {
       writer.uint32(18).string(message.pageToken);
+    }
+    if (message.brief !== undefined) {
+      writer.uint32(2240).bool(message.brief);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -1554,6 +1662,14 @@ export const GetStatusRequest: MessageFns<GetStatusRequest> = {
             }
 
             message.pageToken = reader.string();
+            continue;
+          }
+          case 280: {
+            if (tag !== 2240) {
+              break;
+            }
+
+            message.brief = reader.bool();
             continue;
           }
         }
@@ -6296,6 +6412,633 @@ export const ScaleChange: MessageFns<ScaleChange> = {
             }
 
             message.msAgo = reader.double();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseDiffRevisionsRequest(): DiffRevisionsRequest {
+  return { name: "", from: 0, to: 0, _unknownFields: {} };
+}
+
+export const DiffRevisionsRequest: MessageFns<DiffRevisionsRequest> = {
+  encode(message: DiffRevisionsRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.from !== 0) {
+      writer.uint32(16).uint32(message.from);
+    }
+    if (message.to !== 0) {
+      writer.uint32(24).uint32(message.to);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): DiffRevisionsRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseDiffRevisionsRequest() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.from = reader.uint32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.to = reader.uint32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseRevisionDiff(): RevisionDiff {
+  return { from: 0, to: 0, rows: [], _unknownFields: {} };
+}
+
+export const RevisionDiff: MessageFns<RevisionDiff> = {
+  encode(message: RevisionDiff, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.from !== 0) {
+      writer.uint32(8).uint32(message.from);
+    }
+    if (message.to !== 0) {
+      writer.uint32(16).uint32(message.to);
+    }
+    for (const v of message.rows) {
+      ChangedKey.encode(v!, writer.uint32(26).fork()).join();
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RevisionDiff {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRevisionDiff() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.from = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.to = reader.uint32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.rows.push(ChangedKey.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseChangedKey(): ChangedKey {
+  return { key: "", before: undefined, after: undefined, _unknownFields: {} };
+}
+
+export const ChangedKey: MessageFns<ChangedKey> = {
+  encode(message: ChangedKey, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.key !== "") {
+      writer.uint32(10).string(message.key);
+    }
+    if (message.before !== undefined) {
+      writer.uint32(18).string(message.before);
+    }
+    if (message.after !== undefined) {
+      writer.uint32(26).string(message.after);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ChangedKey {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseChangedKey() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.key = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.before = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.after = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseInvokeFunctionRequest(): InvokeFunctionRequest {
+  return { name: "", method: "", path: "", headers: {}, body: "", _unknownFields: {} };
+}
+
+export const InvokeFunctionRequest: MessageFns<InvokeFunctionRequest> = {
+  encode(message: InvokeFunctionRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.method !== "") {
+      writer.uint32(18).string(message.method);
+    }
+    if (message.path !== "") {
+      writer.uint32(26).string(message.path);
+    }
+    globalThis.Object.entries(message.headers).forEach(([key, value]: [string, string]) => {
+      InvokeFunctionRequest_HeadersEntry.encode({ key: key as any, value }, writer.uint32(34).fork()).join();
+    });
+    if (message.body !== "") {
+      writer.uint32(42).string(message.body);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): InvokeFunctionRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseInvokeFunctionRequest() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.method = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.path = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            const entry4 = InvokeFunctionRequest_HeadersEntry.decode(reader, reader.uint32());
+            if (entry4.value !== undefined) {
+              message.headers[entry4.key] = entry4.value;
+            }
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.body = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseInvokeFunctionRequest_HeadersEntry(): InvokeFunctionRequest_HeadersEntry {
+  return { key: "", value: "", _unknownFields: {} };
+}
+
+export const InvokeFunctionRequest_HeadersEntry: MessageFns<InvokeFunctionRequest_HeadersEntry> = {
+  encode(message: InvokeFunctionRequest_HeadersEntry, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.key !== "") {
+      writer.uint32(10).string(message.key);
+    }
+    if (message.value !== "") {
+      writer.uint32(18).string(message.value);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): InvokeFunctionRequest_HeadersEntry {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseInvokeFunctionRequest_HeadersEntry() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.key = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.value = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseInvokeFunctionReply(): InvokeFunctionReply {
+  return { status: 0, headers: {}, body: "", encoding: "", truncated: false, durationMs: 0, _unknownFields: {} };
+}
+
+export const InvokeFunctionReply: MessageFns<InvokeFunctionReply> = {
+  encode(message: InvokeFunctionReply, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.status !== 0) {
+      writer.uint32(8).uint32(message.status);
+    }
+    globalThis.Object.entries(message.headers).forEach(([key, value]: [string, string]) => {
+      InvokeFunctionReply_HeadersEntry.encode({ key: key as any, value }, writer.uint32(18).fork()).join();
+    });
+    if (message.body !== "") {
+      writer.uint32(26).string(message.body);
+    }
+    if (message.encoding !== "") {
+      writer.uint32(34).string(message.encoding);
+    }
+    if (message.truncated !== false) {
+      writer.uint32(40).bool(message.truncated);
+    }
+    if (message.durationMs !== 0) {
+      writer.uint32(49).double(message.durationMs);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): InvokeFunctionReply {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseInvokeFunctionReply() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.status = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            const entry2 = InvokeFunctionReply_HeadersEntry.decode(reader, reader.uint32());
+            if (entry2.value !== undefined) {
+              message.headers[entry2.key] = entry2.value;
+            }
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.body = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.encoding = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.truncated = reader.bool();
+            continue;
+          }
+          case 6: {
+            if (tag !== 49) {
+              break;
+            }
+
+            message.durationMs = reader.double();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseInvokeFunctionReply_HeadersEntry(): InvokeFunctionReply_HeadersEntry {
+  return { key: "", value: "", _unknownFields: {} };
+}
+
+export const InvokeFunctionReply_HeadersEntry: MessageFns<InvokeFunctionReply_HeadersEntry> = {
+  encode(message: InvokeFunctionReply_HeadersEntry, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.key !== "") {
+      writer.uint32(10).string(message.key);
+    }
+    if (message.value !== "") {
+      writer.uint32(18).string(message.value);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): InvokeFunctionReply_HeadersEntry {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseInvokeFunctionReply_HeadersEntry() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.key = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.value = reader.string();
             continue;
           }
         }
@@ -14258,6 +15001,7 @@ function createBaseAsyncCall(): AsyncCall {
     truncated: false,
     request: undefined,
     result: undefined,
+    history: [],
     _unknownFields: {},
   };
 }
@@ -14299,6 +15043,9 @@ export const AsyncCall: MessageFns<AsyncCall> = {
     }
     if (message.result !== undefined) {
       CallResult.encode(message.result, writer.uint32(98).fork()).join();
+    }
+    for (const v of message.history) {
+      CallAttempt.encode(v!, writer.uint32(2242).fork()).join();
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -14418,6 +15165,328 @@ export const AsyncCall: MessageFns<AsyncCall> = {
             }
 
             message.result = CallResult.decode(reader, reader.uint32());
+            continue;
+          }
+          case 280: {
+            if (tag !== 2242) {
+              break;
+            }
+
+            message.history.push(CallAttempt.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseCallAttempt(): CallAttempt {
+  return { attempt: 0, startedMs: 0, durationMs: 0, status: 0, _unknownFields: {} };
+}
+
+export const CallAttempt: MessageFns<CallAttempt> = {
+  encode(message: CallAttempt, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.attempt !== 0) {
+      writer.uint32(8).uint32(message.attempt);
+    }
+    if (message.startedMs !== 0) {
+      writer.uint32(16).uint64(message.startedMs);
+    }
+    if (message.durationMs !== 0) {
+      writer.uint32(24).uint32(message.durationMs);
+    }
+    if (message.status !== 0) {
+      writer.uint32(32).uint32(message.status);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): CallAttempt {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseCallAttempt() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.attempt = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.startedMs = longToNumber(reader.uint64());
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.durationMs = reader.uint32();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.status = reader.uint32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseGetCallsOverviewRequest(): GetCallsOverviewRequest {
+  return { function: "", _unknownFields: {} };
+}
+
+export const GetCallsOverviewRequest: MessageFns<GetCallsOverviewRequest> = {
+  encode(message: GetCallsOverviewRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.function !== "") {
+      writer.uint32(10).string(message.function);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): GetCallsOverviewRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseGetCallsOverviewRequest() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.function = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseCallsOverview(): CallsOverview {
+  return { total: undefined, backlogs: [], triggers: [], _unknownFields: {} };
+}
+
+export const CallsOverview: MessageFns<CallsOverview> = {
+  encode(message: CallsOverview, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.total !== undefined) {
+      CallBacklog.encode(message.total, writer.uint32(10).fork()).join();
+    }
+    for (const v of message.backlogs) {
+      FunctionBacklog.encode(v!, writer.uint32(18).fork()).join();
+    }
+    for (const v of message.triggers) {
+      TriggerState.encode(v!, writer.uint32(26).fork()).join();
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): CallsOverview {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseCallsOverview() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.total = CallBacklog.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.backlogs.push(FunctionBacklog.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.triggers.push(TriggerState.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseFunctionBacklog(): FunctionBacklog {
+  return { function: "", calls: undefined, _unknownFields: {} };
+}
+
+export const FunctionBacklog: MessageFns<FunctionBacklog> = {
+  encode(message: FunctionBacklog, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.function !== "") {
+      writer.uint32(10).string(message.function);
+    }
+    if (message.calls !== undefined) {
+      CallBacklog.encode(message.calls, writer.uint32(18).fork()).join();
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): FunctionBacklog {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseFunctionBacklog() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.function = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.calls = CallBacklog.decode(reader, reader.uint32());
             continue;
           }
         }
@@ -15416,6 +16485,26 @@ export const BatonService = {
     responseSerialize: (value: FunctionMessage): Buffer => Buffer.from(FunctionMessage.encode(value).finish()),
     responseDeserialize: (value: Buffer): FunctionMessage => FunctionMessage.decode(value),
   },
+  diffRevisions: {
+    path: "/baton.api.v1.Baton/DiffRevisions" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: DiffRevisionsRequest): Buffer => Buffer.from(DiffRevisionsRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): DiffRevisionsRequest => DiffRevisionsRequest.decode(value),
+    responseSerialize: (value: RevisionDiff): Buffer => Buffer.from(RevisionDiff.encode(value).finish()),
+    responseDeserialize: (value: Buffer): RevisionDiff => RevisionDiff.decode(value),
+  },
+  /** A test call, which the replica sends to a data plane. */
+  invokeFunction: {
+    path: "/baton.api.v1.Baton/InvokeFunction" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: InvokeFunctionRequest): Buffer =>
+      Buffer.from(InvokeFunctionRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): InvokeFunctionRequest => InvokeFunctionRequest.decode(value),
+    responseSerialize: (value: InvokeFunctionReply): Buffer => Buffer.from(InvokeFunctionReply.encode(value).finish()),
+    responseDeserialize: (value: Buffer): InvokeFunctionReply => InvokeFunctionReply.decode(value),
+  },
   listFunctions: {
     path: "/baton.api.v1.Baton/ListFunctions" as const,
     requestStream: false as const,
@@ -15454,6 +16543,16 @@ export const BatonService = {
     requestDeserialize: (value: Buffer): ListCallsRequest => ListCallsRequest.decode(value),
     responseSerialize: (value: ListCallsReply): Buffer => Buffer.from(ListCallsReply.encode(value).finish()),
     responseDeserialize: (value: Buffer): ListCallsReply => ListCallsReply.decode(value),
+  },
+  getCallsOverview: {
+    path: "/baton.api.v1.Baton/GetCallsOverview" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: GetCallsOverviewRequest): Buffer =>
+      Buffer.from(GetCallsOverviewRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): GetCallsOverviewRequest => GetCallsOverviewRequest.decode(value),
+    responseSerialize: (value: CallsOverview): Buffer => Buffer.from(CallsOverview.encode(value).finish()),
+    responseDeserialize: (value: Buffer): CallsOverview => CallsOverview.decode(value),
   },
   getCall: {
     path: "/baton.api.v1.Baton/GetCall" as const,
@@ -15792,6 +16891,9 @@ export interface BatonServer extends UntypedServiceImplementation {
   /** Between replicas: the ids of the keys in this replica's key file. */
   getReplicaKeys: handleUnaryCall<GetSecretsKeyRequest, ReplicaKeys>;
   getFunction: handleUnaryCall<GetFunctionRequest, FunctionMessage>;
+  diffRevisions: handleUnaryCall<DiffRevisionsRequest, RevisionDiff>;
+  /** A test call, which the replica sends to a data plane. */
+  invokeFunction: handleUnaryCall<InvokeFunctionRequest, InvokeFunctionReply>;
   listFunctions: handleUnaryCall<ListFunctionsRequest, ListFunctionsReply>;
   /** The routes of all functions, ordered by host and path. */
   listRoutes: handleUnaryCall<ListRoutesRequest, ListRoutesReply>;
@@ -15799,6 +16901,7 @@ export interface BatonServer extends UntypedServiceImplementation {
   fireTrigger: handleUnaryCall<FireTriggerRequest, FireTriggerReply>;
   /** Asynchronous calls: the oldest open ones, then the latest that ended. */
   listCalls: handleUnaryCall<ListCallsRequest, ListCallsReply>;
+  getCallsOverview: handleUnaryCall<GetCallsOverviewRequest, CallsOverview>;
   getCall: handleUnaryCall<CallRequest, AsyncCall>;
   cancelCall: handleUnaryCall<CallRequest, AsyncCall>;
   /** Queues a dead letter again. */
@@ -16057,6 +17160,37 @@ export interface BatonClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: FunctionMessage) => void,
   ): ClientUnaryCall;
+  diffRevisions(
+    request: DiffRevisionsRequest,
+    callback: (error: ServiceError | null, response: RevisionDiff) => void,
+  ): ClientUnaryCall;
+  diffRevisions(
+    request: DiffRevisionsRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: RevisionDiff) => void,
+  ): ClientUnaryCall;
+  diffRevisions(
+    request: DiffRevisionsRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: RevisionDiff) => void,
+  ): ClientUnaryCall;
+  /** A test call, which the replica sends to a data plane. */
+  invokeFunction(
+    request: InvokeFunctionRequest,
+    callback: (error: ServiceError | null, response: InvokeFunctionReply) => void,
+  ): ClientUnaryCall;
+  invokeFunction(
+    request: InvokeFunctionRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: InvokeFunctionReply) => void,
+  ): ClientUnaryCall;
+  invokeFunction(
+    request: InvokeFunctionRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: InvokeFunctionReply) => void,
+  ): ClientUnaryCall;
   listFunctions(
     request: ListFunctionsRequest,
     callback: (error: ServiceError | null, response: ListFunctionsReply) => void,
@@ -16119,6 +17253,21 @@ export interface BatonClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ListCallsReply) => void,
+  ): ClientUnaryCall;
+  getCallsOverview(
+    request: GetCallsOverviewRequest,
+    callback: (error: ServiceError | null, response: CallsOverview) => void,
+  ): ClientUnaryCall;
+  getCallsOverview(
+    request: GetCallsOverviewRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: CallsOverview) => void,
+  ): ClientUnaryCall;
+  getCallsOverview(
+    request: GetCallsOverviewRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: CallsOverview) => void,
   ): ClientUnaryCall;
   getCall(request: CallRequest, callback: (error: ServiceError | null, response: AsyncCall) => void): ClientUnaryCall;
   getCall(

@@ -1,0 +1,99 @@
+/** The client of the public HTTP API. If a replica does not respond, it continues with another. */
+import { Store } from './store.ts';
+
+// oxlint-disable-next-line no-restricted-imports -- the messages of the public API
+export type * as api from '../../../src/wire/gen/baton/api/v1/api.ts';
+
+/** Longer than a replica waits for a leader. */
+const READ_TIMEOUT_MS = 8_000;
+const TOKEN_KEY = 'baton-token';
+
+const { replicas = '', proxy } = document.body.dataset;
+const origins = [...new Set([location.origin, ...replicas.split(' ').filter(Boolean)])];
+let current = 0;
+
+/** `baton dashboard` serves the page, and adds the credentials. */
+export const isProxied: boolean = proxy === 'true';
+
+/** Kept until the tab is closed. Empty: none. */
+export const token: Store<string> = new Store(sessionStorage.getItem(TOKEN_KEY) ?? '');
+token.subscribe((secret) => sessionStorage.setItem(TOKEN_KEY, secret));
+
+export class ApiError extends Error {
+  /** A reason of docs/reference/errors.md, or `unreachable`. */
+  readonly reason: string;
+  readonly hint: string;
+
+  constructor({ reason, message, hint = '' }: { reason: string; message: string; hint?: string }) {
+    super(message);
+    this.reason = reason;
+    this.hint = hint;
+  }
+}
+
+export const asApiError = (error: unknown): ApiError =>
+  error instanceof ApiError ? error : new ApiError({ reason: 'internal', message: String(error) });
+
+export type Query = Readonly<Record<string, string | number | boolean | readonly string[] | undefined>>;
+
+/** Leaves out values that are empty, false or undefined. */
+export function withQuery(path: string, query: Query): string {
+  const pairs = Object.entries(query).flatMap(([name, value]) =>
+    [value]
+      .flat()
+      .flatMap((one) => (one === undefined || one === '' || one === false ? [] : [[name, `${one}`]])),
+  );
+  return pairs.length === 0 ? path : `${path}?${new URLSearchParams(pairs).toString()}`;
+}
+
+export const functionPath = (name: string): string => `/v1/functions/${encodeURIComponent(name)}`;
+
+/** For a replica that responds, but may be cut off from the others. */
+export function switchReplica(): void {
+  current = (current + 1) % origins.length;
+}
+
+export async function get<Reply>(path: string, secret: string = token.value): Promise<Reply> {
+  for (let left = origins.length - 1; ; left--) {
+    try {
+      return await send<Reply>(path, secret, { signal: AbortSignal.timeout(READ_TIMEOUT_MS) });
+    } catch (error) {
+      if (left === 0 || asApiError(error).reason !== 'unreachable') throw error;
+    }
+  }
+}
+
+/** Never repeated: a request without a response may have taken effect. */
+export function post<Reply>(path: string, body: object = {}): Promise<Reply> {
+  return send(path, token.value, { method: 'POST', body: JSON.stringify(body) });
+}
+
+async function send<Reply>(path: string, secret: string, init: RequestInit): Promise<Reply> {
+  const at = current;
+  const headers = {
+    ...(secret !== '' && { authorization: `Bearer ${secret}` }),
+    ...(init.body !== undefined && { 'content-type': 'application/json' }),
+  };
+  let response: Response;
+  let reply: unknown;
+  try {
+    // Credentials are the browser's client certificate, if the cluster has TLS.
+    response = await fetch(`${origins[at]}${path}`, {
+      ...init,
+      headers,
+      credentials: 'include',
+      cache: 'no-store',
+    });
+    reply = await response.json();
+  } catch {
+    // If several requests fail on one replica, only the first switches.
+    if (at === current) switchReplica();
+    throw new ApiError({
+      reason: 'unreachable',
+      message: isProxied ? 'baton dashboard does not respond' : 'the cluster does not respond',
+      hint: isProxied ? 'start it again in your terminal' : 'check the replicas with baton status',
+    });
+  }
+  if (!response.ok) throw new ApiError(reply as ApiError);
+  return reply as Reply;
+}

@@ -1,0 +1,91 @@
+/** Hooks that keep API replies up to date, and run actions. */
+import { useEffect, useRef, useState } from 'preact/hooks';
+import { asApiError, get, token, type ApiError } from './api.ts';
+import { Store, useStore } from './store.ts';
+
+const RETRY_MS = 1_000;
+
+/** Rises after each action, so that every view reads again. */
+const changes = new Store(0);
+
+export interface Loaded<T> {
+  /** Undefined until the first success. It stays after an error. */
+  readonly data: T | undefined;
+  readonly error: ApiError | undefined;
+}
+
+/**
+ * Repeats `load` while the tab is visible.
+ * @param key a new one discards the data; undefined: nothing is loaded
+ * @param load receives its previous result
+ */
+export function useRepeated<T>(
+  key: string | undefined,
+  load: (before: T | undefined) => Promise<T>,
+  everyMs: (data: T) => number,
+): Loaded<T> {
+  const id = `${useStore(token)} ${key}`;
+  const [state, setState] = useState<Loaded<T> & { id: string }>();
+  const latest = useRef({ load, everyMs });
+  latest.current = { load, everyMs };
+  useEffect(() => {
+    if (key === undefined) return undefined;
+    let data: T | undefined;
+    let timer: number | undefined;
+    let phase: 'idle' | 'loading' | 'outdated' | 'ended' = 'idle';
+    const finish = (error: ApiError | undefined, waitMs: number): void => {
+      if (phase === 'ended') return;
+      setState({ id, data, error });
+      timer = window.setTimeout(run, phase === 'outdated' ? 0 : waitMs);
+      phase = 'idle';
+    };
+    const run = (): void => {
+      clearTimeout(timer);
+      if (phase === 'loading') phase = 'outdated';
+      if (phase !== 'idle' || (document.hidden && data !== undefined)) return;
+      phase = 'loading';
+      latest.current.load(data).then(
+        (loaded) => finish(undefined, latest.current.everyMs((data = loaded))),
+        (error: unknown) => finish(asApiError(error), RETRY_MS),
+      );
+    };
+    run();
+    const unsubscribe = changes.subscribe(run);
+    document.addEventListener('visibilitychange', run);
+    return () => {
+      phase = 'ended';
+      clearTimeout(timer);
+      unsubscribe();
+      document.removeEventListener('visibilitychange', run);
+    };
+  }, [id]);
+  return state?.id === id ? state : { data: undefined, error: undefined };
+}
+
+export function usePoll<T>(path: string | undefined, everyMs = 2_000): Loaded<T> {
+  return useRepeated(
+    path,
+    () => get<T>(path ?? ''),
+    () => everyMs,
+  );
+}
+
+export interface Action<Input, Result> extends Loaded<Result> {
+  readonly isBusy: boolean;
+  readonly run: (input: Input) => void;
+}
+
+export function useAction<Input, Result>(act: (input: Input) => Promise<Result>): Action<Input, Result> {
+  const idle = { isBusy: false, data: undefined, error: undefined };
+  const [state, setState] = useState<Omit<Action<Input, Result>, 'run'>>(idle);
+  const run = async (input: Input): Promise<void> => {
+    setState({ ...idle, isBusy: true });
+    try {
+      setState({ ...idle, data: await act(input) });
+    } catch (error) {
+      setState({ ...idle, error: asApiError(error) });
+    }
+    changes.set(changes.value + 1);
+  };
+  return { ...state, run: (input) => void (state.isBusy || run(input)) };
+}

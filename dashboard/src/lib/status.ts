@@ -1,0 +1,42 @@
+/** The cluster's status, which all pages share. */
+import { get, switchReplica, withQuery, type api } from './api.ts';
+import { useRepeated, type Loaded } from './poll.ts';
+
+const WORKERS_PER_PAGE = 120;
+
+export type Status = Loaded<api.ClusterStatus>;
+
+const isSettled = (status: api.ClusterStatus): boolean => status.reconstruction?.phase === 'reconciled';
+
+/** Without a leader, the workers and data planes are those of the last one. */
+export function useStatus(isWatched: boolean, pageToken: string | undefined): Status {
+  const path = withQuery('/v1/status', { brief: true, pageSize: WORKERS_PER_PAGE, pageToken });
+  return useRepeated<api.ClusterStatus>(
+    path,
+    async (before) => {
+      const status = await get<api.ClusterStatus>(path);
+      if (status.reconstruction !== undefined) return status;
+      switchReplica();
+      return { ...status, workers: before?.workers ?? [], dataPlanes: before?.dataPlanes ?? [] };
+    },
+    (status) => (isWatched ? 750 : 2_000) / (isSettled(status) ? 1 : 4),
+  );
+}
+
+export function healthOf({ data, error }: Status): { tone: 'good' | 'warn' | 'bad' | 'plain'; text: string } {
+  if (error !== undefined)
+    return { tone: 'bad', text: error.reason === 'no-leader' ? 'No leader' : 'Unreachable' };
+  if (data === undefined) return { tone: 'plain', text: 'Connecting' };
+  const { replicas, dataPlanes, workers } = data;
+  const lost = replicas.filter(({ role }) => role === 'unreachable').length;
+  if (data.reconstruction === undefined)
+    return lost * 2 > replicas.length
+      ? { tone: 'bad', text: 'No quorum' }
+      : { tone: 'warn', text: 'Electing a leader' };
+  if (!isSettled(data)) return { tone: 'warn', text: 'Rebuilding state' };
+  const isWhole =
+    lost === 0 && dataPlanes.length > 0 && dataPlanes.every(({ live }) => live) && workers.every(isLive);
+  return isWhole ? { tone: 'good', text: 'Healthy' } : { tone: 'warn', text: 'Degraded' };
+}
+
+export const isLive = ({ state }: api.Worker): boolean => state === 'alive';

@@ -1,0 +1,242 @@
+/** Asynchronous calls: backlogs, next ticks, recent calls and dead letters. */
+import type { VNode } from 'preact';
+import { post, withQuery, type api } from '../lib/api.ts';
+import { count, dateTime, duration, memory, relative, sentence } from '../lib/format.ts';
+import { useAction, usePoll, type Action, type Loaded } from '../lib/poll.ts';
+import { href, hrefWith, usePlace } from '../lib/router.ts';
+import type { Status } from '../lib/status.ts';
+import {
+  ActionButton,
+  Badge,
+  Card,
+  Choices,
+  PageHead,
+  Stat,
+  Table,
+  Time,
+  type Tone,
+} from '../parts/layout.tsx';
+import { Await, Empty, ErrorNotice, Notice } from '../parts/states.tsx';
+
+const MIB = 1_048_576;
+const TONES: Readonly<Record<string, Tone>> = {
+  waiting: 'warn',
+  running: 'accent',
+  succeeded: 'good',
+  failed: 'bad',
+};
+
+export function CallState({ state }: { state: string }): VNode {
+  return (
+    <Badge tone={TONES[state] ?? 'plain'}>
+      <i class="dot" />
+      {state === 'failed' ? 'dead letter' : state}
+    </Badge>
+  );
+}
+
+export const useRetry = (): Action<string, api.AsyncCall> =>
+  useAction((id: string) => post<api.AsyncCall>(`/v1/calls/${encodeURIComponent(id)}/retry`));
+
+export function CallsPage({ status }: { status: Status }): VNode {
+  const name = usePlace().query['function'];
+  const queue = status.data?.queue;
+  const overview = usePoll<api.CallsOverview>(withQuery('/v1/calls-overview', { function: name }));
+  const { total, triggers = [] } = overview.data ?? {};
+  const tick = triggers.find(({ next }) => next.length > 0);
+  return (
+    <>
+      <PageHead title="Calls">
+        {name && (
+          <p class="muted">
+            of <a href={href(['functions', name])}>{name}</a> · <a href={href(['calls'])}>Show all</a>
+          </p>
+        )}
+      </PageHead>
+      {queue?.isProblem && (
+        <Notice tone="bad">
+          {sentence(queue.message)}. {sentence(queue.hint)}
+        </Notice>
+      )}
+      <dl class="stats">
+        <Stat
+          label="Waiting"
+          value={total ? count(total.waiting) : '–'}
+          note={total?.oldestAgeMs ? `oldest due ${duration(total.oldestAgeMs)} ago` : 'none is overdue'}
+        />
+        <Stat label="Running" value={total ? count(total.running) : '–'} />
+        <Stat
+          label="Next tick"
+          value={tick?.next[0] ? relative(tick.next[0]) : '–'}
+          note={tick?.function ?? ''}
+        />
+        <Stat
+          label="Queue storage"
+          value={queue ? memory(queue.bytes / MIB) : '–'}
+          note={queue?.maxBytes ? `of ${memory(queue.maxBytes / MIB)}` : ''}
+        />
+      </dl>
+      <div class="columns">
+        <Backlogs overview={overview} />
+        <Ticks overview={overview} />
+      </div>
+      <CallList />
+    </>
+  );
+}
+
+function Backlogs({ overview }: { overview: Loaded<api.CallsOverview> }): VNode {
+  return (
+    <Card title="Backlog">
+      <Await of={overview}>
+        {({ backlogs }) =>
+          backlogs.length === 0 ? (
+            <Empty icon="calls" title="No backlog">
+              No call is waiting or running.
+            </Empty>
+          ) : (
+            <Table columns={['Function', 'Waiting', 'Running', 'Oldest']}>
+              {backlogs.map(({ function: name, calls }) => (
+                <tr key={name}>
+                  <th scope="row">
+                    <a href={href(['calls'], { function: name })}>{name}</a>{' '}
+                    {calls?.paused && <Badge tone="warn">paused</Badge>}
+                  </th>
+                  <td class="number">{count(calls?.waiting ?? 0)}</td>
+                  <td class="number">{count(calls?.running ?? 0)}</td>
+                  <td class="number">{calls?.oldestAgeMs ? duration(calls.oldestAgeMs) : '–'}</td>
+                </tr>
+              ))}
+            </Table>
+          )
+        }
+      </Await>
+    </Card>
+  );
+}
+
+function Ticks({ overview }: { overview: Loaded<api.CallsOverview> }): VNode {
+  return (
+    <Card title="Next ticks">
+      <Await of={overview}>
+        {({ triggers }) =>
+          triggers.length === 0 ? (
+            <Empty icon="clock" title="No schedules">
+              Add one with the function key <code>triggers</code>.
+            </Empty>
+          ) : (
+            <Table columns={['Function', 'Trigger', 'Next']}>
+              {triggers.map(({ function: name, trigger, next, problem }, at) => (
+                <tr key={at}>
+                  <th scope="row">
+                    <a href={href(['calls'], { function: name })}>{name}</a>
+                  </th>
+                  <td>
+                    {trigger}
+                    {problem && <small class="bad">{problem}</small>}
+                  </td>
+                  <td class="number">
+                    {next[0] ? (
+                      <>
+                        <Time at={next[0]} />
+                        <small>{dateTime(next[0])}</small>
+                      </>
+                    ) : (
+                      '–'
+                    )}
+                  </td>
+                </tr>
+              ))}
+            </Table>
+          )
+        }
+      </Await>
+    </Card>
+  );
+}
+
+function CallList(): VNode {
+  const { function: name, failed, before } = usePlace().query;
+  const isFailed = failed !== undefined;
+  const calls = usePoll<api.ListCallsReply>(
+    withQuery('/v1/calls', { function: name, failed: isFailed, before, limit: 25 }),
+    4_000,
+  );
+  const retry = useRetry();
+  const filters = [
+    ['All', hrefWith({ failed: false, before: undefined }), !isFailed],
+    ['Dead letters', hrefWith({ failed: true, before: undefined }), isFailed],
+  ] as const;
+  return (
+    <Card title="Recent calls" tools={<Choices label="Filter" kind="segments" items={filters} />}>
+      <ErrorNotice error={retry.error} />
+      {retry.data && (
+        <Notice tone="good">
+          Queued again: <a href={href(['calls', retry.data.id])}>{retry.data.id}</a>
+        </Notice>
+      )}
+      <Await of={calls}>
+        {({ rows, before: older }) => (
+          <>
+            {rows.length === 0 ? (
+              <NoCalls isFailed={isFailed} />
+            ) : (
+              <Table columns={['Call', 'State', '~Attempts', '~Last error', '~Created', 'Action']}>
+                {rows.map((call) => (
+                  <tr key={call.id}>
+                    <th scope="row">
+                      <a href={href(['calls', call.id])}>
+                        {call.function} <code class="muted">{call.id.slice(-8)}</code>
+                      </a>
+                    </th>
+                    <td>
+                      <CallState state={call.state} />
+                    </td>
+                    <td class="wide number">{call.attempts}</td>
+                    <td class="wide">{call.error}</td>
+                    <td class="wide number">
+                      <Time at={call.createdAt} />
+                    </td>
+                    <td class="actions">
+                      {call.state === 'failed' && (
+                        <ActionButton isBusy={retry.isBusy} onClick={() => retry.run(call.id)}>
+                          Retry
+                        </ActionButton>
+                      )}
+                    </td>
+                  </tr>
+                ))}
+              </Table>
+            )}
+            {(before !== undefined || older > 0) && (
+              <footer>
+                {before && (
+                  <a class="button" href={hrefWith({ before: undefined })}>
+                    Newest
+                  </a>
+                )}
+                {older > 0 && (
+                  <a class="button" href={hrefWith({ before: older })}>
+                    Older
+                  </a>
+                )}
+              </footer>
+            )}
+          </>
+        )}
+      </Await>
+    </Card>
+  );
+}
+
+function NoCalls({ isFailed }: { isFailed: boolean }): VNode {
+  return isFailed ? (
+    <Empty icon="calls" title="No dead letters">
+      A call that has used all its attempts appears here.
+    </Empty>
+  ) : (
+    <Empty icon="calls" title="No calls yet" command="baton invoke --async NAME">
+      The cluster stores an asynchronous call, and retries it if it fails.
+    </Empty>
+  );
+}

@@ -1,0 +1,54 @@
+/** One function, with a tab for each topic. */
+import type { VNode } from 'preact';
+import { functionPath, withQuery, type api } from '../../lib/api.ts';
+import { usePoll } from '../../lib/poll.ts';
+import { href, usePlace } from '../../lib/router.ts';
+import { Choices, PageHead } from '../../parts/layout.tsx';
+import { Await, Empty, Notice } from '../../parts/states.tsx';
+import { StateBadge } from '../functions.tsx';
+import { Logs } from './logs.tsx';
+import { Overview } from './overview.tsx';
+import { Requests } from './requests.tsx';
+import { Revisions } from './revisions.tsx';
+import { Settings } from './settings.tsx';
+import type { TabProps } from './tab.ts';
+import { TestCall } from './test-call.tsx';
+
+const TABS: readonly (readonly [segment: string, title: string, Tab: (props: TabProps) => VNode])[] = [
+  ['', 'Overview', Overview],
+  ['requests', 'Requests', Requests],
+  ['logs', 'Logs', Logs],
+  ['revisions', 'Revisions', Revisions],
+  ['test', 'Test', TestCall],
+  ['settings', 'Settings', Settings],
+];
+
+export function FunctionPage({ name }: { name: string }): VNode {
+  const [, , current = ''] = usePlace().path;
+  const loaded = usePoll<api.FunctionMessage>(functionPath(name));
+  const metrics = usePoll<api.ListMetricsReply>(withQuery('/v1/metrics', { function: name, history: true }));
+  const row = metrics.data?.rows[0];
+  const Tab = TABS.find(([segment]) => segment === current)?.[2];
+  const waiting = row?.metrics?.waiting;
+  return (
+    <>
+      <PageHead title={name} above={<a href={href(['functions'])}>Functions</a>}>
+        {row && <StateBadge state={row.state} />}
+        <code class="muted address">{loaded.data?.urls[0]}</code>
+      </PageHead>
+      <Choices
+        label="Function"
+        kind="tabs"
+        items={TABS.map(([segment, title]) => [
+          title,
+          href(['functions', name, segment].filter(Boolean)),
+          segment === current,
+        ])}
+      />
+      {waiting && <Notice tone="warn">Waiting: {waiting}</Notice>}
+      <Await of={loaded}>
+        {(fn) => (Tab ? <Tab fn={fn} metrics={metrics} /> : <Empty icon="search" title="No such page" />)}
+      </Await>
+    </>
+  );
+}

@@ -1,0 +1,172 @@
+/** The retained revisions, the differences between two of them, and rollback. */
+import type { VNode } from 'preact';
+import { useEffect, useRef, useState } from 'preact/hooks';
+import { functionPath, post, withQuery, type api } from '../../lib/api.ts';
+import { count, duration, percent } from '../../lib/format.ts';
+import { useAction, usePoll } from '../../lib/poll.ts';
+import { hrefWith, setQuery, usePlace } from '../../lib/router.ts';
+import { ActionButton, Badge, Card, Table, Time } from '../../parts/layout.tsx';
+import { Await, Empty, ErrorNotice, Notice } from '../../parts/states.tsx';
+import type { TabProps } from './tab.ts';
+import { TrafficSplit } from './traffic.tsx';
+
+interface Rollback {
+  readonly to: number;
+  /** As the user saw the function: a deployment since then makes the rollback fail. */
+  readonly from: number;
+  readonly ifGeneration: number;
+}
+
+export function Revisions({ fn, metrics }: TabProps): VNode {
+  const [asked, setAsked] = useState<Rollback>();
+  const rollback = useAction(async ({ to, ifGeneration }: Rollback) => {
+    await post(withQuery(`${functionPath(fn.name)}/rollback`, { ifGeneration }), { to });
+    return to;
+  });
+  const figures = metrics.data?.rows[0]?.revisions ?? [];
+  return (
+    <>
+      <ErrorNotice error={rollback.error} />
+      {rollback.isBusy && <Notice tone="warn">Moving the traffic…</Notice>}
+      {rollback.data && <Notice tone="good">All traffic was moved to revision {rollback.data}.</Notice>}
+      <Card title="Revisions">
+        <TrafficSplit fn={fn} metrics={metrics} />
+        <Table
+          columns={['Revision', 'Traffic', '~Requests', '~Errors', '~p99', '~Changes', '~Deployed', 'Action']}
+        >
+          {fn.revisions.toReversed().map(({ number, traffic, tags, changes, createdMs, origin }) => {
+            const total = figures.find(({ revision }) => revision === number)?.metrics?.total;
+            const ask = (): void => setAsked({ to: number, from: fn.revision, ifGeneration: fn.generation });
+            return (
+              <tr key={number}>
+                <th scope="row">
+                  <a href={hrefWith({ to: number, from: undefined })}>Revision {number}</a>{' '}
+                  {tags.map((tag) => (
+                    <Badge key={tag} tone="accent">
+                      {tag}
+                    </Badge>
+                  ))}
+                </th>
+                <td class="number">{traffic} %</td>
+                <td class="wide number">{count(total?.requests ?? 0)}</td>
+                <td class="wide number">{total?.requests ? percent(total.errorRate) : '–'}</td>
+                <td class="wide number">{total?.requests ? duration(total.p99Ms) : '–'}</td>
+                <td class="wide">
+                  <code>{changes.join(', ')}</code>
+                </td>
+                <td class="wide number" title={origin}>
+                  {createdMs > 0 && <Time at={createdMs} />}
+                </td>
+                <td class="actions">
+                  {traffic < 100 && (
+                    <ActionButton isBusy={rollback.isBusy} onClick={ask}>
+                      {number > fn.revision ? 'Promote' : 'Roll back'}
+                    </ActionButton>
+                  )}
+                </td>
+              </tr>
+            );
+          })}
+        </Table>
+      </Card>
+      <Comparison fn={fn} />
+      {asked && (
+        <Confirmation
+          name={fn.name}
+          asked={asked}
+          onConfirm={() => rollback.run(asked)}
+          onClose={() => setAsked(undefined)}
+        />
+      )}
+    </>
+  );
+}
+
+function Comparison({ fn: { name, revisions } }: Pick<TabProps, 'fn'>): VNode {
+  const { query } = usePlace();
+  const to = Number(query['to']) || (revisions.at(-1)?.number ?? 0);
+  const from = Number(query['from']) || (revisions.findLast(({ number }) => number < to)?.number ?? 0);
+  const choice = (label: string, key: string, value: number): VNode => (
+    <label class="muted">
+      {label}{' '}
+      <select
+        value={`${value}`}
+        onChange={({ currentTarget }) => setQuery({ from, to, [key]: currentTarget.value })}
+      >
+        {value === 0 && <option value="0">Nothing</option>}
+        {revisions.map(({ number }) => (
+          <option key={number} value={`${number}`}>
+            Revision {number}
+          </option>
+        ))}
+      </select>
+    </label>
+  );
+  return (
+    <Card title="Differences" tools={[choice('From', 'from', from), choice('to', 'to', to)]}>
+      <Diff name={name} from={from} to={to} />
+    </Card>
+  );
+}
+
+function Diff({ name, from, to }: { name: string; from: number; to: number }): VNode {
+  const diff = usePoll<api.RevisionDiff>(withQuery(`${functionPath(name)}/diff`, { from, to }), 60_000);
+  return (
+    <Await of={diff}>
+      {({ rows }) =>
+        rows.length === 0 ? (
+          <Empty icon="logs" title="No differences" />
+        ) : (
+          <div class="diff">
+            {rows.map(({ key, before, after }) => (
+              <div key={key}>
+                {before !== undefined && (
+                  <del>
+                    {key}: {before}
+                  </del>
+                )}
+                {after !== undefined && (
+                  <ins>
+                    {key}: {after}
+                  </ins>
+                )}
+              </div>
+            ))}
+          </div>
+        )
+      }
+    </Await>
+  );
+}
+
+function Confirmation(props: {
+  name: string;
+  asked: Rollback;
+  onConfirm: () => void;
+  onClose: () => void;
+}): VNode {
+  const dialog = useRef<HTMLDialogElement>(null);
+  useEffect(() => dialog.current?.showModal(), []);
+  const close = (): void => dialog.current?.close();
+  const confirm = (): void => {
+    props.onConfirm();
+    close();
+  };
+  const { from, to } = props.asked;
+  return (
+    <dialog ref={dialog} class="card" aria-labelledby="question" onClose={props.onClose}>
+      <header>
+        <h2 id="question">
+          Send all traffic of {props.name} to revision {to}?
+        </h2>
+      </header>
+      {from !== to && <Diff name={props.name} from={from} to={to} />}
+      <footer>
+        <button onClick={close}>Cancel</button>
+        <button class="primary" onClick={confirm}>
+          Move traffic
+        </button>
+      </footer>
+    </dialog>
+  );
+}

@@ -1,0 +1,86 @@
+/** A function's routes, the names of its secrets, and its keys. */
+import type { VNode } from 'preact';
+import { functionPath, type api } from '../../lib/api.ts';
+import { usePoll } from '../../lib/poll.ts';
+import { Badge, Card, Table, Time } from '../../parts/layout.tsx';
+import { Await, Empty } from '../../parts/states.tsx';
+import type { TabProps } from './tab.ts';
+
+/** Over HTTP, a function's `spec` has the keys of a project file. */
+interface Written {
+  readonly routes?: readonly (string | { readonly route: string; readonly stripPrefix?: boolean })[];
+}
+
+export function Settings({ fn }: TabProps): VNode {
+  const { routes = [] } = (fn.spec ?? {}) as Written;
+  return (
+    <>
+      <div class="columns">
+        <Card title="Routes">
+          <Table columns={['Address', 'Kind']}>
+            {routes
+              .map((one) => (typeof one === 'string' ? { route: one } : one))
+              .map(({ route, stripPrefix }: Exclude<(typeof routes)[number], string>) => (
+                <tr key={route}>
+                  <td>
+                    <code>{route}</code>
+                  </td>
+                  <td class="number">{stripPrefix ? 'route, prefix stripped' : 'route'}</td>
+                </tr>
+              ))}
+            {fn.urls.map((url) => (
+              <tr key={url}>
+                <td>
+                  <code>{url}</code>
+                </td>
+                <td class="number muted">data plane</td>
+              </tr>
+            ))}
+          </Table>
+        </Card>
+        <Secrets name={fn.name} />
+      </div>
+      <Card title={`Configuration of revision ${fn.revision}`}>
+        <Table columns={['Key', 'Value']}>
+          {Object.entries(fn.spec ?? {}).map(([key, value]) => (
+            <tr key={key}>
+              <th scope="row">{key}</th>
+              <td>
+                <code>{typeof value === 'string' ? value : JSON.stringify(value)}</code>
+              </td>
+            </tr>
+          ))}
+        </Table>
+      </Card>
+    </>
+  );
+}
+
+function Secrets({ name }: { name: string }): VNode {
+  const secrets = usePoll<api.ListSecretsReply>(`${functionPath(name)}/secrets`, 5_000);
+  return (
+    <Card title="Secrets">
+      <Await of={secrets}>
+        {({ rows }) =>
+          rows.length === 0 ? (
+            <Empty icon="key" title="No secrets" command={`baton secret set ${name} KEY`} />
+          ) : (
+            <Table columns={['Name', 'Version', 'Updated']}>
+              {rows.map(({ key, state, version, updatedMs }) => (
+                <tr key={`${key} ${state}`}>
+                  <th scope="row">
+                    <code>{key}</code> {state !== 'live' && <Badge tone="warn">{state}</Badge>}
+                  </th>
+                  <td class="number">{version}</td>
+                  <td class="number">
+                    <Time at={updatedMs} />
+                  </td>
+                </tr>
+              ))}
+            </Table>
+          )
+        }
+      </Await>
+    </Card>
+  );
+}

@@ -1,0 +1,53 @@
+import type { VNode } from 'preact';
+import type { api } from '../../lib/api.ts';
+import { duration, percent } from '../../lib/format.ts';
+import { Notice } from '../../parts/states.tsx';
+import type { TabProps } from './tab.ts';
+
+const COLORS = 4;
+
+/** The revisions that get traffic, as parts of one bar. */
+export function TrafficSplit({ fn, metrics }: TabProps): VNode {
+  const serving = fn.revisions.filter(({ traffic }) => traffic > 0);
+  const figures = metrics.data?.rows[0]?.revisions ?? [];
+  return (
+    <div class="traffic">
+      <div class="split" aria-hidden="true">
+        {serving.map(({ number, traffic }, at) => (
+          <i key={number} class={`part-${at % COLORS}`} style={{ flexGrow: traffic }} />
+        ))}
+      </div>
+      <ul aria-label="Traffic split">
+        {serving.map(({ number, traffic }, at) => {
+          const recent = figures.find(({ revision }) => revision === number)?.metrics?.recent;
+          return (
+            <li key={number}>
+              <i class={`dot part-${at % COLORS}`} />
+              <b>
+                Revision {number}: {traffic} %
+              </b>
+              {recent !== undefined && recent.requests > 0 && (
+                <span class="muted">
+                  {percent(recent.errorRate)} errors, p99 {duration(recent.p99Ms)}
+                </span>
+              )}
+            </li>
+          );
+        })}
+      </ul>
+      {fn.canary && <CanaryState canary={fn.canary} />}
+    </div>
+  );
+}
+
+function CanaryState({ canary: { revision, state, step, steps, reason } }: { canary: api.Canary }): VNode {
+  const phase = state === 'running' ? `step ${step + 1} of ${steps.length}` : state.replace('-', ' ');
+  return (
+    <Notice tone={state === 'rolled-back' ? 'bad' : state === 'completed' ? 'good' : 'warn'}>
+      <b>
+        Canary of revision {revision}, {phase}
+      </b>
+      {reason && `: ${reason}`}
+    </Notice>
+  );
+}

@@ -1,0 +1,209 @@
+/** The list of functions. The leader sorts, searches and pages it, so its cost here does not depend on their number. */
+import type { VNode } from 'preact';
+import { useRef } from 'preact/hooks';
+import { withQuery, type api } from '../lib/api.ts';
+import { count, counted, duration, inTheLast, percent, rate } from '../lib/format.ts';
+import { slotsOf } from '../lib/history.ts';
+import { usePoll } from '../lib/poll.ts';
+import { href, hrefWith, usePlace } from '../lib/router.ts';
+import { Sparkline } from '../parts/charts.tsx';
+import { Badge, Card, PageHead, Search, Stat, Table, type Tone } from '../parts/layout.tsx';
+import { Await, Empty, Notice } from '../parts/states.tsx';
+
+const PAGE_SIZE = 50;
+const TONES: Readonly<Record<string, Tone>> = { failing: 'bad', waiting: 'warn', active: 'good' };
+
+export function StateBadge({ state }: { state: string }): VNode {
+  return (
+    <Badge tone={TONES[state] ?? 'plain'}>
+      <i class="dot" />
+      {state}
+    </Badge>
+  );
+}
+
+export function FunctionsPage(): VNode {
+  const { q = '', page } = usePlace().query;
+  const query = { history: true, pageSize: PAGE_SIZE, pageToken: page, search: q.trim().toLowerCase() };
+  const { data, error } = usePoll<api.ListMetricsReply>(withQuery('/v1/metrics', query), 2_500);
+  // The previous rows stay while a search is typed.
+  const shown = useRef(data);
+  shown.current = data ?? (error ? undefined : shown.current);
+  if (error?.reason === 'unsupported') return <NamesOnly />;
+  return (
+    <>
+      <PageHead title="Functions" />
+      <Summary reply={shown.current} />
+      <Card title="All functions" tools={<Search label="Search functions" />}>
+        <Await of={{ error, data: shown.current }}>
+          {(reply) => (
+            <>
+              {reply.rows.length === 0 ? (
+                <NoFunctions isFiltered={q !== '' || page !== undefined} />
+              ) : (
+                <Table columns={['Name', 'Requests', 'Errors', 'Latency, p99', '~Sandboxes']}>
+                  {reply.rows.map((row) => (
+                    <Row key={row.name} row={row} slots={slotsOf(reply)} />
+                  ))}
+                </Table>
+              )}
+              <Pages next={reply.nextPageToken} />
+            </>
+          )}
+        </Await>
+      </Card>
+    </>
+  );
+}
+
+function Summary({ reply }: { reply: api.ListMetricsReply | undefined }): VNode {
+  if (reply?.summary === undefined)
+    return (
+      <dl class="stats">
+        {['Functions', 'Failing', 'Requests', 'Error rate'].map((label) => (
+          <Stat key={label} label={label} value="–" />
+        ))}
+      </dl>
+    );
+  const { functions, active, idle, failing, waiting, requests, errors, rate: perSecond } = reply.summary;
+  const period = inTheLast(reply.windowMs);
+  return (
+    <dl class="stats">
+      <Stat
+        label="Functions"
+        value={count(functions)}
+        note={`${count(active)} active, ${count(idle)} idle`}
+      />
+      <Stat
+        label="Failing"
+        value={count(failing)}
+        tone={failing > 0 ? 'bad' : 'plain'}
+        note={`${count(waiting)} waiting for sandboxes`}
+      />
+      <Stat label="Requests" value={rate(perSecond)} note={`${count(requests)} ${period}`} />
+      <Stat
+        label="Error rate"
+        value={percent(errors / (requests || 1))}
+        note={`${counted(errors, 'error')} ${period}`}
+      />
+    </dl>
+  );
+}
+
+function Row({
+  row: { name, state, backlog, metrics },
+  slots,
+}: {
+  row: api.FunctionMetrics;
+  slots: number;
+}): VNode {
+  const { recent, history, waiting, ready = 0, desired = 0, paused = 0 } = metrics ?? {};
+  const figures = recent?.requests ? recent : undefined;
+  return (
+    <tr class="function">
+      <th scope="row">
+        <a href={href(['functions', name])}>{name}</a> <StateBadge state={state} />
+        {waiting && <small class="warn">{waiting}</small>}
+        {backlog > 0 && <small>{counted(backlog, 'queued call')}</small>}
+      </th>
+      <Trend
+        text={figures && rate(metrics?.rate ?? 0)}
+        values={history?.requests.slice(-slots)}
+        tone="accent"
+      />
+      <Trend
+        text={figures && percent(figures.errorRate)}
+        values={history?.errors.slice(-slots)}
+        tone="bad"
+        isAlarming={state === 'failing'}
+      />
+      <Trend text={figures && duration(figures.p99Ms)} values={history?.p99Ms.slice(-slots)} tone="good" />
+      <td class="wide number">
+        {ready}
+        {desired !== ready && ` of ${desired}`}
+        {paused > 0 && <span class="muted"> + {paused} paused</span>}
+      </td>
+    </tr>
+  );
+}
+
+function Trend(props: {
+  text: string | undefined;
+  values: readonly number[] | undefined;
+  tone: Tone;
+  isAlarming?: boolean;
+}): VNode {
+  return (
+    <td>
+      <div class="trend">
+        <span class={`number ${props.isAlarming ? 'bad alarm' : ''}`}>{props.text ?? '–'}</span>
+        <Sparkline values={props.values ?? []} tone={props.tone} />
+      </div>
+    </td>
+  );
+}
+
+function Pages({ next }: { next: string | undefined }): VNode | null {
+  const { page } = usePlace().query;
+  if (page === undefined && next === undefined) return null;
+  return (
+    <footer>
+      {page && (
+        <a class="button" href={hrefWith({ page: undefined })}>
+          First page
+        </a>
+      )}
+      {next && (
+        <a class="button" href={hrefWith({ page: next })}>
+          Next page
+        </a>
+      )}
+    </footer>
+  );
+}
+
+function NoFunctions({ isFiltered }: { isFiltered: boolean }): VNode {
+  return isFiltered ? (
+    <Empty icon="search" title="No function matches">
+      <a href={href(['functions'])}>Show all functions</a>
+    </Empty>
+  ) : (
+    <Empty icon="functions" title="No functions yet" command="baton deploy hello.ts">
+      Deploy a file, a directory or an image. It appears here at once.
+    </Empty>
+  );
+}
+
+/** For a leader of a release without metrics. */
+function NamesOnly(): VNode {
+  const query = { pageSize: PAGE_SIZE, pageToken: usePlace().query['page'] };
+  const list = usePoll<api.ListFunctionsReply>(withQuery('/v1/functions', query), 10_000);
+  return (
+    <>
+      <PageHead title="Functions" />
+      <Notice tone="warn">
+        The leader runs an earlier release. Upgrade the cluster to see metrics and requests.
+      </Notice>
+      <Card title="All functions">
+        <Await of={list}>
+          {({ rows, nextPageToken }) => (
+            <>
+              <Table columns={['Name', 'Sandboxes', 'Reason']}>
+                {rows.map(({ name, ready, reason }) => (
+                  <tr key={name}>
+                    <th scope="row">
+                      <a href={href(['functions', name])}>{name}</a>
+                    </th>
+                    <td>{ready}</td>
+                    <td>{reason}</td>
+                  </tr>
+                ))}
+              </Table>
+              <Pages next={nextPageToken} />
+            </>
+          )}
+        </Await>
+      </Card>
+    </>
+  );
+}

@@ -1,0 +1,62 @@
+import type { VNode } from 'preact';
+import { useEffect, useRef } from 'preact/hooks';
+import { ApiError, get, token } from '../lib/api.ts';
+import { useAction } from '../lib/poll.ts';
+import logo from '../logo.svg';
+import { ErrorNotice, Notice } from '../parts/states.tsx';
+
+export function SignIn({ isRequired, onDone }: { isRequired: boolean; onDone: () => void }): VNode {
+  const input = useRef<HTMLInputElement>(null);
+  useEffect(() => input.current?.focus(), []);
+  const signIn = useAction(async (secret: string) => {
+    if (/[^ -~]/.test(secret))
+      throw new ApiError({
+        reason: 'invalid-argument',
+        message: 'the token has a character that is not printable ASCII',
+      });
+    await get('/v1/replica', secret);
+    token.set(secret);
+    onDone();
+  });
+  const submit = (event: Event): void => {
+    event.preventDefault();
+    signIn.run(input.current?.value.trim() ?? '');
+  };
+  const isRevoked = isRequired && token.value !== '' && signIn.error === undefined;
+  const withoutToken = (): void => {
+    token.set('');
+    onDone();
+  };
+  return (
+    <main class="sign-in">
+      <form class="card" onSubmit={submit}>
+        <img src={logo} alt="" width="40" height="40" />
+        <h1>Sign in to baton</h1>
+        <p class="muted">The token stays in this tab until you close it.</p>
+        {isRevoked && <Notice tone="warn">The cluster no longer accepts your token.</Notice>}
+        <label class="field">
+          API token
+          <input ref={input} type="password" required autocomplete="off" placeholder="baton_…" />
+        </label>
+        <ErrorNotice error={signIn.error} />
+        <button class="primary" aria-busy={signIn.isBusy}>
+          Sign in
+        </button>
+        {!isRequired && (
+          <button type="button" onClick={onDone}>
+            Cancel
+          </button>
+        )}
+        {isRevoked && (
+          <button type="button" onClick={withoutToken}>
+            Forget the token
+          </button>
+        )}
+        <p class="muted">
+          Create one with <code>baton token create</code>, or run <code>baton dashboard</code> to use the
+          command line’s credentials.
+        </p>
+      </form>
+    </main>
+  );
+}

@@ -1,0 +1,50 @@
+import type { VNode } from 'preact';
+import { get, withQuery, type api } from '../lib/api.ts';
+import { clock, dateTime } from '../lib/format.ts';
+import { useRepeated } from '../lib/poll.ts';
+import { Badge, Card, type Tone } from './layout.tsx';
+import { Await, Empty } from './states.tsx';
+
+const KEPT = 100;
+const TONES: readonly (readonly [kinds: RegExp, tone: Tone])[] = [
+  [/failed|gone|dead|no-capacity|refused/, 'bad'],
+  [/silent|stepped-down|skipped|draining|rolled-back/, 'warn'],
+  [/leading|reconciled|transferred/, 'accent'],
+];
+
+/** Newest first. It keeps the events of a leader that has died. @param props.name of a function; omitted: all events */
+export function Events({ name }: { name?: string }): VNode {
+  const events = useRepeated<api.ListEventsReply>(
+    name ?? '',
+    async (before) => {
+      const query = { function: name, limit: KEPT, after: before?.seq, afterTerm: before?.term };
+      const page = await get<api.ListEventsReply>(withQuery('/v1/events', query));
+      return { ...page, rows: [...page.rows.toReversed(), ...(before?.rows ?? [])].slice(0, KEPT) };
+    },
+    () => (name === undefined ? 1_000 : 3_000),
+  );
+  return (
+    <Card title="Events">
+      <Await of={events}>
+        {({ rows }) =>
+          rows.length === 0 ? (
+            <Empty icon="clock" title="No recent events" />
+          ) : (
+            <ol class="events" tabIndex={0} aria-label="Latest events">
+              {rows.map(({ term, seq, wallMs, kind, subject, message, token }) => (
+                <li key={`${term}.${seq}`}>
+                  <time title={`${dateTime(wallMs)}, term ${term}`}>{clock(wallMs)}</time>
+                  <Badge tone={TONES.find(([kinds]) => kinds.test(kind))?.[1] ?? 'plain'}>{kind}</Badge>
+                  <p>
+                    <b>{subject}</b> {message}
+                    {token && ` (by ${token})`}
+                  </p>
+                </li>
+              ))}
+            </ol>
+          )
+        }
+      </Await>
+    </Card>
+  );
+}

@@ -1,0 +1,37 @@
+/** The API call for the backlogs and next ticks of all functions. It reads only the leader's memory. */
+import { reaches } from '../../core/model/token.ts';
+import type { FunctionName } from '../../lib/ids.ts';
+import { limits } from '../../lib/limits.ts';
+import { reachedName } from '../resources/rights.ts';
+import type { Call } from './call.ts';
+import { text } from './http-input.ts';
+
+export const getCallsOverview: Call<'getCallsOverview'> = {
+  role: 'view',
+  http: [
+    {
+      route: 'GET /v1/calls-overview',
+      summary: 'Returns the largest backlogs, and the triggers that fire next',
+      query: { function: text('only this function') },
+    },
+  ],
+  handle(request, { backend, by }) {
+    const only = request.function === '' ? undefined : reachedName(by, request.function, 'function');
+    const isShown = (name: FunctionName): boolean => (only === undefined ? reaches(by, name) : name === only);
+    const all = backend.calls.backlogs().filter(({ name }) => isShown(name));
+    const total = { waiting: 0, running: 0, oldestAgeMs: 0, paused: false };
+    for (const { waiting, running, oldestAgeMs } of all) {
+      total.waiting += waiting;
+      total.running += running;
+      total.oldestAgeMs = Math.max(total.oldestAgeMs, oldestAgeMs);
+    }
+    const largest = all
+      .sort((a, b) => b.waiting + b.running - a.waiting - a.running)
+      .slice(0, limits.overviewRows);
+    return {
+      total,
+      backlogs: largest.map(({ name, ...calls }) => ({ function: name, calls })),
+      triggers: backend.triggers().soonest(isShown),
+    };
+  },
+};

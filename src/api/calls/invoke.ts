@@ -1,0 +1,95 @@
+/** A test call of a function. A replica sends it, because a web page may read no response of a data plane. */
+import { isUtf8 } from 'node:buffer';
+import { z } from 'zod';
+import { BatonError } from '../../lib/errors.ts';
+import { limits } from '../../lib/limits.ts';
+import { VOUCHER_HEADER } from '../../lib/voucher-header.ts';
+import type * as api from '../../wire/gen/baton/api/v1/api.ts';
+import { invalidField } from '../resources/invalid.ts';
+import { reachedName } from '../resources/rights.ts';
+import type { Call } from './call.ts';
+import { jsonBody } from './http-input.ts';
+
+const TOKEN = /^[\w!#$%&'*+.^`|~-]+$/;
+/** `host` could select another function, and the others change the framing. */
+const RESERVED = /^(host|connection|content-length|transfer-encoding|upgrade|expect|x-baton-voucher)$/i;
+
+export const invokeFunction: Call<'invokeFunction'> = {
+  role: 'deploy',
+  action: 'make test calls',
+  timeoutMs: limits.testCallMs + 10_000,
+  isLocal: () => true,
+  http: [
+    {
+      route: 'POST /v1/functions/{name}/invoke',
+      summary: 'Sends a test request to a function, also to an internal one, and returns the response',
+      body: jsonBody('optional', 'send {"method": "POST", "path": "/orders?id=7", "body": "text"}', () => ({
+        method: z.string().default('').describe('empty: GET, or POST with a body'),
+        path: z.string().default('').describe('path and query; empty: /'),
+        headers: z.record(z.string(), z.string()).default({}),
+        body: z.string().default(''),
+      })),
+    },
+  ],
+  async handle(request, { backend, by, call, clock, options, secret }) {
+    const name = reachedName(by, request.name);
+    const sent = {
+      method: methodOf(request),
+      target: `/function/${name}${targetOf(request.path)}`,
+      headers: headersOf(request.headers),
+      body: request.body,
+    };
+    const urls = (await call('listDataPlanes', {}, secret)).rows.flatMap(({ live, url }) =>
+      live ? url : [],
+    );
+    if (options.sendTestCall === undefined || urls.length === 0)
+      throw new BatonError('unavailable', 'no data plane is live', {
+        hint: 'run baton status to see which processes are down',
+      });
+    const startMs = clock.now();
+    let response = await options.sendTestCall(urls, sent);
+    // As in `baton invoke`, only an internal function gets the voucher.
+    if (response.headers['x-baton-error'] === 'unknown-function') {
+      const headers = { ...sent.headers, [VOUCHER_HEADER]: backend.keys.vouch(by) };
+      response = await options.sendTestCall(urls, { ...sent, headers });
+    }
+    const encoding = isUtf8(response.body) ? 'utf8' : 'base64';
+    return {
+      ...response,
+      encoding,
+      body: response.body.toString(encoding),
+      durationMs: clock.now() - startMs,
+    };
+  },
+};
+
+function methodOf({ method, body }: api.InvokeFunctionRequest): string {
+  if (method === '') return body === '' ? 'GET' : 'POST';
+  if (TOKEN.test(method) && method.toUpperCase() !== 'CONNECT') return method.toUpperCase();
+  throw invalidField(
+    'method',
+    `${JSON.stringify(method.slice(0, 40))} cannot be sent`,
+    'use GET, POST, PUT or the like',
+  );
+}
+
+/** Dot segments are resolved here, so that they cannot remove the function's name. */
+function targetOf(path: string): string {
+  const url = new URL(`http://function${path.startsWith('/') ? '' : '/'}${path}`);
+  return url.pathname + url.search;
+}
+
+function headersOf(headers: Readonly<Record<string, string>>): Readonly<Record<string, string>> {
+  for (const [name, value] of Object.entries(headers)) {
+    const shown = JSON.stringify(name.slice(0, 80));
+    if (!TOKEN.test(name) || RESERVED.test(name))
+      throw invalidField('headers', `${shown} cannot be set`, 'remove it');
+    if (/[^\t -~\u0080-\u00ff]/.test(value))
+      throw invalidField(
+        'headers',
+        `${shown} contains characters that are not allowed in a header`,
+        'send them in the body',
+      );
+  }
+  return headers;
+}

@@ -1,0 +1,43 @@
+/** The API call that compares two revisions. */
+import { hasRole } from '../../core/model/token.ts';
+import { BatonError } from '../../lib/errors.ts';
+import { unknownFunction } from '../errors.ts';
+import { reachedName } from '../resources/rights.ts';
+import { changedValues } from '../resources/spec-changes.ts';
+import { toFunctionDocument } from '../resources/spec.ts';
+import type { Call } from './call.ts';
+import { wholeNumber } from './http-input.ts';
+
+export const diffRevisions: Call<'diffRevisions'> = {
+  role: 'view',
+  http: [
+    {
+      route: 'GET /v1/functions/{name}/diff',
+      summary: 'Lists the keys that differ between two revisions, with their values',
+      query: {
+        from: wholeNumber('number of a revision; omitted: the retained one before `to`, if any'),
+        to: wholeNumber('number of a revision; omitted: the latest'),
+      },
+    },
+  ],
+  async handle(request, { backend, by }) {
+    const name = reachedName(by, request.name);
+    const { revisions } = (await backend.read()).get(name) ?? {};
+    if (revisions === undefined) throw unknownFunction(name);
+    const documentOf = (number: number): object => {
+      const revision = revisions.find((one) => one.number === number);
+      if (revision !== undefined) return toFunctionDocument({ name, spec: revision.spec });
+      throw new BatonError('not-found', `${name} has no revision ${number}`, {
+        hint: `list them with baton revisions ${name}`,
+      });
+    };
+    const to = request.to || (revisions.at(-1)?.number ?? 0);
+    const from = request.from || (revisions.findLast(({ number }) => number < to)?.number ?? 0);
+    const rows = changedValues(from === 0 ? {} : documentOf(from), documentOf(to)).map((row) =>
+      row.key.startsWith('env.') && !hasRole(by, 'deploy')
+        ? { key: row.key, before: row.before && '"(hidden)"', after: row.after && '"(hidden)"' }
+        : row,
+    );
+    return { from, to, rows };
+  },
+};

@@ -1,0 +1,86 @@
+/** Serves the dashboard's built files, for replicas and for `baton dashboard`. They hold no data, so they need no token. */
+import { readFile } from 'node:fs/promises';
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import { extname, join } from 'node:path';
+import { BatonError } from '../../lib/errors.ts';
+import { installationRoot } from '../server/proto.ts';
+
+export const DASHBOARD_PATH = '/dashboard/';
+
+const ASSET = /^\/dashboard\/(assets\/[\w-]+\.(?:js|css|svg))$/;
+const TYPES: Readonly<Record<string, string>> = {
+  '.html': 'text/html; charset=utf-8',
+  '.js': 'text/javascript; charset=utf-8',
+  '.css': 'text/css; charset=utf-8',
+  '.svg': 'image/svg+xml',
+};
+/** The grammar of a policy has no IPv6 addresses (https://www.w3.org/TR/CSP3/#grammardef-host-source). */
+const POLICY_SOURCE = /^https?:\/\/[\w.-]+:\d+$/;
+
+export interface PageSettings {
+  /** Origins that the page calls when its own does not respond. */
+  readonly replicas: readonly string[];
+  /** The server adds the credentials, so the page asks for no token. */
+  readonly isProxy: boolean;
+}
+
+/** `/` counts only for browsers. */
+export function isDashboardRequest({ method, headers }: IncomingMessage, path: string): boolean {
+  if (method !== 'GET' && method !== 'HEAD') return false;
+  return path === '/' ? (headers.accept ?? '').includes('text/html') : `${path}/`.startsWith(DASHBOARD_PATH);
+}
+
+/** Every path that is not an asset is a view, and gets the page. @throws BatonError `not-found` */
+export async function sendDashboard(
+  response: ServerResponse,
+  path: string,
+  settings: PageSettings,
+): Promise<void> {
+  if (!path.startsWith(DASHBOARD_PATH))
+    return void response.writeHead(302, { location: DASHBOARD_PATH }).end();
+  const asset = ASSET.exec(path)?.[1];
+  if (asset === undefined && path.startsWith(`${DASHBOARD_PATH}assets/`)) throw missing();
+  const file = asset ?? 'index.html';
+  const content = await readFile(join(installationRoot(), 'dist', 'dashboard', file)).catch(
+    (cause: unknown) => {
+      throw missing(cause);
+    },
+  );
+  const replicas = settings.replicas.filter((origin) => POLICY_SOURCE.test(origin));
+  response.writeHead(200, {
+    'content-type': TYPES[extname(file)],
+    // The name of an asset contains its hash.
+    'cache-control': asset === undefined ? 'no-store' : 'max-age=31536000, immutable',
+    'content-security-policy': policyOf(replicas),
+    'cross-origin-opener-policy': 'same-origin',
+    'referrer-policy': 'same-origin',
+    'x-content-type-options': 'nosniff',
+  });
+  response.end(
+    asset === undefined
+      ? content.toString().replace('{replicas}', replicas.join(' ')).replace('{proxy}', `${settings.isProxy}`)
+      : content,
+  );
+}
+
+function policyOf(replicas: readonly string[]): string {
+  return [
+    "default-src 'none'",
+    "script-src 'self'",
+    "style-src 'self'",
+    "img-src 'self'",
+    ["connect-src 'self'", ...replicas].join(' '),
+    "base-uri 'none'",
+    "form-action 'none'",
+    "frame-ancestors 'none'",
+    "require-trusted-types-for 'script'",
+    "trusted-types 'none'",
+  ].join('; ');
+}
+
+function missing(cause?: unknown): BatonError {
+  return new BatonError('not-found', 'the dashboard has no such file', {
+    hint: 'reload the page; in a clone of the repository, run npm run build',
+    cause,
+  });
+}

@@ -1,0 +1,70 @@
+/**
+ * The listener of `baton dashboard`. It serves the page, and translates the page's HTTP requests into calls of the command line's client. So it
+ * needs only the gRPC addresses, and has the client's token, certificate and failover.
+ */
+import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { BatonError } from '../../lib/errors.ts';
+import { limits } from '../../lib/limits.ts';
+import { BatonService } from '../../wire/gen/baton/api/v1/api.ts';
+import { callOf } from '../calls/index.ts';
+import type { ApiClient } from '../client/client.ts';
+import type { Method, MutationMethod, UnaryMethod } from '../methods.ts';
+import { readJson, sendError, sendJson } from '../server/http-json.ts';
+import { matchRoute, requestOf, responseOf } from '../server/http-routes.ts';
+import { isFromOtherPage, isLoopbackHost } from '../server/origins.ts';
+import { DASHBOARD_PATH, isDashboardRequest, sendDashboard } from './files.ts';
+
+const HOST = '127.0.0.1';
+/** Every local program can reach the listener, so it offers only reads and the page's own actions. */
+const ACTIONS: ReadonlySet<Method> = new Set(['rollbackFunction', 'invokeFunction', 'retryCall']);
+
+export interface DashboardProxy {
+  readonly url: string;
+  readonly close: () => void;
+}
+
+/** @param port 0: any free one @throws BatonError `io` if the port is taken */
+export async function startDashboardProxy(client: ApiClient, port: number): Promise<DashboardProxy> {
+  const server = createServer({ maxHeaderSize: limits.requestHeaderBytes }, (request, response) => {
+    serve(client, request, response).catch((error: unknown) => sendError(response, error));
+  });
+  await new Promise<void>((resolve, reject) => {
+    server.once('error', (cause) => {
+      const hint = 'choose another port with --port, or omit the flag';
+      reject(new BatonError('io', `cannot listen on ${HOST}:${port}`, { hint, cause }));
+    });
+    server.listen(port, HOST, resolve);
+  });
+  return {
+    url: `http://${HOST}:${(server.address() as AddressInfo).port}${DASHBOARD_PATH}`,
+    close: () => server.close().closeAllConnections(),
+  };
+}
+
+async function serve(client: ApiClient, request: IncomingMessage, response: ServerResponse): Promise<void> {
+  if (!isLoopbackHost(request.headers.host) || isFromOtherPage(request.headers))
+    throw new BatonError('forbidden', 'the proxy accepts only requests of its own page', {
+      hint: 'open the address that baton dashboard printed',
+    });
+  const { pathname: path, searchParams: query } = new URL(request.url ?? '/', 'http://local');
+  if (isDashboardRequest(request, path))
+    return sendDashboard(response, path, { replicas: [], isProxy: true });
+  const match = matchRoute(request.method ?? '', path);
+  if (match.kind !== 'route') throw new BatonError('not-found', `no such path: ${path.slice(0, 200)}`);
+  const { route, params } = match;
+  if (!isOffered(route.calls))
+    throw new BatonError('forbidden', `the dashboard's proxy does not offer ${route.route}`, {
+      hint: 'use the command line, or the HTTP API of a replica',
+    });
+  const body = route.method === 'GET' ? undefined : await readJson(request, false);
+  const message = requestOf(route, { params, query, body, freshRequestId: () => '' }) as never;
+  const reply = callOf(route.calls).mutates
+    ? await client.mutate(route.calls as MutationMethod, message)
+    : await client.callPage(route.calls as UnaryMethod, message);
+  sendJson(response, 200, responseOf(route, reply as Record<string, unknown>));
+}
+
+function isOffered(method: Method): boolean {
+  return ACTIONS.has(method) || (callOf(method).role === 'view' && !BatonService[method].responseStream);
+}

@@ -1,0 +1,56 @@
+/** JSON bodies of the HTTP API's requests and responses. */
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import { BatonError, explain } from '../../lib/errors.ts';
+import { limits } from '../../lib/limits.ts';
+import { errorBody, httpStatusOf } from '../errors.ts';
+import { withoutUnknown } from '../resources/plain.ts';
+
+export async function readJson(
+  request: IncomingMessage,
+  required: boolean,
+  parse: (json: string) => unknown = JSON.parse,
+): Promise<unknown> {
+  const chunks: Buffer[] = [];
+  let bytes = 0;
+  for await (const chunk of request as AsyncIterable<Buffer>) {
+    bytes += chunk.length;
+    if (bytes > limits.apiBodyBytes)
+      throw new BatonError('too-large', 'body: over 1 MiB', {
+        fields: { path: 'body' },
+        hint: 'put files into the artifact',
+      });
+    chunks.push(chunk);
+  }
+  if (bytes === 0 && !required) return undefined;
+  // A browser needs a CORS preflight before another site's page may send this content type.
+  if (!(request.headers['content-type'] ?? '').startsWith('application/json')) {
+    throw new BatonError('invalid-argument', 'content-type: send application/json', {
+      fields: { path: 'content-type' },
+      hint: 'curl -H "content-type: application/json"',
+    });
+  }
+  try {
+    // Drops a byte order mark, and refuses other encodings.
+    return parse(new TextDecoder('utf-8', { fatal: true }).decode(Buffer.concat(chunks)));
+  } catch (cause) {
+    throw new BatonError('invalid-argument', 'body: not JSON', {
+      fields: { path: 'body' },
+      hint: explain(cause),
+    });
+  }
+}
+
+export function sendJson(response: ServerResponse, status: number, value: unknown): void {
+  response.statusCode = status;
+  response.setHeader('content-type', 'application/json');
+  response.setHeader('x-content-type-options', 'nosniff');
+  response.end(`${JSON.stringify(value, withoutUnknown)}\n`);
+}
+
+export function sendError(response: ServerResponse, error: unknown): void {
+  const { code, message, hint, fields } = errorBody(error);
+  if (httpStatusOf(code) === 503) response.setHeader('retry-after', '1');
+  if (code === 'unauthorized') response.setHeader('www-authenticate', 'Bearer');
+  response.setHeader('x-baton-error', code);
+  sendJson(response, httpStatusOf(code), { component: 'control-plane', reason: code, message, hint, fields });
+}

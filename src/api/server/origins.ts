@@ -1,0 +1,55 @@
+/** Decides which web pages may use a listener. A browser sends the requests of any page to any address, also to loopback. */
+import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:http';
+import type { MemberView } from './backend.ts';
+
+const LOOPBACK_HOST = /^(?:localhost|127(?:\.\d{1,3}){3}|\[::1\])(:\d+)?$/i;
+const PREFLIGHT_MAX_AGE_S = '600';
+
+export const isLoopbackHost = (host: string | undefined): boolean => LOOPBACK_HOST.test(host ?? '');
+
+/** All loopback names with one port count as the same host. */
+const hostOf = (origin: string): string =>
+  origin
+    .toLowerCase()
+    .replace(/^http:\/\/(.*):80$|^https:\/\/(.*):443$/, '$1$2')
+    .replace(/^https?:\/\//, '')
+    .replace(LOOPBACK_HOST, 'localhost$1');
+
+/** True for a request that a page of another origin has made. Following a link does not count. */
+export function isFromOtherPage(headers: IncomingHttpHeaders): boolean {
+  const { origin, host = '' } = headers;
+  // Pages cannot set this header (https://www.w3.org/TR/fetch-metadata/).
+  const site = headers['sec-fetch-site'];
+  // Browsers send no Origin for images and scripts.
+  if (origin === undefined)
+    return (site === 'cross-site' || site === 'same-site') && headers['sec-fetch-dest'] !== 'document';
+  // A reverse proxy may have replaced the Host.
+  if (site === 'same-origin' && isLoopbackHost(hostOf(origin))) return false;
+  return hostOf(origin) !== hostOf(host);
+}
+
+/**
+ * Lets a dashboard that one replica has served call this one, so that it outlives that replica.
+ * @returns whether the request comes from such a page
+ */
+export function shareWithReplicas(
+  { headers: { origin } }: IncomingMessage,
+  response: ServerResponse,
+  members: () => readonly MemberView[],
+): boolean {
+  if (origin === undefined || !members().some(({ http }) => hostOf(http) === hostOf(origin))) return false;
+  response.setHeader('access-control-allow-origin', origin);
+  // For the browser's client certificate.
+  response.setHeader('access-control-allow-credentials', 'true');
+  response.setHeader('vary', 'origin');
+  return true;
+}
+
+export function sendPreflight(response: ServerResponse): void {
+  response.writeHead(204, {
+    'access-control-allow-methods': 'GET, POST, PUT, DELETE',
+    'access-control-allow-headers': 'authorization, content-type',
+    'access-control-max-age': PREFLIGHT_MAX_AGE_S,
+  });
+  response.end();
+}

@@ -1,0 +1,74 @@
+/** Sends a test call from a replica to a data plane. */
+import { request as httpRequest, type IncomingMessage } from 'node:http';
+import { request as httpsRequest } from 'node:https';
+import { rootCertificates } from 'node:tls';
+import { BatonError, explain } from '../../lib/errors.ts';
+import { limits } from '../../lib/limits.ts';
+import type { Identity } from '../../tls/identity.ts';
+import type { SendTestCall, TestRequest, TestResponse } from '../calls/call.ts';
+
+/** Tries the next data plane only if the connection was refused: then the request was not seen. */
+export function testCallSender(identity: Identity | undefined): SendTestCall {
+  return async function send([url = '', ...others], request) {
+    const signal = AbortSignal.timeout(limits.testCallMs);
+    try {
+      return await read(await responseOf(url, request, identity, signal));
+    } catch (cause) {
+      const isRefused = cause instanceof Error && 'code' in cause && cause.code === 'ECONNREFUSED';
+      if (isRefused && others.length > 0) return send(others, request);
+      const why = signal.aborted ? `${limits.testCallMs / 1_000} s have passed` : explain(cause);
+      throw new BatonError('unavailable', `no response from the data plane at ${url}: ${why}`, {
+        hint: 'call the function with baton invoke',
+      });
+    }
+  };
+}
+
+function responseOf(
+  url: string,
+  { method, target, headers, body }: TestRequest,
+  identity: Identity | undefined,
+  signal: AbortSignal,
+): Promise<IncomingMessage> {
+  const options = {
+    method,
+    signal,
+    path: target,
+    headers: { ...headers, ...(body !== '' && { 'content-length': Buffer.byteLength(body) }) },
+    agent: false,
+    maxHeaderSize: limits.requestHeaderBytes,
+    // Data planes may show callers a public certificate.
+    ...(identity && { ca: [identity.authorities, ...rootCertificates] }),
+  };
+  return new Promise((resolve, reject) => {
+    (url.startsWith('https:') ? httpsRequest : httpRequest)(url, options, resolve)
+      .on('error', reject)
+      .end(body);
+  });
+}
+
+/** Returns the beginning of a body that is long, endless or broken. */
+async function read(response: IncomingMessage): Promise<TestResponse> {
+  const timer = setTimeout(() => response.destroy(), limits.testCallBodyMs);
+  const chunks: Buffer[] = [];
+  let bytes = 0;
+  response.on('data', (chunk: Buffer) => {
+    chunks.push(chunk);
+    bytes += chunk.length;
+    if (bytes > limits.testCallBytes) response.destroy();
+  });
+  await new Promise((resolve) => response.on('error', resolve).on('close', resolve));
+  clearTimeout(timer);
+  const isCut = bytes > limits.testCallBytes;
+  const all = Buffer.concat(chunks);
+  let end = Math.min(bytes, limits.testCallBytes);
+  // A cut within a UTF-8 character would make text look binary.
+  while (isCut && end > limits.testCallBytes - 3 && ((all[end] ?? 0) & 0xc0) === 0x80) end--;
+  const headers = Object.entries(response.headers).map(([name, value]) => [name, [value].flat().join(', ')]);
+  return {
+    status: response.statusCode ?? 0,
+    headers: Object.fromEntries(headers),
+    body: all.subarray(0, end),
+    truncated: isCut || !response.complete,
+  };
+}

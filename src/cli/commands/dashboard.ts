@@ -1,0 +1,46 @@
+/** `baton dashboard` serves the dashboard on loopback, with the command line's credentials. */
+import { spawn } from 'node:child_process';
+import type { Command } from 'commander';
+import { Context } from '../context.ts';
+import { usage, wholeNumber } from '../flags.ts';
+import type { Terminal } from '../terminal.ts';
+
+interface DashboardFlags {
+  readonly port?: number;
+  readonly open: boolean;
+}
+
+export function addDashboardCommand(program: Command, terminal: Terminal): void {
+  program
+    .command('dashboard')
+    .description('open the dashboard of a cluster in a browser')
+    .option('--port <n>', 'port on 127.0.0.1 (default: any free port)', wholeNumber('--port'))
+    .option('--no-open', 'print the address without opening a browser')
+    .action(async (flags: DashboardFlags, command: Command) => serve(new Context(terminal, command), flags));
+}
+
+async function serve(context: Context, { port = 0, open }: DashboardFlags): Promise<void> {
+  if (port > 65_535) throw usage('--port', `${port} is not a port`, 'use a number up to 65535');
+  const { startDashboardProxy } = await import('../../api/dashboard/proxy.ts');
+  await context.withClient(async (client) => {
+    // Reports a wrong address, token or certificate in the terminal. It needs no leader.
+    await client.call('getReplica', {});
+    const { url, close } = await startDashboardProxy(client, port);
+    const stopped = new Promise((resolve) => {
+      for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.once(name, resolve);
+    });
+    context.value({ url }, () => `${url}\n`);
+    context.progress('press Ctrl-C to stop');
+    if (open && context.terminal.screen !== undefined) openBrowser(url, context);
+    await stopped;
+    close();
+  });
+}
+
+function openBrowser(url: string, context: Context): void {
+  const openers: Partial<Record<NodeJS.Platform, string>> = { darwin: 'open', win32: 'explorer' };
+  const opener = process.env['BROWSER'] || (openers[process.platform] ?? 'xdg-open');
+  spawn(opener, [url], { stdio: 'ignore', detached: true })
+    .once('error', () => context.progress(`cannot run ${opener}; open the address in a browser`))
+    .unref();
+}

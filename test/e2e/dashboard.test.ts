@@ -1,0 +1,246 @@
+/** The dashboard in Chromium, on one real cluster. The last test kills the leader. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import type { Browser, Locator, Page } from 'playwright-core';
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { batonProgram } from '../../cluster/package-root.ts';
+import { chromiumPath, launchBrowser } from '../dashboard/browser.ts';
+import { http, TestCluster, until } from './harness.ts';
+
+const MARKUP = '<img src=x onerror="document.title=1"><b>bold</b>';
+const HANDLER = `export default async (request, env, ctx) => {
+  const { pathname } = new URL(request.url);
+  console.log(${JSON.stringify(MARKUP)}, pathname);
+  if (pathname === '/fail' || (pathname === '/flaky' && ctx.attempt <= 2)) return new Response('no', { status: 500 });
+  return new Response(env.VERSION + (await request.text()), { headers: { 'content-type': 'text/html' } });
+};`;
+const WAIT_MS = 40_000;
+
+describe.skipIf(chromiumPath === undefined)('the dashboard', { timeout: 120_000 }, () => {
+  const cluster = new TestCluster();
+  let browser: Browser;
+  let page: Page;
+  let code: object;
+  /** Uncaught errors and violations of the content security policy. */
+  let problems: string[];
+
+  const replica = (): string => cluster.view.replicas[0]?.http ?? '';
+  const plane = (): string => cluster.view.dataPlanes[0]?.url ?? '';
+  const open = (path: string, origin = replica()): Promise<unknown> =>
+    page.goto(`${origin}/dashboard/${path}`);
+  const card = (name: string): Locator => page.getByRole('region', { name, exact: true });
+  const link = (name: string): Locator => page.getByRole('link', { name, exact: true }).first();
+  const button = (name: string): Locator => page.getByRole('button', { name, exact: true });
+  const shows = (place: Locator, text: string | RegExp): Promise<void> =>
+    place.getByText(text).first().waitFor();
+
+  async function deploy(name: string, keys: object): Promise<void> {
+    const { status, body } = await cluster.put(name, { ...code, ...keys }, 0, '?trial=false');
+    expect(status, body).toBe(200);
+  }
+
+  async function twoRevisions(name: string): Promise<void> {
+    for (const VERSION of ['one', 'two']) await deploy(name, { env: { VERSION } });
+  }
+
+  beforeAll(async () => {
+    [browser] = await Promise.all([launchBrowser(), cluster.up('--workers', '1', '--data-planes', '1')]);
+    const { digest, entry } = await cluster.upload(HANDLER);
+    code = { artifact: digest, entry };
+    await deploy('archive', { triggers: [{ cron: '0 3 1 1 *' }] });
+    await deploy('shop', { env: { VERSION: 'one' }, routes: ['shop.example.com/cart'] });
+  });
+  beforeEach(async () => {
+    page = await browser.newPage();
+    page.setDefaultTimeout(WAIT_MS);
+    problems = [];
+    page.on('pageerror', ({ message }) => problems.push(message));
+    page.on('console', (line) => /Content Security|Trusted/.test(line.text()) && problems.push(line.text()));
+  });
+  afterEach(async () => {
+    await page.close();
+    expect(problems).toEqual([]);
+  });
+  afterAll(() => Promise.all([browser.close(), cluster.close()]));
+
+  it('lists failing functions first, gives the reason for a wait, and is searched by keyboard', async () => {
+    await deploy('needs-gpu', { min: 1, selector: { gpu: 'yes' } });
+    await page.goto((cluster.view as { dashboard?: string }).dashboard ?? '');
+    await until(
+      'the failing function at the top',
+      async () => {
+        await http(`${plane()}/function/shop/fail`);
+        return /^shop\s+failing/.test(await page.locator('tbody th').first().innerText());
+      },
+      WAIT_MS,
+    );
+    await shows(page.getByRole('row', { name: /needs-gpu/ }).locator('small'), /worker/);
+    await page.keyboard.press('/');
+    await page.keyboard.type('arch');
+    await link('shop').waitFor({ state: 'detached' });
+    expect(page.url()).toContain('?q=arch');
+    await page.keyboard.press('Tab');
+    await page.keyboard.press('Enter');
+    await page.getByRole('heading', { name: 'archive' }).waitFor();
+    await card('Latency').locator('canvas').waitFor();
+    await shows(card('Traffic'), 'Revision 1: 100 %');
+  });
+
+  it('shows the stages and log lines of a request, and markup as text', async () => {
+    const callId = (await http(`${plane()}/function/shop/fail`)).headers['x-call-id'];
+    await open('functions/shop/requests?show=failed');
+    await page.locator(`a[href*="${String(callId)}"]`).click();
+    await page.reload();
+    await shows(page.getByRole('list', { name: 'Stages' }), 'function');
+    await shows(card('Selected request'), `${MARKUP} /fail`);
+    await link('Logs').click();
+    await shows(card('Logs'), MARKUP);
+    await http(`${plane()}/function/shop/later`);
+    await shows(card('Logs'), `${MARKUP} /later`);
+    expect(await page.getByRole('log').locator('img, b').count()).toBe(0);
+  });
+
+  it('lists routes and the names of secrets, at phone width', async () => {
+    const secret = {
+      method: 'PUT',
+      headers: { 'content-type': 'application/json' },
+      body: '{"value":"hunter2"}',
+    };
+    await until(
+      'the secret',
+      async () =>
+        (await http(`${replica()}/v1/functions/shop/secrets/DB_PASSWORD?stage=true`, secret)).status === 200,
+    );
+    await page.setViewportSize({ width: 375, height: 700 });
+    await open('functions/shop/settings');
+    await shows(card('Routes'), 'shop.example.com/cart');
+    await shows(card('Secrets'), 'DB_PASSWORD');
+    expect(await page.content()).not.toContain('hunter2');
+    expect(await page.evaluate('document.documentElement.scrollWidth')).toBeLessThanOrEqual(375);
+  });
+
+  it('calls an internal function, and shows its response as text', async () => {
+    await deploy('private', { access: 'internal', env: { VERSION: 'got ' } });
+    await open('functions/private/test');
+    await page.getByLabel('Method').selectOption('POST');
+    await page.getByLabel('Path').fill('/../shop');
+    await page.getByLabel('Body', { exact: true }).fill(MARKUP);
+    await button('Send').click();
+    expect(await page.getByLabel('Response body').innerText()).toBe(`got ${MARKUP}`);
+    await shows(card('Response'), `${MARKUP} /shop`);
+    await page.getByLabel('Headers').fill('host: shop.example.com');
+    await button('Send').click();
+    await shows(page.getByRole('alert'), '"host" cannot be set');
+  });
+
+  it('retries a dead letter, and shows its attempts and the next ticks', async () => {
+    await deploy('job', { async: { attempts: 2, backoff: '50ms' } });
+    await until(
+      'a call',
+      async () =>
+        (
+          await http(`${plane()}/async-function/job/flaky`, {
+            method: 'POST',
+            headers: { 'idempotency-key': 'a' },
+          })
+        ).status === 202,
+    );
+    await open('calls');
+    await shows(card('Next ticks'), 'archive');
+    await link('Dead letters').click();
+    await button('Retry').click();
+    await page.getByText('Queued again').getByRole('link').click();
+    await shows(page.getByRole('main'), 'succeeded');
+    const attempts = await page.getByRole('list', { name: 'Timeline' }).innerText();
+    expect(attempts.match(/status \d+/g)).toEqual(['status 500', 'status 500', 'status 200']);
+  });
+
+  it('rolls back through baton dashboard, whose proxy refuses other websites', async () => {
+    await twoRevisions('rolled');
+    const proxy = spawn(process.execPath, [batonProgram(), 'dashboard', '--dir', cluster.dir]);
+    const exited = once(proxy, 'exit');
+    try {
+      const { origin } = new URL(String((await once(proxy.stdout, 'data'))[0]));
+      await open('functions/rolled/revisions', origin);
+      await shows(card('Differences').locator('del'), 'env.VERSION: "one"');
+      await shows(card('Differences').locator('ins'), 'env.VERSION: "two"');
+      await button('Roll back').click();
+      await button('Move traffic').click();
+      await shows(page.getByRole('main'), 'All traffic was moved to revision 1');
+      await until(
+        'the earlier revision',
+        async () => (await http(`${plane()}/function/rolled`)).body === 'one',
+      );
+
+      const refused: Record<string, string>[] = [
+        { host: 'evil.example' },
+        { origin: 'http://evil.example' },
+        { origin: plane() },
+        { 'sec-fetch-site': 'cross-site' },
+      ];
+      for (const headers of refused) {
+        expect(
+          (await http(`${origin}/v1/functions/rolled/rollback`, { method: 'POST', headers })).status,
+        ).toBe(403);
+        expect(
+          (await http(`${replica()}/v1/functions/rolled/rollback`, { method: 'POST', headers })).status,
+        ).toBe(401);
+      }
+      expect((await http(`${origin}/v1/backup`)).status).toBe(403);
+    } finally {
+      proxy.kill('SIGINT');
+    }
+    expect(await exited).toEqual([0, null]);
+  });
+
+  it('holds a view token to its role and prefix, and asks again when it is revoked', async () => {
+    await twoRevisions('team-api');
+    const { token } = await cluster.json<{ token: string }>(
+      'token',
+      'create',
+      'guest',
+      '--role',
+      'view',
+      '--prefix',
+      'team-',
+    );
+    await open('');
+    await button('Use a token').click();
+    await page.getByLabel('API token').fill(token);
+    await page.keyboard.press('Enter');
+    await shows(page.getByRole('banner'), 'guest · view · team-*');
+    await link('team-api').waitFor();
+    expect(await page.locator('tbody tr').count()).toBe(1);
+    await open('functions/team-api/revisions');
+    await page.getByRole('button', { name: 'Roll back', disabled: true }).waitFor();
+    await shows(card('Differences').locator('ins'), 'env.VERSION: "(hidden)"');
+    const asGuest = { method: 'POST', headers: { authorization: `Bearer ${token}` } };
+    expect((await http(`${replica()}/v1/functions/team-api/invoke`, asGuest)).status).toBe(403);
+    await open('functions/shop');
+    await shows(page.getByRole('alert'), 'may not access shop');
+    await cluster.json('token', 'revoke', 'guest');
+    await shows(page.getByRole('main'), 'no longer accepts your token');
+  });
+
+  it('keeps working when the leader that served it is killed, and shows the election', async () => {
+    const { leader, term } = await until('a leader', async () => {
+      const status = await cluster.status();
+      return status.leader !== '' && status;
+    });
+    const served = cluster.view.replicas.find(({ id }) => id === leader);
+    await open('cluster', served?.http);
+    await shows(page.getByRole('listitem', { name: 'w1' }), 'Sandboxes');
+    await shows(page.getByRole('listitem', { name: 'dp1' }), 'in flight');
+    cluster.kill(served?.pid ?? 0);
+    await shows(page.getByRole('listitem', { name: leader }), 'unreachable');
+    const heading = await page.getByText(new RegExp(`^Leader (?!${leader})r\\d, term`)).innerText();
+    expect(Number(heading.split(' ').at(-1))).toBeGreaterThan(term);
+    await shows(card('Election'), 'Scaling down is allowed again');
+    await shows(
+      card('Events').getByRole('listitem').filter({ hasText: 'leading' }),
+      new RegExp(`^(?!${leader})r\\d$`),
+    );
+    await link('Functions').click();
+    await link('shop').waitFor();
+  });
+});
