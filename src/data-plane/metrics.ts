@@ -1,9 +1,8 @@
 /** The metrics of a data plane. */
-import { collectDefaultMetrics, Counter, Gauge, Histogram, type Registry } from 'prom-client';
+import { collectDefaultMetrics, Counter, Gauge, type Registry } from 'prom-client';
 import type { ColdStart } from '../core/model/timing.ts';
 import { stagesOf } from '../core/timing/cold-start.ts';
-
-const LATENCY_SECONDS = [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30];
+import { OutcomeCounter, SecondsHistogram } from './hot-metrics.ts';
 
 /** prom-client also exports the sum of each of these gauges, with the suffix `_total` that Prometheus reserves for counters. */
 const SUMMED_GAUGES = ['nodejs_active_handles', 'nodejs_active_requests', 'nodejs_active_resources'];
@@ -35,10 +34,10 @@ export interface GaugeSources {
 export class DataPlaneMetrics {
   readonly registry: Registry;
   /** By outcome: `ok` for every response of a function, otherwise the reason in the platform's own error response. */
-  readonly requests: Counter<'outcome'>;
-  readonly queueSeconds: Histogram;
-  readonly headSeconds: Histogram;
-  readonly #coldStartSeconds: Histogram<'stage'>;
+  readonly requests: OutcomeCounter;
+  readonly queueSeconds: SecondsHistogram;
+  readonly headSeconds: SecondsHistogram;
+  readonly #coldStartSeconds: SecondsHistogram;
   readonly retries: Counter<'cause'>;
   readonly forwarded: Counter;
   readonly brokenResponses: Counter;
@@ -57,18 +56,20 @@ export class DataPlaneMetrics {
     const registers = [registry];
     const counter = <L extends string>(name: string, help: string, labelNames: L[]): Counter<L> =>
       new Counter({ name: `baton_data_plane_${name}`, help, labelNames, registers });
-    const histogram = (name: string, help: string): Histogram =>
-      new Histogram({ name: `baton_data_plane_${name}`, help, buckets: LATENCY_SECONDS, registers });
-    this.requests = counter('requests_total', 'Completed invocations, by outcome', ['outcome']);
+    const histogram = (name: string, help: string, label?: string): SecondsHistogram =>
+      new SecondsHistogram(registry, `baton_data_plane_${name}`, help, label);
+    this.requests = new OutcomeCounter(
+      registry,
+      'baton_data_plane_requests_total',
+      'Completed invocations, by outcome',
+    );
     this.queueSeconds = histogram('queue_seconds', 'Time from the arrival of a request to its dispatch');
     this.headSeconds = histogram('head_seconds', 'Time from dispatch to the response headers');
-    this.#coldStartSeconds = new Histogram({
-      name: 'baton_data_plane_cold_start_seconds',
-      help: 'Duration of the cold starts that requests waited for, by stage',
-      labelNames: ['stage'],
-      buckets: LATENCY_SECONDS,
-      registers,
-    });
+    this.#coldStartSeconds = histogram(
+      'cold_start_seconds',
+      'Duration of the cold starts that requests waited for, by stage',
+      'stage',
+    );
     this.retries = counter('retries_total', 'Attempts beyond the first, by cause', ['cause']);
     this.forwarded = counter(
       'forwarded_total',
@@ -109,8 +110,7 @@ export class DataPlaneMetrics {
   }
 
   coldStart(coldStart: ColdStart): void {
-    for (const [stage, micros] of stagesOf(coldStart))
-      this.#coldStartSeconds.observe({ stage }, micros / 1e6);
+    for (const [stage, micros] of stagesOf(coldStart)) this.#coldStartSeconds.observe(micros / 1e6, stage);
   }
 
   #gauges(sources: GaugeSources, registers: Registry[]): void {
