@@ -8,20 +8,24 @@ import { chromiumPath, launchBrowser } from '../dashboard/browser.ts';
 import { TestCluster, VERSIONED } from './harness.ts';
 
 const FUNCTIONS = 10_000;
-const WARM_UP_MS = 3_000;
-const MEASURED_MS = 12_000;
+/** At least as long as the page's usual intervals. */
+const WINDOW_MS = 5_000;
+const WINDOWS = 5;
 
 describe.skipIf(chromiumPath === undefined || process.platform !== 'linux')('with 10,000 functions', () => {
   const cluster = new TestCluster();
   let browser: Browser;
   let leader = { pid: 0, http: '' };
 
-  /** In percent of a core. */
+  /** In percent of a core. A median: about 75 s after the registrations the leader uses a second of CPU, also without a page. */
   async function leaderCpu(): Promise<number> {
-    await delay(WARM_UP_MS);
-    const before = cpuUs(leader.pid);
-    await delay(MEASURED_MS);
-    return (cpuUs(leader.pid) - before) / MEASURED_MS / 10;
+    const shares: number[] = [];
+    while (shares.length < WINDOWS) {
+      const before = cpuUs(leader.pid);
+      await delay(WINDOW_MS);
+      shares.push((cpuUs(leader.pid) - before) / WINDOW_MS / 10);
+    }
+    return shares.sort((a, b) => a - b)[Math.floor(WINDOWS / 2)] ?? Number.NaN;
   }
 
   beforeAll(async () => {

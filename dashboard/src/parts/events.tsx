@@ -31,13 +31,12 @@ export function Events({ name }: { name?: string }): VNode {
             <Empty icon="clock" title="No recent events" />
           ) : (
             <ol class="events" tabIndex={0} aria-label="Latest events">
-              {rows.map(({ term, seq, wallMs, kind, subject, message, token }) => (
+              {rows.map(({ term, seq, wallMs, kind, subject, message }) => (
                 <li key={`${term}.${seq}`}>
                   <time title={`${dateTime(wallMs)}, term ${term}`}>{clock(wallMs)}</time>
                   <Badge tone={TONES.find(([kinds]) => kinds.test(kind))?.[1] ?? 'plain'}>{kind}</Badge>
                   <p>
                     <b>{subject}</b> {message}
-                    {token && ` (by ${token})`}
                   </p>
                 </li>
               ))}
