@@ -17,6 +17,25 @@ describe('the JetStream call store', () => {
 
   callStoreContract({ store: () => store });
 
+  it('follows more often in a row than a stream may have consumers', async () => {
+    const limited = await queueServers(1, (conf) =>
+      conf.replace('jetstream: enabled', 'jetstream: { max_consumers: 10 }'),
+    );
+    const other = storeOn(limited.urls);
+    onTestFinished(() => other.close().then(() => limited.close()));
+    await other.info();
+    for (let count = 0; count < 30; count++) {
+      const caughtUp = new Promise<void>((onCaughtUp, onError) => {
+        const following = other.follow('>', 0, {
+          onRecord: () => undefined,
+          onCaughtUp: () => onCaughtUp(following.stop()),
+          onError,
+        });
+      });
+      await expect(caughtUp).resolves.toBeUndefined();
+    }
+  });
+
   it('takes its size from a replica, and not from a data plane', async () => {
     const sizeAfter = async (maxBytes: number, isEnforced: boolean): Promise<number> => {
       const other = storeOn(servers.urls, { cluster: 'sized', maxBytes, isEnforced });

@@ -21,6 +21,7 @@ export class Following {
   readonly #followed: Followed;
   readonly #follower: Follower;
   #messages: ConsumerMessages | undefined;
+  #deleteConsumer: (() => Promise<unknown>) | undefined;
   #seq: number;
   #delivered = 0;
   /** The last matching record when following began, as the stream's leader had it. The consumer may be on a server that lags. */
@@ -38,6 +39,9 @@ export class Following {
   stop(): void {
     this.#isStopped = true;
     this.#messages?.stop();
+    // Each listing of calls makes several consumers, and a stream has at most 1,000 by default. If this fails, the consumer expires.
+    this.#deleteConsumer?.().catch(() => undefined);
+    this.#deleteConsumer = undefined;
   }
 
   #fail(error: unknown): void {
@@ -58,7 +62,9 @@ export class Following {
       num_replicas: 1,
       inactive_threshold: INACTIVE_NS,
     });
+    this.#deleteConsumer = () => session.manager.consumers.delete(stream, info.name);
     await this.#findTarget(session);
+    if (this.#isStopped) return this.stop();
     const messages = await session.client.consumers.getConsumerFromInfo(info).consume({
       max_messages: BATCH,
       idle_heartbeat: HEARTBEAT_MS,
