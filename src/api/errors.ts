@@ -103,7 +103,9 @@ export function fromGrpc(error: ServiceError): BatonError {
     return new BatonError('timeout', 'the call timed out', { cause: error });
   if (error.code === status.CANCELLED) return new BatonError('canceled', 'the call was canceled');
   if (error.code === status.UNIMPLEMENTED)
-    return new BatonError('unsupported', error.details, { cause: error });
+    return new BatonError('unsupported', 'the replica runs an earlier release, which lacks this feature', {
+      hint: 'upgrade all replicas first',
+    });
   return new BatonError('disconnected', 'the replica cannot be reached', { cause: new Error(error.details) });
 }
 
