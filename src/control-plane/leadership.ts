@@ -265,6 +265,7 @@ export class Leadership {
     const pull = decodePull(message.payload);
     // A pull that begins gets a snapshot as of the last batch, so pending changes are published first.
     if (pull.bound === 0) this.#publish();
+    this.calls.index?.greet();
     const from = senderOf(message.subject);
     const heard = this.leader.heardIncarnation(dataPlaneId(from));
     const part = this.#snapshots.serve(pull, from, this.#ports.clock.now());

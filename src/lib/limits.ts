@@ -231,6 +231,8 @@ export const limits = {
   deadLetterMs: 1_209_600_000,
   /** Calls that follow one call through `onSuccess` and `onFailure`. */
   callChain: 16,
+  /** Attempts of one call that are lost with their data plane. The call itself may be the cause. */
+  lostCallAttempts: 10,
   /** `?wait=` of a status request, and such requests at one data plane. */
   callWaitMs: 300_000,
   callWaiters: 4_096,

@@ -49,6 +49,7 @@ export function decodeCallHead({ key, seq, meta }: { key: string; seq: number; m
     dueMs: stored.dueMs,
     attempts: stored.attempts,
     failures: stored.failures,
+    losses: stored.losses,
     bytes: stored.bytes,
     holder: stored.holder === '' ? '' : dataPlaneId(stored.holder),
     fingerprint: stored.fingerprint,

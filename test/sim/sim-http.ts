@@ -102,6 +102,8 @@ export interface Scripted {
   readonly status?: number;
   readonly takesMs?: number;
   readonly headers?: HeaderList;
+  /** The body never ends. */
+  readonly isEndless?: boolean;
 }
 
 /** A sandbox that listens. */
@@ -210,10 +212,10 @@ class SimExchange implements Exchange {
 
   #ask(served: Served): void {
     const deadlineMs = this.#clock.now() + this.#request.headTimeoutMs;
-    const { status = 200, takesMs = served.takesMs, headers = [] } = served.arrive(this.#request);
+    const { status = 200, takesMs = served.takesMs, headers = [], isEndless } = served.arrive(this.#request);
     this.#clock.after(takesMs, () => {
       served.leave();
-      this.#hear(deadlineMs, () => this.#respond(status, headers, oneChunk(served.body)));
+      this.#hear(deadlineMs, () => this.#respond(status, headers, oneChunk(served.body, isEndless)));
     });
   }
 
@@ -271,11 +273,11 @@ function sourceOf(body: Uint8Array | ByteSource | undefined): ByteSource {
   return body === undefined || body instanceof Uint8Array ? oneChunk('') : body;
 }
 
-function oneChunk(text: string): ByteSource {
+function oneChunk(text: string, isEndless = false): ByteSource {
   return {
     start: (sink) => {
       sink.write(new TextEncoder().encode(text));
-      sink.end();
+      if (!isEndless) sink.end();
     },
     resume: () => undefined,
     cancel: () => undefined,

@@ -62,6 +62,7 @@ export class World {
   readonly sandboxes: SimSandboxes = new SimSandboxes((what) => this.violation(what));
   /** For the processes that start from now on. */
   callStore: SimCallStore | undefined;
+  maxBacklog: number = controlPlaneDefaults.maxBacklog;
   readonly violations: string[] = [];
   /** The key file of all replicas, newest key first. */
   readonly keys: { id: string; bytes: Uint8Array }[] = [{ id: 'first', bytes: new Uint8Array(32) }];
@@ -227,6 +228,7 @@ export class World {
         cluster: this.cluster,
         replica: replicaId(replica.id),
         members,
+        maxBacklog: this.maxBacklog,
         ...timing,
       },
       {

@@ -85,6 +85,12 @@ export class CallIndex {
     this.#flushSoon();
   }
 
+  /** A data plane that has just started learns the cluster's backlog limit from a roll call. */
+  greet(): void {
+    this.#roundsLeft = LAST_ROUNDS;
+    this.#flushSoon();
+  }
+
   report(from: DataPlaneId, report: CallsReport): void {
     if (!this.follower.isCaughtUp) return;
     this.scheduler.report(from, report, this.#host.ports.clock.wall());
@@ -102,8 +108,9 @@ export class CallIndex {
   #onCall(head: CallHead): void {
     const uid = uidOfCall(head.id);
     const known = this.scheduler.head(head.id);
-    // Before the index is complete, an end without an open record is of a settled call.
-    const isNew = known === undefined ? this.follower.isCaughtUp : known.seq < head.seq;
+    // Before the index is complete, an end without an open record is of a settled call, unless the call never had one.
+    const isNew =
+      known === undefined ? this.follower.isCaughtUp || head.leftovers.length === 0 : known.seq < head.seq;
     if (!isOpen(head) && isNew) this.settlement.add(head);
     if (head.state === 'cancelled' && isNew && this.#host.raft.state.byUid(uid) === undefined)
       this.#orphansEnded.set(uid, (this.#orphansEnded.get(uid) ?? 0) + 1);

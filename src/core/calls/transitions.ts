@@ -46,6 +46,7 @@ export function submitted(
     dueMs,
     attempts: 0,
     failures: 0,
+    losses: 0,
     bytes,
     holder: '',
     fingerprint,
@@ -61,11 +62,15 @@ export function submitted(
   };
 }
 
+/** A running call is assigned again only after the loss of its attempt. */
+function afterLoss(head: CallHead): CallHead {
+  if (head.state !== 'running') return head;
+  return { ...head, losses: head.losses + 1, error: `data plane ${head.holder} was lost during the attempt` };
+}
+
 /** Also takes over a running call whose data plane the leader has given up. */
 export function claimed(head: CallHead, holder: DataPlaneId): CallHead {
-  const error =
-    head.state === 'running' ? `data plane ${head.holder} was lost during the attempt` : head.error;
-  return { ...head, state: 'running', holder, attempts: head.attempts + 1, error };
+  return { ...afterLoss(head), state: 'running', holder, attempts: head.attempts + 1 };
 }
 
 /** Adds the running attempt to the history, before {@link afterAttempt}. */
@@ -107,17 +112,24 @@ export function afterAttempt(
   const isRetryable = status === 408 || status === 429 || status >= 500;
   if (!isRetryable || failures >= policy.attempts) return ended(failed, 'failed', policy, nowMs);
   if (isTooOld(head, policy, dueMs))
-    return ended(
-      { ...failed, error: `${error}; a retry would exceed async.maxAge` },
-      'failed',
-      policy,
-      nowMs,
-    );
+    return ended({ ...failed, error: tooOldToRetry(error) }, 'failed', policy, nowMs);
   return { ...waiting, status, failures, error, dueMs };
 }
 
 export function isTooOld({ firstDueMs }: CallHead, { maxAgeMs }: AsyncPolicy, atMs: number): boolean {
   return atMs > firstDueMs + maxAgeMs;
+}
+
+/** Why an assigned call gets no further attempt; undefined: it gets one. */
+export function abandonReason(head: CallHead, policy: AsyncPolicy, nowMs: number): string | undefined {
+  const { losses, error } = afterLoss(head);
+  if (losses >= limits.lostCallAttempts) return `${losses} attempts were lost with their data plane`;
+  if (!isTooOld(head, policy, nowMs)) return undefined;
+  return error === '' ? 'the call was not run within async.maxAge' : tooOldToRetry(error);
+}
+
+function tooOldToRetry(error: string): string {
+  return error.endsWith('async.maxAge') ? error : `${error}; a retry would exceed async.maxAge`;
 }
 
 /** A dead letter without another attempt. */
@@ -140,7 +152,7 @@ export function cancelled(head: CallHead, error: string, policy: AsyncPolicy, no
 /** A dead letter gets all its attempts and its whole age again. The numbers of its attempts continue. */
 export function retried(head: CallHead, nowMs: number): CallHead {
   const open = { firstDueMs: nowMs, dueMs: nowMs, failures: 0, endedMs: 0, keptUntilMs: 0, next: '' };
-  return { ...head, ...open, state: 'waiting', isTruncated: false, leftovers: [head.seq] };
+  return { ...head, ...open, state: 'waiting', losses: 0, isTruncated: false, leftovers: [head.seq] };
 }
 
 function ended(head: CallHead, state: CallState, policy: AsyncPolicy, nowMs: number): CallHead {

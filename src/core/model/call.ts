@@ -77,6 +77,8 @@ export interface CallHead {
   readonly attempts: number;
   /** Attempts that count against the limit. One that was lost with its data plane does not. */
   readonly failures: number;
+  /** Attempts that were lost with their data plane. */
+  readonly losses: number;
   /** Size of the request body. */
   readonly bytes: number;
   /** The data plane that runs it; empty unless it is running. */

@@ -8,6 +8,7 @@
 import type { Patience } from '../../calls/records.ts';
 import {
   abandoned,
+  abandonReason,
   afterAttempt,
   claimed,
   isTooOld,
@@ -31,6 +32,8 @@ import { StoredRequest } from './stored-request.ts';
 const QUEUE_MS = 30_000;
 /** A claim that takes longer frees its slot for synchronous requests, and queues again afterwards. */
 const SLOT_MS = 1_000;
+const AGE_CHECK_MS = 1_000;
+const ENDLESS = 'the response did not end within async.maxAge';
 const BROKEN = 'the connection to the sandbox was lost during the response';
 
 /** `written`: the store has the next record, or another writer's. `dropped`: nothing was written. `gone`: the call is not open. */
@@ -80,8 +83,11 @@ export class CallRun {
     if (!this.#isClaiming) this.#end('aborted');
   }
 
-  /** @throws BatonError if the store fails for good */
-  async run(): Promise<RunEnd> {
+  /**
+   * @param isUnattended whether there may be no leader to settle the call
+   * @throws BatonError if the store fails for good
+   */
+  async run(isUnattended: () => boolean): Promise<RunEnd> {
     const { records, clock, random } = this.#context;
     const stored = await records.read(this.assigned.id, () => this.#ending === undefined);
     if (stored === undefined || !isOpen(stored.head)) return 'gone';
@@ -91,8 +97,8 @@ export class CallRun {
     const revision = this.#revisionOf(head, request) ?? (await this.#lookUp(head, request));
     if (revision === undefined || this.#ending !== undefined) return 'dropped';
     if (typeof revision === 'string') return this.#abandon(head, request, revision);
-    if (isTooOld(head, this.#policy(), clock.wall()))
-      return this.#abandon(head, request, 'the call was not run within async.maxAge');
+    const reason = abandonReason(head, this.#policy(), clock.wall());
+    if (reason !== undefined) return this.#abandon(head, request, reason);
     const { outcome, response } = await new Promise<Result>((resolve) => {
       this.#finish = resolve;
       this.#invoke(head, request, revision);
@@ -102,13 +108,17 @@ export class CallRun {
     const nowMs = clock.wall();
     const attempted = withAttempt(this.#claim, outcome, this.#claimedMs, nowMs);
     const next = afterAttempt(attempted, outcome, this.#policy(), { nowMs, fraction: random.float() });
-    await records.retrying(async () => {
+    const isWritten = await records.retrying(async () => {
       const { kind } = await records.writeOutcome(next, { request, response }, this.#isPatient);
       // Giving up would run the call again.
       if (kind === 'full') throw new BatonError('unavailable', 'the call store is full');
+      return kind === 'written';
     }, this.#isPatient);
     if (outcome.kind === 'response')
       this.#context.metrics.callAttempts.inc({ result: isOpen(next) ? 'retried' : next.state });
+    // Without a leader the record of the end may expire first, and the open one would run again. An outcome still needs it (SE2).
+    if (isWritten && !isOpen(next) && next.next === '' && isUnattended())
+      await records.removeLeftovers(next, this.#isPatient);
     return 'written';
   }
 
@@ -153,8 +163,10 @@ export class CallRun {
       onEnd: (response, isTruncated) => this.#settle(resultOf(response, isTruncated, clock.wall())),
       onBroken: () =>
         this.#settle({ outcome: { kind: 'response', status: 502, error: BROKEN, isTruncated: false } }),
+      onHead: () => this.#endWhenTooOld(head, revision.routing.timeoutMs),
       // The function may finish its work, but an endless response must not keep the call open.
       onOverflow: (response) => {
+        this.#drain?.cancel();
         this.#drain = clock.after(revision.routing.timeoutMs, () => {
           this.#settle(resultOf(response, true, clock.wall()));
           this.#leave();
@@ -182,6 +194,16 @@ export class CallRun {
     });
     const ageLeftMs = head.firstDueMs + this.#policy().maxAgeMs - clock.wall();
     this.#invocation.begin(Math.max(1, Math.min(QUEUE_MS, ageLeftMs)), false);
+  }
+
+  /** `timeout` ends with the headers, and a response body has no limit of its own. */
+  #endWhenTooOld(head: CallHead, afterMs: number): void {
+    const { clock } = this.#context;
+    this.#drain = clock.after(afterMs, () => {
+      if (!isTooOld(head, this.#policy(), clock.wall())) return this.#endWhenTooOld(head, AGE_CHECK_MS);
+      this.#settle({ outcome: { kind: 'response', status: 504, error: ENDLESS, isTruncated: false } });
+      this.#leave();
+    });
   }
 
   /** RU1. `resume` sends the request, or frees its slot if the invocation was left. */

@@ -15,6 +15,8 @@ export class Runner {
   readonly #onWritten: (id: CallId) => void;
   readonly #warn: Warning;
   readonly #runs = new Map<CallId, CallRun>();
+  /** A data plane that stops may do so with the whole cluster. */
+  readonly #isUnattended = (): boolean => this.#isStopping || !this.#context.link.heardLately;
   #dropped: DroppedCall[] = [];
   #isAsked = false;
   #isStopping = false;
@@ -66,7 +68,7 @@ export class Runner {
     earlier?.abort();
     const run = new CallRun(this.#context, call);
     this.#runs.set(call.id, run);
-    run.run().then(
+    run.run(this.#isUnattended).then(
       (end) => this.#ended(run, end),
       (error: unknown) => {
         this.#warn({ callId: call.id, error: explain(error) });

@@ -8,6 +8,8 @@ import type { HeaderList, InboundRequest } from '../../ports/http-front.ts';
 const NOT_STORED: ReadonlySet<string> = new Set(['content-length', 'trailer', 'x-call-id']);
 
 export interface ResponseHandlers {
+  /** The headers have arrived, and the body follows. */
+  onHead(): void;
   /** The body has passed the limit, and its rest is discarded. `soFar` is the truncated response. */
   onOverflow(soFar: CallResponse): void;
   onEnd(response: CallResponse, isTruncated: boolean): void;
@@ -47,6 +49,7 @@ export class StoredRequest implements InboundRequest {
     const chunks: Uint8Array[] = [];
     let bytes = 0;
     const response = (): CallResponse => ({ status, headers, body: Buffer.concat(chunks) });
+    handlers.onHead();
     body.start({
       write: (chunk) => {
         const room = limits.callBodyBytes - bytes;

@@ -6,7 +6,7 @@ import { CallCluster, locationOf, type Answer, type Sent } from './cluster.ts';
 function scenario(name: string, script: (cluster: CallCluster) => Promise<void>, storeBytes?: number): void {
   it(`asynchronous calls: ${name}`, async () => {
     const cluster = new CallCluster(1, {}, storeBytes);
-    await cluster.run(() => script(cluster));
+    await cluster.run(() => script(cluster), 900_000);
     expect(cluster.world.violations).toEqual([]);
   });
 }
@@ -206,5 +206,48 @@ scenario('a call that finds no capacity within maxAge is a dead letter, and neve
   expect(await cluster.status(await cluster.submit('job'), 20)).toMatchObject({
     state: 'failed',
     attempts: 0,
+  });
+});
+
+scenario(
+  'a response that never ends outlasts timeout, and fails at maxAge without a second run',
+  async (cluster) => {
+    await cluster.deploy('job', { timeoutMs: 1_000, async: { maxAgeMs: 8_000 } });
+    const id = await cluster.submit('job', { plan: [{ isEndless: true }] });
+    expect(await cluster.status(id, 5)).toMatchObject({ state: 'running' });
+    expect(await cluster.status(id, 10)).toMatchObject({ state: 'failed', attempts: 1, status: 504 });
+  },
+);
+
+scenario(
+  'a call that ends while the cluster stops does not run again after its result has expired',
+  async (cluster) => {
+    await cluster.deploy('job', { async: { keepResultsMs: 1_000 } });
+    const id = await cluster.submit('job', { plan: [{ takesMs: 3_000 }] });
+    await cluster.until('the run', () => cluster.arrivals.length > 0);
+    const { replicas, planes, workers } = cluster.world;
+    for (const { process } of replicas) process?.kill();
+    await Promise.all(planes.map(async ({ plane }) => plane?.stop()));
+    for (const { process } of [...planes, ...workers]) process?.kill();
+    await cluster.sleep(700_000);
+    cluster.startAll();
+    await cluster.sleep(10_000);
+    expect(refusalOf(await cluster.send(locationOf(id)))).toBe('404 unknown-call');
+    expect(cluster.arrivals).toHaveLength(1);
+  },
+);
+
+it("asynchronous calls: a data plane that starts in an idle cluster keeps to the cluster's backlog limit", async () => {
+  const cluster = new CallCluster(1, { dataPlanes: 1 });
+  cluster.world.maxBacklog = 5;
+  await cluster.run(async () => {
+    await cluster.deploy('job');
+    await cluster.sleep(5_000);
+    for (const { process } of cluster.world.planes) process?.kill();
+    cluster.startAll();
+    await cluster.sleep(3_000);
+    const answers = await many(20, () => cluster.post('job', delayed('1h')));
+    expect(answers.filter(({ status }) => status === 202)).toHaveLength(5);
+    expect(answers.at(-1)?.text).toContain('leader.maxBacklog');
   });
 });

@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { limits } from '../../../src/lib/limits.ts';
 import { assertProperties } from './assert-properties.ts';
 import { CallCluster } from './cluster.ts';
 
@@ -26,3 +27,23 @@ it(
     expect(cluster.arrivals).toHaveLength(1);
   },
 );
+
+it('a call that loses its data plane in every attempt becomes a dead letter, and can be retried', async () => {
+  const cluster = new CallCluster(1);
+  await cluster.run(async () => {
+    await cluster.deploy('job', { async: { attempts: 1 } });
+    const id = await cluster.submit('job', { plan: [{ takesMs: 20_000 }] });
+    for (let runs = 1; runs <= limits.lostCallAttempts; runs++) {
+      await cluster.until(`run ${runs}`, () => cluster.arrivals.length === runs);
+      for (const { process } of cluster.world.planes) process?.kill();
+      cluster.startAll();
+    }
+    await cluster.sleep(1_000);
+    expect(await cluster.status(id, 60)).toMatchObject({
+      state: 'failed',
+      attempts: limits.lostCallAttempts,
+    });
+    await cluster.api('retryCall', { id });
+    expect(await cluster.status(id, 60)).toMatchObject({ state: 'succeeded' });
+  });
+});

@@ -171,6 +171,7 @@ export const LIMIT_ENTRIES: Readonly<Record<keyof typeof limits, LimitEntry>> = 
     'Calls in a chain of `onSuccess` and `onFailure`',
     'The next is not made; the event `call-skipped` names it.',
   ],
+  lostCallAttempts: [CALLS, 'Attempts of a call that are lost with their data plane', 'It is a dead letter.'],
   callWaitMs: [CALLS, '`?wait=` of a status request', '400 `bad-request`.'],
   callWaiters: [CALLS, 'Status requests that wait at one data plane', '503 `queue-full`.'],
   triggersPerFunction: [CALLS, 'Triggers of one function', INVALID],

@@ -21,6 +21,7 @@ export interface CallMeta {
   readonly dueMs: number;
   readonly attempts: number;
   readonly failures: number;
+  readonly losses: number;
   readonly bytes: number;
   readonly holder: string;
   readonly fingerprint: string;
@@ -119,6 +120,7 @@ function createBaseCallMeta(): CallMeta {
     dueMs: 0,
     attempts: 0,
     failures: 0,
+    losses: 0,
     bytes: 0,
     holder: "",
     fingerprint: "",
@@ -158,6 +160,9 @@ export const CallMeta: MessageFns<CallMeta> = {
     }
     if (message.failures !== 0) {
       writer.uint32(56).uint32(message.failures);
+    }
+    if (message.losses !== 0) {
+      writer.uint32(1280).uint32(message.losses);
     }
     if (message.bytes !== 0) {
       writer.uint32(64).uint32(message.bytes);
@@ -280,6 +285,14 @@ export const CallMeta: MessageFns<CallMeta> = {
             }
 
             message.failures = reader.uint32();
+            continue;
+          }
+          case 160: {
+            if (tag !== 1280) {
+              break;
+            }
+
+            message.losses = reader.uint32();
             continue;
           }
           case 8: {
