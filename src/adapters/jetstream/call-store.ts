@@ -1,5 +1,5 @@
 /** The call store as one JetStream stream: a key is a subject, and `meta` a header. */
-import { headers, type MsgHdrs } from 'nats';
+import { headers, MsgHdrsImpl, type MsgHdrs } from 'nats';
 import { BatonError, explain } from '../../lib/errors.ts';
 import type {
   CallStore,
@@ -12,13 +12,22 @@ import type {
 } from '../../ports/call-store.ts';
 import type { Logger } from '../../ports/system.ts';
 import type { LinkOptions } from '../nats/link.ts';
-import { codeOf, CODES, QueueConnection, REQUEST_TIMEOUT_MS } from './connection.ts';
+import { codeOf, CODES, QueueConnection } from './connection.ts';
 import { Following } from './following.ts';
+import { REQUEST_TIMEOUT_MS } from './requests.ts';
 import { IDENTITY_KEY, QueueStream, type StreamSettings } from './stream.ts';
 
 const META_HEADER = 'Baton-Meta';
 /** The server disconnects a client for which more than `max_pending` (64 MB) waits, and a body of 1 MiB arrives as 1.4 MB. */
 const MAX_READS = 32;
+
+/** As STREAM.MSG.GET returns it, in base64. */
+interface StoredMessage {
+  readonly subject: string;
+  readonly seq: number;
+  readonly hdrs?: string;
+  readonly data?: string;
+}
 
 export class JetStreamCallStore implements CallStore {
   readonly #connection: QueueConnection;
@@ -45,15 +54,16 @@ export class JetStreamCallStore implements CallStore {
   write({ key, meta, body, expectedSeq, ttlSeconds }: RecordWrite): Promise<WriteResult> {
     const subject = this.#stream.prefix + key;
     const fields = headers();
-    if (meta !== '') fields.set(META_HEADER, meta);
-    if (ttlSeconds !== undefined) fields.set('Nats-TTL', `${ttlSeconds}s`);
-    const expect = {
-      lastSubjectSequence: expectedSeq,
-      lastSubjectSequenceSubject: `${subject.slice(0, subject.lastIndexOf('.'))}.*`,
-    };
-    return this.#connection.use(({ client }) =>
-      client
-        .publish(subject, body, { headers: fields, expect })
+    if (meta !== '') fields.append(META_HEADER, meta);
+    if (ttlSeconds !== undefined) fields.append('Nats-TTL', `${ttlSeconds}s`);
+    fields.append('Nats-Expected-Last-Subject-Sequence', `${expectedSeq}`);
+    fields.append(
+      'Nats-Expected-Last-Subject-Sequence-Subject',
+      `${subject.slice(0, subject.lastIndexOf('.'))}.*`,
+    );
+    return this.#connection.use(({ requests }) =>
+      requests
+        .send<{ seq: number }>(subject, body, fields)
         .then(({ seq }): WriteResult => ({ kind: 'written', seq }), refusalOf),
     );
   }
@@ -65,10 +75,18 @@ export class JetStreamCallStore implements CallStore {
     try {
       if (performance.now() - sinceMs > REQUEST_TIMEOUT_MS)
         throw new BatonError('unavailable', 'the queue is unavailable: too many reads are waiting');
-      const found = await this.#connection.use(({ manager }) =>
-        manager.streams.getMessage(name, { last_by_subj: prefix + filter }),
+      const query = JSON.stringify({ last_by_subj: prefix + filter });
+      const found = await this.#connection.use(({ requests }) =>
+        requests
+          .send<{ message: StoredMessage }>(`$JS.API.STREAM.MSG.GET.${name}`, query)
+          .catch((error: unknown) => {
+            if (codeOf(error) !== CODES.messageNotFound) throw error;
+          }),
       );
-      return found === null ? undefined : { body: found.data, ...this.#headOf(found, found.header) };
+      if (!found) return undefined;
+      const { hdrs = '', data = '' } = found.message;
+      const fields = MsgHdrsImpl.decode(Buffer.from(hdrs, 'base64'));
+      return { body: Buffer.from(data, 'base64'), ...this.#headOf(found.message, fields) };
     } finally {
       this.#reads--;
       const [next] = this.#waitingReads;
@@ -77,8 +95,9 @@ export class JetStreamCallStore implements CallStore {
   }
 
   async remove(seq: number): Promise<void> {
-    await this.#connection.use(({ manager }) =>
-      manager.streams.deleteMessage(this.#stream.name, seq, false).catch((error: unknown) => {
+    const subject = `$JS.API.STREAM.MSG.DELETE.${this.#stream.name}`;
+    await this.#connection.use(({ requests }) =>
+      requests.send(subject, JSON.stringify({ seq, no_erase: true })).catch((error: unknown) => {
         const code = codeOf(error);
         const isGone =
           code === CODES.deleteFailed && /no message found|message not found/.test(explain(error));

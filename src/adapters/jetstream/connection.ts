@@ -6,10 +6,10 @@ import type { JetStreamClient, JetStreamManager } from '@nats-io/jetstream';
 import { AuthorizationError, type NatsConnection, type NatsConnectionImpl } from 'nats';
 import { BatonError, explain, isBatonError } from '../../lib/errors.ts';
 import { limits } from '../../lib/limits.ts';
-import { dial } from '../nats/dial.ts';
+import { dial, inboxOf } from '../nats/dial.ts';
 import type { LinkOptions } from '../nats/link.ts';
+import { NO_LEADER, REQUEST_TIMEOUT_MS, Requests } from './requests.ts';
 
-export const REQUEST_TIMEOUT_MS = 3_000;
 const PING_MS = 1_000;
 /** A failure to connect is reported again for this long, without a new attempt. */
 const REDIAL_MS = { unavailable: 250, unsupported: 5_000 } as const;
@@ -24,6 +24,7 @@ export interface Session {
   readonly connection: NatsConnection;
   readonly client: JetStreamClient;
   readonly manager: JetStreamManager;
+  readonly requests: Requests;
 }
 
 export class QueueConnection {
@@ -118,7 +119,8 @@ async function connectTo(server: string, options: LinkOptions): Promise<Session>
   const { jetstream, jetstreamManager } = await import('@nats-io/jetstream');
   const settings = { timeout: REQUEST_TIMEOUT_MS, checkAPI: false };
   const manager = await jetstreamManager(connection, settings);
-  return { connection, client: jetstream(connection, settings), manager };
+  const requests = new Requests(connection, inboxOf(options));
+  return { connection, client: jetstream(connection, settings), manager, requests };
 }
 
 function problemOf({ info }: NatsConnection): BatonError | undefined {
@@ -151,6 +153,7 @@ export const CODES = {
   accountFull: 10_002,
   consumerNotFound: 10_014,
   serverFull: 10_023,
+  messageNotFound: 10_037,
   notEnabledForAccount: 10_039,
   sequenceNotFound: 10_043,
   deleteFailed: 10_057,
@@ -168,7 +171,7 @@ export function codeOf(error: unknown): unknown {
 export function failure(cause: unknown): BatonError {
   if (isBatonError(cause)) return cause;
   const inner = cause instanceof Error ? cause.cause : undefined;
-  if (codeOf(inner) === CODES.notEnabledForAccount)
+  if (codeOf(inner ?? cause) === CODES.notEnabledForAccount)
     return unsupported(
       "the account of the queue's NATS user has no JetStream",
       'set jetstream: enabled in that account',
@@ -177,7 +180,7 @@ export function failure(cause: unknown): BatonError {
   const isUnanswered = cause instanceof Error && cause.name === 'JetStreamNotEnabled';
   return new BatonError(
     'unavailable',
-    `the queue is unavailable: ${isUnanswered ? 'its stream has no leader' : explain(cause)}`,
+    `the queue is unavailable: ${isUnanswered ? NO_LEADER : explain(cause)}`,
     {
       hint: `it needs a majority of its NATS servers; ${MANUAL}`,
     },
