@@ -142,6 +142,25 @@ export class CallRecords {
     return record && { head: decodeCallHead(record), content: decodeCallContent(record.body) };
   }
 
+  /**
+   * Like {@link read}, but never from before the record `seq`. A follower may receive a record from one server before the server that
+   * answers reads has applied it.
+   */
+  async readSince(
+    seq: number,
+    id: CallId,
+    isPatient: Patience,
+    state?: CallState,
+  ): Promise<StoredCall | undefined> {
+    const stored = await this.read(id, isPatient, state);
+    if (stored !== undefined && stored.head.seq >= seq) return stored;
+    await this.retrying(async () => {
+      if ((await this.refresh()).lastSeq < seq)
+        throw new BatonError('unavailable', 'the call store has not applied a record yet');
+    }, isPatient);
+    return this.read(id, isPatient, state);
+  }
+
   /** QR1, QR2. @param head its `seq` names the record to replace @throws BatonError if the outcome is unknown */
   write(head: CallHead, content: CallContent, isPatient: Patience): Promise<Written> {
     const keepSeconds = Math.ceil((head.keptUntilMs - head.endedMs) / 1_000);

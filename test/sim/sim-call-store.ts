@@ -14,6 +14,8 @@ export class SimCallStore {
   lossPct = 0;
   /** Called for each write that takes effect. */
   onWrite: (write: RecordWrite, seq: number) => void = () => undefined;
+  /** Reads do not find later records, although followers receive them: the server that answers reads lags. */
+  appliedSeq: number = Number.POSITIVE_INFINITY;
   #memory: MemoryCallStore;
   readonly #scheduler: Scheduler;
   readonly #random: Prng;
@@ -47,8 +49,16 @@ export class SimCallStore {
 
   connect(process: SimProcess): CallStore {
     return {
-      info: () => this.#request(process, () => this.#memory.info()),
-      read: (filter) => this.#request(process, () => this.#memory.read(filter)),
+      info: () =>
+        this.#request(process, async () => {
+          const info = await this.#memory.info();
+          return { ...info, lastSeq: Math.min(info.lastSeq, this.appliedSeq) };
+        }),
+      read: (filter) =>
+        this.#request(process, async () => {
+          const record = await this.#memory.read(filter);
+          return (record?.seq ?? 0) > this.appliedSeq ? undefined : record;
+        }),
       remove: (seq) => this.#request(process, () => this.#memory.remove(seq)),
       write: (write) =>
         this.#request(process, async () => {

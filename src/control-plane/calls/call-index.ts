@@ -125,7 +125,7 @@ export class CallIndex {
   async #check(id: CallId): Promise<void> {
     const known = this.scheduler.head(id);
     if (known === undefined) return;
-    const head = (await this.#records.read(id, () => false))?.head;
+    const head = (await this.#records.readSince(known.seq, id, () => false))?.head;
     if (this.scheduler.head(id) !== known) return;
     if (head === undefined) this.scheduler.forget(id);
     else if (!isOpen(head)) this.#onCall(head);

@@ -94,7 +94,7 @@ export class Settlement {
       return onSkipped(ended, `the chain is longer than ${limits.callChain} calls`);
     const fn = await findFunction(ended.next);
     if (fn === undefined) return onSkipped(ended, 'that function does not exist');
-    const stored = await records.read(ended.id, this.#isPatient, ended.state);
+    const stored = await records.readSince(ended.seq, ended.id, this.#isPatient, ended.state);
     const body = outcomeOf(ended, stored?.head.seq === ended.seq ? stored.content.response : undefined);
     const { uid, name } = fn;
     const id = await records.idOf(uid, ['outcome', ended.id, `${ended.seq}`], this.#isPatient);

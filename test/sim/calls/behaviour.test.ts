@@ -37,6 +37,21 @@ scenario(
   },
 );
 
+scenario(
+  'a call runs although the leader received its record before reads could find it',
+  async (cluster) => {
+    const { store } = cluster;
+    await cluster.deploy('job');
+    await cluster.status(await cluster.submit('job'), 10);
+    store.appliedSeq = (await store.memory.info()).lastSeq;
+    const id = await cluster.submit('job');
+    await cluster.sleep(1_000);
+    expect(cluster.runsOf(id)).toEqual([]);
+    store.appliedSeq = Number.POSITIVE_INFINITY;
+    expect(await cluster.status(id, 10)).toMatchObject({ state: 'succeeded', attempts: 1 });
+  },
+);
+
 scenario('invalid delays and unknown functions are refused', async (cluster) => {
   await cluster.deploy('job');
   for (const delay of ['31d', 'soon', '-1s', '2030-01-01T08:00:00', '2026-02-30T08:00:00Z'])
