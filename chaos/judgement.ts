@@ -28,6 +28,8 @@ export interface PlayEnd {
   readonly figures?: Readonly<Record<string, unknown>> | undefined;
   /** Failures that the faults must cause. */
   readonly isExcused?: (failure: Failure) => boolean;
+  /** Resources of a process that need not return to their baseline. */
+  readonly unbounded?: (id: string) => readonly (keyof Usage)[];
 }
 
 /** Stops everything that the scenario began, also when it throws. */
@@ -61,7 +63,7 @@ async function ask(play: Play, end: PlayEnd): Promise<Answers> {
   const registry = await play.clients?.judge(`seed ${play.world.options.seed}`, (line) => play.say(line));
   const hash = await equalHashes(stage);
   play.say('checking for resource leaks');
-  const res = await resources(play);
+  const res = await resources(play, end);
   const usage = play.usage();
   await play.stop();
   const wrong = [...misconduct, ...(registry?.wrong ?? [])];
@@ -117,13 +119,20 @@ async function answer(check: () => Promise<unknown>, right: string): Promise<Ver
 }
 
 /** RES: resources are as before the traffic. */
-async function resources(play: Play): Promise<Verdict> {
+async function resources(play: Play, { unbounded = () => [] }: PlayEnd): Promise<Verdict> {
   const { stage, baseline } = play;
+  const bounded = (usages: ReadonlyMap<string, Usage>): Map<string, Usage> =>
+    new Map(
+      [...usages].map(([id, usage]) => [
+        id,
+        { ...usage, ...Object.fromEntries(unbounded(id).map((key) => [key, 0])) },
+      ]),
+    );
   let wrong: string[] = [];
   await answer(
     () =>
       until('all resources released', RESOURCES_TIMEOUT_MS, stage.signal, () => {
-        wrong = excess(baseline, play.usage());
+        wrong = excess(bounded(baseline), bounded(play.usage()));
         if (wrong.length > 0) play.note(`waiting for resources to be released: ${wrong.join('; ')}`);
         return wrong.length === 0;
       }),

@@ -1,5 +1,6 @@
 /** All scenarios, in the order in which they are run. */
 import type { Scenario } from '../scenario.ts';
+import { asyncCalls } from './async.ts';
 import { blackout } from './blackout.ts';
 import { dataPlaneKill } from './data-plane-kill.ts';
 import { everything } from './everything.ts';
@@ -43,6 +44,7 @@ export const scenarios: readonly Scenario[] = [
   workerKill,
   sandboxCrash,
   pausedSandboxes,
+  asyncCalls,
   rollingRestart,
   mixedVersions,
   fdExhaustion,

@@ -62,9 +62,7 @@ class FaultyRun {
       async () => witness.open.length === 0 && (await this.#isSettled()),
       DRAIN_MS,
     );
-    witness.checkEnd(this.accepted);
-    for (const [id, state] of this.#shown)
-      if (witness.heads.get(id)?.state !== state) world.violation(`ENDS-ONCE: ${id} was shown as ${state}`);
+    witness.checkEnd(this.accepted, this.#shown);
   }
 
   /** Submits until it has a 202, sometimes twice at once, and then cancels the call or waits for it. */

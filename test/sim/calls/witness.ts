@@ -7,6 +7,7 @@
  *   NOT-EARLY   no attempt starts before it is due;
  *   FOLLOW-UP   each outcome is sent to `onSuccess` or `onFailure` exactly once.
  */
+import { wrongEnds } from '../../../chaos/verifiers/calls.ts';
 import { isOpen, type CallHead } from '../../../src/core/model/call.ts';
 import type { RecordWrite } from '../../../src/ports/call-store.ts';
 import { decodeCallContent, decodeCallHead } from '../../../src/wire/call-codec.ts';
@@ -43,21 +44,15 @@ export class CallWitness {
   }
 
   /** Once no call is open. */
-  checkEnd(accepted: Iterable<string>): void {
-    for (const id of accepted)
-      if (!this.heads.has(id)) this.#violation(`ENDS-ONCE: ${id} got a 202 and was never stored`);
-    const runs = new Set<string>();
-    for (const { id, attempt } of this.#cluster.arrivals) {
-      const run = `${id} ${attempt}`;
-      if (runs.has(run) || !this.#claims.has(run))
-        this.#violation(`RUNS-ONCE: attempt ${attempt} of ${id} ran without a claim of its own`);
-      runs.add(run);
-    }
-    for (const { id, state, attempts, next } of this.heads.values()) {
+  checkEnd(accepted: Iterable<string>, shown: ReadonlyMap<string, string>): void {
+    const runs = this.#cluster.arrivals;
+    for (const text of wrongEnds({ accepted, shown, runs, statuses: this.heads })) this.#violation(text);
+    for (const { id, attempt } of runs)
+      if (!this.#claims.has(`${id} ${attempt}`))
+        this.#violation(`RUNS-ONCE: attempt ${attempt} of ${id} ran without a claim`);
+    for (const { id, next } of this.heads.values()) {
       const followUps = this.#followUps.get(id) ?? 0;
       if (followUps !== (next === '' ? 0 : 1)) this.#violation(`FOLLOW-UP: ${id} has ${followUps}`);
-      if (state === 'succeeded' && !runs.has(`${id} ${attempts}`))
-        this.#violation(`ENDS-ONCE: ${id} succeeded without a run`);
     }
   }
 
