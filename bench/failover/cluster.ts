@@ -29,6 +29,13 @@ export interface ReplicaView {
   readonly stateHash: string;
 }
 
+export interface ClusterOptions {
+  readonly hints: readonly Hint[];
+  readonly tls: boolean;
+  /** The number of NATS servers; undefined: one. */
+  readonly nats?: number;
+}
+
 const START_TIMEOUT_MS = 60_000;
 const REGISTERED_AT_ONCE = 32;
 /** More than the sandboxes that exist at once: that of a cold function lasts some ten seconds at most. */
@@ -41,37 +48,45 @@ export class FailoverCluster {
   readonly directory: string;
   readonly #cluster: LocalCluster;
   readonly #natsServer: string;
-  readonly #hints: readonly Hint[];
+  readonly #options: ClusterOptions;
   readonly #identity: Identity | undefined;
   #isClosed = false;
 
-  private constructor(directory: string, cluster: LocalCluster, natsServer: string, hints: readonly Hint[]) {
+  private constructor(directory: string, cluster: LocalCluster, natsServer: string, options: ClusterOptions) {
     this.directory = directory;
     this.#cluster = cluster;
     this.#natsServer = natsServer;
-    this.#hints = hints;
+    this.#options = options;
     this.#identity = clientIdentity(directory, cluster);
   }
 
-  /** Three replicas, two data planes, two workers whose sandboxes start in 0 ms, one NATS server; none of them runs yet. */
+  /** Three replicas, two data planes, two workers whose sandboxes start in 0 ms, and NATS; none of them runs yet. */
   static async create(
     directory: string,
-    { hints, tls }: { readonly hints: readonly Hint[]; readonly tls: boolean },
+    options: ClusterOptions,
     say: (line: string) => void,
   ): Promise<FailoverCluster> {
     const { path } = await provision('nats-server', say);
-    const topology = { ...topologyDefaults, workers: WORKERS, driver: 'simulated', startMs: 0, tls } as const;
+    const { tls, nats = 1 } = options;
+    const topology = {
+      ...topologyDefaults,
+      workers: WORKERS,
+      driver: 'simulated',
+      startMs: 0,
+      tls,
+      nats,
+    } as const;
     const cluster = await createCluster(directory, topology, path, say);
-    return new FailoverCluster(directory, cluster, path, hints);
+    return new FailoverCluster(directory, cluster, path, options);
   }
 
   /** Resolves when it serves. */
   async start(say: (line: string) => void): Promise<void> {
     const members = membersOf(this.directory, this.#cluster);
     say(`starting ${members.map(({ id }) => id).join(', ')} …`);
-    for (const { id, kind } of members) {
+    for (const { id, kind, ports } of members) {
       this.launch(id);
-      if (kind === 'nats') await this.#untilListening(this.#cluster.nats[0]?.port ?? 0);
+      if (kind === 'nats') await this.#untilListening(ports[0] ?? 0);
     }
     await until('the cluster is ready', START_TIMEOUT_MS, async () => {
       for (const { id } of members) this.pidOf(id);
@@ -111,7 +126,7 @@ export class FailoverCluster {
     // The load is the same with and without TLS inside the cluster.
     const port = this.#cluster.dataPlanes.find((plane) => plane.id === id)?.caller;
     if (kind === 'data-plane') return { caller: { host: this.#cluster.host, port } };
-    if (kind === 'replica') return { raft: { hints: this.#hints } };
+    if (kind === 'replica') return { raft: { hints: this.#options.hints } };
     const capacity = { cpuMillis: 1_000_000, memoryMiB: 1_000_000, sandboxes: SANDBOXES_PER_WORKER };
     if (kind === 'worker') return { capacity, log: { level: 'debug' } };
     return undefined;

@@ -1,5 +1,5 @@
 /**
- * A minimal HTTP/1.1 client: GET over keep-alive connections, one request at a time on each. It takes a fraction of the CPU of a full
+ * A minimal HTTP/1.1 client: GET and POST over keep-alive connections, one request at a time on each. It takes a fraction of the CPU of a full
  * client, because the load must not disturb what is measured on the same machine.
  */
 import { connect, type Socket } from 'node:net';
@@ -40,8 +40,20 @@ export class Caller {
   }
 
   get(path: string, onAnswer: OnAnswer): void {
+    this.#send(`GET ${path} HTTP/1.1\r\nhost: bench\r\n\r\n`, onAnswer);
+  }
+
+  /** @param body ASCII */
+  post(path: string, body: string, onAnswer: OnAnswer): void {
+    this.#send(
+      `POST ${path} HTTP/1.1\r\nhost: bench\r\ncontent-length: ${body.length}\r\n\r\n${body}`,
+      onAnswer,
+    );
+  }
+
+  #send(request: string, onAnswer: OnAnswer): void {
     const connection = this.#idle.pop() ?? this.#open();
-    connection.send(`GET ${path} HTTP/1.1\r\nhost: bench\r\n\r\n`, (answer) => {
+    connection.send(request, (answer) => {
       if (connection.isOpen) this.#idle.push(connection);
       onAnswer(answer);
     });
