@@ -38,8 +38,14 @@ export function otelTracer(
 ): Tracer | undefined {
   if (typeof options === 'string') logger.warn({ error: options }, 'tracing is off');
   if (typeof options !== 'object') return undefined;
-  logger.info({ protocol: options.protocol, sampleRatio: options.sampleRatio }, 'tracing is on');
-  return new OtelTracer(options, instance, logger);
+  try {
+    const tracer = new OtelTracer(options, instance, logger);
+    logger.info({ protocol: options.protocol, sampleRatio: options.sampleRatio }, 'tracing is on');
+    return tracer;
+  } catch (error) {
+    // The SDK throws for some values of the variables that it reads itself.
+    return otelTracer(`check the OTEL_* variables: ${explain(error)}`, instance, logger);
+  }
 }
 
 export class OtelTracer implements Tracer {

@@ -1,6 +1,6 @@
 /** The settings of tracing, the trace headers, and the export by the real SDK. */
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { OtelTracer } from '../../../src/adapters/otel/otel-tracer.ts';
+import { OtelTracer, otelTracer } from '../../../src/adapters/otel/otel-tracer.ts';
 import { tracingOf } from '../../../src/config/tracing.ts';
 import { parseTraceparent } from '../../../src/core/requests/trace-context.ts';
 import { beginTrace, withTraceparent } from '../../../src/data-plane/requests/tracing.ts';
@@ -38,6 +38,11 @@ describe('tracing', () => {
   ])('names %s if it cannot use the value', (name) =>
     expect(tracingOf(undefined, { ...ENDPOINT, [name]: 'zipkin' })).toMatch(`${name}: use`),
   );
+});
+
+it('an endpoint that the SDK rejects turns tracing off, and does not stop the data plane', () => {
+  const options = { protocol: 'grpc', url: 'collector:port', sampleRatio: 1, followsParent: true } as const;
+  expect(otelTracer(options, 'dp1', quiet)).toBeUndefined();
 });
 
 it.each([
