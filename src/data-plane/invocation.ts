@@ -346,7 +346,7 @@ export class Invocation {
     attempt: Attempt,
   ): void {
     const { dispatcher, clock, metrics, endings, run, onRefused } = this.#context;
-    const { request, revision, callId, name } = this.#options;
+    const { request, revision, callId, name, observed } = this.#options;
     switch (failure) {
       case 'refused':
       case 'unsent': {
@@ -374,6 +374,7 @@ export class Invocation {
           if (this.#repeated === limits.crashRetries) attempt.pauseMs = LAST_REPEAT_PAUSE_MS;
           return;
         }
+        observed.gaveUp();
         return endings.ask(endpoint.endpoint.sandbox, (why) =>
           this.#fail('sandbox-crashed', why && `the sandbox exited before it responded: ${why}`),
         );
@@ -381,11 +382,13 @@ export class Invocation {
         // With a concurrency limit the slot is watched instead (`quarantine`).
         if (revision.routing.concurrency === 0 && endpoint.answers === attempt.answersBefore)
           checkSandbox(this.#context, ticket, revision.routing.timeoutMs, request.isGrpc === true);
+        observed.gaveUp();
         return this.#fail('function-timeout');
       case 'unsupported':
         return this.#fail('unsupported', error.message);
       case 'protocol':
         this.#context.logBadAnswer({ callId, function: name, why: error.message });
+        observed.gaveUp();
         return this.#fail('bad-response', `the sandbox sent an invalid HTTP response: ${error.message}`);
       default:
         return unreachable(failure, 'upstream failure');

@@ -152,6 +152,8 @@ describe('the call id leads to the cause of', () => {
     expect(status).toBe(502);
     await printed('502 sandbox-crashed', 'requests', '--call-id', String(headers['x-call-id']));
     await printed('Error: the pool is closed', 'logs', '--call-id', String(headers['x-call-id']));
+    const [record] = await recordsOf(String(headers['x-call-id']));
+    expect(record?.stages.at(-1)).toMatchObject({ name: 'function', failure: 'lost' });
   });
 
   it('a 504, although the function wrote nothing', async () => {
@@ -207,6 +209,11 @@ describe('records', () => {
     const { rows } = JSON.parse((await get('/v1/requests')).body) as ListRequestsReply;
     expect(rows.map((row) => row.function)).toEqual(['locked']);
     expect(JSON.parse((await get('/v1/logs?callId=the-500')).body)).toMatchObject({ rows: [] });
+    const search = async (text: string): Promise<unknown> => {
+      const { body } = await get(`/v1/logs?callId=the-500&limit=1&contains=${text}`);
+      return (JSON.parse(body) as GetLogsReply).more;
+    };
+    expect(await search('absent'), 'a search in the lines of others').toBe(await search('e'));
     expect((await get('/v1/requests/follow?function=shop')).status).toBe(403);
   });
 

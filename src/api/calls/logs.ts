@@ -61,7 +61,8 @@ export const getLogs: Call<'getLogs'> = {
         .map(({ worker, after }) => ({ worker: workerId(worker), after })),
       limit: Math.min(request.limit === 0 ? limits.logPageLines : request.limit, limits.logPageLines),
       prefix,
-      filter,
+      // Workers know no prefixes. `more` and the cursors would reveal whether the lines of other functions contain the text.
+      filter: prefix !== '' && name === '' ? { ...filter, contains: '' } : filter,
     });
     const own = platformLines(records, ofRequests);
     const withoutCall = { ...filter, callId: '' };

@@ -108,6 +108,12 @@ export class ObservedRequest implements InboundRequest, EndedRequest {
     return send;
   }
 
+  /** The latest send has failed, and the request does not return to the queue: the time until its response belongs to that send. */
+  gaveUp(): void {
+    const send = this.sends.at(-1);
+    if (send?.failure !== undefined) send.failure = { ...send.failure, atMs: Number.POSITIVE_INFINITY };
+  }
+
   /** Makes the span of the latest send the parent of the function's spans. */
   traced(headers: [string, string][]): [string, string][] {
     const { trace, sends } = this;
