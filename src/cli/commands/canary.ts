@@ -105,8 +105,10 @@ export function demandCompleted(ended: readonly { name: string; canary?: Canary 
   if (first === undefined) return;
   const message = failed.map(({ name, canary }) => `${name}: ${canaryText(canary)}`).join('; ');
   if (first.canary.state === 'canceled')
-    throw new BatonError('conflict', message, { hint: `baton revisions ${first.name} shows the traffic` });
+    throw new BatonError('conflict', message, {
+      hint: `baton events --function ${first.name} shows the change`,
+    });
   throw new BatonError('trial-failed', message, {
-    hint: `revision ${first.canary.baseline} has all traffic again; baton logs ${first.name} may show the cause`,
+    hint: `revision ${first.canary.baseline} has all traffic again; baton requests ${first.name} --failed lists the failures`,
   });
 }

@@ -2,7 +2,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Command } from 'commander';
 import type { ApiClient, GetLogsReply } from '../../api/client/client.ts';
-import { BatonError } from '../../lib/errors.ts';
+import { BatonError, isBatonError } from '../../lib/errors.ts';
 import { functionName } from '../../lib/ids.ts';
 import { Context } from '../context.ts';
 import { callIdFlag, pointInTime, usage, wholeNumber } from '../flags.ts';
@@ -68,8 +68,14 @@ export async function logs(context: Context, name: string, flags: LogFlags): Pro
   const hasPattern = matcherOf(grep);
   const isShown = (row: LogRow): boolean => row.wallMs >= sinceMs && hasPattern(row.text);
   await context.withClient(async (client) => {
-    const page = await held(client, request);
-    if (callId !== undefined && page.filters !== true)
+    const page = await held(client, request).catch((error: unknown) => {
+      // An earlier release ignores the call id, and requires a function or a sandbox.
+      if (name === '' && sandbox === '' && isBatonError(error, 'invalid-argument')) {
+        if (error.fields['path'] === 'function') return undefined;
+      }
+      throw error;
+    });
+    if (page === undefined || (callId !== undefined && page.filters !== true))
       throw new BatonError('unsupported', '--call-id: the cluster runs an earlier release', {
         hint: 'upgrade its replicas',
       });
