@@ -1,6 +1,8 @@
 /** The dashboard in Chromium, on one real cluster. The last test kills the leader. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { connect, createServer, type AddressInfo } from 'node:net';
+import { pipeline } from 'node:stream';
 import type { Browser, Locator, Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { batonProgram } from '../../cluster/package-root.ts';
@@ -78,6 +80,7 @@ describe.skipIf(chromiumPath === undefined)('the dashboard', { timeout: 120_000 
     await page.keyboard.press('/');
     await page.keyboard.type('arch');
     await link('shop').waitFor({ state: 'detached' });
+    await link('archive').waitFor();
     expect(page.url()).toContain('?q=arch');
     await page.keyboard.press('Tab');
     await page.keyboard.press('Enter');
@@ -125,8 +128,18 @@ describe.skipIf(chromiumPath === undefined)('the dashboard', { timeout: 120_000 
     await page.getByLabel('Method').selectOption('POST');
     await page.getByLabel('Path').fill('/../shop');
     await page.getByLabel('Body', { exact: true }).fill(MARKUP);
-    await button('Send').click();
-    expect(await page.getByLabel('Response body').innerText()).toBe(`got ${MARKUP}`);
+    const body = page.getByLabel('Response body');
+    // On a busy machine, the leader may briefly have no live data plane.
+    await until(
+      'a response of the function',
+      async () => {
+        await button('Send').click();
+        await body.or(page.getByRole('alert')).first().waitFor();
+        return (await body.count()) === 1 && (await body.innerText()).startsWith('got ');
+      },
+      WAIT_MS,
+    );
+    expect(await body.innerText()).toBe(`got ${MARKUP}`);
     await shows(card('Response'), `${MARKUP} /shop`);
     await page.getByLabel('Headers').fill('host: shop.example.com');
     await button('Send').click();
@@ -170,6 +183,11 @@ describe.skipIf(chromiumPath === undefined)('the dashboard', { timeout: 120_000 
       await until(
         'the earlier revision',
         async () => (await http(`${plane()}/function/rolled`)).body === 'one',
+      );
+      await until('a test call through the proxy', async () =>
+        (await http(`${origin}/v1/functions/rolled/invoke`, { method: 'POST' })).body.includes(
+          '"body":"one"',
+        ),
       );
 
       const refused: Record<string, string>[] = [
@@ -220,6 +238,27 @@ describe.skipIf(chromiumPath === undefined)('the dashboard', { timeout: 120_000 
     await shows(page.getByRole('alert'), 'may not access shop');
     await cluster.json('token', 'revoke', 'guest');
     await shows(page.getByRole('main'), 'no longer accepts your token');
+  });
+
+  it('calls no other address when it was opened through a tunnel that fails', async () => {
+    const { hostname, port } = new URL(replica());
+    const broken = new AbortController();
+    const tunnel = createServer((socket) => {
+      broken.signal.addEventListener('abort', () => socket.destroy());
+      pipeline(socket, connect(Number(port), hostname), socket, () => undefined);
+    });
+    await once(tunnel.listen({ port: 0, host: '127.0.0.1', signal: broken.signal }), 'listening');
+    const origin = `http://127.0.0.1:${(tunnel.address() as AddressInfo).port}`;
+    const called = new Set<string>();
+    page.on('request', (request) => called.add(new URL(request.url()).origin));
+    try {
+      await open('', origin);
+      await link('shop').waitFor();
+    } finally {
+      broken.abort();
+    }
+    await shows(page.getByRole('banner'), 'Unreachable');
+    expect([...called]).toEqual([origin]);
   });
 
   it('keeps working when the leader that served it is killed, and shows the election', async () => {

@@ -106,12 +106,12 @@ export class ApiClient {
   ): Promise<ReplyOf<M>> {
     const fields = callOf<UnaryMethod>(method).paged;
     return fields === undefined
-      ? this.callPage(method, request, timeoutMs)
-      : allPages(fields, (pageToken) => this.callPage(method, { ...request, pageToken }, timeoutMs));
+      ? this.page(method, request, timeoutMs)
+      : allPages(fields, (pageToken) => this.page(method, { ...request, pageToken }, timeoutMs));
   }
 
   /** Like {@link call}, but returns only the requested page of a list. */
-  callPage<M extends UnaryMethod>(
+  page<M extends UnaryMethod>(
     method: M,
     request: RequestOf<M>,
     timeoutMs: number = this.#timeoutOf(method),
@@ -119,9 +119,10 @@ export class ApiClient {
     return this.#withRetries(timeoutMs, (channel, leftMs) => channel.call(method, request, leftMs));
   }
 
-  /** Reads one page of a list. */
-  page<M extends UnaryMethod>(method: M, request: RequestOf<M>, timeoutMs: number): Promise<ReplyOf<M>> {
-    return this.#withRetries(timeoutMs, (channel, leftMs) => channel.call(method, request, leftMs));
+  /** For a call that must not run twice: finds a replica that responds, and makes one attempt. */
+  async callOnce<M extends UnaryMethod>(method: M, request: RequestOf<M>): Promise<ReplyOf<M>> {
+    await this.page('getReplica', {});
+    return this.#channel().call(method, request, this.#timeoutOf(method));
   }
 
   /** Adds a request id, and retries with it while the outcome is unknown. */

@@ -59,10 +59,16 @@ async function serve(client: ApiClient, request: IncomingMessage, response: Serv
     });
   const body = route.method === 'GET' ? undefined : await readJson(request, false);
   const message = requestOf(route, { params, query, body, freshRequestId: () => '' }) as never;
-  const reply = callOf(route.calls).mutates
-    ? await client.mutate(route.calls as MutationMethod, message)
-    : await client.callPage(route.calls as UnaryMethod, message);
+  const reply = await send(client, route.calls, message);
   sendJson(response, 200, responseOf(route, reply as Record<string, unknown>));
+}
+
+function send(client: ApiClient, method: Method, message: never): Promise<unknown> {
+  if (callOf(method).mutates) return client.mutate(method as MutationMethod, message);
+  // Without a request id, a retry after a lost connection would run the function again.
+  return ACTIONS.has(method)
+    ? client.callOnce(method as UnaryMethod, message)
+    : client.page(method as UnaryMethod, message);
 }
 
 function isOffered(method: Method): boolean {
