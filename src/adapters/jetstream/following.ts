@@ -6,7 +6,8 @@ import type { ConsumerMessages, JsMsg } from '@nats-io/jetstream';
 import type { Follower, RecordHead } from '../../ports/call-store.ts';
 import { failure, type QueueConnection, type Session } from './connection.ts';
 
-const BATCH = 2_000;
+/** A new leader reads its whole backlog, and the messages of cold starts wait behind at most one batch. */
+const BATCH = 200;
 const HEARTBEAT_MS = 1_000;
 const INACTIVE_NS = 10_000_000_000;
 

@@ -72,6 +72,7 @@ const RETRY_MS = 50;
 const CONNECT_MS = 1_000;
 /** A commit index may be the base of request ids until 100,000 later mutations. */
 const BASE_FRESH_MS = 1_000;
+const STATUS_VALID_MS = 2_000;
 
 export class ApiClient {
   readonly #channels: readonly GrpcChannel[];
@@ -79,6 +80,7 @@ export class ApiClient {
   readonly #identity: Identity | undefined;
   #preferred = 0;
   #base: { readonly index: Promise<number>; readonly askedMs: number } | undefined;
+  #status: { readonly askedMs: number; readonly reply: Promise<api.ClusterStatus> } | undefined;
 
   constructor(options: ClientOptions) {
     if (options.servers.length === 0)
@@ -160,12 +162,25 @@ export class ApiClient {
   /** @throws BatonError `invalid-argument` before anything is sent when the document is wrong; `unsupported` if a replica is too old for it */
   async putFunction(document: unknown, options: PutOptions): Promise<api.PutFunctionReply> {
     const message = writtenToWire(document);
-    await demandKnownKeys(message, () => this.call('getStatus', {}), options.canary ? ['canary'] : []);
+    try {
+      await demandKnownKeys(message, () => this.#recentStatus(), options.canary ? ['canary'] : []);
+    } catch (error) {
+      this.#status = undefined;
+      throw error;
+    }
     // Only an image needs the long timeout of the call. Others get their own start timeout and the worker's fetch in addition.
     const fetchMs = (message.artifactBytes ?? 0) / SLOWEST_BYTES_PER_MS;
     const timeoutMs =
       message.runtime === 'image' ? undefined : this.#timeoutMs + (message.startTimeoutMs ?? 0) + fetchMs;
     return this.mutate('putFunction', { ...options, function: message }, timeoutMs);
+  }
+
+  /** Many deployments in a row share one status, which asks every replica. */
+  #recentStatus(): Promise<api.ClusterStatus> {
+    const nowMs = performance.now();
+    if (this.#status === undefined || nowMs - this.#status.askedMs > STATUS_VALID_MS)
+      this.#status = { askedMs: nowMs, reply: this.call('getStatus', { brief: true }) };
+    return this.#status.reply;
   }
 
   routeFunction(name: string, options: RouteOptions): Promise<api.RouteFunctionReply> {
