@@ -193,7 +193,7 @@ describe.skipIf(chromiumPath === undefined)('the dashboard', { timeout: 120_000 
       const refused: Record<string, string>[] = [
         { host: 'evil.example' },
         { origin: 'http://evil.example' },
-        { origin: plane() },
+        { origin: plane(), 'sec-fetch-site': 'same-site' },
         { 'sec-fetch-site': 'cross-site' },
       ];
       for (const headers of refused) {

@@ -89,6 +89,19 @@ async function bundles(): Promise<Buffer[]> {
   });
 }
 
+/** The body of a reply. A route that follows never ends, so this returns its first second. */
+async function get(path: string): Promise<Buffer> {
+  const signal = path.endsWith('/follow') ? AbortSignal.timeout(1_000) : null;
+  const chunks: Uint8Array[] = [];
+  try {
+    const { body } = await fetch(`${cluster.view.replicas[0]?.http}${path}`, { signal });
+    for await (const chunk of body ?? []) chunks.push(chunk);
+  } catch (error) {
+    if (signal?.aborted !== true) throw error;
+  }
+  return Buffer.concat(chunks);
+}
+
 /** The value as it is, in hexadecimal, and in base64 at each of the three alignments. */
 function formsOf(value: string): string[] {
   const base64 = [0, 1, 2].map((skipped) =>
@@ -113,8 +126,6 @@ it('leaves a value nowhere in clear, where the same search finds an ordinary var
   ]);
   await reportOf(cluster, 'vault', 'log');
 
-  const get = async (path: string): Promise<Buffer> =>
-    Buffer.from(await (await fetch(`${cluster.view.replicas[0]?.http}${path}`)).arrayBuffer());
   const worker = cluster.view.workers[0]?.dir ?? '';
   await until('the stored output', () => filesIn(worker).some((bytes) => bytes.includes('printed *** ***')));
   const paths = routes

@@ -22,7 +22,7 @@ import { openApiDocument } from './openapi.ts';
 import { BatonService } from '../../wire/gen/baton/api/v1/api.ts';
 import type { StreamMethod, UnaryMethod, UploadMethod } from '../methods.ts';
 import { readJson, sendError, sendJson } from './http-json.ts';
-import { isFromOtherPage, sendPreflight, shareWithReplicas } from './origins.ts';
+import { isFromOtherPage, isLocalProgram, sendPreflight, shareWithReplicas } from './origins.ts';
 import type { ApiService } from './service.ts';
 
 const CLOSE_GRACE_MS = 2_000;
@@ -126,8 +126,8 @@ export class HttpServer {
     if (problem !== undefined) throw certificateRefused(problem);
     if (path.startsWith('/internal/')) return this.#internal(call);
     demandLoopbackHost(request.headers.host, tokens);
-    if (tokens.api === undefined && !isReplicasPage && isFromOtherPage(request.headers))
-      throw otherPageRefused();
+    const isAllowed = tokens.api !== undefined || isReplicasPage || isLocalProgram(request.headers);
+    if (!isAllowed && isFromOtherPage(request.headers)) throw otherPageRefused();
     if (isDashboardRequest(request, path))
       return sendDashboard(response, path, {
         replicas: this.#backend.members.map(({ http }) => http),

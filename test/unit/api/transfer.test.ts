@@ -49,12 +49,17 @@ it.each([
   ['http://localhost.evil.example:80', 401],
   // Of a sandboxed frame, or a file.
   ['null', 401],
-  ['http://localhost:3000', 401],
-  ['https://127.0.0.1', 401],
+  ['http://localhost:3000', 200],
+  ['https://127.0.0.1', 200],
   // The dashboard of another replica.
   ['http://127.0.0.1:7201', 200],
   ['http://localhost:7201', 200],
 ])('without a token, a page of %s is answered %i', async (origin, status) => {
   const response = await fetch(url, { method: 'POST', headers: { origin } });
   expect(response.status).toBe(status);
+});
+
+it('without a token, a browser is refused for a page on another loopback port', async () => {
+  const headers = { origin: 'http://localhost:3000', 'sec-fetch-site': 'same-site' };
+  expect((await fetch(url, { method: 'POST', headers })).status).toBe(401);
 });
