@@ -3,7 +3,9 @@
  * (wire/voucher.ts). A header passes load balancers, and data planes of earlier releases drop it.
  *
  *   CR1  the connection identifies the function, never the request: by a jail's address, or by a port that one sandbox has to itself;
- *   CR2  a sandbox never receives a voucher, and cannot send its own.
+ *   CR2  a sandbox never receives a voucher, and cannot send its own;
+ *   CR3  each connection with gRPC calls has a session of its own. A data plane limits the streams of a session, so a shared one would let
+ *        one function's open streams block all others.
  */
 import { once } from 'node:events';
 import { createServer, isIP, type AddressInfo, type Socket } from 'node:net';
@@ -15,7 +17,7 @@ import { limits } from '../../lib/limits.ts';
 import { VOUCHER_HEADER } from '../../lib/voucher-header.ts';
 import type { HeaderList, InboundRequest } from '../../ports/http-front.ts';
 import type { Clock } from '../../ports/system.ts';
-import type { Exchange } from '../../ports/upstream.ts';
+import type { Exchange, Upstream } from '../../ports/upstream.ts';
 import type { TlsClient } from '../../proxy/client/tls-dial.ts';
 import { SocketUpstream } from '../../proxy/client/upstream.ts';
 import { reset } from '../../proxy/common/reset.ts';
@@ -69,6 +71,7 @@ export class CallRelay {
   /** A load balancer may route by it. Undefined: the caller's `Host` is kept, so that redirects lead back to the relay. */
   readonly #virtualHost: string | undefined;
   readonly #front = new SocketFront({ component: 'worker', idleTimeoutMs: IDLE_MS, bodyIdleMs: IDLE_MS });
+  readonly #tls: TlsClient | undefined;
   readonly #upstream: SocketUpstream;
   readonly #vouchers = new RecentMap<string, { readonly text: string; readonly wallMs: number }>(
     2 * limits.sandboxesPerWorker,
@@ -84,7 +87,8 @@ export class CallRelay {
     this.#address = `${isPlain ? 'tcp' : 'tls'}:${hostname}:${port || (isPlain ? 80 : 443)}`;
     this.#path = options.callerUrl.replace(/^\w+:\/\/[^/]*/, '');
     this.#virtualHost = isNamed && protocol !== 'tls:' ? host : undefined;
-    this.#upstream = new SocketUpstream({ identity: protocol === 'tls:' ? options.identity : PUBLIC_TLS });
+    this.#tls = protocol === 'tls:' ? options.identity : PUBLIC_TLS;
+    this.#upstream = new SocketUpstream({ identity: this.#tls });
   }
 
   /** @param identify returns the function at a remote address (CR1). Other connections are reset */
@@ -110,8 +114,17 @@ export class CallRelay {
       (this.#connections.get(name ?? '') ?? 0) >= limits.relayConnections / 2;
     if (name === undefined || isFull) return reset(socket);
     this.#count(name, 1);
-    socket.once('close', () => this.#count(name, -1));
-    this.#front.adopt(socket, (request) => this.#forward(request, name));
+    // CR3
+    let own: Upstream | undefined;
+    socket.once('close', () => {
+      this.#count(name, -1);
+      void own?.close();
+    });
+    this.#front.adopt(socket, (request) => {
+      const upstream =
+        request.isGrpc === true ? (own ??= new SocketUpstream({ identity: this.#tls })) : this.#upstream;
+      this.#forward(request, name, upstream);
+    });
   }
 
   #count(name: string, change: 1 | -1): void {
@@ -120,13 +133,13 @@ export class CallRelay {
     else this.#connections.set(name, count);
   }
 
-  #forward(request: InboundRequest, name: string): void {
+  #forward(request: InboundRequest, name: string, upstream: Upstream): void {
     const { method, target, body, contentLength, upgrade, isGrpc } = request;
     const headers = this.#headersOf(request, name);
     const message = { address: this.#address, method, target, headers, body, contentLength, upgrade, isGrpc };
     let exchange: Exchange;
     const send = (attempt: number): void => {
-      exchange = this.#upstream.send(
+      exchange = upstream.send(
         { headTimeoutMs: 0, lingerMs: 0, ...message },
         {
           onInterim: (status, fields) => request.inform?.(status, forwarded(fields)),
