@@ -35,6 +35,8 @@ export interface ControlPlaneConfig {
   readonly beaconMs: number;
   readonly suspicionMs: number;
   readonly leaseMs: number;
+  /** The whole cluster starts and ends with this process, as under `baton dev`. */
+  readonly isTemporary?: true;
   readonly workerHeartbeatMs: number;
   /** For functions that choose none. */
   readonly placement: PlacementStrategy;

@@ -23,6 +23,7 @@ export function newLeader(
       sandboxOffset: hashLane(`${ports.nonce} ${ports.clock.wall()}`) % SANDBOX_OFFSETS,
       suspicionMs: config.suspicionMs,
       leaseMs: config.leaseMs,
+      hasNoPredecessor: config.isTemporary === true && fence.term === 1,
       workerHeartbeatMs: config.workerHeartbeatMs,
       overdueMs: 300,
       coldStartPaceMs: 100,

@@ -114,7 +114,7 @@ async function startReplica(
   const http = `http://${HOST}:${httpPort}`;
   const members = [{ id, grpc, http }];
   const replica = await serveReplica(
-    { ...controlPlaneDefaults, cluster: CLUSTER, replica: id, members },
+    { ...controlPlaneDefaults, cluster: CLUSTER, replica: id, members, isTemporary: true },
     {
       file: { grpc: { host: HOST, port: grpcPort }, http: { host: HOST, port: httpPort }, tokens: TOKENS },
       logger,

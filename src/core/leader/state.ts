@@ -102,7 +102,7 @@ export class LeaderState {
   closed = false;
   readonly progress: Progress;
   /** The bus was up for a whole lease in this term: every lease under a predecessor has run out. */
-  oldLeasesOver = false;
+  oldLeasesOver: boolean;
   busUpSinceMs = 0;
   ownServer = '';
   busUp = false;
@@ -132,6 +132,7 @@ export class LeaderState {
   /** @param functions everything that was ever committed is applied */
   constructor(options: LeaderOptions, functions: readonly FunctionRecord[], nowMs: number, bus: LeaderBus) {
     this.options = options;
+    this.oldLeasesOver = options.hasNoPredecessor === true;
     this.writer = new EndpointWriter(options.fence);
     const { epoch, term } = options.fence;
     this.placer = new Placer(prng(`placement ${epoch} ${term}`));

@@ -21,6 +21,8 @@ export interface LeaderOptions {
   readonly suspicionMs: number;
   /** A data plane is live until this long after its last report. */
   readonly leaseMs: number;
+  /** No data plane can hold a lease of an earlier leader. */
+  readonly hasNoPredecessor?: boolean;
   readonly workerHeartbeatMs: number;
   /** How long a heartbeat may be late before the worker is probed. */
   readonly overdueMs: number;
