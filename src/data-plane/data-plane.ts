@@ -21,6 +21,7 @@ import { assembleAccess, type Access } from './access/assemble.ts';
 import { Calls } from './calls/calls.ts';
 import type { DataPlaneConfig, DataPlanePorts, ListenAddress } from './config.ts';
 import { DemandSender } from './demand.ts';
+import { EffectRunner } from './effect-runner.ts';
 import { Endings } from './endings.ts';
 import { countRequest } from './function-series.ts';
 import { OwnIncarnation } from './incarnation.ts';
@@ -29,6 +30,7 @@ import { LeaderLink } from './leader-link.ts';
 import { Lookups } from './lookups.ts';
 import { MalformedMessages } from './malformed.ts';
 import { DataPlaneMetrics } from './metrics.ts';
+import { PeerReception } from './peer-reception.ts';
 import { Reception } from './reception.ts';
 import { Reporter } from './reporter.ts';
 import { RequestLog } from './requests/request-log.ts';
@@ -40,14 +42,13 @@ import { throttledWarning } from './warnings.ts';
 const ASK_AFTER_REPORT_MS = 1;
 /** Requests that still wait are refused this long before shutdown, so that callers can read the response. */
 const LAST_WORD_MS = 250;
-/** Thousands of requests to one function may be dispatched or refused at once. The rest waits for the next turn, so that others are served in between. */
-export const EFFECTS_AT_ONCE = 64;
 
 export class DataPlane {
   readonly #config: DataPlaneConfig;
   readonly #ports: DataPlanePorts;
   readonly #self: OwnIncarnation;
   readonly #dispatcher: Dispatcher<Invocation>;
+  readonly #effects: EffectRunner;
   readonly #link: LeaderLink;
   readonly #metrics: DataPlaneMetrics;
   readonly #times = new RequestTimes();
@@ -57,6 +58,7 @@ export class DataPlane {
   readonly #demand: DemandSender;
   readonly #access: Access;
   readonly #reception: Reception;
+  readonly #peerReception: PeerReception;
   readonly #calls: Calls;
   readonly #requests: RequestLog;
   readonly #endings: Endings;
@@ -66,17 +68,10 @@ export class DataPlane {
   #asking: Timer | undefined;
   #knowsRival = false;
   #reporter: Reporter | undefined;
-  #running = false;
-  /** They wait for the next turn, and those that come before it do not wait for them. */
-  #postponed: DispatchEffect<Invocation>[] = [];
-  #continues = false;
-  #wake: Timer | undefined;
-  #wakeMs = Number.POSITIVE_INFINITY;
   /** Not ready any more. Requests on open connections are still served. */
   #stopping = false;
   /** Requests that would have to wait are refused. */
   #turnsAway = false;
-  #stopped = false;
   callerPort = 0;
   peerPort = 0;
 
@@ -94,6 +89,10 @@ export class DataPlane {
       random: random.fork('dispatch'),
       self: this.#self,
       streamGraceMs: config.streamGraceMs,
+    });
+    this.#effects = new EffectRunner(clock, this.#dispatcher, {
+      perform: (effect) => this.#perform(effect),
+      run: () => this.#run(),
     });
     this.#metrics = new DataPlaneMetrics(ports.registry ?? new Registry(), this.#gauges());
     const malformed = new MalformedMessages(logger, this.#metrics.malformed);
@@ -145,7 +144,7 @@ export class DataPlane {
     const context = this.#makeContext();
     const parts = { tables: this.#tables, link: this.#link, lookups: this.#lookups };
     this.#calls = new Calls({ config, malformed, ...parts, ...context }, ports);
-    this.#reception = new Reception({
+    const receiving = {
       config,
       clock,
       random,
@@ -157,7 +156,9 @@ export class DataPlane {
       context,
       logger,
       isReady: () => this.isReady,
-    });
+    };
+    this.#reception = new Reception(receiving);
+    this.#peerReception = new PeerReception(receiving);
   }
 
   #gauges(): ConstructorParameters<typeof DataPlaneMetrics>[1] {
@@ -219,7 +220,7 @@ export class DataPlane {
     if (this.#tables.synced) this.#startupGate.close(this.#config.startupGateMs);
     this.#run();
     this.callerPort = (await front.listen(caller, (request) => this.#reception.onCaller(request))).port;
-    this.peerPort = (await peerFront.listen(peer, (request) => this.#reception.onPeer(request))).port;
+    this.peerPort = (await peerFront.listen(peer, (request) => this.#peerReception.onPeer(request))).port;
     if (admin !== undefined) await adminFront?.listen(admin, (request) => this.#reception.onAdmin(request));
     this.#reporter = new Reporter({
       clock,
@@ -273,14 +274,13 @@ export class DataPlane {
     await this.#within(drainGraceMs / 2, closed);
     await Promise.all([closed, drained, peerFront.close(endMs - clock.now())]);
     lastWord.cancel();
-    this.#stopped = true;
+    this.#effects.stop();
     this.#calls.close();
     this.#requests.stop();
     this.#lookups.stop();
     this.#reporter?.stop();
     this.#demand.stop();
     this.#access.rateLimits.stop();
-    this.#wake?.cancel();
     this.#asking?.cancel();
     await this.#tables.stop();
     await Promise.all([upstream.close(), this.#ports.adminFront?.close(0), this.#ports.tracer?.close()]);
@@ -364,37 +364,9 @@ export class DataPlane {
     this.#askAnew(this.#config.reportIntervalMs);
   }
 
-  // ---- effects and time ---------------------------------------------------------------------------------------------
-
-  /** Carries out the dispatcher's effects, including those added meanwhile. */
   #run(): void {
     if (this.#turnsAway) this.#dispatcher.rejectQueued(this.#ports.clock.now());
-    if (this.#running) return;
-    this.#running = true;
-    const { effects } = this.#dispatcher;
-    try {
-      for (let at = 0; at < effects.length && at < EFFECTS_AT_ONCE; at++) {
-        const effect = effects[at];
-        if (effect !== undefined) this.#perform(effect);
-      }
-    } finally {
-      this.#running = false;
-    }
-    if (effects.length > EFFECTS_AT_ONCE)
-      this.#postponed = this.#postponed.concat(effects.slice(EFFECTS_AT_ONCE));
-    effects.length = 0;
-    if (this.#postponed.length > 0) this.#continueSoon();
-    this.#arm();
-  }
-
-  #continueSoon(): void {
-    if (this.#continues) return;
-    this.#continues = true;
-    this.#ports.clock.soon(() => {
-      this.#continues = false;
-      this.#dispatcher.effects.push(...this.#postponed.splice(0, EFFECTS_AT_ONCE));
-      this.#run();
-    });
+    this.#effects.run();
   }
 
   #perform(effect: DispatchEffect<Invocation>): void {
@@ -414,18 +386,5 @@ export class DataPlane {
       default:
         return unreachable(effect, 'dispatch effect');
     }
-  }
-
-  #arm(): void {
-    const next = this.#dispatcher.nextWakeMs() ?? Number.POSITIVE_INFINITY;
-    if (next >= this.#wakeMs || this.#stopped) return;
-    this.#wake?.cancel();
-    this.#wakeMs = next;
-    const { clock } = this.#ports;
-    this.#wake = clock.after(next - clock.now(), () => {
-      this.#wakeMs = Number.POSITIVE_INFINITY;
-      this.#dispatcher.sweep(clock.now());
-      this.#run();
-    });
   }
 }

@@ -124,7 +124,11 @@ export function responseHeaders(headers: HeaderList, callId: string, fromPeer: b
 }
 
 export function headerOf(headers: HeaderList, wanted: string): string | undefined {
-  for (const [name, value] of headers) if (name === wanted) return value;
+  // Runs several times for every request, so it uses no iterators.
+  for (let i = 0; i < headers.length; i++) {
+    const header = headers[i];
+    if (header?.[0] === wanted) return header[1];
+  }
   return undefined;
 }
 

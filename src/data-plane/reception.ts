@@ -2,7 +2,6 @@
  * Finds the revision for an arriving request, with a lookup at the leader if the function is unknown, and starts an Invocation.
  */
 import { unreachable } from '../lib/assert.ts';
-import { toHex } from '../lib/hex.ts';
 import type { FunctionName, FunctionUid } from '../lib/ids.ts';
 import type { CallerIdentity } from '../core/model/access.ts';
 import { splitAddress } from '../core/model/address.ts';
@@ -12,21 +11,20 @@ import type { InboundRequest } from '../ports/http-front.ts';
 import type { Clock, Logger, Random } from '../ports/system.ts';
 import type { Gate } from './access/gate.ts';
 import { GuardedRequest } from './access/guarded-request.ts';
-import { affinityOf, affinityOfHop, type Affinity } from './affinity.ts';
-import { BODY_FAILURES, respondError, respondText, type ErrorReason } from './answers.ts';
+import { affinityOf, type Affinity } from './affinity.ts';
+import { BODY_FAILURES, respondError, type ErrorReason } from './answers.ts';
+import { beginInvocation, deadlineOfRequest, newCallId, refuse } from './arrival.ts';
 import { BufferBudget, BufferedBody, BufferedRequest, lacksLength } from './buffered-request.ts';
 import { CatchUp } from './catch-up.ts';
 import { asksForAsync } from './calls/call-headers.ts';
 import type { Calls } from './calls/calls.ts';
 import type { DataPlaneConfig } from './config.ts';
-import { deadlineOf } from './grpc-deadline.ts';
 import { callerCallId } from './headers.ts';
-import { Invocation, type InvocationContext, type InvocationOptions } from './invocation.ts';
+import type { InvocationContext } from './invocation.ts';
 import type { LeaderLink } from './leader-link.ts';
 import type { LookupAnswer, Lookups, LookupWaiter } from './lookups.ts';
 import type { DataPlaneMetrics } from './metrics.ts';
 import { serveOwnPath } from './own-paths.ts';
-import { hasPeerToken, isAhead, isHop, readHop, senderKnows, type Hop } from './peer-hop.ts';
 import { ObservedRequest } from './requests/observed-request.ts';
 import {
   isRoutable,
@@ -38,12 +36,9 @@ import {
   type RoutingTable,
 } from './routing.ts';
 import type { StartupGate } from './startup-gate.ts';
-import { tableView } from './table-view.ts';
 import type { Tables } from './tables.ts';
 import { throttledWarning, type Warning } from './warnings.ts';
 
-/** Between two looks for a revision that another data plane knows already. */
-const HOP_RETRY_MS = 20;
 /** How long the 404 for an internal function waits for the leader. */
 const HIDING_MS = 1_000;
 const MIB = 1_048_576;
@@ -103,7 +98,7 @@ export class Reception {
 
   /** Requests to functions, and to this process's own paths. */
   onCaller(inbound: InboundRequest): void {
-    const callId = callerCallId(inbound.headers) ?? this.#newCallId();
+    const callId = callerCallId(inbound.headers) ?? newCallId(this.#options.random);
     const request = new ObservedRequest(inbound, callId, this.#options.context, 'request');
     // The table file may lack the latest routes.
     if (this.#options.startupGate.isClosed && isRoutable(request.host))
@@ -113,7 +108,7 @@ export class Reception {
 
   /** Requests to the admin listener. */
   onAdmin(request: InboundRequest): void {
-    const callId = this.#newCallId();
+    const callId = newCallId(this.#options.random);
     const path = ownPathOf(request.target);
     if (path !== undefined) return void this.#own(request, callId, path);
     respondError(request, callId, 'no-route', 'the admin listener serves /metrics, /healthz and /readyz');
@@ -161,7 +156,7 @@ export class Reception {
           target,
           prefix,
           isAsync,
-          deadlineMs: this.#deadlineOf(request),
+          deadlineMs: deadlineOfRequest(request, this.#options.clock),
           admitted: undefined,
           caller: undefined,
         });
@@ -314,7 +309,7 @@ export class Reception {
       affinity,
       onRerouted,
     };
-    this.#begin(options, revision.routing.queueTimeoutMs, false);
+    beginInvocation(this.#options.context, options, revision.routing.queueTimeoutMs, false);
   }
 
   /** A slow upload occupies no sandbox meanwhile. Routes may change before its end, so the revision is found again. */
@@ -334,75 +329,6 @@ export class Reception {
     });
   }
 
-  #begin(options: InvocationOptions, queueMs: number, peerIsAhead: boolean): void {
-    const { context, clock } = this.#options;
-    const { request, callId, revision } = options;
-    options.observed.revision = revision;
-    if (context.startDelays.isOverloaded(clock.now()) && context.dispatcher.isAtZero(revision.id))
-      return this.#refuse(request, callId, 'overloaded');
-    const invocation = new Invocation(context, options);
-    request.onGone((how) => invocation.gone(how));
-    invocation.begin(queueMs, peerIsAhead);
-  }
-
-  #deadlineOf(request: InboundRequest): number {
-    return request.isGrpc === true
-      ? deadlineOf(request.headers, this.#options.clock.now())
-      : Number.POSITIVE_INFINITY;
-  }
-
-  /** Requests forwarded by another data plane, and requests for the view of the tables. */
-  onPeer(request: InboundRequest): void {
-    const callId = callerCallId(request.headers) ?? this.#newCallId();
-    if (!isHop(request.headers) && request.target === '/tables') return this.#showTables(request, callId);
-    const hop = readHop(request.headers, this.#options.config.peerToken);
-    if (hop === undefined) return this.#refuse(request, callId, 'unauthorized');
-    this.#onHop(new ObservedRequest(request, callId, this.#options.context, 'hop'), callId, hop);
-  }
-
-  #onHop(request: ObservedRequest, callId: string, hop: Hop): void {
-    const { specs } = this.#options.tables;
-    const called = specs.revision(hop.revision);
-    if (called === undefined) {
-      const isToCome = hop.revision > specs.lastRevision;
-      if (!isToCome || hop.queueMs <= 0 || !this.#options.isReady())
-        return this.#refuse(request, callId, 'not-owner');
-      // The sender heard of it first. It cannot send a request with a body again.
-      const queueMs = hop.queueMs - HOP_RETRY_MS;
-      const retry = this.#options.clock.after(HOP_RETRY_MS, () =>
-        this.#onHop(request, callId, { ...hop, queueMs }),
-      );
-      return request.onGone((how) => {
-        if (how === 'left') retry.cancel();
-      });
-    }
-    if (!senderKnows(request.headers, specs.find(called.name)?.settings))
-      return this.#refuse(request, callId, 'not-owner');
-    const { target } = request;
-    const onRerouted = (): void => this.#refuse(request, callId, 'not-owner');
-    const deadlineMs = this.#deadlineOf(request);
-    const affinity = affinityOfHop(request.headers);
-    const options = {
-      request,
-      observed: request,
-      callId,
-      target,
-      ...called,
-      deadlineMs,
-      viaPeer: true,
-      affinity,
-      onRerouted,
-    };
-    this.#begin(options, hop.queueMs, isAhead(hop.position, this.#options.context.position()));
-  }
-
-  #showTables(request: InboundRequest, callId: string): void {
-    if (!hasPeerToken(request.headers, this.#options.config.peerToken))
-      return this.#refuse(request, callId, 'unauthorized');
-    const view = tableView(this.#options.tables);
-    respondText(request, callId, 200, 'application/json', `${JSON.stringify(view)}\n`);
-  }
-
   async #own(request: InboundRequest, callId: string, path: OwnPath): Promise<void> {
     if (request.method !== 'GET' && request.method !== 'HEAD')
       return this.#refuse(request, callId, 'no-route', `${path} only supports GET`);
@@ -410,14 +336,7 @@ export class Reception {
   }
 
   #refuse(request: InboundRequest, callId: string, reason: ErrorReason, message?: string): void {
-    this.#options.metrics.requests.inc({ outcome: reason });
-    respondError(request, callId, reason, message);
-  }
-
-  #newCallId(): string {
-    const bytes = new Uint8Array(12);
-    for (let i = 0; i < bytes.length; i++) bytes[i] = this.#options.random.below(256);
-    return toHex(bytes);
+    refuse(this.#options.metrics, request, callId, reason, message);
   }
 }
 

@@ -33,7 +33,8 @@ const FUNCTION = '/function/';
 const ASYNC = '/async-function/';
 
 export interface RoutingTable {
-  readonly domain: string;
+  /** The domain, after a dot. */
+  readonly suffix: string;
   isKnown(address: FunctionName): boolean;
   /** Undefined: the host has no routes. */
   match(host: string, target: string): HostMatch | undefined;
@@ -54,7 +55,7 @@ export function route(
   if (call !== undefined) return call;
   // `hello.example.` is the fully qualified form of `hello.example`.
   const host = given.endsWith('.') ? given.slice(0, -1) : given;
-  const suffix = `.${table.domain}`;
+  const { suffix } = table;
   if (host.endsWith(suffix)) {
     const name = host.slice(0, -suffix.length);
     return isLabel(name)
@@ -99,7 +100,7 @@ export function routingTable(config: DataPlaneConfig, specs: SpecReplica): Routi
   const ownHost = (config.advertiseHost ?? config.caller.host).toLowerCase();
   const { hostRoutes } = specs;
   return {
-    domain,
+    suffix: `.${domain}`,
     isKnown: (address) => specs.isKnown(address),
     match(host, target) {
       if (hostRoutes.isEmpty || host === ownHost) return undefined;

@@ -46,7 +46,7 @@ export const limits = {
   jwtChars: 16_384,
   /** JWTs of one issuer that a data plane verifies at a time. */
   jwtVerifications: 2_000,
-  /** Verified JWTs, and separately vouchers, that a data plane remembers: those used last. */
+  /** Verified JWTs, and separately keys and vouchers, that a data plane remembers: those used last. */
   rememberedTokens: 20_000,
   /** Key sets of JWT issuers on one data plane: those used last. */
   keySets: 2_000,

@@ -8,7 +8,7 @@
 import type { FunctionName } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
 import type { RoutedFunction } from '../model/function.ts';
-import { patternOf, splitRoute, wildcardOf } from '../model/host-route.ts';
+import { splitRoute, wildcardOf } from '../model/host-route.ts';
 import { isPlainPath, lenientReadings, normalizePath, withOneSlash } from './request-path.ts';
 
 export type HostMatch =
@@ -25,15 +25,18 @@ export type HostMatch =
 
 interface Claim {
   readonly fn: RoutedFunction;
-  /** The path to strip; empty: none. */
-  readonly prefix: string;
+  readonly path: string;
+  readonly stripPrefix: boolean;
+  /** HR3: the claim of an earlier record to the same route. */
+  readonly earlier: Claim | undefined;
 }
 
+/** By path. A host with one path has no map: the garbage collector traces every object of 100,000 routes. */
+type HostClaims = Claim | Map<string, Claim>;
+
 export class HostRouteTable {
-  /** By host and path; the latest record first (HR3). */
-  readonly #claims = new Map<string, readonly Claim[]>();
-  /** The number of claims, by host or wildcard. */
-  readonly #hosts = new Map<string, number>();
+  /** By host or wildcard. */
+  readonly #hosts = new Map<string, HostClaims>();
 
   get isEmpty(): boolean {
     return this.#hosts.size === 0;
@@ -42,28 +45,27 @@ export class HostRouteTable {
   add(fn: RoutedFunction): void {
     for (const route of fn.settings?.routes ?? []) {
       const { host, path, stripPrefix } = splitRoute(route);
-      const pattern = patternOf(route);
-      const claims = [{ fn, prefix: stripPrefix ? path : '' }, ...(this.#claims.get(pattern) ?? [])];
-      this.#claims.set(
-        pattern,
-        claims.toSorted((a, b) => b.fn.specIndex - a.fn.specIndex),
-      );
-      this.#hosts.set(host, (this.#hosts.get(host) ?? 0) + 1);
+      this.#change(host, path, (first) => withClaim(first, { fn, path, stripPrefix, earlier: undefined }));
     }
   }
 
   /** @param fn a record that was added */
   remove(fn: RoutedFunction): void {
     for (const route of fn.settings?.routes ?? []) {
-      const { host } = splitRoute(route);
-      const pattern = patternOf(route);
-      const others = (this.#claims.get(pattern) ?? []).filter((claim) => claim.fn !== fn);
-      if (others.length === 0) this.#claims.delete(pattern);
-      else this.#claims.set(pattern, others);
-      const left = (this.#hosts.get(host) ?? 0) - 1;
-      if (left > 0) this.#hosts.set(host, left);
-      else this.#hosts.delete(host);
+      const { host, path } = splitRoute(route);
+      this.#change(host, path, (first) => withoutClaimOf(first, fn));
     }
+  }
+
+  #change(host: string, path: string, change: (first: Claim | undefined) => Claim | undefined): void {
+    const known = this.#hosts.get(host);
+    const paths = known instanceof Map ? known : new Map<string, Claim>(known && [[known.path, known]]);
+    const first = change(paths.get(path));
+    if (first === undefined) paths.delete(path);
+    else paths.set(path, first);
+    const [any] = paths.values();
+    if (any === undefined) this.#hosts.delete(host);
+    else this.#hosts.set(host, paths.size === 1 ? any : paths);
   }
 
   /**
@@ -72,40 +74,66 @@ export class HostRouteTable {
    * @returns undefined: the host has no routes
    */
   match(host: string, target: string): HostMatch | undefined {
-    if (this.isEmpty || !(this.#hosts.has(host) || this.#hosts.has(wildcardOf(host) ?? ''))) return undefined;
+    const exact = this.#hosts.get(host);
+    if (exact === undefined && this.#ofWildcard(host) === undefined) return undefined;
     const mark = target.indexOf('?');
     const given = mark === -1 ? target : target.slice(0, mark);
     const isPlain = isPlainPath(given);
     const path = isPlain ? given : normalizePath(given);
     if (path === undefined) return { kind: 'ambiguous-path' };
-    const claim = this.#find(host, path);
+    const claim = this.#find(exact, host, path);
     // HR2
-    if (!isPlain && lenientReadings(path)?.every((reading) => this.#find(host, reading) === claim) !== true)
+    if (
+      !isPlain &&
+      lenientReadings(path)?.every((reading) => this.#find(exact, host, reading) === claim) !== true
+    )
       return { kind: 'ambiguous-path' };
     if (claim === undefined) return { kind: 'no-route' };
-    const { fn, prefix } = claim;
+    const prefix = claim.stripPrefix ? claim.path : '';
     const rest = prefix === '' ? path : withOneSlash(path.slice(prefix.length));
     return {
       kind: 'function',
-      address: fn.name,
+      address: claim.fn.name,
       target: mark === -1 ? rest : rest + target.slice(mark),
       prefix,
     };
   }
 
   /** HR1 */
-  #find(host: string, path: string): Claim | undefined {
-    return this.#longest(host, path) ?? this.#longest(wildcardOf(host) ?? '', path);
+  #find(exact: HostClaims | undefined, host: string, path: string): Claim | undefined {
+    return longest(exact, path) ?? longest(this.#ofWildcard(host), path);
   }
 
-  #longest(host: string, path: string): Claim | undefined {
-    if (!this.#hosts.has(host)) return undefined;
-    let end =
-      path.length <= limits.routePathChars ? path.length : path.lastIndexOf('/', limits.routePathChars);
-    for (; end > 0; end = path.lastIndexOf('/', end - 1)) {
-      const claims = this.#claims.get(host + path.slice(0, end));
-      if (claims !== undefined) return claims[0];
-    }
-    return this.#claims.get(host)?.[0];
+  #ofWildcard(host: string): HostClaims | undefined {
+    const wildcard = wildcardOf(host);
+    return wildcard === undefined ? undefined : this.#hosts.get(wildcard);
   }
+}
+
+function longest(claims: HostClaims | undefined, path: string): Claim | undefined {
+  if (claims === undefined) return undefined;
+  if (!(claims instanceof Map)) {
+    const { length } = claims.path;
+    return path.startsWith(claims.path) && (path.length === length || path[length] === '/')
+      ? claims
+      : undefined;
+  }
+  let end = path.length <= limits.routePathChars ? path.length : path.lastIndexOf('/', limits.routePathChars);
+  for (; end > 0; end = path.lastIndexOf('/', end - 1)) {
+    const claim = claims.get(path.slice(0, end));
+    if (claim !== undefined) return claim;
+  }
+  return claims.get('');
+}
+
+function withClaim(first: Claim | undefined, added: Claim): Claim {
+  if (first === undefined) return added;
+  return added.fn.specIndex >= first.fn.specIndex
+    ? { ...added, earlier: first }
+    : { ...first, earlier: withClaim(first.earlier, added) };
+}
+
+function withoutClaimOf(first: Claim | undefined, fn: RoutedFunction): Claim | undefined {
+  if (first === undefined) return undefined;
+  return first.fn === fn ? first.earlier : { ...first, earlier: withoutClaimOf(first.earlier, fn) };
 }

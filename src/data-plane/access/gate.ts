@@ -5,13 +5,11 @@
  *   GA2  an outsider gets nothing from an internal function's settings: no CORS header, no 413 and no 429;
  *   GA3  the decision needs only this data plane's tables and, for a JWT, the issuer's last key set.
  */
-import { hash } from 'node:crypto';
 import { allowsOrigin, preflightHeaders } from '../../core/access/cors.ts';
 import type { SpecReplica } from '../../core/dispatch/spec-replica.ts';
 import type { AccessSettings, CallerIdentity, CorsRule } from '../../core/model/access.ts';
 import type { RoutedFunction } from '../../core/model/function.ts';
 import { unreachable } from '../../lib/assert.ts';
-import type { Digest } from '../../lib/ids.ts';
 import { VOUCHER_HEADER } from '../../lib/voucher-header.ts';
 import type { HeaderList, InboundRequest } from '../../ports/http-front.ts';
 import { respondError, type ErrorReason } from '../answers.ts';
@@ -19,6 +17,7 @@ import { headerOf } from '../headers.ts';
 import type { DataPlaneMetrics } from '../metrics.ts';
 import { GuardedRequest } from './guarded-request.ts';
 import type { JwtCheck } from './jwt-check.ts';
+import { KeyCheck } from './key-check.ts';
 import type { RateLimits } from './rate-limits.ts';
 import type { Vouchers } from './vouchers.ts';
 
@@ -57,6 +56,7 @@ const CHALLENGES: Partial<Record<ErrorReason, HeaderList>> = {
 
 export class Gate {
   readonly #options: GateOptions;
+  readonly #keys = new KeyCheck();
 
   constructor(options: GateOptions) {
     this.#options = options;
@@ -130,20 +130,20 @@ export class Gate {
     return true;
   }
 
-  /** With `X-Api-Key`, the `Authorization` header is the function's own. Hashes are compared, so the time reveals nothing about a key. */
+  /** With `X-Api-Key`, the `Authorization` header is the function's own. */
   #checkKey(entrant: Entrant): void {
     const { headers } = entrant.request;
     const apiKey = headerOf(headers, KEY_HEADER);
     const secret = apiKey ?? bearerOf(headers);
     if (secret === undefined)
       return this.#refuse(entrant, 'missing-credential', 'send a key as a bearer token or in X-Api-Key');
-    const key = this.#options.specs.keys.find(entrant.fn.uid, hash('sha256', secret) as Digest);
-    if (key === undefined)
+    const caller = this.#keys.callerOf(secret, entrant.fn.uid, this.#options.specs.keys);
+    if (caller === undefined)
       return this.#refuse(entrant, 'invalid-credential', 'the key is not valid for this function');
     const others = headers.filter(
       ([name, value]) => name !== KEY_HEADER && !(name === 'authorization' && value.endsWith(secret)),
     );
-    this.#limit(entrant, `key:${key.name}`, others);
+    this.#limit(entrant, caller, others);
   }
 
   #checkJwt(entrant: Entrant): void {

@@ -8,8 +8,12 @@ import type { HeaderList } from '../../ports/http-front.ts';
 // oxlint-disable-next-line no-control-regex
 const UNSAFE = /[\0\r\n]/;
 
+/** Above this length, as of a JWT or a cookie, three native searches are faster than the expression. */
+const SHORT_CHARS = 64;
+
 export function isOneLine(text: string): boolean {
-  return !UNSAFE.test(text);
+  if (text.length <= SHORT_CHARS) return !UNSAFE.test(text);
+  return !text.includes('\n') && !text.includes('\r') && !text.includes('\0');
 }
 
 export function fieldLine(name: string, value: string): string {

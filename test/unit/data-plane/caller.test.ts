@@ -58,7 +58,7 @@ it('headers about the caller are replaced, however they are spelled', () => {
 });
 
 it('a host with a final dot is the same host', () => {
-  const table = { domain: 'baton.localhost', isKnown: () => false, match: () => undefined };
+  const table = { suffix: '.baton.localhost', isKnown: () => false, match: () => undefined };
   expect(route('dot.baton.localhost.', '/x', table)).toEqual(route('dot.baton.localhost', '/x', table));
 });
 

@@ -1,8 +1,8 @@
-/** Another data plane hands over a request for a revision that this one does not know. */
+/** Another data plane hands over a request for a revision that this one does not know, or whose settings the sender does not know. */
 import { beforeEach, expect, it } from 'vitest';
 import { revisionId } from '../../../src/lib/ids.ts';
 import { routed } from '../dispatch/fixtures.ts';
-import { Plane } from './plane-fixture.ts';
+import { ant, Plane } from './plane-fixture.ts';
 
 const NEXT = revisionId(12, 1);
 
@@ -46,4 +46,21 @@ it('is refused when the data plane stops', async () => {
   expect(plane.answers).toMatchObject([{ status: 421, reason: 'not-owner' }]);
   await plane.pass(60_000);
   await stopped;
+});
+
+it('is refused if its sender is too old to have enforced the function’s settings', async () => {
+  plane.start(7);
+  await plane.quiet();
+  plane.callFromOldPeer(7);
+  await plane.quiet();
+  expect([plane.answers, plane.sandboxes.sent.length]).toEqual([[], 1]);
+  plane.change({ ...ant(7), specIndex: 9, settings: { access: 'key' } });
+  await plane.quiet();
+  plane.callFromOldPeer(7);
+  plane.callFromPeer(7);
+  await plane.quiet();
+  expect([plane.answers, plane.sandboxes.sent.length]).toMatchObject([
+    [{ status: 421, reason: 'not-owner' }],
+    2,
+  ]);
 });

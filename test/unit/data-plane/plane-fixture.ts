@@ -213,6 +213,13 @@ export class Plane {
     this.#peerFront.send('/function/ant', hopHeaders(hop, 't'), (answer) => this.answers.push(answer));
   }
 
+  /** The same from release 8021aab, which does not send the version of its settings. */
+  callFromOldPeer(revision: number): void {
+    const hop = { revision: revisionId(revision), queueMs: 60_000, position: { fence: FENCE, seq: 0 } };
+    const headers = hopHeaders(hop, 't').filter(([name]) => name !== 'x-baton-settings-version');
+    this.#peerFront.send('/function/ant', headers, (answer) => this.answers.push(answer));
+  }
+
   /** The function is deleted; these are put. */
   publish(put: RoutedFunction[]): void {
     this.#tell(20, put, [functionUid(7)]);

@@ -235,7 +235,7 @@ export const LIMIT_ENTRIES: Readonly<Record<keyof typeof limits, LimitEntry>> = 
   jwtVerifications: [ACCESS, 'JWTs of one issuer that a data plane verifies at a time', '503 `overloaded`.'],
   rememberedTokens: [
     ACCESS,
-    'Verified JWTs that a data plane caches; separately, vouchers',
+    'Verified JWTs that a data plane caches; separately, keys and vouchers',
     'Those unused for longest are verified again.',
   ],
   keySets: [ACCESS, 'Key sets of JWT issuers per data plane', 'Those unused for longest are fetched again.'],
