@@ -24,7 +24,7 @@ const ISOLATED = [
 const LONG_SYSTEM = ['test/{integration,e2e}/**/*.long.test.ts'];
 const FAILOVER = e2e('leader-kill');
 /** These only deploy and call functions of their own, so one cluster serves them all. */
-const SHARED = e2e('async', 'grpc', 'habits', 'metrics', 'routes');
+const SHARED = e2e('async', 'grpc', 'habits', 'metrics', 'routes', 'shop');
 /** These assert a duration, count on a stable leader under load, or inspect the whole host. */
 const EXCLUSIVE = [
   ...e2e('draining', 'first-call', 'hanging', 'hosts', 'isolation', 'partitions', 'updates'),

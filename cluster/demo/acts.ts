@@ -204,7 +204,7 @@ function register(http: string, spec: object): Promise<{ status: number; body: s
   });
 }
 
-async function bringBack(stage: Stage, id: string): Promise<number> {
+export async function bringBack(stage: Stage, id: string): Promise<number> {
   const beganMs = performance.now();
   await stage.restart(id);
   const caughtUp = await until('equal state on all replicas', 15_000, async () => {

@@ -4,6 +4,7 @@ import { parseArgs } from 'node:util';
 import { explain, isBatonError } from '../../src/lib/errors.ts';
 import { coldAndWarm, deployExamples, failover, scaleOut, scaleToZero } from './acts.ts';
 import { writable } from '../result-file.ts';
+import { queuedCalls, type QueuedCalls } from './queued-calls.ts';
 import { Stage } from './stage.ts';
 import { failoverSvg } from './picture.ts';
 
@@ -25,10 +26,13 @@ async function play(
   const fallen = await failover(stage);
   say('6  scale to zero when idle');
   const zero = await scaleToZero(stage);
+  say('7  deploy a shop, and kill the next leader while asynchronous calls are open');
+  const calls = await queuedCalls(stage);
   const ok = stage.promises.every(({ kept }) => kept);
   const result = {
     ok,
     failover: fallen.failover,
+    calls,
     coldStartMs: cold.p50,
     coldStarts: cold,
     warmP50Ms: warm.p50,
@@ -41,12 +45,13 @@ async function play(
   if (jsonFile !== undefined) writeFileSync(jsonFile, `${JSON.stringify(result, null, 2)}\n`);
   if (svgFile !== undefined)
     writeFileSync(svgFile, failoverSvg(fallen.samples, fallen.killAtMs, fallen.failover));
-  summary(result.failover, cold.p50, warm.p50, stage);
+  summary(result.failover, calls, cold.p50, warm.p50, stage);
   return ok;
 }
 
 function summary(
   fallen: Awaited<ReturnType<typeof failover>>['failover'],
+  calls: QueuedCalls,
   coldMs: number,
   warmMs: number,
   stage: Stage,
@@ -59,6 +64,7 @@ function summary(
     ['kill to registration acknowledged', `${fallen.registrationMs} ms`],
     ['warm requests across the kill', `${fallen.warmRequests}, ${fallen.warmFailures} failed`],
     ['killed replica caught up', `${Math.round(fallen.catchUpMs)} ms`],
+    ['asynchronous calls across a kill', `${calls.accepted}, ${calls.accepted - calls.succeeded} failed`],
     ['checks passed', `${stage.promises.filter(({ kept }) => kept).length} of ${stage.promises.length}`],
   ];
   process.stdout.write('\n');

@@ -30,8 +30,8 @@ server.bindAsync(process.env.HOST + ':' + process.env.PORT, ServerCredentials.cr
 
 /** `routed-api` has a concurrency limit, so one data plane forwards its requests to the other. */
 const project = (web: string, api: string): string => `functions:
-  - { name: routed-web, path: ./echo.js, routes: [shop.example.com, '*.example.com', Bücher.example${web}] }
-  - { name: routed-api, path: ./echo.js, concurrency: 4, routes: [{ route: shop.example.com/api, stripPrefix: true }${api}] }
+  - { name: routed-web, path: ./echo.js, routes: [store.example.com, '*.example.com', Bücher.example${web}] }
+  - { name: routed-api, path: ./echo.js, concurrency: 4, routes: [{ route: store.example.com/api, stripPrefix: true }${api}] }
 `;
 
 const cluster = sharedCluster();
@@ -73,17 +73,17 @@ afterAll(() => {
 });
 
 it.each([
-  ['shop.example.com', '/', 'routed-web / -'],
-  ['SHOP.example.com.:8443', '/api/orders?page=2', 'routed-api /orders?page=2 /api'],
-  ['shop.example.com', '/apis', 'routed-web /apis -'],
+  ['store.example.com', '/', 'routed-web / -'],
+  ['STORE.example.com.:8443', '/api/orders?page=2', 'routed-api /orders?page=2 /api'],
+  ['store.example.com', '/apis', 'routed-web /apis -'],
   ['blog.example.com', '/api', 'routed-web /api -'],
   ['xn--bcher-kva.example', '/healthz', 'routed-web /healthz -'],
-  ['shop.example.com', '/function/routed-api/./x', 'routed-web /function/routed-api/x -'],
-  ['shop.example.com', '/api/%2e%2e/admin', 'routed-web /admin -'],
-  ['shop.example.com', '/%61pi/files/a%2Fb', 'routed-api /files/a%2Fb /api'],
-  ['shop.example.com', '/api%2Forders', 400],
-  ['shop.example.com', '/api;v=1', 400],
-  ['shop.example.com', '/api/..%2Fadmin', 400],
+  ['store.example.com', '/function/routed-api/./x', 'routed-web /function/routed-api/x -'],
+  ['store.example.com', '/api/%2e%2e/admin', 'routed-web /admin -'],
+  ['store.example.com', '/%61pi/files/a%2Fb', 'routed-api /files/a%2Fb /api'],
+  ['store.example.com', '/api%2Forders', 400],
+  ['store.example.com', '/api;v=1', 400],
+  ['store.example.com', '/api/..%2Fadmin', 400],
 ])('%s%s → %s', async (host, path, expected) => {
   for (const port of ports()) expect(await call(port, host, path)).toBe(expected);
 });
@@ -100,10 +100,10 @@ it('an unknown host gets 404', async () => {
 });
 
 it('deploy prints the URLs, and get routes lists them', async () => {
-  expect(printed).toMatch(/^ {2}http:\/\/shop\.example\.com:\d+\/api$/m);
-  expect(await cluster.json('get', 'routes', 'shop.example.com')).toMatchObject([
-    { route: 'shop.example.com', function: 'routed-web', stripPrefix: false },
-    { route: 'shop.example.com/api', function: 'routed-api', stripPrefix: true },
+  expect(printed).toMatch(/^ {2}http:\/\/store\.example\.com:\d+\/api$/m);
+  expect(await cluster.json('get', 'routes', 'store.example.com')).toMatchObject([
+    { route: 'store.example.com', function: 'routed-web', stripPrefix: false },
+    { route: 'store.example.com/api', function: 'routed-api', stripPrefix: true },
   ]);
 });
 
@@ -117,7 +117,7 @@ it('a WebSocket and a gRPC call follow routes', async () => {
     const client = antClient(port, 'rpc.example.com');
     await until('the gRPC route', async () => (await ask(client, 'hi')).replies[0] === 'hi');
     const socket = new WebSocket(`ws://127.0.0.1:${port}/api/chat`, {
-      headers: { host: 'shop.example.com' },
+      headers: { host: 'store.example.com' },
     });
     await once(socket, 'open');
     socket.send('hi');
@@ -127,7 +127,7 @@ it('a WebSocket and a gRPC call follow routes', async () => {
 });
 
 it.each([
-  ['shop.example.com/api', 'belongs to routed-api'],
+  ['store.example.com/api', 'belongs to routed-api'],
   ['a.baton.localhost', "under the cluster's domain"],
 ])('the route %s is refused', async (route, reason) => {
   const { code, stderr } = await cluster.baton(
@@ -155,11 +155,11 @@ it('baton dev serves them, also under .localhost and after a function is renamed
   const dev = new DevProcess([folder.at('dev')]);
   try {
     const port = Number(new URL((await dev.urls(2))[0] ?? '').port);
-    for (const host of ['shop.example.com', 'shop.example.com.localhost'])
+    for (const host of ['store.example.com', 'store.example.com.localhost'])
       expect(await call(port, host, '/api/a')).toBe('routed-api /a /api');
     folder.write({ 'dev/baton.yaml': project('', '').replace('routed-api', 'renamed') });
     await dev.urls(3);
-    expect(await call(port, 'shop.example.com', '/api/a')).toBe('renamed /a /api');
+    expect(await call(port, 'store.example.com', '/api/a')).toBe('renamed /a /api');
   } finally {
     await dev.stop();
   }
