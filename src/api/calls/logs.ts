@@ -6,7 +6,7 @@ import type * as api from '../../wire/gen/baton/api/v1/api.ts';
 import { checkedCallId } from '../resources/call-id.ts';
 import { invalidField } from '../resources/invalid.ts';
 import { reachedName } from '../resources/rights.ts';
-import type { RequestPage } from '../server/requests-backend.ts';
+import type { RequestPage } from '../server/backend.ts';
 import type { Call, HttpRoute } from './call.ts';
 import { following, parseCursor } from './following.ts';
 import { repeated, text, wholeNumber } from './http-input.ts';

@@ -26,6 +26,8 @@ import type { StoredArtifact } from '../../ports/artifact-store.ts';
 import type { RequestPage, RequestsQuery } from './requests-backend.ts';
 import type { CallsBackend } from './calls-backend.ts';
 
+export type { RequestPage };
+
 export interface MemberView {
   readonly id: ReplicaId;
   readonly grpc: string;
