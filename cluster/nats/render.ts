@@ -66,6 +66,7 @@ export function renderNatsConf(conf: NatsConf, template: string = natsConfTempla
       URL: `nats://route:${encodeURIComponent(routes?.password ?? '')}@${address}`,
     })),
     ASKER: [...conf.replicas.map(asker('replica')), ...conf.dataPlanes.map(asker('data-plane'))],
+    REPLICA_USER: conf.replicas.map(asker('replica')),
     REPLICA: users(conf.replicas),
     DATA_PLANE: users(conf.dataPlanes),
     WORKER: conf.workers.map(({ id, password, fleet = [id] }) => ({

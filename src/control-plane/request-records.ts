@@ -28,6 +28,7 @@ export async function requestRecords(
           subjects.requests(id, self),
           payload,
           live ? TIMEOUT_MS : LOST_TIMEOUT_MS,
+          id,
         );
         const reply = decodeRequestReply(message.payload);
         after.set(id, reply.cursor);

@@ -33,7 +33,7 @@ export async function workerLogs(
     workers.map(async (worker) => {
       const payload = encodeLogQuery({ uid, sandbox, after: after.get(worker) ?? 0, limit, filter });
       try {
-        const reply = await bus.request(subjects.query(worker, self), payload, LOG_TIMEOUT_MS);
+        const reply = await bus.request(subjects.query(worker, self), payload, LOG_TIMEOUT_MS, worker);
         return { worker, ...decodeLogReply(reply.payload) };
       } catch (error) {
         if (!isBatonError(error)) throw error;

@@ -29,8 +29,9 @@ export interface Bus {
   subscribe(subject: string, handler: (message: BusMessage) => void): BusSubscription;
   /**
    * One answer. Rejects with BatonError `no-responders` (NATS said that nobody subscribes), `timeout` or `disconnected`.
+   * @param responder an id that becomes part of the reply subject, for a receiver that may publish only to such subjects
    */
-  request(subject: string, payload: Uint8Array, timeoutMs: number): Promise<BusMessage>;
+  request(subject: string, payload: Uint8Array, timeoutMs: number, responder?: string): Promise<BusMessage>;
   /** Everything published so far has been handed to the server. */
   flush(): Promise<void>;
   status(): BusStatus;

@@ -163,6 +163,7 @@ describe('NATS permissions', () => {
       names.lead(7, 'demand', dp2),
       names.command(w1, r1),
       '_INBOX_replica-r1.stolen',
+      '_INBOX_replica-r1.from.dp2.stolen',
     ]);
     await mayNotSubscribe('data-plane-dp1', [
       names.raftInbox(r1),
@@ -176,6 +177,7 @@ describe('NATS permissions', () => {
       names.lead(7, 'demand', dp1),
       names.lead(7, 'lookup', dp1),
       names.lead(7, 'pull', dp1),
+      '_INBOX_replica-r1.from.dp1.reply',
     ]);
   });
 
@@ -239,30 +241,28 @@ describe('NATS permissions', () => {
     expect(heard.sort()).toEqual(expected);
   });
 
-  it('a worker answers who asked, and once', async () => {
-    const worker = await as('worker-w1');
-    const replica = await as('replica-r1');
-    const seen: string[] = [];
-    void (async (): Promise<void> => {
-      for await (const status of worker.status())
-        if (status.type === 'error' && status.error instanceof PermissionViolationError)
-          seen.push(status.error.subject);
-    })();
-    let reply = '';
-    worker.subscribe(names.queryInbox(w1), {
-      callback: (_error, message) => {
-        reply = message.reply ?? '';
-        message.respond('first');
-        message.respond('second');
-      },
-    });
-    await worker.flush();
-    const answer = await replica.request(names.query(w1, r1), 'ping', { timeout: 5_000 });
-    expect(answer.string()).toBe('first');
-    await worker.flush();
-    expect(reply).toMatch(/^_INBOX_replica-r1\./);
-    await until('the refusal', () => seen.length > 0);
-    expect(seen).toEqual([reply]);
+  it.each(['data-plane-dp1', 'worker-w1'])(
+    '%s gains no permission by naming a reply subject in a message to itself',
+    async (user) => {
+      const [member, replica] = [await as(user), await as('replica-r1')];
+      const forged = replica.subscribe(names.raftInbox(r1));
+      const own = member.subscribe(`_INBOX_${user}.self`, { max: 1 });
+      await replica.flush();
+      member.publish(`_INBOX_${user}.self`, 'x', { reply: names.raft(r1, r2) });
+      for await (const message of own) message.respond('forged');
+      await member.flush();
+      await replica.flush();
+      expect(forged.getReceived()).toBe(0);
+    },
+  );
+
+  it('a worker replies to a query under its own id only', async () => {
+    await mayPublish('worker-w1', ['_INBOX_replica-r1.from.w1.reply']);
+    await mayNotPublish('worker-w1', [
+      '_INBOX_replica-r1.from.w2.reply',
+      '_INBOX_replica-r1.from.dp1.reply',
+      '_INBOX_data-plane-dp1.random.reply',
+    ]);
   });
 
   it('separates the queue from the bus, and workers from the queue', async () => {

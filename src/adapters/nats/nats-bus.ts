@@ -4,12 +4,20 @@
  *   NB1  nothing is buffered while the connection is down: such a message is lost, and counted;
  *   NB2  a handler that throws loses its message, not the connection.
  */
-import { NoRespondersError, RequestError, TimeoutError } from 'nats';
+import {
+  createInbox,
+  type Msg,
+  type NatsConnection,
+  NoRespondersError,
+  RequestError,
+  TimeoutError,
+} from 'nats';
 import { assert } from '../../lib/assert.ts';
 import { BatonError, explain } from '../../lib/errors.ts';
 import type { Bus, BusStatus, BusSubscription } from '../../ports/bus.ts';
 import type { Clock, Logger } from '../../ports/system.ts';
 import { versionedBus } from '../versioned-bus/versioned-bus.ts';
+import { inboxOf } from './dial.ts';
 import { NatsLink, type LinkOptions } from './link.ts';
 
 /** Advisories are only hints, and probes replace them while their server hangs. */
@@ -31,6 +39,7 @@ class NatsBus implements Bus {
   readonly #listeners = new Set<(status: BusStatus) => void>();
   readonly #peerListeners = new Set<(user: string) => void>();
   readonly #link: NatsLink;
+  readonly #inbox: string;
   readonly #advisories: NatsLink | undefined;
   #status: BusStatus;
   #lost = 0;
@@ -38,6 +47,7 @@ class NatsBus implements Bus {
   constructor(options: NatsBusOptions, clock: Clock, logger: Logger) {
     this.#clock = clock;
     this.#logger = logger;
+    this.#inbox = inboxOf(options);
     this.#status = { up: false, upSinceMs: clock.now(), server: '' };
     this.#link = new NatsLink(options, clock, logger, () => this.#onChange());
     const { system, name } = options;
@@ -92,11 +102,18 @@ class NatsBus implements Bus {
     return { unsubscribe };
   }
 
-  async request(subject: string, payload: Uint8Array, timeoutMs: number): ReturnType<Bus['request']> {
+  async request(
+    subject: string,
+    payload: Uint8Array,
+    timeoutMs: number,
+    responder?: string,
+  ): ReturnType<Bus['request']> {
     const { connection } = this.#link;
     if (connection === undefined) throw new BatonError('disconnected', 'not connected to NATS');
     try {
-      const message = await connection.request(subject, payload, { timeout: timeoutMs });
+      const message = await (responder === undefined
+        ? connection.request(subject, payload, { timeout: timeoutMs })
+        : this.#requestFrom(connection, responder, { subject, payload, timeoutMs }));
       return { subject: message.subject, payload: message.data, reply: '' };
     } catch (cause) {
       const inner = cause instanceof RequestError ? cause.cause : undefined;
@@ -108,6 +125,22 @@ class NatsBus implements Bus {
       }
       throw new BatonError('disconnected', `request on ${subject} failed`, { cause });
     }
+  }
+
+  #requestFrom(
+    connection: NatsConnection,
+    responder: string,
+    { subject, payload, timeoutMs }: { subject: string; payload: Uint8Array; timeoutMs: number },
+  ): Promise<Msg> {
+    const reply = createInbox(`${this.#inbox}.from.${responder}`);
+    return new Promise((resolve, reject) => {
+      // The client never settles such a request if its connection closes.
+      const timer = this.#clock.after(timeoutMs, () => reject(new TimeoutError()));
+      void connection
+        .request(subject, payload, { timeout: timeoutMs, noMux: true, reply })
+        .then(resolve, reject)
+        .finally(() => timer.cancel());
+    });
   }
 
   async flush(): Promise<void> {

@@ -64,7 +64,7 @@ export function sharedBus(
         clock.after(TOGETHER_MS, send);
       }
     },
-    request: (subject, payload, timeoutMs) => bus.request(subject, payload, timeoutMs),
+    request: (...request) => bus.request(...request),
     flush: () => bus.flush(),
     status: () => bus.status(),
     onStatus: (handler) => bus.onStatus(handler),

@@ -53,9 +53,9 @@ export function versionedBus(
         const payload = open(bytes, () => senderOf(subject));
         if (payload !== undefined) handler({ subject, payload, reply });
       }),
-    async request(subject, payload, timeoutMs) {
+    async request(subject, payload, timeoutMs, responder) {
       const endMs = clock.now() + timeoutMs;
-      const answer = await bus.request(subject, seal(payload), timeoutMs);
+      const answer = await bus.request(subject, seal(payload), timeoutMs, responder);
       const opened = open(answer.payload, () => `the receiver of ${subject}`);
       if (opened !== undefined) return { ...answer, payload: opened };
       // VB2.

@@ -1,5 +1,5 @@
 /** The behaviour that every call store must have. Each test uses keys of its own, so one store may serve them all. */
-import { expect, it, vi } from 'vitest';
+import { beforeEach, expect, it, vi } from 'vitest';
 import { limits } from '../../../src/lib/limits.ts';
 import type { CallStore, RecordHead, RecordWrite } from '../../../src/ports/call-store.ts';
 
@@ -28,7 +28,7 @@ async function written(store: CallStore, write: RecordWrite): Promise<number> {
   return result.seq;
 }
 
-function follow(store: CallStore, filter: string, afterSeq: number): { seen: unknown[]; stop(): void } {
+function follow(store: CallStore, filter: string, afterSeq: number): { seen: unknown[]; stop: () => void } {
   const seen: (RecordHead | string)[] = [];
   const following = store.follow(filter, afterSeq, {
     onRecord: (head) => seen.push(head),
@@ -39,13 +39,13 @@ function follow(store: CallStore, filter: string, afterSeq: number): { seen: unk
 }
 
 export function callStoreContract(subject: StoreUnderTest): void {
-  const test = (name: string, run: (store: CallStore) => Promise<void>): void =>
-    it(name, async () => {
-      await subject.store().info();
-      await run(subject.store());
-    });
+  let store: CallStore;
+  beforeEach(async () => {
+    store = subject.store();
+    await store.info();
+  });
 
-  test('keeps its identity, and reports its size and last sequence number', async (store) => {
+  it('keeps its identity, and reports its size and last sequence number', async () => {
     const before = await store.info();
     const seq = await written(store, record('info.a', 0, { body: new Uint8Array(1_000) }));
     const after = await store.info();
@@ -54,7 +54,7 @@ export function callStoreContract(subject: StoreUnderTest): void {
     expect(after.bytes).toBeGreaterThanOrEqual(before.bytes + 1_000);
   });
 
-  test('returns a record of the largest size as it was written', async (store) => {
+  it('returns a record of the largest size as it was written', async () => {
     const body = new Uint8Array(limits.callRecordBytes).map((_, at) => at % 251);
     const meta = '{"a": "b: c"}';
     const seq = await written(store, record('large.a', 0, { meta, body }));
@@ -65,7 +65,7 @@ export function callStoreContract(subject: StoreUnderTest): void {
     await store.remove(seq);
   });
 
-  test('compares a write with the latest record of its group', async (store) => {
+  it('compares a write with the latest record of its group', async () => {
     const first = await written(store, record('cas.1.open', 0));
     expect(await store.write(record('cas.1.done', 0))).toEqual({ kind: 'conflict' });
     const second = await written(store, record('cas.1.done', first));
@@ -75,7 +75,7 @@ export function callStoreContract(subject: StoreUnderTest): void {
     expect(await store.read('cas.1.open')).toMatchObject({ seq: first });
   });
 
-  test('lets one of several concurrent writes to a group win', async (store) => {
+  it('lets one of several concurrent writes to a group win', async () => {
     const keys = ['race.1.a', 'race.1.a', 'race.1.b', 'race.1.c'];
     const results = await Promise.all(keys.map((key) => store.write(record(key, 0))));
     expect(results.map(({ kind }) => kind).toSorted()).toEqual([
@@ -86,7 +86,7 @@ export function callStoreContract(subject: StoreUnderTest): void {
     ]);
   });
 
-  test('keeps one record per key, and frees a group whose records are removed', async (store) => {
+  it('keeps one record per key, and frees a group whose records are removed', async () => {
     const first = await written(store, record('remove.1.a', 0));
     const second = await written(store, record('remove.1.a', first));
     await store.remove(first);
@@ -97,7 +97,7 @@ export function callStoreContract(subject: StoreUnderTest): void {
     expect(await written(store, record('remove.1.a', 0))).toBeGreaterThan(second);
   });
 
-  test('removes a record after its time to live', async (store) => {
+  it('removes a record after its time to live', async () => {
     await written(store, record('ttl.1.a', 0, { ttlSeconds: 1 }));
     await written(store, record('ttl.2.a', 0, { ttlSeconds: 3_600 }));
     subject.advance?.(1_000);
@@ -105,7 +105,7 @@ export function callStoreContract(subject: StoreUnderTest): void {
     expect(await store.read('ttl.2.*')).toBeDefined();
   });
 
-  test('delivers the stored heads that match, then new ones', async (store) => {
+  it('delivers the stored heads that match, then new ones', async () => {
     const skipped = await written(store, record('follow.1.open', 0));
     const stored = await written(store, record('follow.2.open', 0, { meta: 'stored' }));
     await written(store, record('follow.3.done', 0));
@@ -121,7 +121,7 @@ export function callStoreContract(subject: StoreUnderTest): void {
     ]);
   });
 
-  test('catches up when nothing matches, or nothing follows the last record', async (store) => {
+  it('catches up when nothing matches, or nothing follows the last record', async () => {
     const last = await written(store, record('last.a', 0));
     for (const { seen, stop } of [follow(store, 'nothing.>', 0), follow(store, 'last.>', last)]) {
       await until(() => expect(seen).toEqual(['caught up']));
@@ -129,7 +129,7 @@ export function callStoreContract(subject: StoreUnderTest): void {
     }
   });
 
-  test('refuses writes when it is full, drops nothing, and accepts writes after a removal', async (store) => {
+  it('refuses writes when it is full, drops nothing, and accepts writes after a removal', async () => {
     const body = new Uint8Array(CONTRACT_MAX_BYTES / 8);
     const seqs: number[] = [];
     for (let at = 0; at < 7; at++) seqs.push(await written(store, record(`full.${at}.a`, 0, { body })));

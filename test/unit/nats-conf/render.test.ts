@@ -25,7 +25,7 @@ const conf: NatsConf = {
 };
 
 /** What stands between the line that names the user and the next user. */
-function grants(text: string, name: string): { publish: string[]; subscribe: string[]; answers: boolean } {
+function grants(text: string, name: string): { publish: string[]; subscribe: string[] } {
   const from = text.indexOf(`{ user: "${name}"`);
   expect(from).toBeGreaterThan(-1);
   const block = text.slice(from).split('{ user: ')[1] ?? '';
@@ -36,7 +36,6 @@ function grants(text: string, name: string): { publish: string[]; subscribe: str
   return {
     publish: list('publish'),
     subscribe: list('subscribe'),
-    answers: block.includes('allow_responses: { max: 1,'),
   };
 }
 
@@ -112,6 +111,7 @@ describe('one server', () => {
       names.endpoints(r1),
       names.specs(r1),
       names.calls(dp1, r1),
+      names.requests(dp1, r1),
       names.command(w1, r1),
       names.notice(w1, r1),
       names.query(w1, r1),
@@ -121,8 +121,18 @@ describe('one server', () => {
     'data-plane-dp1': [
       ...(['report', 'demand', 'lookup', 'pull', 'calls'] as const).map((kind) => names.lead(3, kind, dp1)),
       '_INBOX_data-plane-dp1.answer',
+      '_INBOX_replica-r1.from.dp1.answer',
+      '_INBOX_replica-r2.from.dp1.answer',
     ],
-    'worker-w1': [names.lead(3, 'heartbeat', w1), names.lead(3, 'change', w1), '_INBOX_worker-w1.answer'],
+    'worker-w1': [
+      names.lead(3, 'heartbeat', w1),
+      names.lead(3, 'change', w1),
+      '_INBOX_worker-w1.answer',
+      ...[r1, r2].flatMap((id) => [
+        `_INBOX_replica-${id}.from.w1.answer`,
+        `_INBOX_replica-${id}.random.answer`,
+      ]),
+    ],
   };
   const everything = [
     ...new Set(Object.values(published).flat()),
@@ -143,7 +153,9 @@ describe('one server', () => {
   it.each(Object.entries(published))('%s may publish exactly what it is the sender of', (name, own) => {
     const { publish } = grants(text, name);
     const allowed = everything.filter((subject) => publish.some((pattern) => covers(pattern, subject)));
-    expect(allowed.sort()).toEqual([...own].sort());
+    const isOwn = (subject: string): boolean =>
+      own.includes(subject) || (name === 'replica-r1' && subject.startsWith('_INBOX_replica-'));
+    expect(allowed).toEqual(everything.filter(isOwn));
     // A pattern that nothing needs is a permission too many.
     const idle = publish.filter((pattern) => !own.some((subject) => covers(pattern, subject)));
     expect(idle).toEqual(name === 'replica-r1' ? ['_INBOX_replica-r1.>'] : []);
@@ -160,6 +172,7 @@ describe('one server', () => {
       names.allEndpoints,
       names.allSpecs,
       names.callsInbox(dp1),
+      names.requestsInbox(dp1),
       '_INBOX_data-plane-dp1.>',
     ]);
     expect(grants(text, 'worker-w2').subscribe).toEqual([
@@ -177,20 +190,21 @@ describe('one server', () => {
     const { publish, subscribe } = grants(fleet, 'worker-w1');
     expect(publish).toEqual(
       [a, b]
-        .flatMap((id) => [`baton.c1.lead.*.heartbeat.${id}`, `baton.c1.lead.*.change.${id}`])
-        .concat('_INBOX_worker-w1.>'),
+        .flatMap((id) => [
+          `baton.c1.lead.*.heartbeat.${id}`,
+          `baton.c1.lead.*.change.${id}`,
+          `_INBOX_replica-r1.from.${id}.*`,
+          `_INBOX_replica-r2.from.${id}.*`,
+        ])
+        .concat('_INBOX_replica-r1.*.*', '_INBOX_replica-r2.*.*', '_INBOX_worker-w1.>'),
     );
     expect(subscribe.slice(1, -1)).toEqual(
       [a, b].flatMap((id) => [names.commandInbox(id), names.noticeInbox(id), names.queryInbox(id)]),
     );
   });
 
-  it('only workers answer whoever asked; the others need no such right', () => {
-    expect(['replica-r1', 'data-plane-dp1', 'worker-w1'].map((name) => grants(text, name).answers)).toEqual([
-      false,
-      false,
-      true,
-    ]);
+  it('lets nobody reply to any subject that a message names', () => {
+    expect(text).not.toMatch(/^\s*allow_responses/m);
   });
 });
 
