@@ -7,6 +7,7 @@ import { packageRoot } from '../../../cluster/package-root.ts';
 import { restoreEsbuildLauncher } from '../../../src/bin/esbuild-launcher.ts';
 
 interface Locked {
+  readonly dependencies?: Readonly<Record<string, string>>;
   readonly version: string;
   readonly dev?: true;
   readonly inBundle?: true;
@@ -24,6 +25,12 @@ const pathsOf = (isWrong: (one: Locked) => boolean): string[] =>
 
 it('every dependency with an install script is bundled', () => {
   expect(pathsOf(({ hasInstallScript, inBundle }) => hasInstallScript === true && !inBundle)).toEqual([]);
+});
+
+it('every dependency that needs gRPC or protobufjs is bundled, or npm would install them again', () => {
+  const needsThem = ({ dependencies = {} }: Locked): boolean =>
+    Object.keys(dependencies).some((name) => name === 'protobufjs' || name.startsWith('@grpc/'));
+  expect(pathsOf((one) => needsThem(one) && !one.inBundle)).toEqual([]);
 });
 
 it('no dependency requires a Node above 20', () => {
