@@ -174,7 +174,9 @@ describe.each([
         from?.socket.end(bytes);
         const heard = createHash('sha256');
         to?.socket.removeAllListeners('data').pause();
-        for await (const piece of to?.socket ?? []) heard.update(piece as Buffer);
+        // By default the end of the iteration would destroy the socket, with the bytes that it has not sent yet.
+        for await (const piece of to?.socket.iterator({ destroyOnReturn: false }) ?? [])
+          heard.update(piece as Buffer);
         expect(heard.digest('hex')).toBe(digest);
       }),
     );
