@@ -1,7 +1,7 @@
 # Three replicas, each with its own NATS server, two data planes and two workers. This single-host setup shows how the parts
 # fit together. It survives the loss of a container, but not of the host.
 #
-#   npm run build && node dist/cluster/deployment/cli.js compose     once: writes files and secrets to .baton/compose
+#   npx baton generate compose     once: writes files and secrets to .baton/compose
 #   docker compose -f deploy/compose.yaml build
 #   docker compose -f deploy/compose.yaml --profile bootstrap up bootstrap-r1 bootstrap-r2 bootstrap-r3     once
 #   docker compose -f deploy/compose.yaml up -d

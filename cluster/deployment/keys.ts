@@ -27,7 +27,7 @@ export function writeKeys(folder: string, isRotation: boolean): string[] {
   if (hosts.length === 0 && !isCompose && !isKubernetes)
     throw new BatonError('not-found', `${folder} is not the directory of a deployment`, {
       fields: { path: '--out' },
-      hint: 'set --out to the directory that this tool generated, such as .baton/hosts',
+      hint: 'set --out to the directory that baton generate created, such as .baton/hosts',
     });
   const file = join(folder, DEFAULT_KEY_FILE);
   // Containers read it as a user of their own: the folder keeps others out.

@@ -1,6 +1,6 @@
 # Workers that start each sandbox in a jail (docs/operate/isolation.md). They have root privileges on their nodes.
 #
-#   node dist/cluster/deployment/cli.js kubernetes --isolation jail
+#   npx baton generate kubernetes --isolation jail
 #   kubectl apply -k deploy/kustomize/jails          instead of: kubectl apply -f deploy/kubernetes/
 #
 # In older secrets, add "isolation": "jail". Without it, a worker whose jails do not work runs functions with the worker's own privileges.

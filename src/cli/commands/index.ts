@@ -6,6 +6,7 @@ import { addClusterCommands } from './cluster.ts';
 import { addCompletionCommands } from './completion.ts';
 import { addDashboardCommand } from './dashboard.ts';
 import { addFunctionCommands } from './functions.ts';
+import { addGenerateCommands } from './generate.ts';
 import { addInspectCommands } from './inspect.ts';
 import { addKeyCommands } from './key.ts';
 import { addOperateCommands } from './operate.ts';
@@ -23,5 +24,6 @@ export function addPeoplesCommands(program: Command, terminal: Terminal, self: r
   addTokenCommands(program, terminal);
   addKeyCommands(program, terminal);
   addBackupCommands(program, terminal);
+  addGenerateCommands(program, terminal);
   addCompletionCommands(program, terminal);
 }

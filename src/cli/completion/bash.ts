@@ -81,8 +81,8 @@ __baton_find() {
         __baton_takes "$command" "$word" && ((i++))
         ;;
       *)
-        if [[ -z $command ]]; then
-          command=$word
+        if __baton_is_group "$command"; then
+          command=\${command:+$command }$word
         else
           ((at == 0)) && first=$word
           ((at++))
@@ -94,8 +94,8 @@ __baton_find() {
     __baton_complete "$(__baton_value "$command" "$prev")"
   elif [[ $cur == -* ]]; then
     __baton_offer < <(__baton_options "$command")
-  elif [[ -z $command ]]; then
-    __baton_offer < <(__baton_commands)
+  elif __baton_is_group "$command"; then
+    __baton_offer < <(__baton_commands "$command")
   else
     __baton_complete "$(__baton_position "$command" "$at")"
   fi

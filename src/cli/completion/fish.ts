@@ -1,5 +1,13 @@
 import { KIND_ALIASES } from '../commands/kinds.ts';
-import { WORDS, type CommandModel, type Model, type OptionModel, type Values } from './model.ts';
+import {
+  allCommands,
+  wordOf,
+  WORDS,
+  type CommandModel,
+  type Model,
+  type OptionModel,
+  type Values,
+} from './model.ts';
 
 export function fishScript(model: Model): string {
   return `# fish completion for baton. Load it now: baton completion fish | source
@@ -27,9 +35,10 @@ end
 # Succeeds where this command was typed, and so many words after it where a number is given.
 function __baton_at
     set -l typed (__baton_typed)
-    test "$typed[1]" = $argv[1]; or return 1
+    set -l depth (count (string split ' ' -- $argv[1]))
+    test "$typed[1..$depth]" = $argv[1]; or return 1
     set -q argv[2]; or return 0
-    test (count $typed) -eq (math $argv[2] + 1)
+    test (count $typed) -eq (math $argv[2] + $depth)
 end
 
 function __baton_names
@@ -51,13 +60,13 @@ end
 
 complete -c baton -f
 ${model.options.map((option) => optionLine('__baton_begins', option)).join('\n')}
-${model.commands.map(commandLines).join('\n')}
+${model.commands.map((command) => commandLines(command, '__baton_begins')).join('\n')}
 `;
 }
 
 /** Options that take a value in every command: the word after them is not an argument. */
 function alwaysValued(model: Model): readonly string[] {
-  const options = [model.options, ...model.commands.map((command) => command.options)].flat();
+  const options = [model.options, ...allCommands(model.commands).map((command) => command.options)].flat();
   const bare = new Set(options.flatMap(({ names, value }) => (value === undefined ? names : [])));
   return [...new Set(options.flatMap(({ names }) => names))].filter((name) => !bare.has(name));
 }
@@ -68,16 +77,19 @@ function kindCases(): string {
     .join('\n');
 }
 
-function commandLines(command: CommandModel): string {
-  const { name, description, options, positions, repeats } = command;
+/** @param offeredIf the condition under which its name is offered */
+function commandLines(command: CommandModel, offeredIf: string): string {
+  const { name, description, options, positions, repeats, subcommands } = command;
+  const typed = `__baton_at "${name}"`;
   return [
-    `complete -c baton -n __baton_begins -a ${name} -d ${quoted(description)}`,
-    ...options.map((option) => optionLine(`__baton_at ${name}`, option)),
+    `complete -c baton -n ${quoted(offeredIf)} -a ${wordOf(command)} -d ${quoted(description)}`,
+    ...options.map((option) => optionLine(subcommands.length > 0 ? `${typed} 0` : typed, option)),
     ...positions.flatMap((values, i) => {
-      const at = repeats && i === positions.length - 1 ? `__baton_at ${name}` : `__baton_at ${name} ${i}`;
+      const at = repeats && i === positions.length - 1 ? typed : `${typed} ${i}`;
       const offered = offer(values);
       return offered === '' ? [] : [`complete -c baton -n ${quoted(at)} ${offered}`];
     }),
+    ...subcommands.map((one) => commandLines(one, `${typed} 0`)),
   ].join('\n');
 }
 

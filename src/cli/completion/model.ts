@@ -1,5 +1,5 @@
 /** The commands and options for completion, read from the command definitions. The scripts of all shells are generated from it. */
-import type { Argument, Command, Option } from 'commander';
+import type { Command, Option } from 'commander';
 import { EVENT_KINDS } from '../../api/client/client.ts';
 import { ISOLATIONS } from '../../config/worker.ts';
 import { KIND_WORDS } from '../commands/kinds.ts';
@@ -52,12 +52,14 @@ export interface OptionModel {
 }
 
 export interface CommandModel {
+  /** For a subcommand, with the name of its group: `token create`. */
   readonly name: string;
   readonly description: string;
   readonly options: readonly OptionModel[];
   /** Values for each argument. If the command `repeats`, the last entry applies to all further arguments. */
   readonly positions: readonly Values[];
   readonly repeats: boolean;
+  readonly subcommands: readonly CommandModel[];
 }
 
 export interface Model {
@@ -69,6 +71,7 @@ export interface Model {
 /** By long name: an option takes the same values in every command. */
 const OPTION_VALUES: Readonly<Record<string, Values>> = {
   '--dir': 'directories',
+  '--out': 'directories',
   '--output': 'formats',
   '--file': 'files',
   '--config': 'files',
@@ -101,6 +104,10 @@ const POSITION_VALUES: Readonly<Record<string, Values>> = {
   'trigger name': 'functions',
   'logs name': 'functions',
   'requests name': 'functions',
+  'calls list name': 'functions',
+  'calls pause name': 'functions',
+  'calls resume name': 'functions',
+  'replica remove id': 'replicas',
   'start id': 'processes',
   'stop id': 'processes',
   'cordon worker': 'workers',
@@ -111,21 +118,44 @@ const POSITION_VALUES: Readonly<Record<string, Values>> = {
 };
 
 export function modelOf(program: Command): Model {
-  const help = program.createHelp();
-  const commands = help
-    .visibleCommands(program)
+  const options = program.createHelp().visibleOptions(program).map(optionOf);
+  return { options, commands: commandsOf(program, undefined) };
+}
+
+/** Each command, followed by its subcommands. */
+export function allCommands(commands: readonly CommandModel[]): readonly CommandModel[] {
+  return commands.flatMap((command) => [command, ...allCommands(command.subcommands)]);
+}
+
+/** The last word of its name. */
+export const wordOf = ({ name }: CommandModel): string => name.slice(name.lastIndexOf(' ') + 1);
+
+/** @param group undefined: `parent` is the program. A subcommand also takes the options of its group. */
+function commandsOf(
+  parent: Command,
+  group: Pick<CommandModel, 'name' | 'options'> | undefined,
+): CommandModel[] {
+  const help = parent.createHelp();
+  return help
+    .visibleCommands(parent)
     .filter((command) => command.name() !== 'help')
     .map((command): CommandModel => {
       const { registeredArguments: given } = command;
+      const name = group === undefined ? command.name() : `${group.name} ${command.name()}`;
+      const own = help.visibleOptions(command).map(optionOf);
+      const inherited = (group?.options ?? []).filter(
+        ({ names }) => !own.some((one) => one.names[0] === names[0]),
+      );
+      const options = [...own, ...inherited];
       return {
-        name: command.name(),
+        name,
         description: command.description(),
-        options: help.visibleOptions(command).map(optionOf),
-        positions: given.map((argument) => positionOf(command, argument)),
+        options,
+        positions: given.map((argument) => POSITION_VALUES[`${name} ${argument.name()}`] ?? 'anything'),
         repeats: given.at(-1)?.variadic ?? false,
+        subcommands: commandsOf(command, { name, options }),
       };
     });
-  return { options: help.visibleOptions(program).map(optionOf), commands };
 }
 
 function optionOf(option: Option): OptionModel {
@@ -133,8 +163,4 @@ function optionOf(option: Option): OptionModel {
   const names = [long, short].filter((name) => name !== undefined && name !== null);
   const takesValue = required || optional;
   return { names, description, value: takesValue ? (OPTION_VALUES[long ?? ''] ?? 'anything') : undefined };
-}
-
-function positionOf(command: Command, argument: Argument): Values {
-  return POSITION_VALUES[`${command.name()} ${argument.name()}`] ?? 'anything';
 }

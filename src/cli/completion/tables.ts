@@ -1,6 +1,14 @@
 /** Lookup functions for the bash and zsh scripts, in syntax that both shells accept. */
 import { KIND_ALIASES } from '../commands/kinds.ts';
-import { NAME_KINDS, WORDS, type CommandModel, type Model, type OptionModel } from './model.ts';
+import {
+  allCommands,
+  NAME_KINDS,
+  wordOf,
+  WORDS,
+  type CommandModel,
+  type Model,
+  type OptionModel,
+} from './model.ts';
 
 /**
  *   __baton_takes COMMAND OPTION      succeeds where the option takes a value
@@ -10,7 +18,8 @@ import { NAME_KINDS, WORDS, type CommandModel, type Model, type OptionModel } fr
  *   __baton_words VALUES              fixed words
  *   __baton_asks VALUES               succeeds if the names must be read from the cluster
  *   __baton_options COMMAND           options, one per line, with a tab before the description
- *   __baton_commands                  commands, in the same way
+ *   __baton_commands COMMAND          its subcommands, in the same way; the commands if COMMAND is empty
+ *   __baton_is_group COMMAND          succeeds if it has subcommands, or is empty
  */
 export function shellTables(model: Model): string {
   const everywhere: CommandModel = {
@@ -19,8 +28,10 @@ export function shellTables(model: Model): string {
     options: model.options,
     positions: [],
     repeats: false,
+    subcommands: model.commands,
   };
-  const all = [everywhere, ...model.commands];
+  const all = allCommands([everywhere]);
+  const groups = all.filter(({ subcommands }) => subcommands.length > 0);
   const valued = all.flatMap(({ name, options }) =>
     options.flatMap(({ names, value }) =>
       value === undefined ? [] : names.map((option) => ({ key: `${name} ${option}`, value })),
@@ -51,7 +62,20 @@ export function shellTables(model: Model): string {
       '"$1"',
       all.map(({ name, options }) => ({ keys: [quoted(name)], body: printed(options.flatMap(optionLines)) })),
     ),
-    `__baton_commands() {\n  ${printed(model.commands.map(({ name, description }) => `${name}\t${description}`))}\n}\n`,
+    choice(
+      '__baton_commands',
+      '"$1"',
+      groups.map(({ name, subcommands }) => ({
+        keys: [quoted(name)],
+        body: printed(subcommands.map((one) => `${wordOf(one)}\t${one.description}`)),
+      })),
+    ),
+    choice(
+      '__baton_is_group',
+      '"$1"',
+      [{ keys: groups.map(({ name }) => quoted(name)), body: 'return 0' }],
+      'return 1',
+    ),
   ].join('\n');
 }
 

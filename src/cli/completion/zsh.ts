@@ -55,8 +55,8 @@ _baton() {
       (--) _files; return ;;
       (-*) __baton_takes "$command" "$word" && ((i++)) ;;
       (*)
-        if [[ -z "$command" ]]; then
-          command="$word"
+        if __baton_is_group "$command"; then
+          command="\${command:+$command }$word"
         else
           ((at == 0)) && first="$word"
           ((at += 1))
@@ -71,8 +71,8 @@ _baton() {
     __baton_complete "$(__baton_value "$command" "\${cur%%=*}")"
   elif [[ "$cur" == -* ]]; then
     __baton_options "$command" | __baton_describe -o option
-  elif [[ -z "$command" ]]; then
-    __baton_commands | __baton_describe command
+  elif __baton_is_group "$command"; then
+    __baton_commands "$command" | __baton_describe command
   else
     __baton_complete "$(__baton_position "$command" "$at")"
   fi

@@ -120,6 +120,14 @@ describe('bash', () => {
     expect(bash('--di')).toEqual(['--dir']);
   });
 
+  it('completes subcommands, their options and their arguments', () => {
+    expect(bash('generate', 'c')).toEqual(['compose', 'client']);
+    expect(bash('generate', 'hosts', 'a', '--re')).toEqual(['--replicas']);
+    expect(bash('generate', 'compose', '--js')).toEqual(['--json']);
+    expect(bash('generate', 'renew', '--out', 'm')).toEqual(['my functions']);
+    expect(bash('calls', 'pause', 'p')).toEqual(['py']);
+  });
+
   it('asks for names, of the cluster that was named before', () => {
     expect(bash('delete', 'he')).toEqual(['hello', 'help']);
     expect(bash('delete', 'py', '')).toEqual(['hello', 'help', 'py']);
@@ -167,6 +175,8 @@ describe.runIf(isThere('zsh'))('zsh', () => {
   it('completes as bash does, and describes what it offers', () => {
     expect(zsh('')).toContain('deploy:deploy a module, a program or a directory as a function');
     expect(zsh('events', '-')).toContain('--follow:print new events as they happen');
+    expect(zsh('generate', '')).toContain('client:issue another client certificate for the API');
+    expect(zsh('generate', 'compose', '--isolation', '')).toContain('jail');
     expect(zsh('delete', '')).toEqual(['hello', 'help', 'py']);
     expect(zsh('get', 'fn', '')).toEqual(['hello', 'help', 'py']);
     expect(zsh('get', 'workers', '-o', '')).toEqual(['table', 'wide', 'json', 'yaml']);
@@ -181,6 +191,9 @@ describe.runIf(isThere('fish'))('fish', () => {
     expect(fish('baton de')).toEqual(expect.arrayContaining(['deploy', 'delete', 'describe']));
     expect(fish('baton --dir somewhere un')).toEqual(['uncordon']);
     expect(fish('baton events --f')).toEqual(expect.arrayContaining(['--follow', '--function']));
+    expect(fish('baton generate ku')).toEqual(['kubernetes']);
+    expect(fish('baton generate hosts a --repl')).toEqual(['--replicas']);
+    expect(fish('baton calls pause p')).toEqual(['py']);
     expect(fish('baton delete he')).toEqual(['hello', 'help']);
     expect(fish('baton get fn p')).toEqual(['py']);
     expect(fish('baton get workers -o j')).toEqual(['json']);

@@ -1,5 +1,4 @@
 /** docs/reference/cli.md is generated from the definitions of the commands. */
-import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import type { Argument, Command, Option } from 'commander';
 import { format, resolveConfig } from 'prettier';
@@ -64,15 +63,6 @@ function helpOf(command: Command): string {
   command.outputHelp();
   return printed;
 }
-
-const deploymentHelp = execFileSync(
-  process.execPath,
-  ['--import', 'tsx', 'cluster/deployment/cli.ts', '--help'],
-  {
-    cwd: packageRoot(),
-    encoding: 'utf8',
-  },
-);
 
 /** Turns help text into Markdown: pages become links, and flags and variables become code. */
 function prose(text: string): string {
@@ -147,9 +137,6 @@ const markdown = [
   EXIT_CODES,
   '## Commands',
   ...commands.map(section),
-  '## Deployment tool',
-  '`node dist/cluster/deployment/cli.js` writes the configuration files, secrets and certificates for a cluster on [hosts](../operate/hosts.md) or in containers. It exits with 1 on any error. Its `--help`:',
-  `\`\`\`text\n${deploymentHelp}\`\`\``,
 ].join('\n\n');
 const page = await format(markdown, { ...(await resolveConfig(PAGE)), filepath: PAGE });
 

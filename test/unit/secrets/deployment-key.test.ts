@@ -1,4 +1,4 @@
-/** The deployment tool creates the key file, also for the directory of an earlier release. */
+/** `baton generate` creates the key file, also for the directory of an earlier release. */
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -1,0 +1,63 @@
+/** `baton generate`. files.test.ts specifies the files themselves. */
+import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, expect, it } from 'vitest';
+import { makeFiles } from '../../../cluster/deployment/cli.ts';
+import { run } from '../../../src/cli/program.ts';
+import { readKeyFile } from '../../../src/config/key-file.ts';
+
+const root = mkdtempSync(join(tmpdir(), 'baton-generate-'));
+afterAll(() => rmSync(root, { recursive: true }));
+
+async function generate(...argv: string[]): Promise<{ code: number; out: string; err: string }> {
+  const printed = { out: '', err: '' };
+  const terminal = {
+    out: (text: unknown) => void (printed.out += String(text)),
+    err: (text: string) => void (printed.err += text),
+    ask: undefined,
+  };
+  const code = await run({ terminal, version: '0', self: [], addProcessCommands: () => undefined }, [
+    'generate',
+    ...argv,
+  ]);
+  return { code, ...printed };
+}
+
+it.each([
+  ['compose', '--workers', '3', '--data-planes', '1', '--no-tls'],
+  ['kubernetes', '--no-tls'],
+  ['hosts', 'a', 'b', 'c', 'd', 'e', '--replicas', '5', '--no-tls'],
+])('%s writes the same files as the earlier path, and lists them as JSON', async (...argv) => {
+  const directory = join(root, argv[0]);
+  const { files } = await makeFiles([...argv, '--out', `${directory}-earlier`]);
+  const { code, out } = await generate(...argv, '--out', directory, '--json');
+  expect([code, JSON.parse(out)]).toEqual([0, { directory, files }]);
+});
+
+it('renews certificates, issues a client certificate and adds a key', async () => {
+  const out = join(root, 'tls');
+  const read = (name: string): string => readFileSync(join(out, name), 'utf8');
+  await generate('compose', '--cluster', 'mine', '--isolation', 'jail', '--out', out);
+  expect(JSON.parse(read('w1.json'))).toMatchObject({ cluster: 'mine', isolation: 'jail' });
+  expect((await generate('client', 'ci', '--out', out)).out).toBe(`${out}: clients/ci\n`);
+  const before = read('clients/ci/tls.crt');
+  await generate('renew', '--out', out);
+  expect(read('clients/ci/tls.crt')).not.toBe(before);
+  await generate('key', '--new', '--out', out);
+  expect(readKeyFile(join(out, 'keys/secrets.key'))).toHaveLength(2);
+});
+
+it.each([
+  [['compose', '--workers', '0'], /^baton: --workers: invalid value — use a number from 1 to 256\n$/],
+  [['compose', '--replicas', '5'], /unknown option '--replicas'/],
+  [['hosts', 'a', 'b'], /HOST: invalid value — give 3 to 256 different hosts/],
+  [['swarm'], /unknown command 'swarm'/],
+])('%j is wrong usage, and writes nothing', async (argv, message) => {
+  const out = join(root, 'nothing');
+  expect(await generate(...argv, '--out', out)).toMatchObject({
+    code: 2,
+    err: expect.stringMatching(message),
+  });
+  expect(existsSync(out)).toBe(false);
+});
