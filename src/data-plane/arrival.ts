@@ -4,7 +4,8 @@ import type { InboundRequest } from '../ports/http-front.ts';
 import type { Clock, Random } from '../ports/system.ts';
 import { respondError, type ErrorReason } from './answers.ts';
 import { deadlineOf } from './grpc-deadline.ts';
-import { Invocation, type InvocationContext, type InvocationOptions } from './invocation.ts';
+import { Invocation, type InvocationContext } from './invocation.ts';
+import type { InvocationOptions } from './invocation-options.ts';
 import type { DataPlaneMetrics } from './metrics.ts';
 
 /** Reused: a typed array is slow to allocate. */

@@ -3,7 +3,8 @@
  *
  *   IV1  the request is answered exactly once;
  *   IV2  it is sent again only if it certainly never reached a sandbox, or if it is idempotent, no byte of a response has arrived and the
- *        revision's retry budget allows it. The number of such retries is small, because the request may have crashed the sandbox;
+ *        revision's retry budget allows it. The number of such retries is small, because the request may have crashed the sandbox. The
+ *        loss of a host does not count against the budget: it takes all requests in flight at once;
  *   IV3  each attempt frees its slot once: by `done` when the HTTP exchange is over, or by returning to the queue.
  */
 import type { Endings } from './endings.ts';
@@ -15,32 +16,21 @@ import type { EndpointState } from '../core/dispatch/endpoint.ts';
 import type { StartDelays } from '../core/dispatch/start-delays.ts';
 import type { Ticket } from '../core/dispatch/ticket.ts';
 import type { RequestMeter } from '../core/metrics/request-meter.ts';
-import type { CallerIdentity } from '../core/model/access.ts';
-import type { RoutedRevision } from '../core/model/function.ts';
 import type { RevisionOwner } from '../core/model/sandbox.ts';
 import type { ColdStart } from '../core/model/timing.ts';
 import type { RequestTimes } from '../core/timing/request-times.ts';
-import type { FunctionName } from '../lib/ids.ts';
 import { limits } from '../lib/limits.ts';
 import type { ByteSource } from '../ports/byte-stream.ts';
-import type { Gone, HeaderList, InboundRequest } from '../ports/http-front.ts';
+import type { Gone, HeaderList } from '../ports/http-front.ts';
 import type { Exchange, Upstream, UpstreamFailure } from '../ports/upstream.ts';
-import { addAffinity, AFFINITY_HEADER, type Affinity } from './affinity.ts';
+import { AFFINITY_HEADER } from './affinity.ts';
 import { BODY_FAILURES, respondError, type ErrorReason } from './answers.ts';
-import { callerToTell } from './caller.ts';
-import { withTimeLeft } from './grpc-deadline.ts';
-import {
-  ATTEMPT_HEADER,
-  CALLER_HEADER,
-  headerOf,
-  requestHeaders,
-  requestHeadersFromPeer,
-  responseHeaders,
-} from './headers.ts';
+import { ATTEMPT_HEADER, headerOf, responseHeaders } from './headers.ts';
+import { addAffinityOf, headersToSend, type InvocationOptions } from './invocation-options.ts';
 import type { DataPlaneMetrics } from './metrics.ts';
 import { OnceBody } from './once-body.ts';
 import { hopHeaders, type TablePosition } from './peer-hop.ts';
-import type { ObservedRequest, RequestObserver } from './requests/observed-request.ts';
+import type { RequestObserver } from './requests/observed-request.ts';
 import { REPORT_HEADER } from './requests/owner-report.ts';
 import { checkSandbox, reactionMs } from './sandbox-check.ts';
 import { serverTiming, timingWish, wantsTiming } from './server-timing.ts';
@@ -71,29 +61,6 @@ export interface InvocationContext extends RequestObserver {
   readonly onRefused: (endpoint: EndpointState) => void;
   readonly onSilent: () => void;
   readonly logBadAnswer: Warning;
-}
-
-export interface InvocationOptions {
-  readonly request: InboundRequest;
-  /** `request` is this one, or wraps it. */
-  readonly observed: ObservedRequest;
-  readonly callId: string;
-  readonly target: string;
-  /** The part of the path that a host route removed. Undefined: no host route matched. */
-  readonly prefix?: string | undefined;
-  /** The function's name. */
-  readonly name: FunctionName;
-  readonly revision: RoutedRevision;
-  /** How long its caller waits; infinite unless it said so. */
-  readonly deadlineMs: number;
-  readonly viaPeer: boolean;
-  /** Undefined: anonymous, or already in the headers from a peer. */
-  readonly caller?: CallerIdentity | undefined;
-  readonly affinity: Affinity | undefined;
-  /** Called instead of an answer if the revision was deleted or lost its traffic while the request was queued. The request must be routed again. */
-  readonly onRerouted: () => void;
-  /** For a stored call, whose headers are already converted. Called before each send; true: it waits for `resume`, and keeps its slot. */
-  readonly holds?: (resume: () => void) => boolean;
 }
 
 interface Attempt {
@@ -211,7 +178,7 @@ export class Invocation {
         address: endpoint.endpoint.address,
         method: request.method,
         target,
-        headers: observed.traced(this.#headers()),
+        headers: this.#headers(),
         body: this.#body,
         contentLength: request.contentLength,
         upgrade: request.upgrade,
@@ -222,6 +189,7 @@ export class Invocation {
       },
       {
         onInterim: (status, headers) => this.#inform(status, headers, false),
+        isRepeatable: () => this.#isRepeatable(ticket),
         onSlowBody: () => dispatcher.slowBody(ticket, clock.now()),
         onResponse: (status, headers, body) => {
           if (dispatcher.answered(ticket, clock.now())) this.#context.run();
@@ -254,20 +222,9 @@ export class Invocation {
   }
 
   #headers(): [string, string][] {
-    const { request, callId, target, name, viaPeer, deadlineMs, caller } = this.#options;
-    const { isTrustedProxy } = this.#context;
-    const headers =
-      viaPeer || this.#isBackground
-        ? requestHeadersFromPeer(request.headers)
-        : requestHeaders(
-            request.headers,
-            callerToTell(request, target, name, isTrustedProxy, this.#options.prefix),
-            callId,
-          );
-    if (caller !== undefined) headers.push([CALLER_HEADER, caller]);
-    return deadlineMs === Number.POSITIVE_INFINITY
-      ? headers
-      : withTimeLeft(headers, deadlineMs - this.#dispatchedMs);
+    const { viaPeer, observed } = this.#options;
+    const sender = viaPeer || this.#isBackground ? 'converted' : this.#context.isTrustedProxy;
+    return observed.traced(headersToSend(this.#options, sender, this.#dispatchedMs));
   }
 
   forward(ticket: Ticket<Invocation>, owner: RevisionOwner): void {
@@ -293,7 +250,7 @@ export class Invocation {
         method: request.method,
         target,
         headers: [
-          ...observed.traced(this.#headers()),
+          ...this.#headers(),
           ...hopHeaders({ revision: revision.id, queueMs, position: position() }, peerToken),
           [REPORT_HEADER, '1'],
           ...timingWish(request.headers),
@@ -309,6 +266,7 @@ export class Invocation {
       },
       {
         onInterim: (status, headers) => this.#inform(status, headers, true),
+        isRepeatable: () => this.#isRepeatable(ticket),
         onResponse: (status, headers, body) => {
           const isNotOwner = status === 421 && headerOf(headers, 'x-baton-error') === 'not-owner';
           if (!isNotOwner || this.#left) return this.#respond(status, headers, body, true);
@@ -323,7 +281,8 @@ export class Invocation {
             // No sandbox saw the request, so only its deadline limits the retries.
             return comeBack();
           }
-          if (failure === 'lost' && this.#repeats(ticket)) return comeBack();
+          if (failure === 'unreachable') this.#repeated++;
+          if (failure === 'unreachable' || (failure === 'lost' && this.#repeats(ticket))) return comeBack();
           this.#fail(failure === 'timeout' ? 'function-timeout' : 'sandbox-crashed');
         },
         onDone: () => {
@@ -367,6 +326,15 @@ export class Invocation {
         } else dispatcher.requeue(ticket, clock.now());
         return run();
       }
+      case 'unreachable':
+        metrics.retries.inc({ cause: failure });
+        this.#repeated++;
+        attempt.again = true;
+        // With a concurrency limit, `onDone` quarantines the endpoint.
+        if (revision.routing.concurrency > 0) return;
+        attempt.slotTaken = false;
+        dispatcher.refused(ticket, clock.now());
+        return run();
       case 'lost':
         if (this.#repeats(ticket)) {
           metrics.retries.inc({ cause: failure });
@@ -403,14 +371,15 @@ export class Invocation {
     run();
   }
 
+  #isRepeatable({ deadlineMs }: Ticket<Invocation>): boolean {
+    if (this.#isBackground || this.#left || this.#repeated >= limits.crashRetries) return false;
+    if (!IDEMPOTENT.has(this.#options.request.method) || this.#body?.started === true) return false;
+    return deadlineMs > this.#context.clock.now();
+  }
+
   /** IV2, for a request that a sandbox may have seen. @returns whether to send it again */
-  #repeats({ revision, deadlineMs }: Ticket<Invocation>): boolean {
-    const { clock, dispatcher } = this.#context;
-    if (this.#isBackground) return false;
-    const isRepeatable = IDEMPOTENT.has(this.#options.request.method) && this.#body?.started !== true;
-    if (this.#left || this.#repeated >= limits.crashRetries || !isRepeatable || deadlineMs <= clock.now())
-      return false;
-    if (!dispatcher.mayRetry(revision)) return false;
+  #repeats(ticket: Ticket<Invocation>): boolean {
+    if (!this.#isRepeatable(ticket) || !this.#context.dispatcher.mayRetry(ticket.revision)) return false;
     this.#repeated++;
     return true;
   }
@@ -433,15 +402,15 @@ export class Invocation {
     // The owner has measured the requests that were forwarded to it.
     if (!fromPeer && !this.#isBackground && this.#ticket !== undefined)
       this.#noteTimes(this.#ticket, now, answer);
-    if (affinity !== undefined) this.#addAffinity(answer, affinity);
+    if (affinity !== undefined)
+      addAffinityOf(
+        this.#options,
+        affinity,
+        answer,
+        this.#ticket?.endpoint?.token,
+        this.#context.isTrustedProxy,
+      );
     request.respond(status, answer, body);
-  }
-
-  #addAffinity(answer: [string, string][], affinity: Affinity): void {
-    const { request, target, name, revision } = this.#options;
-    const isHttps = callerToTell(request, target, name, this.#context.isTrustedProxy).proto === 'https';
-    const token = this.#ticket?.endpoint?.token;
-    addAffinity(answer, affinity, { revision: revision.number, token, isHttps });
   }
 
   #noteTimes(

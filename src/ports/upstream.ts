@@ -37,15 +37,19 @@ export interface UpstreamRequest {
  * How it failed. `refused`: no connection, so the request provably never reached the sandbox. `unsent`: not one byte was
  * written, for another reason: a pooled connection had been closed, or this process ran out of descriptors. `lost`: the
  * sandbox may have seen the request. `timeout`: no response head in time. `protocol`: it answered something that is not
- * HTTP. `unsupported`: it does not speak HTTP/2, and has not seen the request.
+ * HTTP. `unsupported`: it does not speak HTTP/2, and has not seen the request. `unreachable`: its host stopped responding, and may have
+ * seen the request; only if `isRepeatable`.
  */
-export type UpstreamFailure = 'refused' | 'unsent' | 'lost' | 'timeout' | 'protocol' | 'unsupported';
+export type UpstreamFailure =
+  'refused' | 'unsent' | 'lost' | 'timeout' | 'protocol' | 'unsupported' | 'unreachable';
 
 export interface UpstreamHandlers {
   /** An interim answer, such as 103. 100 is the client's own affair. */
   onInterim?(status: number, headers: HeaderList): void;
   /** The exchange outlasts `headTimeoutMs`, because its body is slow to arrive. May be called repeatedly. */
   onSlowBody?(): void;
+  /** Whether the request would be sent again now. If not, it waits for an unreachable host until `headTimeoutMs`. */
+  readonly isRepeatable?: (() => boolean) | undefined;
   /** Headers without framing other than content-length. */
   onResponse(status: number, headers: HeaderList, body: ByteSource): void;
   /** Before any response head; a failure after it goes to the body's sink. */

@@ -27,6 +27,10 @@ export type TlsClient = Pick<Identity, 'secure' | 'tell'>;
 
 export const isTls = (address: SandboxAddress): boolean => address.startsWith('tls:');
 
+/** The `host:port` of a `tls:` address; undefined for any other. */
+export const listenerOf = (address: SandboxAddress): string | undefined =>
+  isTls(address) ? address.slice('tls:'.length).split('/', 1)[0] : undefined;
+
 /** @param onOpen from then on, bytes are those of the sandbox or the data plane. Nothing has reached either if the socket closes before. */
 export function dialTls(
   address: SandboxAddress,

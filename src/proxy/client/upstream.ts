@@ -6,6 +6,7 @@ import { limits } from '../../lib/limits.ts';
 import type { SandboxAddress } from '../../core/model/sandbox.ts';
 import type { Exchange, Upstream, UpstreamHandlers, UpstreamRequest } from '../../ports/upstream.ts';
 import { HostNames } from './host-names.ts';
+import { HostWatch } from './host-watch.ts';
 import { H1Connection, type ConnectionOptions } from './h1-connection.ts';
 import { H2Upstream } from './h2-upstream.ts';
 
@@ -58,12 +59,14 @@ export class SocketUpstream implements Upstream {
   /** Those with idle connections. */
   readonly #resting = new Set<Pool>();
   readonly #http2: H2Upstream;
+  readonly #hosts: HostWatch;
   #sweeper: NodeJS.Timeout | undefined = undefined;
   #closed = false;
 
   constructor(options: Partial<UpstreamOptions> = {}) {
     this.#options = { ...UPSTREAM_DEFAULTS, ...options };
     this.#http2 = new H2Upstream(this.#options);
+    this.#hosts = new HostWatch(this.#options);
   }
 
   /** Connections open now, for tests and metrics. */
@@ -141,6 +144,7 @@ export class SocketUpstream implements Upstream {
       onClosed: (closed) => this.#onClosed(pool, closed),
     });
     pool.all.add(connection);
+    this.#hosts.add(pool.address, connection);
     this.#begin(waiting, connection);
   }
 
@@ -150,6 +154,7 @@ export class SocketUpstream implements Upstream {
     connection.begin(waiting.request, {
       onInterim: (status, headers) => handlers.onInterim?.(status, headers),
       onSlowBody: () => handlers.onSlowBody?.(),
+      isRepeatable: handlers.isRepeatable,
       onResponse: (status, headers, body) => handlers.onResponse(status, headers, body),
       onFailure: (failure, error) => {
         if (!waiting.canceled) handlers.onFailure(failure, error);
@@ -201,6 +206,7 @@ export class SocketUpstream implements Upstream {
 
   #onClosed(pool: Pool, connection: H1Connection): void {
     pool.all.delete(connection);
+    this.#hosts.delete(pool.address, connection);
     const at = pool.idle.indexOf(connection);
     if (at !== -1) pool.idle.splice(at, 1);
     const { closedWhile } = connection;

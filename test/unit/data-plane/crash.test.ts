@@ -57,6 +57,14 @@ describe('a GET whose sandbox crashes', () => {
     expect([plane.sandboxes.sent.length, answers()]).toEqual([21, CRASHED]);
   });
 
+  it('is repeated with all others if their host was lost, whatever the budget', async () => {
+    plane.sandboxes.failures = Array.from({ length: 30 }, () => 'unreachable');
+    for (let i = 0; i < 30; i++) plane.call();
+    await plane.quiet();
+    await plane.pass(2_000);
+    expect([plane.sandboxes.sent.length, answers()]).toEqual([60, []]);
+  });
+
   it('still goes on to the next sandbox when nobody took it', async () => {
     expect(await sendings(['refused', 'lost', 'unsent', 'unsent'], 2_000)).toBe(5);
     expect(answers()).toEqual([]);

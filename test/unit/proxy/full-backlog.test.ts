@@ -1,6 +1,7 @@
 /** A program that is busy for a moment, with a small backlog: the kernel drops what asks for a connection, and the asker repeats it after a second. */
 import { once } from 'node:events';
-import { connect } from 'node:net';
+import { connect, type Socket } from 'node:net';
+import type { TLSSocket } from 'node:tls';
 import { Worker } from 'node:worker_threads';
 import { expect, it, onTestFinished } from 'vitest';
 import { SocketUpstream } from '../../../src/proxy/client/upstream.ts';
@@ -18,41 +19,79 @@ server.listen({ port: 0, host: '127.0.0.1', backlog: 1 }, () => {
 /** The kernel keeps one more than the backlog. */
 const FULL = 2;
 
-it('is no refusal of the request, which is served a second later', async () => {
+async function busyServer() {
   const gate = new SharedArrayBuffer(4);
   const server = new Worker(BUSY_SERVER, { eval: true, workerData: gate });
   const [port] = (await once(server, 'message')) as [number];
-  const others = Array.from({ length: FULL }, () => connect(port, '127.0.0.1'));
-  await Promise.all(others.map((other) => once(other, 'connect')));
+  onTestFinished(async () => void (await server.terminate()));
+  const fill = async (count: number) => {
+    const others = Array.from({ length: count }, () =>
+      connect(port, '127.0.0.1').on('error', () => undefined),
+    );
+    onTestFinished(() => others.forEach((other) => other.destroy()));
+    await Promise.all(others.map((other) => once(other, 'connect')));
+  };
+  const release = () => {
+    Atomics.store(new Int32Array(gate), 0, 1);
+    Atomics.notify(new Int32Array(gate), 0);
+  };
+  return { port, fill, release };
+}
+
+const GET = {
+  method: 'GET',
+  target: '/',
+  headers: [],
+  body: undefined,
+  contentLength: undefined,
+  headTimeoutMs: 20_000,
+  lingerMs: 0,
+};
+
+it('is no refusal of the request, which is served a second later', async () => {
+  const { port, fill, release } = await busyServer();
+  await fill(FULL);
   const upstream = new SocketUpstream();
-  onTestFinished(async () => {
-    for (const other of others) other.destroy();
-    await upstream.close();
-    await server.terminate();
-  });
+  onTestFinished(() => upstream.close());
 
   const beginMs = performance.now();
   const outcome = await new Promise((resolve) => {
     upstream.send(
-      {
-        address: `tcp:127.0.0.1:${port}`,
-        method: 'GET',
-        target: '/',
-        headers: [],
-        body: undefined,
-        contentLength: undefined,
-        headTimeoutMs: 10_000,
-        lingerMs: 0,
-      },
+      { ...GET, address: `tcp:127.0.0.1:${port}` },
       { onResponse: resolve, onFailure: resolve, onDone: () => undefined },
     );
     // By now the first packet is out.
-    setTimeout(() => {
-      Atomics.store(new Int32Array(gate), 0, 1);
-      Atomics.notify(new Int32Array(gate), 0);
-    }, 100);
+    setTimeout(release, 100);
   });
   expect(outcome).toBe(200);
   // It was dropped, or this test shows nothing.
   expect(performance.now() - beginMs).toBeGreaterThan(900);
+});
+
+it('at a TLS listener counts as a lost host: a repeatable request is given up, and another keeps waiting', async () => {
+  const { port, release } = await busyServer();
+  // The server cannot shake hands while it is busy.
+  const identity = {
+    secure: (plain: Socket) => plain.once('connect', () => plain.emit('secureConnect')) as TLSSocket,
+    tell: () => undefined,
+  };
+  const upstream = new SocketUpstream({ identity, connectTimeoutMs: 500 });
+  onTestFinished(() => upstream.close());
+  const send = (isRepeatable: boolean) =>
+    new Promise((resolve) =>
+      upstream.send(
+        { ...GET, address: `tls:127.0.0.1:${port}` },
+        {
+          onResponse: resolve,
+          onFailure: resolve,
+          onDone: () => undefined,
+          isRepeatable: () => isRepeatable,
+        },
+      ),
+    );
+
+  const [repeatable, other] = [send(true), send(false)];
+  expect(await repeatable).toBe('unreachable');
+  release();
+  expect(await other).toBe(200);
 });
