@@ -6,13 +6,9 @@ import { connect as connectTls, createServer, type Server, type TLSSocket } from
 import { ServerCredentials, type Server as Grpc } from '@grpc/grpc-js';
 import { BatonError } from '../lib/errors.ts';
 import { hostAndPort } from '../lib/host-port.ts';
-import {
-  CERTIFICATE_HINT,
-  explaining,
-  isCertificateError,
-  SERVER_OPTIONS,
-  type Identity,
-} from '../tls/identity.ts';
+import { certificatesIn } from '../tls/files.ts';
+import { CERTIFICATE_HINT, SERVER_OPTIONS, type Identity } from '../tls/identity.ts';
+import { explaining, isCertificateError, type ClientTls } from '../tls/trust.ts';
 import { toGrpc } from './errors.ts';
 
 /** How long a client that is refused has for hearing why. */
@@ -23,17 +19,30 @@ const CERTS_HINT = 'pass --certs DIR or set BATON_CERTS; curl takes --cacert, --
 export const certificateRefused = (problem: string): BatonError =>
   new BatonError('unauthorized', problem, { hint: CERTS_HINT });
 
-/** Only connections with a valid certificate reach the gRPC server. */
-export function tlsInFrontOf(grpc: Grpc, identity: Identity): Server {
-  const injector = grpc.createConnectionInjector(ServerCredentials.createInsecure());
-  const server = createServer({ ...SERVER_OPTIONS, ALPNProtocols: ['h2'] }, (socket) => {
+/** A client that selects this protocol (RFC 7301) receives the replica's authorities, which are public, and nothing else. */
+export const AUTHORITY_PROTOCOL = 'baton-authority';
+
+/** Connections with an accepted certificate reach `grpc`. @param anonymous serves those without one; undefined: they are refused */
+export function tlsInFrontOf(grpc: Grpc, anonymous: Grpc | undefined, identity: Identity): Server {
+  const certified = grpc.createConnectionInjector(ServerCredentials.createInsecure());
+  const others = anonymous?.createConnectionInjector(ServerCredentials.createInsecure());
+  const server = createServer({ ...SERVER_OPTIONS, ALPNProtocols: [AUTHORITY_PROTOCOL, 'h2'] }, (socket) => {
     socket.on('error', () => undefined);
+    if (socket.alpnProtocol === AUTHORITY_PROTOCOL) return sendAuthorities(socket, identity);
+    if (others !== undefined && socket.alpnProtocol === 'h2' && identity.isAnonymous(socket))
+      return others.injectConnection(socket);
     const problem = identity.refusalOf(socket);
     if (socket.alpnProtocol !== 'h2') socket.destroy();
-    else if (problem === undefined) injector.injectConnection(socket);
+    else if (problem === undefined) certified.injectConnection(socket);
     else refuseCalls(socket, problem);
   });
   return identity.serve(server);
+}
+
+/** Only the certificates: a PEM file may also hold a private key. */
+function sendAuthorities(socket: TLSSocket, { authorities }: Identity): void {
+  socket.end(certificatesIn(authorities).join('')).resume();
+  setTimeout(() => socket.destroy(), REFUSED_MS).unref();
 }
 
 /** Answers "Trailers-Only" (https://github.com/grpc/grpc/blob/master/doc/PROTOCOL-HTTP2.md#responses). */
@@ -47,8 +56,10 @@ function refuseCalls(socket: TLSSocket, problem: string): void {
   };
   const refusing = createHttp2Server({ settings: { maxConcurrentStreams: 16 } });
   refusing.on('stream', (stream) => {
-    stream.on('error', () => undefined);
+    const { session } = stream.on('error', () => undefined);
     if (!stream.closed && !stream.destroyed) stream.respond(headers, { endStream: true });
+    // The next handshake may succeed.
+    session?.close();
   });
   refusing.emit('connection', socket);
   setTimeout(() => socket.destroy(), REFUSED_MS).unref();
@@ -57,7 +68,7 @@ function refuseCalls(socket: TLSSocket, problem: string): void {
 /** Tries a handshake with a replica that cannot be reached. @returns undefined: TLS is not the reason */
 export async function tlsProblemAt(
   address: string,
-  identity: Identity | undefined,
+  identity: ClientTls | undefined,
 ): Promise<BatonError | undefined> {
   const { host, port } = hostAndPort(address);
   const plain = connect({ host, port });
@@ -77,11 +88,12 @@ export async function tlsProblemAt(
     return speaksTls ? certificateRefused(`${address} requires TLS and a client certificate`) : undefined;
   if (isCertificateError(failure))
     return new BatonError('unauthorized', failure.message, { hint: CERTIFICATE_HINT });
-  if (
-    !/^ERR_SSL_(WRONG_VERSION|PACKET_LENGTH)/.test((failure as NodeJS.ErrnoException | undefined)?.code ?? '')
-  )
-    return undefined;
+  if (!isPlainServer(failure)) return undefined;
   return new BatonError('unavailable', `${address} does not use TLS`, {
     hint: 'omit --certs and BATON_CERTS',
   });
 }
+
+/** Whether a handshake failed because the server does not use TLS. */
+export const isPlainServer = (failure: unknown): boolean =>
+  /^ERR_SSL_(WRONG_VERSION|PACKET_LENGTH)/.test((failure as NodeJS.ErrnoException | undefined)?.code ?? '');

@@ -15,7 +15,7 @@ import {
 } from '../lib/ids.ts';
 import { limits } from '../lib/limits.ts';
 import type { ClusterId, DataPlaneId, ReplicaId, WorkerId } from '../lib/ids.ts';
-import type { TlsFiles } from '../tls/files.ts';
+import type { IdentityFiles, TlsFiles } from '../tls/files.ts';
 import type { ParseContext } from './parse.ts';
 
 /** An address to listen on. Port 0 asks the system for a free one. */
@@ -175,9 +175,14 @@ export function pathField(context: ParseContext): z.ZodType<string> {
     .transform((path) => (isAbsolute(path) ? path : resolve(context.baseDir, path)));
 }
 
-export function tlsField(context: ParseContext): z.ZodType<TlsFiles | undefined> {
+export function tlsFilesField(context: ParseContext): z.ZodType<TlsFiles> {
   const file = pathField(context);
-  return orUndefined(z.strictObject({ ca: file, cert: file, key: file }));
+  return z.strictObject({ ca: file, cert: file, key: file });
+}
+
+export function tlsField(context: ParseContext): z.ZodType<IdentityFiles | undefined> {
+  const file = pathField(context);
+  return orUndefined(z.strictObject({ ca: file, cert: file, key: file, peers: orUndefined(file) }));
 }
 
 /** Absent and `null` (YAML's empty value) alike mean: not set. */

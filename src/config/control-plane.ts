@@ -3,7 +3,7 @@
  *
  *   CC1  `replica` is one of `members`;
  *   CC2  ids and addresses of members are distinct, and their number is odd: 1 (development), 3 or 5;
- *   CC3  a listener on an address that is not loopback demands `tokens.api`.
+ *   CC3  a listener on an address that is not loopback demands `tokens.api`, and so does `clientCertificates: optional`.
  */
 import { existsSync } from 'node:fs';
 import { join, sep } from 'node:path';
@@ -11,7 +11,7 @@ import * as z from 'zod';
 import { PLACEMENT_STRATEGIES, type PlacementStrategy } from '../core/model/function.ts';
 import type { ClusterId, ReplicaId } from '../lib/ids.ts';
 import { limits } from '../lib/limits.ts';
-import type { TlsFiles } from '../tls/files.ts';
+import type { IdentityFiles } from '../tls/files.ts';
 import {
   addressField,
   complain,
@@ -105,7 +105,9 @@ export interface ControlPlaneFile {
   /** Placement of functions that choose none; the same in the file of each replica. */
   readonly placement: PlacementStrategy;
   /** For the bus, both APIs and artifacts. */
-  readonly tls: TlsFiles | undefined;
+  readonly tls: IdentityFiles | undefined;
+  /** `optional`: both APIs also serve clients that have no certificate, but a named token. */
+  readonly clientCertificates: 'required' | 'optional';
   readonly log: LogSettings;
 }
 
@@ -170,9 +172,21 @@ export function controlPlaneSchema(context: ParseContext): z.ZodType<ControlPlan
         .prefault({}),
       placement: z.enum(PLACEMENT_STRATEGIES).default('least-allocated'),
       tls: tlsField(context),
+      clientCertificates: z.enum(['required', 'optional']).default('required'),
       log: logField,
     })
-    .superRefine(relations);
+    .superRefine(relations)
+    .superRefine(optionalCertificates);
+}
+
+function optionalCertificates(file: ControlPlaneFile, context: z.core.$RefinementCtx): void {
+  if (file.clientCertificates === 'required') return;
+  for (const [key, value] of [
+    ['tls', file.tls],
+    ['tokens.api', file.tokens.api],
+  ] as const)
+    if (value === undefined)
+      complain(context, ['clientCertificates'], `optional requires ${key}`, `set ${key}, or remove this key`);
 }
 
 function relations(file: ControlPlaneFile, context: z.core.$RefinementCtx): void {

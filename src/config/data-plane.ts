@@ -6,7 +6,7 @@
  */
 import * as z from 'zod';
 import type { ClusterId, DataPlaneId } from '../lib/ids.ts';
-import type { KeyPairFiles, TlsFiles } from '../tls/files.ts';
+import type { KeyPairFiles, IdentityFiles } from '../tls/files.ts';
 import { addressRangeField } from './address-range.ts';
 import {
   clusterField,
@@ -69,7 +69,7 @@ export interface DataPlaneFile {
   readonly accessLog: boolean;
   readonly tracing: TracingKey | undefined;
   /** For the bus, other data planes and sandboxes. */
-  readonly tls: TlsFiles | undefined;
+  readonly tls: IdentityFiles | undefined;
   readonly log: LogSettings;
 }
 

@@ -1,7 +1,7 @@
 /** The settings of the queue of asynchronous calls. */
 import * as z from 'zod';
 import type { TlsFiles } from '../tls/files.ts';
-import { natsShape, orUndefined, tlsField, type NatsClient } from './common.ts';
+import { natsShape, orUndefined, tlsFilesField, type NatsClient } from './common.ts';
 import type { ParseContext } from './parse.ts';
 
 /** How a process reaches the queue. Each key that is undefined follows from its connection to the bus: see {@link queueClient}. */
@@ -26,7 +26,7 @@ function accessShape(context: ParseContext): { [Key in keyof QueueAccess]: z.Zod
     servers: orUndefined(natsShape.servers),
     user: orUndefined(natsShape.user),
     password: orUndefined(natsShape.password),
-    tls: orUndefined(z.union([z.literal('none'), tlsField(context)])),
+    tls: orUndefined(z.union([z.literal('none'), tlsFilesField(context)])),
   };
 }
 

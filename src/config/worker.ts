@@ -10,7 +10,7 @@ import { workerId, type ClusterId, type WorkerId } from '../lib/ids.ts';
 import { BatonError } from '../lib/errors.ts';
 import type { HostPorts } from '../lib/host-ports.ts';
 import { limits } from '../lib/limits.ts';
-import type { TlsFiles } from '../tls/files.ts';
+import type { IdentityFiles } from '../tls/files.ts';
 import {
   clusterField,
   complain,
@@ -88,7 +88,7 @@ export interface WorkerFile {
     readonly worker: string;
   };
   /** For the bus, artifacts and the entry. */
-  readonly tls: TlsFiles | undefined;
+  readonly tls: IdentityFiles | undefined;
   readonly log: LogSettings;
 }
 

@@ -32,6 +32,8 @@ export const limits = {
   routePathChars: 256,
   requestIds: 100_000,
   tokens: 10_000,
+  /** The authorities that a client reads from a replica that it does not trust yet. */
+  authorityBytes: 65_536,
   /** Keys of callers, over all functions. */
   keys: 100_000,
   /** In each list of `cors`. */

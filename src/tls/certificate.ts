@@ -1,5 +1,5 @@
 /** What is wrong with a certificate, in one line that names it and gives the date. */
-import type { X509Certificate } from 'node:crypto';
+import { createHash, type KeyObject, type X509Certificate } from 'node:crypto';
 
 const NAME_CHARACTERS = 80;
 
@@ -13,6 +13,14 @@ const quoted = (name: string): string =>
   JSON.stringify((attribute(name, 'CN') ?? '').slice(0, NAME_CHARACTERS));
 
 export const nameOf = ({ subject }: X509Certificate): string => `the certificate ${quoted(subject)}`;
+
+const sha256 = (bytes: Buffer): string => createHash('sha256').update(bytes).digest('hex');
+
+/** Identifies an authority in `baton login` and in join tokens. */
+export const fingerprintOf = ({ raw }: X509Certificate): string => `sha256:${sha256(raw)}`;
+
+/** Identifies a public key in `tls.peers`, and in `pinned_certs` of NATS. */
+export const keyHashOf = (key: KeyObject): string => sha256(key.export({ type: 'spki', format: 'der' }));
 
 /** @param role the kind of process that must hold it; undefined: any */
 export function roleProblem(certificate: X509Certificate, role: string | undefined): string | undefined {

@@ -19,6 +19,11 @@ export interface TlsFiles extends KeyPairFiles {
   readonly ca: string;
 }
 
+export interface IdentityFiles extends TlsFiles {
+  /** The keys that may connect (peers.ts). Without it: every key that an authority has signed. */
+  readonly peers?: string | undefined;
+}
+
 export interface KeyPair {
   readonly pem: { readonly cert: string; readonly key: string; readonly ca?: string };
   readonly certificate: X509Certificate;

@@ -3,10 +3,11 @@
  *
  *   TL1  only the authorities of its own file are trusted, not the system's;
  *   TL2  a client sends nothing to a server whose certificate is not valid for the host that it called;
- *   TL3  a server completes every handshake, so that it can tell a client why it is refused. It must ask `refusalOf` before it serves.
+ *   TL3  a server completes every handshake, so that it can tell a client why it is refused. It must ask `refusalOf` before it serves;
+ *   TL4  a client's certificate is checked once, in the handshake. The connection outlives the certificate, but not its key's line in `tls.peers`.
  */
-import { X509Certificate } from 'node:crypto';
-import { isIP, type Socket } from 'node:net';
+import { constants, type X509Certificate } from 'node:crypto';
+import type { Socket } from 'node:net';
 import {
   connect,
   type ConnectionOptions,
@@ -17,15 +18,25 @@ import {
 } from 'node:tls';
 import { BatonError } from '../lib/errors.ts';
 import type { Logger } from '../ports/system.ts';
-import { dateProblem, fromAnotherAuthority, roleProblem, verificationProblem } from './certificate.ts';
+import {
+  dateProblem,
+  fromAnotherAuthority,
+  keyHashOf,
+  nameOf,
+  roleProblem,
+  verificationProblem,
+} from './certificate.ts';
 import {
   certificatesIn,
   readKeyPair,
   readPem,
   watchCertificates,
+  type IdentityFiles,
   type KeyPair,
   type TlsFiles,
 } from './files.ts';
+import { Peers } from './peers.ts';
+import { explaining, verifying, type ClientTls } from './trust.ts';
 
 /** TL3 */
 export const SERVER_OPTIONS: TlsOptions = {
@@ -45,10 +56,21 @@ interface Loaded extends KeyPair {
   readonly chain: readonly X509Certificate[];
 }
 
-export class Identity {
+/** The result of a client's handshake. */
+interface Client {
+  readonly certificate: X509Certificate | undefined;
+  /** Undefined: the certificate is accepted. */
+  readonly problem: string | undefined;
+}
+
+const NO_CERTIFICATE: Client = { certificate: undefined, problem: 'a client certificate is required' };
+
+export class Identity implements ClientTls {
   readonly #logger: Logger | undefined;
   readonly #servers = new Set<Server>();
   readonly #told = new Set<string>();
+  readonly #clients = new WeakMap<TLSSocket, Client>();
+  readonly #peers: Peers | undefined;
   #loaded: Loaded;
 
   /**
@@ -56,13 +78,14 @@ export class Identity {
    * @param role the one that others demand of it
    * @throws BatonError `invalid-argument` that names the file
    */
-  constructor(files: TlsFiles, logger?: Logger, role?: string) {
+  constructor(files: IdentityFiles, logger?: Logger, role?: string) {
     this.#logger = logger;
     this.#loaded = load(files, role);
+    this.#peers = files.peers === undefined ? undefined : new Peers(files.peers, logger);
     if (logger === undefined) return;
     const reload = (): void => {
       this.#loaded = load(files, role);
-      for (const server of this.#servers) server.setSecureContext(this.#loaded.pem);
+      for (const server of this.#servers) this.#present(server);
     };
     watchCertificates(
       { paths: [files.ca, files.cert, files.key], certificates: () => this.#loaded.chain, reload },
@@ -87,30 +110,49 @@ export class Identity {
   /** @param server made with SERVER_OPTIONS */
   serve<S extends Server>(server: S): S {
     this.#servers.add(server);
-    server.setSecureContext(this.#loaded.pem);
+    this.#present(server);
+    server.prependListener('secureConnection', (socket) => this.#clients.set(socket, this.#examine(socket)));
     // Node leaves a connection open whose handshake has timed out.
     server.on('tlsClientError', (_error, socket) => socket.destroy());
     return server;
   }
 
+  /** Without tickets no session is resumed: a resumed one would bring back a certificate that has been renewed since. */
+  #present(server: Server): void {
+    server.setSecureContext({ ...this.#loaded.pem, secureOptions: constants.SSL_OP_NO_TICKET });
+  }
+
+  /** TL4 */
+  #examine(socket: TLSSocket): Client {
+    const certificate = socket.getPeerX509Certificate();
+    if (certificate === undefined) return NO_CERTIFICATE;
+    if (!socket.authorized)
+      return { certificate, problem: verificationProblem(certificate, String(socket.authorizationError)) };
+    if (this.#peers?.admit(keyHashOf(certificate.publicKey), socket) !== false)
+      return { certificate, problem: undefined };
+    const why = isOfClient(certificate) ? '' : ': its host is not a member of the cluster';
+    return { certificate, problem: `the key of ${nameOf(certificate)} is not in tls.peers${why}` };
+  }
+
   /** @param role the one that the certificate must have @returns undefined: the client may be served */
   refusalOf(socket: TLSSocket, role?: string): string | undefined {
-    const problem = clientProblem(socket, role);
+    const client = this.#clients.get(socket) ?? NO_CERTIFICATE;
+    const problem = client.problem ?? (client.certificate && roleProblem(client.certificate, role));
     if (problem !== undefined) this.tell(`refused a client at ${socket.remoteAddress}: ${problem}`);
     return problem;
   }
 
-  /** TL2. An address is not sent as a name (RFC 6066, section 3). */
-  clientOptions(host: string): ConnectionOptions {
-    return {
-      secureContext: this.context,
-      rejectUnauthorized: true,
-      host,
-      servername: isIP(host) === 0 ? host : '',
-    };
+  /** True for a client without a certificate, and for one with `OU=client` that is not accepted. A process is never anonymous. */
+  isAnonymous(socket: TLSSocket): boolean {
+    const { certificate, problem } = this.#clients.get(socket) ?? NO_CERTIFICATE;
+    return problem !== undefined && (certificate === undefined || isOfClient(certificate));
   }
 
-  /** Begins TLS as the client. If the server's certificate is refused, the socket's error says why, and `isCertificateError` holds. */
+  /** TL2 */
+  clientOptions(host: string): ConnectionOptions {
+    return verifying(this.context, host);
+  }
+
   secure(plain: Socket, host: string, options: ConnectionOptions = {}): TLSSocket {
     return explaining(connect({ ...options, ...this.clientOptions(host), socket: plain }), host, (line) =>
       this.tell(line),
@@ -126,28 +168,23 @@ export class Identity {
   }
 }
 
-export function isCertificateError(error: unknown): error is Error {
-  return error instanceof Error && error.name === 'CertificateError';
-}
+const isOfClient = (certificate: X509Certificate): boolean =>
+  roleProblem(certificate, 'client') === undefined;
 
-/** Node's error names neither certificate nor date, and comes when the certificate cannot be read any more. */
-export function explaining(socket: TLSSocket, host: string, tell?: (line: string) => void): TLSSocket {
-  let shown: Buffer | undefined;
-  socket.prependOnceListener('secure', () => (shown = socket.getPeerCertificate().raw));
-  return socket.prependOnceListener('error', (error: Error) => {
-    if (shown === undefined || socket.authorized) return;
-    error.name = 'CertificateError';
-    error.message = `refused the server at ${host}: ${verificationProblem(new X509Certificate(shown), String(socket.authorizationError))}`;
-    tell?.(error.message);
-  });
-}
-
-function clientProblem(socket: TLSSocket, role: string | undefined): string | undefined {
-  // A resumed session counts as authorized without a certificate, and after its end.
-  const certificate = socket.getPeerX509Certificate();
-  if (certificate === undefined) return 'a client certificate is required';
-  if (!socket.authorized) return verificationProblem(certificate, String(socket.authorizationError));
-  return roleProblem(certificate, role) ?? dateProblem(certificate);
+/**
+ * The certificates from the holder's to an authority's. A file may have more, such as a cross-certificate for clients that know only the
+ * previous authority; their dates do not matter here. Undefined: no authority has signed any.
+ */
+function chainOf(
+  own: readonly X509Certificate[],
+  authorities: readonly X509Certificate[],
+): X509Certificate[] | undefined {
+  const chains = own.flatMap((one, i) =>
+    authorities
+      .filter(({ publicKey }) => one.verify(publicKey))
+      .map((issuer) => [...own.slice(0, i + 1), issuer]),
+  );
+  return chains.find((chain) => chain.every((one) => dateProblem(one) === undefined)) ?? chains[0];
 }
 
 function load(files: TlsFiles, role: string | undefined): Loaded {
@@ -162,16 +199,13 @@ function load(files: TlsFiles, role: string | undefined): Loaded {
   if (!authorities.some(({ subject, issuer }) => subject === issuer))
     throw wrong('ca', 'the root certificate is missing');
   const pair = readKeyPair(files, 'tls', ca);
-  const own = certificatesIn(pair.pem.cert);
-  const issuers = authorities.filter((authority) => own.some((one) => one.verify(authority.publicKey)));
-  const issuer = issuers.find((one) => dateProblem(one) === undefined) ?? issuers[0];
-  if (issuer === undefined) throw wrong('cert', fromAnotherAuthority(pair.certificate));
+  const chain = chainOf(certificatesIn(pair.pem.cert), authorities);
+  if (chain === undefined) throw wrong('cert', fromAnotherAuthority(pair.certificate));
   const ofRole = roleProblem(pair.certificate, role);
   if (ofRole !== undefined) throw wrong('cert', ofRole);
-  const chain = [...own, issuer];
   for (const certificate of chain) {
     const problem = dateProblem(certificate);
-    if (problem !== undefined) throw wrong(certificate === issuer ? 'ca' : 'cert', problem);
+    if (problem !== undefined) throw wrong(certificate === chain.at(-1) ? 'ca' : 'cert', problem);
   }
   return { ...pair, chain };
 }

@@ -126,6 +126,8 @@ export type Call<M extends Method> = ({ readonly role: 'view' } | Required<Pick<
   Pick<Right, 'needsAllNames'> & {
     /** Replicas make this call to each other, with `tokens.replica`. That token may make no other call. */
     readonly isBetweenReplicas?: true;
+    /** Over gRPC it needs no API token, and runs as `root`: the handler must check a credential in the request. */
+    readonly checksOwnCredential?: true;
     /** Empty: gRPC only. */
     readonly http: readonly HttpRoute<RequestOf<M>, ReplyOf<M>>[];
   } & (M extends MutationMethod ? { readonly mutates: true } : { readonly mutates?: never }) &
@@ -148,6 +150,7 @@ export type AnyRoute = Omit<HttpRoute<Fields, Fields>, 'rows'> & { readonly rows
 export type AnyCall<M extends Method = Method> = Right & {
   readonly http: readonly AnyRoute[];
   readonly isBetweenReplicas?: true;
+  readonly checksOwnCredential?: true;
   readonly mutates?: true;
   readonly paged?: readonly string[];
 } & (M extends StreamMethod

@@ -5,7 +5,7 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
 import { BatonError, isBatonError } from '../../lib/errors.ts';
-import type { Identity } from '../../tls/identity.ts';
+import type { ClientTls } from '../../tls/trust.ts';
 import type * as api from '../../wire/gen/baton/api/v1/api.ts';
 import { callOf } from '../calls/index.ts';
 import { newKeySecret } from '../resources/key-secret.ts';
@@ -36,8 +36,8 @@ export interface ClientOptions {
   /** host:port of the replicas' gRPC listeners, preferred one first. */
   readonly servers: readonly string[];
   readonly token: string | undefined;
-  /** For a cluster with TLS. */
-  readonly identity?: Identity | undefined;
+  /** For a cluster with TLS: an `Identity`, or a `Trust`, which shows no certificate. */
+  readonly identity?: ClientTls | undefined;
   /** Timeout of one call, including its retries. */
   readonly timeoutMs: number;
 }
@@ -77,7 +77,7 @@ const STATUS_VALID_MS = 2_000;
 export class ApiClient {
   readonly #channels: readonly GrpcChannel[];
   readonly #timeoutMs: number;
-  readonly #identity: Identity | undefined;
+  readonly #identity: ClientTls | undefined;
   #preferred = 0;
   #base: { readonly index: Promise<number>; readonly askedMs: number } | undefined;
   #status: { readonly askedMs: number; readonly reply: Promise<api.ClusterStatus> } | undefined;

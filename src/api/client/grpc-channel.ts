@@ -16,7 +16,7 @@ import {
 import { BatonError } from '../../lib/errors.ts';
 import { hostAndPort } from '../../lib/host-port.ts';
 import { limits } from '../../lib/limits.ts';
-import type { Identity } from '../../tls/identity.ts';
+import type { ClientTls } from '../../tls/trust.ts';
 import { BatonClient, type Artifact } from '../../wire/gen/baton/api/v1/api.ts';
 import { fromGrpc } from '../errors.ts';
 import type { ReplyOf, RequestOf, StreamMethod, UnaryMethod } from '../methods.ts';
@@ -51,15 +51,21 @@ type Streaming = (request: unknown, metadata: Metadata) => ClientReadableStream<
 export interface ChannelOptions {
   readonly token: string | undefined;
   /** Undefined: no TLS. */
-  readonly identity: Identity | undefined;
+  readonly identity: ClientTls | undefined;
   readonly forwarded: boolean;
   /** How long a call waits for a connection before it fails as `disconnected`; undefined: until its deadline. */
   readonly connectMs?: number | undefined;
 }
 
-function credentialsFor(host: string, identity: Identity | undefined): ChannelCredentials {
+function credentialsFor(host: string, identity: ClientTls | undefined): ChannelCredentials {
   if (identity === undefined) return credentials.createInsecure();
-  return credentials.createFromSecureContext(identity.context, {
+  // grpc-js passes this object to every tls.connect, so each new connection has the current certificate and authorities.
+  const current = {
+    get context(): unknown {
+      return identity.context.context as unknown;
+    },
+  };
+  return credentials.createFromSecureContext(current, {
     rejectUnauthorized: true,
     checkServerIdentity: (_name, certificate) => checkServerIdentity(host, certificate),
   });

@@ -53,6 +53,27 @@ export function demandApi(
   throw unauthorized();
 }
 
+/**
+ * For a client without an accepted certificate, which may use only named tokens.
+ * @returns the secret, which the service looks up @throws BatonError `unauthorized`
+ */
+export function demandNamed(authorization: string | undefined, tokens: AccessTokens): string {
+  const given = bearer(authorization);
+  if (given === '') throw unauthorized();
+  // A configured token may have the form of a named one. The leader would accept it in a forwarded call, which has a replica's certificate.
+  const isConfigured = [tokens.api ?? '', tokens.replica, tokens.worker].some((one) =>
+    sameSecret(given, one),
+  );
+  if (isSecret(given) && !isConfigured) return given;
+  throw new BatonError(
+    'unauthorized',
+    'without an accepted client certificate, only named tokens are valid',
+    {
+      hint: 'use a token from baton token create, or pass --certs DIR',
+    },
+  );
+}
+
 /** For internal routes. @throws BatonError `unauthorized` */
 export function demandOneOf(authorization: string | undefined, allowed: readonly string[]): void {
   const given = bearer(authorization);

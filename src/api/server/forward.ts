@@ -1,5 +1,4 @@
 /** Forwards calls to another replica. Channels are reused. */
-import type { SecureContext } from 'node:tls';
 import { isBatonError } from '../../lib/errors.ts';
 import type { Identity } from '../../tls/identity.ts';
 import { callOf } from '../calls/index.ts';
@@ -17,8 +16,6 @@ export class Forwarder {
   readonly #channels = new Map<string, GrpcChannel>();
   /** By address: when its certificate was last examined. */
   readonly #examinedMs = new Map<string, number>();
-  /** The certificates that the channels have. */
-  #context: SecureContext | undefined;
 
   constructor(tokens: Pick<AccessTokens, 'api' | 'replica'>, identity?: Identity) {
     this.#tokens = tokens;
@@ -27,8 +24,6 @@ export class Forwarder {
 
   readonly forward: Forward = (member, method, request, timeoutMs, secret) => {
     const identity = this.#identity;
-    if (this.#context !== identity?.context) this.close();
-    this.#context = identity?.context;
     let channel = this.#channels.get(member.grpc);
     if (channel === undefined) {
       channel = new GrpcChannel(member.grpc, { token: this.#tokens.api, identity, forwarded: true });

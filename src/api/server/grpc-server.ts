@@ -24,7 +24,7 @@ import { limits } from '../../lib/limits.ts';
 import type { Identity } from '../../tls/identity.ts';
 import { BatonService } from '../../wire/gen/baton/api/v1/api.ts';
 import { callOf, METHODS } from '../calls/index.ts';
-import { demandApi, type AccessTokens } from './access.ts';
+import { demandApi, demandNamed, type AccessTokens } from './access.ts';
 import type { ControlPlaneBackend } from './backend.ts';
 import { toGrpc } from '../errors.ts';
 import { FORWARDED } from '../client/grpc-channel.ts';
@@ -47,6 +47,8 @@ export interface GrpcServerOptions {
   readonly tokens: AccessTokens;
   /** For TLS; every caller needs a certificate then. */
   readonly identity?: Identity | undefined;
+  /** `clientCertificates: optional` */
+  readonly servesAnonymous?: boolean;
   readonly logger: Logger;
 }
 
@@ -58,10 +60,9 @@ export class GrpcServer {
   readonly #service: ApiService;
   readonly #backend: ControlPlaneBackend;
   readonly #options: GrpcServerOptions;
-  readonly #server: Server = new Server({
-    'grpc.max_receive_message_length': limits.apiMessageBytes,
-    'grpc.max_concurrent_streams': 1_024,
-  });
+  readonly #server: Server;
+  /** Serves connections without a certificate. grpc-js does not show a handler its connection, so they have a server of their own. */
+  readonly #anonymous: Server | undefined;
   readonly #health: HealthImplementation = new HealthImplementation({ '': 'SERVING', [SERVICE]: 'SERVING' });
   #tls: Listener | undefined;
 
@@ -69,17 +70,27 @@ export class GrpcServer {
     this.#service = service;
     this.#backend = backend;
     this.#options = options;
-    widenWindows(this.#server);
+    this.#server = this.#newServer(false);
+    this.#anonymous = options.servesAnonymous === true ? this.#newServer(true) : undefined;
+  }
+
+  #newServer(isAnonymous: boolean): Server {
+    const server = new Server({
+      'grpc.max_receive_message_length': limits.apiMessageBytes,
+      'grpc.max_concurrent_streams': 1_024,
+    });
+    widenWindows(server);
+    const handlers = METHODS.map((method) => [method, this.#handlerOf(method, isAnonymous)] as const);
+    server.addService(BatonService, Object.fromEntries(handlers));
+    this.#health.addToServer(server);
+    // The service reads only this property of each definition.
+    const all = { fileDescriptorProtos: fileDescriptors() } as MessageTypeDefinition<object, object>;
+    new ReflectionService({ all }).addToServer(server);
+    return server;
   }
 
   /** Resolves with the port. @throws BatonError `io` when it is taken */
   async listen(): Promise<number> {
-    const handlers = Object.fromEntries(METHODS.map((method) => [method, this.#handlerOf(method)]));
-    this.#server.addService(BatonService, handlers);
-    this.#health.addToServer(this.#server);
-    // The service reads only this property of each definition.
-    const all = { fileDescriptorProtos: fileDescriptors() } as MessageTypeDefinition<object, object>;
-    new ReflectionService({ all }).addToServer(this.#server);
     const address = joinHostPort(this.#options.host, this.#options.port);
     return this.#bind(address).catch((cause: unknown) => {
       throw new BatonError('io', `cannot listen on ${address} for gRPC`, {
@@ -90,16 +101,16 @@ export class GrpcServer {
     });
   }
 
-  #handlerOf(method: Method): UntypedHandleCall {
+  #handlerOf(method: Method, isAnonymous: boolean): UntypedHandleCall {
     const { requestStream, responseStream } = BatonService[method];
     if (responseStream)
       return (call: ServerWritableStream<unknown, unknown>) =>
-        void this.#stream(method as StreamMethod, call);
+        void this.#stream(method as StreamMethod, call, isAnonymous);
     return requestStream
       ? (call: ServerReadableStream<Chunk, unknown>, callback: sendUnaryData<unknown>) =>
-          void this.#respond(method, callback, () => this.#upload(method as UploadMethod, call))
+          void this.#respond(method, callback, () => this.#upload(method as UploadMethod, call, isAnonymous))
       : (call: ServerUnaryCall<unknown, unknown>, callback: sendUnaryData<unknown>) =>
-          void this.#respond(method, callback, () => this.#unary(method as UnaryMethod, call));
+          void this.#respond(method, callback, () => this.#unary(method as UnaryMethod, call, isAnonymous));
   }
 
   async #bind(address: string): Promise<number> {
@@ -109,16 +120,18 @@ export class GrpcServer {
         address,
         ServerCredentials.createInsecure(),
       );
-    this.#tls = tlsInFrontOf(this.#server, identity);
+    this.#tls = tlsInFrontOf(this.#server, this.#anonymous, identity);
     await once(this.#tls.listen(port, host), 'listening');
     this.#tls.on('error', () => undefined);
     return (this.#tls.address() as AddressInfo).port;
   }
 
   /** As {@link demandApi}. */
-  #secretOf(method: Method, metadata: Metadata, forwarded = false): string | undefined {
+  #secretOf(method: Method, metadata: Metadata, isAnonymous: boolean, forwarded = false): string | undefined {
+    if (callOf(method).checksOwnCredential === true) return undefined;
     const authorization = metadata.get('authorization')[0];
     const text = typeof authorization === 'string' ? authorization : undefined;
+    if (isAnonymous) return demandNamed(text, this.#options.tokens);
     const admitsReplica = (): boolean =>
       callOf(method).isBetweenReplicas === true ||
       (forwarded && this.#backend.raft().oldestHeardVersion < FORWARDS_API_TOKEN);
@@ -138,25 +151,33 @@ export class GrpcServer {
     }
   }
 
-  #unary(method: UnaryMethod, { request, metadata }: ServerUnaryCall<unknown, unknown>): Promise<unknown> {
+  #unary(
+    method: UnaryMethod,
+    { request, metadata }: ServerUnaryCall<unknown, unknown>,
+    isAnonymous: boolean,
+  ): Promise<unknown> {
     // Anybody may claim this. The call is then not forwarded again, so only the leader, which receives every member's version, runs it.
     const forwarded = metadata.get(FORWARDED).length > 0;
     return this.#service.call(
       method,
       request as never,
       forwarded,
-      this.#secretOf(method, metadata, forwarded),
+      this.#secretOf(method, metadata, isAnonymous, forwarded),
     );
   }
 
-  async #stream(method: StreamMethod, call: ServerWritableStream<unknown, unknown>): Promise<void> {
+  async #stream(
+    method: StreamMethod,
+    call: ServerWritableStream<unknown, unknown>,
+    isAnonymous: boolean,
+  ): Promise<void> {
     const { signal, stop } = untilCanceled(call);
     try {
       for await (const reply of this.#service.stream(
         method,
         call.request,
         signal,
-        this.#secretOf(method, call.metadata),
+        this.#secretOf(method, call.metadata, isAnonymous),
       )) {
         if (signal.aborted) break;
         if (!call.write(reply)) await once(call, 'drain', { signal }).catch(() => undefined);
@@ -170,8 +191,12 @@ export class GrpcServer {
     }
   }
 
-  async #upload(method: UploadMethod, call: ServerReadableStream<Chunk, unknown>): Promise<unknown> {
-    const secret = this.#secretOf(method, call.metadata);
+  async #upload(
+    method: UploadMethod,
+    call: ServerReadableStream<Chunk, unknown>,
+    isAnonymous: boolean,
+  ): Promise<unknown> {
+    const secret = this.#secretOf(method, call.metadata, isAnonymous);
     const chunks = (call as AsyncIterable<Chunk>)[Symbol.asyncIterator]();
     const first = await chunks.next();
     async function* content(): AsyncGenerator<Uint8Array> {
@@ -193,17 +218,21 @@ export class GrpcServer {
   async close(): Promise<void> {
     this.#health.setStatus('', 'NOT_SERVING');
     this.#tls?.close();
-    await new Promise<void>((resolve) => {
-      const timer = setTimeout(() => {
-        this.#server.forceShutdown();
-        resolve();
-      }, CLOSE_GRACE_MS);
-      this.#server.tryShutdown(() => {
-        clearTimeout(timer);
-        resolve();
-      });
-    });
+    await Promise.all([shutDown(this.#server), this.#anonymous && shutDown(this.#anonymous)]);
   }
+}
+
+function shutDown(server: Server): Promise<void> {
+  return new Promise((resolve) => {
+    const timer = setTimeout(() => {
+      server.forceShutdown();
+      resolve();
+    }, CLOSE_GRACE_MS);
+    server.tryShutdown(() => {
+      clearTimeout(timer);
+      resolve();
+    });
+  });
 }
 
 function untilCanceled(call: ServerWritableStream<unknown, unknown>): {

@@ -10,7 +10,14 @@ import { digest } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
 import type { Logger } from '../../ports/system.ts';
 import { SERVER_OPTIONS, type Identity } from '../../tls/identity.ts';
-import { demandApi, demandLoopbackHost, demandOneOf, otherPageRefused, type AccessTokens } from './access.ts';
+import {
+  demandApi,
+  demandLoopbackHost,
+  demandNamed,
+  demandOneOf,
+  otherPageRefused,
+  type AccessTokens,
+} from './access.ts';
 import type { ControlPlaneBackend } from './backend.ts';
 import { isDashboardRequest, sendDashboard } from '../dashboard/files.ts';
 import { certificateRefused } from '../grpc-tls.ts';
@@ -35,6 +42,8 @@ export interface HttpServerOptions {
   readonly tokens: AccessTokens;
   /** For TLS; every caller but a health probe needs a certificate then. */
   readonly identity?: Identity | undefined;
+  /** `clientCertificates: optional` */
+  readonly servesAnonymous?: boolean;
   readonly version: string;
   readonly logger: Logger;
 }
@@ -122,8 +131,7 @@ export class HttpServer {
     const isReplicasPage = shareWithReplicas(request, response, () => this.#backend.members);
     // Browsers send a preflight without a token or a certificate.
     if (isReplicasPage && request.method === 'OPTIONS') return sendPreflight(response);
-    const problem = this.#options.identity?.refusalOf(request.socket as TLSSocket);
-    if (problem !== undefined) throw certificateRefused(problem);
+    const isAnonymous = this.#admit(call);
     if (path.startsWith('/internal/')) return this.#internal(call);
     demandLoopbackHost(request.headers.host, tokens);
     const isAllowed = tokens.api !== undefined || isReplicasPage || isLocalProgram(request.headers);
@@ -133,7 +141,10 @@ export class HttpServer {
         replicas: this.#backend.members.map(({ http }) => http),
         isProxy: false,
       });
-    const secret = demandApi(request.headers.authorization, tokens, this.#backend.tokens);
+    const { authorization } = request.headers;
+    const secret = isAnonymous
+      ? demandNamed(authorization, tokens)
+      : demandApi(authorization, tokens, this.#backend.tokens);
     const prefix = secret === undefined ? '' : (await this.#service.identify(secret)).prefix;
     if (isRead && path === '/metrics') {
       const text =
@@ -160,6 +171,19 @@ export class HttpServer {
       default:
         return match satisfies never;
     }
+  }
+
+  /** @returns whether the client is served without a certificate @throws BatonError `unauthorized` */
+  #admit({ request, response, path }: Call): boolean {
+    const { identity, servesAnonymous } = this.#options;
+    const socket = request.socket as TLSSocket;
+    if (servesAnonymous === true && !path.startsWith('/internal/') && identity?.isAnonymous(socket))
+      return true;
+    const problem = identity?.refusalOf(socket);
+    if (problem === undefined) return false;
+    // The next handshake may succeed.
+    response.setHeader('connection', 'close');
+    throw certificateRefused(problem);
   }
 
   async #call(

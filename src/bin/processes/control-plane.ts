@@ -4,7 +4,6 @@ import { testCallSender } from '../../api/server/test-call.ts';
 import { Forwarder } from '../../api/server/forward.ts';
 import { GrpcServer } from '../../api/server/grpc-server.ts';
 import { HttpServer } from '../../api/server/http-server.ts';
-import type { AccessTokens } from '../../api/server/access.ts';
 import { FileArtifactStore } from '../../adapters/artifact-file/artifact-file.ts';
 import { artifactHttp } from '../../adapters/artifact-http/artifact-http.ts';
 import { NatsSources } from '../../adapters/jetstream/sources.ts';
@@ -108,7 +107,8 @@ export interface ServedReplica {
 export async function serveReplica(
   config: ControlPlaneConfig,
   parts: {
-    readonly file: Pick<ControlPlaneFile, 'grpc' | 'http' | 'tokens'>;
+    readonly file: Pick<ControlPlaneFile, 'grpc' | 'http' | 'tokens'> &
+      Partial<Pick<ControlPlaneFile, 'clientCertificates'>>;
     readonly identity?: Identity | undefined;
     readonly logger: Logger;
     readonly ports: ControlPlanePorts;
@@ -126,9 +126,9 @@ export async function serveReplica(
     peerTimeoutMs: PEER_TIMEOUT_MS,
     sendTestCall: testCallSender(identity),
   });
-  const tokens: AccessTokens = file.tokens;
-  const grpc = new GrpcServer(service, controlPlane, { ...file.grpc, tokens, identity, logger });
-  const http = new HttpServer(service, controlPlane, { ...file.http, tokens, identity, version, logger });
+  const access = { tokens: file.tokens, identity, servesAnonymous: file.clientCertificates === 'optional' };
+  const grpc = new GrpcServer(service, controlPlane, { ...file.grpc, ...access, logger });
+  const http = new HttpServer(service, controlPlane, { ...file.http, ...access, version, logger });
   await grpc.listen();
   await http.listen();
   await controlPlane.start();

@@ -2,14 +2,14 @@
 import { isLoopback } from '../../config/common.ts';
 import { withoutBrackets } from '../../lib/host-port.ts';
 import type { Logger } from '../../ports/system.ts';
-import type { TlsFiles } from '../../tls/files.ts';
+import type { IdentityFiles } from '../../tls/files.ts';
 import { Identity } from '../../tls/identity.ts';
 
 /** Hosts by the key that names them. */
 type Hosts = Readonly<Record<string, string | undefined>>;
 
 interface ProcessFile {
-  readonly tls: TlsFiles | undefined;
+  readonly tls: IdentityFiles | undefined;
   readonly nats: { readonly servers: readonly string[] };
 }
 

@@ -40,7 +40,7 @@ async function leadingAfter(refusals: number): Promise<string> {
   const grpc = new Grpc();
   grpc.addService({ listTokens: BatonService.listTokens }, { listTokens });
   onTestFinished(() => grpc.forceShutdown());
-  return addressOf(tlsInFrontOf(grpc, await authority.identity(R1)));
+  return addressOf(tlsInFrontOf(grpc, undefined, await authority.identity(R1)));
 }
 
 async function callAt(...servers: string[]): Promise<unknown> {

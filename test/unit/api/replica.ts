@@ -7,14 +7,14 @@ import type {
   RouteRequest,
   RouteResult,
 } from '../../../src/api/server/backend.ts';
-import { GrpcServer } from '../../../src/api/server/grpc-server.ts';
+import { GrpcServer, type GrpcServerOptions } from '../../../src/api/server/grpc-server.ts';
 import { HttpServer } from '../../../src/api/server/http-server.ts';
 import { ApiService } from '../../../src/api/server/service.ts';
 import { MetadataState } from '../../../src/core/metadata/metadata-state.ts';
 import type { MetadataCommand } from '../../../src/core/model/metadata.ts';
 import { assert } from '../../../src/lib/assert.ts';
 import { BatonError } from '../../../src/lib/errors.ts';
-import { digest, replicaId } from '../../../src/lib/ids.ts';
+import { digest, replicaId, type Digest } from '../../../src/lib/ids.ts';
 import type { Logger } from '../../../src/ports/system.ts';
 import { SimProcess } from '../../sim/process.ts';
 import { Scheduler } from '../../sim/scheduler.ts';
@@ -33,7 +33,7 @@ export interface TestReplica {
 
 const SCALE = { ready: 1, starting: 0, desired: 1, load: 2, reason: 'min 1' };
 
-export async function startReplica(): Promise<TestReplica> {
+export async function startReplica(access: Partial<GrpcServerOptions> = {}): Promise<TestReplica> {
   const state = new MetadataState();
   const trials: boolean[] = [];
   const decide = (command: MetadataCommand): RouteResult => {
@@ -77,6 +77,7 @@ export async function startReplica(): Promise<TestReplica> {
     },
     route: async (request: RouteRequest) => decide({ kind: 'route-function', ...request }),
     read: async () => state,
+    tokens: { hasAny: () => state.tokens.size > 0, find: async (hash: Digest) => state.tokens.byHash(hash) },
     backlogs: () => new Map(),
     leading: () => ({
       functionActivity: () => new Map(),
@@ -106,6 +107,7 @@ export async function startReplica(): Promise<TestReplica> {
     tokens: { api: undefined, replica: 'r', worker: 'w' },
     version: 'test',
     logger: { error: (fields: unknown) => console.error(fields) } as unknown as Logger,
+    ...access,
   };
   const grpc = new GrpcServer(service, backend, common);
   const http = new HttpServer(service, backend, common);

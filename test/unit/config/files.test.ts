@@ -129,6 +129,17 @@ describe('a control plane’s file', () => {
     expect(loadControlPlaneFile(file(guarded)).tokens.api).toBe(SECRET);
   });
 
+  it('makes client certificates optional only with TLS and a token', () => {
+    const optional = { ...controlPlane, clientCertificates: 'optional' };
+    const tls = { ca: 'ca.crt', cert: 'tls.crt', key: 'tls.key', peers: 'peers' };
+    const tokens = { ...controlPlane.tokens, api: SECRET };
+    expect(() => loadControlPlaneFile(file({ ...optional, tokens }))).toThrow('optional requires tls');
+    expect(() => loadControlPlaneFile(file({ ...optional, tls }))).toThrow('optional requires tokens.api');
+    expect(loadControlPlaneFile(file({ ...optional, tls, tokens })).tls?.peers).toBe(
+      join(directory, 'peers'),
+    );
+  });
+
   it('names a file that is not there, and one that is neither JSON nor YAML', () => {
     expect(() => loadControlPlaneFile(join(directory, 'nothing.json'))).toThrow('cannot read');
     expect(() => loadControlPlaneFile(file('{ "cluster": '))).toThrow('neither JSON nor YAML');

@@ -418,6 +418,11 @@ export const LIMIT_ENTRIES: Readonly<Record<keyof typeof limits, LimitEntry>> = 
     'Request ids remembered for safe retries',
     'An older id is rejected with `request-expired`.',
   ],
+  authorityBytes: [
+    CLUSTER,
+    'Certificate authorities that a login or a join reads from a replica',
+    'The rest is ignored.',
+  ],
   notedUploads: [
     CLUSTER,
     'Uploads by tokens with a prefix that the leader remembers',

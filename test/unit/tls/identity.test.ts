@@ -113,12 +113,12 @@ it.each([
 it.each([
   ['no certificate', {}, 'a client certificate is required'],
   ['one of another authority', await issue(theirs, R1), 'was issued by an untrusted CA'],
-])('a client with %s gains nothing by resuming its session', async (_what, pem, line) => {
+])('a client with %s cannot resume its session', async (_what, pem, line) => {
   const options = { ...pem, ca: ours.cert, host: '127.0.0.1', port: await serving(await ours.identity(R1)) };
   const [session] = await once(connectTls(options).resume(), 'session');
   const again = connectTls({ ...options, session });
   await once(again, 'secureConnect');
-  expect(again.isSessionReused()).toBe(true);
+  expect(again.isSessionReused()).toBe(false);
   expect(await text(again)).toContain(line);
 });
 

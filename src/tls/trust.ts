@@ -1,0 +1,65 @@
+/** The client's side of TLS. {@link Trust} alone verifies servers and shows no certificate; identity.ts adds one. */
+import { X509Certificate } from 'node:crypto';
+import { isIP, type Socket } from 'node:net';
+import {
+  connect,
+  createSecureContext,
+  type ConnectionOptions,
+  type SecureContext,
+  type TLSSocket,
+} from 'node:tls';
+import { BatonError } from '../lib/errors.ts';
+import { verificationProblem } from './certificate.ts';
+import { certificatesIn } from './files.ts';
+
+export interface ClientTls {
+  /** Another object after the files have changed. */
+  readonly context: SecureContext;
+  /** As PEM. */
+  readonly authorities: string;
+  /** Begins TLS as the client. If the server's certificate is refused, the socket's error has the reason, and `isCertificateError` holds. */
+  secure(plain: Socket, host: string, options?: ConnectionOptions): TLSSocket;
+}
+
+export class Trust implements ClientTls {
+  readonly context: SecureContext;
+  readonly authorities: string;
+
+  /** @param authorities PEM @throws BatonError `invalid-argument` */
+  constructor(authorities: string) {
+    // With an empty `ca`, Node would trust the system's authorities.
+    if (certificatesIn(authorities).length === 0)
+      throw new BatonError('invalid-argument', 'authority: not a PEM certificate', {
+        fields: { path: 'authority' },
+      });
+    this.authorities = authorities;
+    this.context = createSecureContext({ ca: authorities });
+  }
+
+  secure(plain: Socket, host: string, options: ConnectionOptions = {}): TLSSocket {
+    return explaining(connect({ ...options, ...verifying(this.context, host), socket: plain }), host);
+  }
+}
+
+/** An address is not sent as a name (RFC 6066, section 3). */
+export const serverNameOf = (host: string): string => (isIP(host) === 0 ? host : '');
+
+export function verifying(secureContext: SecureContext, host: string): ConnectionOptions {
+  return { secureContext, rejectUnauthorized: true, host, servername: serverNameOf(host) };
+}
+
+export function isCertificateError(error: unknown): error is Error {
+  return error instanceof Error && error.name === 'CertificateError';
+}
+
+/** Node's error names neither certificate nor date, and comes when the certificate cannot be read any more. */
+export function explaining(socket: TLSSocket, host: string, log?: (line: string) => void): TLSSocket {
+  let shown: Buffer | undefined;
+  socket.prependOnceListener('secure', () => (shown = socket.getPeerCertificate().raw));
+  return socket.prependOnceListener('error', (error: Error) => {
+    if (shown === undefined || socket.authorized) return;
+    error.name = 'CertificateError';
+    error.message = `refused the server at ${host}: ${verificationProblem(new X509Certificate(shown), String(socket.authorizationError))}`;
+    log?.(error.message);
+  });
+}
