@@ -280,3 +280,59 @@ tests:
       - { series: 'baton_worker_memory_bytes{instance="w1"}', values: '50x20' }
       - { series: 'baton_worker_memory_capacity_bytes{instance="w1"}', values: '100x20' }
     alert_rule_test: [{ eval_time: 20m, alertname: BatonWorkerMemoryHigh }]
+  - name: BatonCertificateExpiresSoon fires
+    interval: 1m
+    input_series:
+      - {
+          series: 'baton_cluster_certificate_expiry_timestamp_seconds{instance="r1",owner="w1",kind="process"}',
+          values: '1728000x20',
+        } # 20 days
+      - {
+          series: 'baton_certificate_expiry_timestamp_seconds{instance="r1",kind="process"}',
+          values: '25920000x20',
+        } # 300 days
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: BatonCertificateExpiresSoon
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations:
+              summary: A certificate expires in less than 21 days. Run baton status for its owner.
+  - name: BatonCertificateExpiresSoon stays quiet
+    interval: 1m
+    input_series:
+      - {
+          series: 'baton_cluster_certificate_expiry_timestamp_seconds{instance="r1",owner="w1",kind="process"}',
+          values: '5097600x20',
+        } # 59 days
+      - {
+          series: 'baton_certificate_expiry_timestamp_seconds{instance="r1",kind="process"}',
+          values: '31536000x20',
+        } # 365 days
+    alert_rule_test: [{ eval_time: 20m, alertname: BatonCertificateExpiresSoon }]
+  - name: BatonCertificateExpiresNow fires
+    interval: 1m
+    input_series:
+      - {
+          series: 'baton_certificate_expiry_timestamp_seconds{instance="r1",kind="process"}',
+          values: '172800x20',
+        } # 2 days
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: BatonCertificateExpiresNow
+        exp_alerts:
+          - exp_labels: { severity: critical }
+            exp_annotations:
+              summary: A certificate expires in less than 3 days, or has expired. Run baton status for its owner.
+  - name: BatonCertificateExpiresNow stays quiet
+    interval: 1m
+    input_series:
+      - {
+          series: 'baton_cluster_certificate_expiry_timestamp_seconds{instance="r1",owner="w1",kind="process"}',
+          values: '1728000x20',
+        } # 20 days
+      - {
+          series: 'baton_certificate_expiry_timestamp_seconds{instance="r1",kind="process"}',
+          values: '1728000x20',
+        } # 20 days
+    alert_rule_test: [{ eval_time: 20m, alertname: BatonCertificateExpiresNow }]

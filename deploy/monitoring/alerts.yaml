@@ -101,3 +101,16 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: Sandboxes use more than 90 % of the memory of worker {{ $labels.instance }}.
+      # Managed certificates are renewed with 60 days left, and a local cluster's with 30, so these fire only if a renewal is overdue.
+      - alert: BatonCertificateExpiresSoon
+        expr: min(baton_cluster_certificate_expiry_timestamp_seconds or baton_certificate_expiry_timestamp_seconds) - time() < 21 * 86400
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: A certificate expires in less than 21 days. Run baton status for its owner.
+      - alert: BatonCertificateExpiresNow
+        expr: min(baton_cluster_certificate_expiry_timestamp_seconds or baton_certificate_expiry_timestamp_seconds) - time() < 3 * 86400
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: A certificate expires in less than 3 days, or has expired. Run baton status for its owner.

@@ -9,6 +9,7 @@ import type { Clock, Logger, Random } from '../ports/system.ts';
 import type { TableFile } from '../ports/table-file.ts';
 import type { Tracer } from '../ports/tracer.ts';
 import type { Upstream } from '../ports/upstream.ts';
+import type { ProcessFacts } from '../core/model/process-info.ts';
 
 export interface ListenAddress {
   readonly host: string;
@@ -96,6 +97,8 @@ export interface DataPlanePorts {
   readonly callStore?: CallStore | undefined;
   /** Undefined: tracing is off. */
   readonly tracer?: Tracer | undefined;
+  /** Undefined: no version and no certificate is reported. */
+  readonly facts?: ProcessFacts;
   readonly logger: Logger;
   /** Created when not given. */
   readonly registry?: Registry;

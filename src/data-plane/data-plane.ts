@@ -156,6 +156,7 @@ export class DataPlane {
       context,
       logger,
       isReady: () => this.isReady,
+      facts: ports.facts,
     };
     this.#reception = new Reception(receiving);
     this.#peerReception = new PeerReception(receiving);
@@ -237,6 +238,7 @@ export class DataPlane {
       caller: `${callerScheme}://${this.#reachable(caller, this.callerPort)}`,
       peer: this.#reachable(peer, this.peerPort),
       domain: this.#config.domain,
+      facts: this.#ports.facts,
     });
     this.#tables.start();
     this.#calls.start();

@@ -1,5 +1,6 @@
 /** Serves a data plane's health, readiness and metrics. */
 import { LOWER_FENCE_MESSAGE } from '../core/model/lower-beacons.ts';
+import { expirySeries, type ProcessFacts } from '../core/model/process-info.ts';
 import { unreachable } from '../lib/assert.ts';
 import type { InboundRequest } from '../ports/http-front.ts';
 import { respondText } from './answers.ts';
@@ -18,6 +19,7 @@ interface Sources {
   readonly link: LeaderLink;
   readonly metrics: DataPlaneMetrics;
   readonly isReady: () => boolean;
+  readonly facts?: ProcessFacts | undefined;
 }
 
 export async function serveOwnPath(
@@ -31,15 +33,18 @@ export async function serveOwnPath(
       return respondText(request, callId, 200, 'text/plain', 'ok\n');
     case '/readyz': {
       const { link, isReady } = sources;
-      const reason = link.rejectsLeader ? LOWER_FENCE_MESSAGE : undefined;
-      const state = { ready: isReady(), leader: link.heardLately, reason };
+      const reason = link.rejectsLeader ? LOWER_FENCE_MESSAGE : sources.facts?.expiryProblem();
+      const state = { ready: isReady() && reason === undefined, leader: link.heardLately, reason };
       const status = state.ready ? 200 : 503;
       return respondText(request, callId, status, 'application/json', `${JSON.stringify(state)}\n`);
     }
     case '/metrics': {
       const { metrics, context, tables, config } = sources;
       const ofFunctions = { ...context, specs: tables.specs, isPublic: config.admin === undefined };
-      const text = (await metrics.registry.metrics()) + functionSeries(ofFunctions, context.clock.now());
+      const text =
+        (await metrics.registry.metrics()) +
+        functionSeries(ofFunctions, context.clock.now()) +
+        expirySeries(sources.facts);
       return respondText(request, callId, 200, metrics.registry.contentType, text);
     }
     default:

@@ -38,6 +38,7 @@ import {
 import type { StartupGate } from './startup-gate.ts';
 import type { Tables } from './tables.ts';
 import { throttledWarning, type Warning } from './warnings.ts';
+import type { ProcessFacts } from '../core/model/process-info.ts';
 
 /** How long the 404 for an internal function waits for the leader. */
 const HIDING_MS = 1_000;
@@ -61,6 +62,7 @@ export interface ReceptionOptions {
   readonly context: InvocationContext;
   readonly logger: Logger;
   readonly isReady: () => boolean;
+  readonly facts?: ProcessFacts | undefined;
 }
 
 /** A request to a function whose revision is not chosen yet. */

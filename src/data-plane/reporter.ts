@@ -7,6 +7,7 @@ import type { SpecReplica } from '../core/dispatch/spec-replica.ts';
 import type { RequestMeter } from '../core/metrics/request-meter.ts';
 import type { DataPlaneReport, RevisionLoad } from '../core/model/data-plane-report.ts';
 import type { Fence } from '../core/model/fence.ts';
+import { InfoSchedule, type ProcessFacts } from '../core/model/process-info.ts';
 import { SETTINGS_VERSION } from '../core/model/settings.ts';
 import type { RequestTimes } from '../core/timing/request-times.ts';
 import type { RevisionId } from '../lib/ids.ts';
@@ -41,11 +42,13 @@ export interface ReporterOptions {
   readonly caller: string;
   readonly peer: string;
   readonly domain: string;
+  readonly facts?: ProcessFacts | undefined;
 }
 
 export class Reporter {
   readonly #options: ReporterOptions;
   readonly #sync: EndpointSyncer;
+  readonly #info: InfoSchedule;
   #seq = 0;
   /** If there are more owned revisions than fit a report: index of the first one in the next report. */
   #nextOwned = 0;
@@ -62,6 +65,7 @@ export class Reporter {
   constructor(options: ReporterOptions) {
     this.#options = options;
     this.#sync = new EndpointSyncer(options.endpoints);
+    this.#info = new InfoSchedule(options.facts);
   }
 
   start(): void {
@@ -95,6 +99,7 @@ export class Reporter {
 
   /** Call this for a new leader, or if the leader may have missed a message. */
   onLeader(): void {
+    this.#info.reset();
     this.#sync.begin(this.#options.clock.now());
     this.#syncing = undefined;
     this.#lastMs = Number.NEGATIVE_INFINITY;
@@ -145,7 +150,7 @@ export class Reporter {
   }
 
   #report(loads: readonly RevisionLoad[]): void {
-    const report = this.#nextReport(loads);
+    const report = this.#info.addTo(this.#nextReport(loads), this.#options.clock.now());
     const { withdrawing, refused, quarantined, owned, unfollowed, times } = report;
     const lists = [loads, withdrawing, refused, quarantined, owned, unfollowed, times];
     const isEmpty = report.counted === undefined && lists.every(({ length }) => length === 0);

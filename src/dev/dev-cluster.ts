@@ -38,6 +38,7 @@ import { Worker } from '../worker/worker.ts';
 import { callRelayFor } from '../bin/processes/call-relay.ts';
 import { ROUTE_ALIAS_SUFFIX } from './dev-routes.ts';
 import { cipherWith, serveReplica } from '../bin/processes/control-plane.ts';
+import { processFacts } from '../bin/processes/facts.ts';
 import { withInPlace } from './in-place.ts';
 
 const HOST = '127.0.0.1';
@@ -181,6 +182,7 @@ function devWorker(
       ),
       state: workerStateFile(join(own, 'worker.state')),
       opener: secretOpener(),
+      facts: processFacts(),
       logger,
       nonce: systemNonce(),
       onFatal,
@@ -218,6 +220,7 @@ function devDataPlane(
       callStore,
       jwt: joseJwt,
       tracer: otelTracer(tracingOf(undefined, process.env), 'dp1', logger),
+      facts: processFacts(),
       logger,
     },
   );

@@ -309,6 +309,10 @@ export const limits = {
   events: 2_000,
   /** Characters of an event's message, which may quote the output of a failed start. */
   eventChars: 2_000,
+  /** Workers and data planes report their version and earliest certificate expiry this often. */
+  processInfoMs: 5_000,
+  /** Characters of a version, and of a certificate's name, in such a report. */
+  processInfoChars: 80,
 
   /** Unacknowledged appends to one peer. The number is small, so that proposals are batched into the next append. */
   raftInflightAppends: 4,

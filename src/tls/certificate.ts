@@ -12,6 +12,9 @@ function attribute(name: string | undefined, type: 'CN' | 'OU'): string | undefi
 const quoted = (name: string): string =>
   JSON.stringify((attribute(name, 'CN') ?? '').slice(0, NAME_CHARACTERS));
 
+export const commonNameOf = ({ subject }: X509Certificate): string =>
+  (attribute(subject, 'CN') ?? '').slice(0, NAME_CHARACTERS);
+
 export const nameOf = ({ subject }: X509Certificate): string => `the certificate ${quoted(subject)}`;
 
 const sha256 = (bytes: Buffer): string => createHash('sha256').update(bytes).digest('hex');
@@ -45,10 +48,12 @@ export function dateProblem(certificate: X509Certificate): string | undefined {
 }
 
 /** From then on it is warned of and renewed: the last 30 days, or the last quarter of a short life. */
-export function endsSoon({ validFrom, validTo }: X509Certificate): boolean {
+export function warnMsOf({ validFrom, validTo }: X509Certificate): number {
   const endMs = Date.parse(validTo);
-  return endMs - Date.now() < Math.min(30 * 86_400_000, (endMs - Date.parse(validFrom)) / 4);
+  return endMs - Math.min(30 * 86_400_000, (endMs - Date.parse(validFrom)) / 4);
 }
+
+export const endsSoon = (certificate: X509Certificate): boolean => Date.now() > warnMsOf(certificate);
 
 export const datedName = (certificate: X509Certificate): string =>
   `${nameOf(certificate)}, valid until ${dateOf(certificate.validTo)},`;

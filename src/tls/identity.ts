@@ -102,6 +102,11 @@ export class Identity implements ClientTls {
     return this.#loaded.certificate;
   }
 
+  /** From its own certificate to the authority's. */
+  get chain(): readonly X509Certificate[] {
+    return this.#loaded.chain;
+  }
+
   /** The authorities, as PEM. */
   get authorities(): string {
     return this.#loaded.pem.ca ?? '';

@@ -22,6 +22,7 @@ import * as wire from './gen/baton/v1/bus.ts';
 import { usageFrom } from './key-codec.ts';
 import { routedFrom, routedTo } from './spec-codec.ts';
 import { enumeration, known, pack, unpack, WireError } from './wire-error.ts';
+import { infoFrom } from './process-info-codec.ts';
 
 const pullStreams = enumeration<PullStream>('stream', { endpoints: 1, specs: 2 });
 
@@ -117,6 +118,7 @@ function reportFrom(report: wire.DataPlaneReport): Extract<DataPlaneMessage, { k
     })),
     settingsVersion: report.settingsVersion,
     domain: report.domain,
+    ...(report.info && { info: infoFrom(report.info) }),
     ...(report.counted && { counted: { rows: report.counted.rows.map(countsFrom) } }),
   };
 }

@@ -10,6 +10,7 @@ import { fenceFrom, incarnationFrom, sandboxOwnerFrom, statusFrom, statusTo } fr
 import * as wire from './gen/baton/v1/bus.ts';
 import { digestFrom, digestTo, labelsFrom, sandboxSpecFrom, sandboxSpecTo } from './spec-codec.ts';
 import { enumeration, known, pack, required, unpack, WireError } from './wire-error.ts';
+import { infoFrom } from './process-info-codec.ts';
 
 type Command = NonNullable<wire.CommandEnvelope['command']>;
 
@@ -165,6 +166,7 @@ function heartbeatFrom(message: wire.WorkerHeartbeat): WorkerHeartbeat {
     artifactsRemoved: artifactsFrom(message.artifactsRemoved),
     ...(message.specVersion === undefined ? {} : { specVersion: message.specVersion }),
     ...(message.sealingKey === undefined ? {} : { sealingKey: message.sealingKey }),
+    ...(message.info && { info: infoFrom(message.info) }),
     ...(message.memory && {
       memory: {
         revisions: message.memory.revisions.map((id) => revisionId(id)),

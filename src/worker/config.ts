@@ -9,6 +9,7 @@ import type { SecretOpener } from '../ports/secret-crypto.ts';
 import type { Clock, Logger, Random } from '../ports/system.ts';
 import type { UnpackedArtifacts } from '../ports/unpacked-artifacts.ts';
 import type { WorkerStateFile } from '../ports/worker-state.ts';
+import type { ProcessFacts } from '../core/model/process-info.ts';
 
 export interface WorkerConfig {
   readonly cluster: ClusterId;
@@ -39,6 +40,8 @@ export interface WorkerPorts {
   readonly output?: OutputFile;
   /** Undefined: a sandbox with secrets fails to start. */
   readonly opener?: SecretOpener;
+  /** Undefined: no version and no certificate is reported. */
+  readonly facts?: ProcessFacts;
   readonly logger: Logger;
   /** Distinguishes two processes that claim the same incarnation. */
   readonly nonce: number;

@@ -9,6 +9,7 @@ import type { Refusal, WorkerEffect } from '../core/worker/types.ts';
 import { WorkerCore } from '../core/worker/worker-core.ts';
 import type { CommandEnvelope } from '../core/model/command.ts';
 import { compareFence, NO_FENCE } from '../core/model/fence.ts';
+import { InfoSchedule } from '../core/model/process-info.ts';
 import type { SandboxStatus } from '../core/model/sandbox.ts';
 import { LOWER_FENCE_MESSAGE } from '../core/model/lower-beacons.ts';
 import type { BusMessage, BusSubscription } from '../ports/bus.ts';
@@ -26,6 +27,7 @@ import {
 import type { WorkerConfig, WorkerPorts } from './config.ts';
 import type { WorkerFigures } from './metrics.ts';
 import { OutputKeeper } from './output-keeper.ts';
+import { withInfo } from './report-info.ts';
 import { SandboxRunner } from './sandbox-runner.ts';
 
 /**
@@ -39,6 +41,7 @@ export class Worker {
   readonly #config: WorkerConfig;
   readonly #ports: WorkerPorts;
   readonly #subjects: Subjects;
+  readonly #info: InfoSchedule;
   #logs = new LogBuffer(0);
   #keeper: OutputKeeper | undefined;
   readonly #subscriptions: BusSubscription[] = [];
@@ -62,6 +65,7 @@ export class Worker {
     this.#config = config;
     this.#ports = ports;
     this.#subjects = subjects(config.cluster);
+    this.#info = new InfoSchedule(ports.facts);
   }
 
   /** This worker's sandboxes. */
@@ -73,7 +77,8 @@ export class Worker {
   get obstacle(): string | undefined {
     if (this.#stopping) return 'stopping';
     if (this.#core === undefined) return 'starting';
-    return this.#ports.bus.status().up ? undefined : 'not connected to NATS';
+    const { facts, bus } = this.#ports;
+    return facts?.expiryProblem() ?? (bus.status().up ? undefined : 'not connected to NATS');
   }
 
   /** Undefined while it starts. */
@@ -303,7 +308,7 @@ export class Worker {
     const { bus, clock, driver, logger, onFatal } = this.#ports;
     switch (effect.kind) {
       case 'report': {
-        const { report } = effect;
+        const report = withInfo(effect.report, this.#info, clock.now());
         const isNews = report.kind === 'heartbeat' && report.changes.length > 0;
         const kind = isNews ? 'change' : 'heartbeat';
         const subject = this.#subjects.lead(effect.term, kind, this.#config.id);

@@ -93,7 +93,10 @@ it('the alerts, the Grafana dashboard and the manual name only metrics and label
       labelsIn(labels),
     ]),
   );
-  const used = [...alertRules().map(({ expr }) => expr), ...dashboardQueries()].flatMap(metricsIn);
+  const used = [...alertRules().map(({ expr }) => expr), ...dashboardQueries()]
+    .flatMap(metricsIn)
+    // This cluster has no TLS; tls.test.ts checks these.
+    .filter(({ name }) => !name.includes('_certificate_'));
   expect(used.length).toBeGreaterThan(40);
   // Prometheus adds `instance`.
   for (const { name, labels } of used)

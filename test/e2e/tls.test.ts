@@ -1,19 +1,21 @@
 /** `baton up --tls`: everything works, and no listener inside the cluster serves a client without a valid certificate. */
 import { once } from 'node:events';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { connect as connectHttp2 } from 'node:http2';
 import { get } from 'node:https';
 import { connect } from 'node:net';
 import { join } from 'node:path';
-import { text } from 'node:stream/consumers';
+import { buffer, text } from 'node:stream/consumers';
 import { connect as connectTls, createSecureContext, type SecureContextOptions } from 'node:tls';
 import { credentials } from '@grpc/grpc-js';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { issue, newAuthority, type Issued } from '../../cluster/tls/authority.ts';
+import { loadHostAccess } from '../../cluster/local/host-access.ts';
 import { readAuthority } from '../../cluster/tls/directories.ts';
 import { loadLocalCluster, type LocalCluster } from '../../src/config/cluster.ts';
 import { BatonClient } from '../../src/wire/gen/baton/api/v1/api.ts';
 import { EXPIRED_ON, holder, LONG_AGO_MS, writeCertificate } from '../fixtures/certificates.ts';
-import { baton, TestCluster, until } from './harness.ts';
+import { baton, http, TestCluster, until } from './harness.ts';
 
 const HOST = '127.0.0.1';
 const EVE = holder('eve', 'data-plane');
@@ -198,3 +200,120 @@ it('takes up a new authority in every process, and none is restarted', async () 
   expect(await atNats(await issue(ours, EVE), 'port')).toBe('served');
   expect(cluster.pids()).toEqual(pids);
 }, 60_000);
+
+describe('the expiry of certificates', () => {
+  const DAY_MS = 86_400_000;
+  const workerUrl = (): string => `http://${HOST}:${loadHostAccess(cluster.dir, ports).adminPorts['w1']}`;
+  const renew = async (
+    id: string,
+    role: 'worker' | 'replica' | 'data-plane',
+    leftMs: number,
+  ): Promise<void> => {
+    const issued = await issue(
+      ours,
+      holder(id, role, [HOST, 'localhost']),
+      Date.now() + leftMs - 365 * DAY_MS,
+    );
+    writeCertificate(join(cluster.dir, 'tls', id), ours.cert, issued);
+  };
+
+  it('is in status, beside each process’ version, and in the metrics', async () => {
+    await renew('w1', 'worker', 10.5 * DAY_MS);
+    const { replicas, dataPlanes, workers, earliestCertificate } = await until(
+      'the report of w1',
+      async () => {
+        const status = await cluster.status();
+        const isComplete = [...status.replicas, ...status.dataPlanes].every(({ version }) => version !== '');
+        return isComplete && status.earliestCertificate?.state === 'expiring' && status;
+      },
+    );
+    expect(earliestCertificate).toMatchObject({ owner: 'w1', kind: 'process' });
+    const versions = [...replicas, ...dataPlanes, ...workers].map(({ version }) => `${version}\n`);
+    expect(new Set(versions)).toEqual(new Set([(await baton('--version')).stdout]));
+
+    const seconds = (earliestCertificate?.expiresMs ?? 0) / 1_000;
+    const pem = await issue(ours, holder('prometheus', 'client', []));
+    const awaited = [
+      `\nbaton_cluster_certificate_expiry_timestamp_seconds{owner="w1",kind="process"} ${seconds}\n`,
+      ...['authority', 'caller', 'nats'].map(
+        (kind) => `\nbaton_certificate_expiry_timestamp_seconds{kind="${kind}"} `,
+      ),
+    ];
+    await until('the series', async () => {
+      const targets = [...ports.replicas.map((one) => one.http), ports.dataPlanes[0]?.caller];
+      const all = (await Promise.all(targets.map((port) => overHttp(pem, port, '/metrics')))).join();
+      return awaited.every((series) => all.includes(series));
+    });
+    expect((await http(`${workerUrl()}/metrics`)).body).toContain(
+      `\nbaton_certificate_expiry_timestamp_seconds{kind="process"} ${seconds}\n`,
+    );
+  }, 60_000);
+
+  /** Like a kubelet, it does not verify the server. */
+  async function probes(): Promise<string[]> {
+    const readiness = async (port: number | undefined): Promise<string> => {
+      const [answer] = await once(
+        get({ rejectUnauthorized: false, host: HOST, port, path: '/readyz', agent: false }),
+        'response',
+      );
+      return `${answer.statusCode} ${await text(answer)}`;
+    };
+    const worker = await http(`${workerUrl()}/readyz`);
+    return [
+      await readiness(ports.replicas[2]?.http),
+      await readiness(ports.dataPlanes[1]?.caller),
+      `${worker.status} ${worker.body}`,
+    ];
+  }
+
+  /** grpc.health.v1.Health/Check of r3, with an empty request. The reply's last byte is the status. */
+  async function isServing(): Promise<boolean> {
+    const pem = await issue(ours, holder('probe', 'client', []));
+    const session = connectHttp2(`https://${HOST}:${ports.replicas[2]?.grpc}`, {
+      ...pem,
+      rejectUnauthorized: false,
+    });
+    try {
+      const call = session.request({
+        ':method': 'POST',
+        ':path': '/grpc.health.v1.Health/Check',
+        'content-type': 'application/grpc',
+        te: 'trailers',
+      });
+      const status = (await buffer(call.end(Buffer.alloc(5)))).at(-1);
+      expect([1, 2], 'SERVING or NOT_SERVING').toContain(status);
+      return status === 1;
+    } finally {
+      session.close();
+    }
+  }
+
+  it('makes a process unready until its certificate is renewed', async () => {
+    const pids = cluster.pids();
+    // A process rejects a certificate that expired before it was read, so a slow machine gets a longer one.
+    let [lifeMs, retryMs] = [2_000, 0];
+    await until(
+      'the expiry',
+      async () => {
+        if ((await probes()).every((answer) => /^503 .*the certificate .* expired on/.test(answer)))
+          return true;
+        if (Date.now() < retryMs) return false;
+        lifeMs *= 2;
+        await Promise.all([
+          renew('r3', 'replica', lifeMs),
+          renew('dp2', 'data-plane', lifeMs),
+          renew('w1', 'worker', lifeMs),
+        ]);
+        retryMs = Date.now() + 2 * lifeMs;
+        return false;
+      },
+      90_000,
+    );
+    await until('NOT_SERVING', async () => !(await isServing()));
+
+    await cluster.up();
+    await until('readiness', async () => (await probes()).every((answer) => answer.startsWith('200 ')));
+    await until('SERVING', isServing);
+    expect(cluster.pids()).toEqual(pids);
+  }, 180_000);
+});

@@ -20,7 +20,7 @@ const byId = (a: { id: string }, b: { id: string }): number => collator.compare(
 
 export function ClusterPage({ status }: { status: Status }): VNode {
   const { tone, text } = healthOf(status);
-  const { leader, term, reconstruction } = status.data ?? {};
+  const { leader, term, reconstruction, earliestCertificate } = status.data ?? {};
   return (
     <>
       <PageHead title="Cluster">
@@ -35,6 +35,7 @@ export function ClusterPage({ status }: { status: Status }): VNode {
               : `No leader in term ${term}. Data planes keep serving warm functions.`}
           </p>
         )}
+        {earliestCertificate && <Expiry of={earliestCertificate} />}
       </PageHead>
       <Card title="Processes">
         <Await of={status}>{(data) => <Diagram status={data} />}</Await>
@@ -46,6 +47,17 @@ export function ClusterPage({ status }: { status: Status }): VNode {
         <Events />
       </div>
     </>
+  );
+}
+
+function Expiry({ of: { owner, kind, expiresMs, warnMs } }: { of: api.CertificateExpiry }): VNode {
+  const hasExpired = Date.now() > expiresMs;
+  const name = kind === 'authority' ? 'The certificate authority' : `A certificate of ${owner}`;
+  const text = `${name} ${hasExpired ? 'expired' : 'expires'} on ${new Date(expiresMs).toLocaleString()}`;
+  return Date.now() > warnMs ? (
+    <Badge tone={hasExpired ? 'bad' : 'warn'}>{text}</Badge>
+  ) : (
+    <p class="muted">{text}</p>
   );
 }
 
@@ -65,12 +77,13 @@ function Diagram({ status }: { status: api.ClusterStatus }): VNode {
       <div class={`tiers ${reconstruction ? '' : 'outdated'}`}>
         <Tier title="Data planes">
           {dataPlanes.length === 0 && <li class="muted">None has reported.</li>}
-          {dataPlanes.toSorted(byId).map(({ id, live, url, inFlight, queued }) => (
+          {dataPlanes.toSorted(byId).map(({ id, live, url, inFlight, queued, version }) => (
             <Process key={id} id={id} state={live ? 'live' : 'gone'} tone={live ? 'good' : 'bad'}>
               <p>
                 {count(inFlight)} in flight, {count(queued)} queued
               </p>
               <p>{url}</p>
+              {version && <p>{version}</p>}
             </Process>
           ))}
         </Tier>
@@ -128,7 +141,8 @@ function Replica({
   return (
     <Process id={id} state={voter ? role : 'catching up'} tone={(voter && tones[role]) || 'warn'}>
       <p>{role === 'unreachable' ? 'No response' : `term ${term}, index ${count(appliedIndex)}`}</p>
-      <p title={version}>{http}</p>
+      <p>{http}</p>
+      {version && <p>{version}</p>}
     </Process>
   );
 }
@@ -148,6 +162,7 @@ function Worker({ worker }: { worker: api.Worker }): VNode {
         format={(millis) => count(millis / 1_000)}
       />
       <Meter label="Memory reserved" used={allocatedMemoryMib} of={memoryMib} format={memory} />
+      {worker.version && <p>{worker.version}</p>}
     </Process>
   );
 }

@@ -1,4 +1,5 @@
 /** One connection to one NATS server. It does not reconnect: link.ts chooses the next server. */
+import type { X509Certificate } from 'node:crypto';
 import { on, once } from 'node:events';
 import { connect as connectSocket, type Socket } from 'node:net';
 import { connect, type NatsConnection, type TlsOptions } from 'nats';
@@ -63,8 +64,12 @@ export async function dial(server: string, login: Login): Promise<NatsConnection
  * Waits for the server's greeting, after which TLS begins (https://docs.nats.io/reference/reference-protocols/nats-protocol#info). The
  * client would keep its socket to a server that never greets, and does not say what is wrong with a certificate.
  * @param identity `any`: TLS is not checked
+ * @returns the server's certificate, if it was checked
  */
-export async function probe(address: HostPort, identity: Identity | 'any' | undefined): Promise<void> {
+export async function probe(
+  address: HostPort,
+  identity: Identity | 'any' | undefined,
+): Promise<X509Certificate | undefined> {
   const signal = AbortSignal.timeout(TIMEOUT_MS);
   let socket: Socket = connectSocket(address);
   try {
@@ -74,15 +79,17 @@ export async function probe(address: HostPort, identity: Identity | 'any' | unde
       greeting += String(bytes);
       if (greeting.includes('\n')) break;
     }
-    if (identity === 'any') return;
+    if (identity === 'any') return undefined;
     if (identity === undefined) {
       if (greeting.includes('"tls_verify":true'))
         throw new Error('the server requires a certificate: set tls');
-      return;
+      return undefined;
     }
     if (!/"tls_(required|available)":true/.test(greeting)) throw new Error('the server does not support TLS');
-    socket = identity.secure(socket, address.host);
-    await once(socket, 'secureConnect', { signal });
+    const secure = identity.secure(socket, address.host);
+    socket = secure;
+    await once(secure, 'secureConnect', { signal });
+    return secure.getPeerX509Certificate();
   } catch (error) {
     throw signal.aborted ? new Error(`no response in ${TIMEOUT_MS} ms`) : error;
   } finally {

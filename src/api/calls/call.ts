@@ -16,6 +16,8 @@ import type {
 import type { Right } from '../resources/rights.ts';
 import type { ControlPlaneBackend, MemberView } from '../server/backend.ts';
 import type { Body, Parameter } from './http-input.ts';
+import type { ProcessFacts } from '../../core/model/process-info.ts';
+import type { ReplicaCertificates } from '../resources/certificate-views.ts';
 
 export interface TestRequest {
   readonly method: string;
@@ -37,6 +39,8 @@ export type SendTestCall = (urls: readonly string[], request: TestRequest) => Pr
 export interface ServiceOptions {
   readonly pid: number;
   readonly version: string;
+  /** Absent in simulations. */
+  readonly facts?: ProcessFacts;
   /** How long a call may wait for a leader. */
   readonly leaderWaitMs: number;
   readonly peerTimeoutMs: number;
@@ -48,6 +52,7 @@ export interface CallContext {
   readonly backend: ControlPlaneBackend;
   readonly clock: Clock;
   readonly options: ServiceOptions;
+  readonly replicaCertificates: ReplicaCertificates;
   /** The caller, whose role has been checked. The handler applies its prefix. */
   readonly by: ApiToken;
   /** The secret of the caller's named token. Pass it to `call` or `callReplica` to act as the caller instead of as this replica. */

@@ -1,9 +1,11 @@
 /** API calls for the cluster as a whole: status, replicas, leadership and data planes. */
 import { z } from 'zod';
+import { earliest } from '../../core/model/process-info.ts';
 import { reaches } from '../../core/model/token.ts';
 import { isBatonError } from '../../lib/errors.ts';
 import { replicaId } from '../../lib/ids.ts';
 import * as api from '../../wire/gen/baton/api/v1/api.ts';
+import { certificateView, earliestInCluster } from '../resources/certificate-views.ts';
 import { dataPlaneView, reconstructionOf, workerView } from '../resources/cluster-views.ts';
 import { allScales, sumOf } from '../resources/function-views.ts';
 import { bytesOf, pageOf } from '../resources/pages.ts';
@@ -30,7 +32,9 @@ export const getStatus: Call<'getStatus'> = {
     const leads = backend.leader().kind === 'self';
     const [queue, replicas] = await Promise.all([
       leads ? backend.calls.status() : undefined,
-      Promise.all(backend.members.map((member) => replicaAt(member, context))),
+      Promise.all(backend.members.map((member) => replicaAt(member, context))).then((all) =>
+        context.replicaCertificates.complete(all),
+      ),
     ]);
     const term = leads ? backend.term() : undefined;
     const { rows, nextPageToken } = pageOf(
@@ -55,6 +59,7 @@ export const getStatus: Call<'getStatus'> = {
       functions: rows.filter((row) => 'name' in row),
       nextPageToken,
       queue,
+      earliestCertificate: earliestInCluster(replicas, leads ? backend.leading() : undefined),
       reconstruction: term && reconstructionOf(term),
       failingTriggers: leads ? backend.triggers().failing((name) => reaches(context.by, name)) : [],
     };
@@ -137,6 +142,7 @@ function thisReplica({ backend, options }: CallContext): api.Replica {
     http: self.http,
     reachable: raft.reachable,
     version: options.version,
+    certificate: certificateView(self.id, earliest(options.facts?.certificates() ?? [])),
   };
 }
 

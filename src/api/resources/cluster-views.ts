@@ -2,6 +2,7 @@
 import type { DataPlaneRow, SandboxRow, WorkerRow } from '../../core/leader/types.ts';
 import type * as api from '../../wire/gen/baton/api/v1/api.ts';
 import type { TermView } from '../server/backend.ts';
+import { certificateView } from './certificate-views.ts';
 
 export function workerView(row: WorkerRow): api.Worker {
   return {
@@ -21,6 +22,8 @@ export function workerView(row: WorkerRow): api.Worker {
     allocatedCpuMillis: row.allocated.cpuMillis,
     allocatedMemoryMib: row.allocated.memoryMiB,
     heardMsAgo: Math.round(row.heardMsAgo),
+    version: row.info?.version ?? '',
+    certificate: certificateView(row.id, row.info?.certificate),
   };
 }
 
@@ -48,6 +51,8 @@ export function dataPlaneView(row: DataPlaneRow): api.DataPlane {
     inFlight: row.inFlight,
     queued: row.queued,
     heardMsAgo: Math.round(row.heardMsAgo),
+    version: row.info?.version ?? '',
+    certificate: certificateView(row.id, row.info?.certificate),
   };
 }
 

@@ -215,6 +215,11 @@ export class GrpcServer {
     this.#options.logger.error({ method, err: error, error: explain(error) }, 'a call failed unexpectedly');
   }
 
+  /** Sets the answer of the health service. Each call notifies its watchers. */
+  setServing(isServing: boolean): void {
+    for (const name of ['', SERVICE]) this.#health.setStatus(name, isServing ? 'SERVING' : 'NOT_SERVING');
+  }
+
   async close(): Promise<void> {
     this.#health.setStatus('', 'NOT_SERVING');
     this.#tls?.close();

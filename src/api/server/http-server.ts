@@ -21,7 +21,7 @@ import {
 import type { ControlPlaneBackend } from './backend.ts';
 import { isDashboardRequest, sendDashboard } from '../dashboard/files.ts';
 import { certificateRefused } from '../grpc-tls.ts';
-import { METRICS_CONTENT_TYPE, renderMetrics } from './metrics.ts';
+import { certificateSeries, METRICS_CONTENT_TYPE, renderMetrics } from './metrics.ts';
 import { sendDownload, sendJsonLines } from './http-streams.ts';
 import { demandArtifact, requestDeadline, uploadOf } from './http-upload.ts';
 import { laterFeature, matchPath, matchRoute, requestOf, responseOf, type Route } from './http-routes.ts';
@@ -31,6 +31,7 @@ import type { StreamMethod, UnaryMethod, UploadMethod } from '../methods.ts';
 import { readJson, sendError, sendJson } from './http-json.ts';
 import { isFromOtherPage, isLocalProgram, sendPreflight, shareWithReplicas } from './origins.ts';
 import type { ApiService } from './service.ts';
+import type { ProcessFacts } from '../../core/model/process-info.ts';
 
 const CLOSE_GRACE_MS = 2_000;
 /** Node's default, which it drops together with `requestTimeout`. */
@@ -45,6 +46,7 @@ export interface HttpServerOptions {
   /** `clientCertificates: optional` */
   readonly servesAnonymous?: boolean;
   readonly version: string;
+  readonly facts?: ProcessFacts;
   readonly logger: Logger;
 }
 
@@ -148,7 +150,9 @@ export class HttpServer {
     const prefix = secret === undefined ? '' : (await this.#service.identify(secret)).prefix;
     if (isRead && path === '/metrics') {
       const text =
-        (await renderMetrics(this.#backend.metrics(prefix))) + this.#backend.functionSeries(prefix);
+        (await renderMetrics(this.#backend.metrics(prefix))) +
+        this.#backend.functionSeries(prefix) +
+        (await certificateSeries(this.#options.facts, this.#service, this.#backend.leader().kind === 'self'));
       return sendText(response, 200, text, METRICS_CONTENT_TYPE);
     }
     if (isRead && path === '/openapi.json')
@@ -217,9 +221,10 @@ export class HttpServer {
   }
 
   #ready(response: ServerResponse): void {
-    const ready = this.#backend.isReady();
+    const reason = this.#options.facts?.expiryProblem();
+    const ready = this.#backend.isReady() && reason === undefined;
     const leads = this.#backend.leader();
-    sendJson(response, ready ? 200 : 503, { ready, leader: leads.kind !== 'none' });
+    sendJson(response, ready ? 200 : 503, { ready, leader: leads.kind !== 'none', reason });
   }
 
   /** For replicas and workers. The API's token is not accepted here. */

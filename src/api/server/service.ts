@@ -12,6 +12,7 @@ import type { CallContext, ServiceOptions } from '../calls/call.ts';
 import { callOf } from '../calls/index.ts';
 import { unauthorized } from '../errors.ts';
 import type { Method, ReplyOf, RequestOf, StreamMethod, UnaryMethod, UploadMethod } from '../methods.ts';
+import { ReplicaCertificates } from '../resources/certificate-views.ts';
 import { demandRight, type Caller } from '../resources/rights.ts';
 import { hashOfSecret } from '../resources/token-secret.ts';
 import type { ControlPlaneBackend, MemberView } from './backend.ts';
@@ -40,6 +41,7 @@ export class ApiService {
   readonly #forward: Forward;
   readonly #clock: Clock;
   readonly #options: ServiceOptions;
+  readonly #replicaCertificates = new ReplicaCertificates();
 
   constructor(backend: ControlPlaneBackend, forward: Forward, clock: Clock, options: ServiceOptions) {
     this.#backend = backend;
@@ -92,6 +94,7 @@ export class ApiService {
       backend: this.#backend,
       clock: this.#clock,
       options,
+      replicaCertificates: this.#replicaCertificates,
       by,
       secret,
       call: (other, request, as) => this.call(other, request, false, as),

@@ -9,6 +9,7 @@ import { artifactHttp } from '../../adapters/artifact-http/artifact-http.ts';
 import { NatsSources } from '../../adapters/jetstream/sources.ts';
 import { FileLogStore } from '../../adapters/log-file/log-file.ts';
 import { natsBus } from '../../adapters/nats/nats-bus.ts';
+import { watchServerCertificates } from '../../adapters/nats/server-certificates.ts';
 import { KeyFileCipher } from '../../adapters/secret-crypto/secret-crypto.ts';
 import { systemClock } from '../../adapters/system/clock.ts';
 import { systemNonce, systemRandom } from '../../adapters/system/random.ts';
@@ -20,11 +21,12 @@ import {
   type ControlPlanePorts,
 } from '../../control-plane/config.ts';
 import { ControlPlane } from '../../control-plane/control-plane.ts';
+import type { ProcessFacts } from '../../core/model/process-info.ts';
 import type { Logger } from '../../ports/system.ts';
 import type { Identity } from '../../tls/identity.ts';
 import { VoucherSigner } from '../../wire/voucher.ts';
 import { artifactDirectory, logDirectory } from './data-directory.ts';
-import { batonVersion } from '../version.ts';
+import { processFacts, watchExpiry } from './facts.ts';
 import { beginProcess } from './lifecycle.ts';
 import { callStoreOf } from './queue.ts';
 import { identityOf } from './tls.ts';
@@ -52,6 +54,10 @@ export async function runControlPlane(path: string): Promise<void> {
   const replica = await serveReplica(configOf(file), {
     file,
     identity,
+    facts: processFacts({
+      identity,
+      nats: identity && watchServerCertificates(() => nats.servers, identity),
+    }),
     logger,
     ports: {
       clock: systemClock,
@@ -110,25 +116,28 @@ export async function serveReplica(
     readonly file: Pick<ControlPlaneFile, 'grpc' | 'http' | 'tokens'> &
       Partial<Pick<ControlPlaneFile, 'clientCertificates'>>;
     readonly identity?: Identity | undefined;
+    readonly facts?: ProcessFacts;
     readonly logger: Logger;
     readonly ports: ControlPlanePorts;
   },
 ): Promise<ServedReplica> {
-  const { file, identity, logger, ports } = parts;
+  const { file, identity, facts = processFacts(), logger, ports } = parts;
   const vouchers = new VoucherSigner(config.cluster, file.tokens.worker);
   const controlPlane = new ControlPlane(config, { vouchers, ...ports });
   const forwarder = new Forwarder(file.tokens, identity);
-  const version = batonVersion();
+  const { version } = facts;
   const service = new ApiService(controlPlane, forwarder.forward, systemClock, {
     pid: process.pid,
     version,
+    facts,
     leaderWaitMs: LEADER_WAIT_MS,
     peerTimeoutMs: PEER_TIMEOUT_MS,
     sendTestCall: testCallSender(identity),
   });
   const access = { tokens: file.tokens, identity, servesAnonymous: file.clientCertificates === 'optional' };
   const grpc = new GrpcServer(service, controlPlane, { ...file.grpc, ...access, logger });
-  const http = new HttpServer(service, controlPlane, { ...file.http, ...access, version, logger });
+  const http = new HttpServer(service, controlPlane, { ...file.http, ...access, version, facts, logger });
+  const stopWatching = identity && watchExpiry(facts, (isValid) => grpc.setServing(isValid));
   await grpc.listen();
   await http.listen();
   await controlPlane.start();
@@ -136,6 +145,7 @@ export async function serveReplica(
   return {
     controlPlane,
     async stop() {
+      stopWatching?.();
       // Leadership is transferred first, so that clients that are sent to another replica find a leader.
       await controlPlane.stop();
       await Promise.all([grpc.close(), http.close()]);

@@ -18,6 +18,7 @@ import { DATA_PLANE_DEFAULTS } from '../../data-plane/config.ts';
 import { DataPlane } from '../../data-plane/data-plane.ts';
 import { collectProcessMetrics } from '../../data-plane/metrics.ts';
 import { limits } from '../../lib/limits.ts';
+import { processFacts } from './facts.ts';
 import { beginProcess } from './lifecycle.ts';
 import { callStoreOf } from './queue.ts';
 import { identityOf, warnOfPlain } from './tls.ts';
@@ -102,6 +103,7 @@ export async function runDataPlane(path: string): Promise<void> {
       jwt: joseJwt,
       tracer: otelTracer(tracingOf(file.tracing, process.env), file.dataPlane, logger),
       keySetFile: new FileTable(join(file.stateDir, 'key-sets')),
+      facts: processFacts({ identity, callers: () => certificates?.all ?? [] }),
       logger,
       registry,
     },

@@ -2,6 +2,7 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { Listen } from '../../config/common.ts';
+import { expirySeries, type ProcessFacts } from '../../core/model/process-info.ts';
 import { BatonError } from '../../lib/errors.ts';
 import { family } from '../../lib/exposition.ts';
 import { workerMetrics } from '../../worker/metrics.ts';
@@ -14,10 +15,14 @@ const TEXT = 'text/plain; charset=utf-8';
 type Answer = readonly [status: number, type: string, body: string];
 
 /** It listens until the process exits. @throws BatonError `io` */
-export async function listenAdmin({ host, port }: Listen, workers: readonly Worker[]): Promise<void> {
+export async function listenAdmin(
+  { host, port }: Listen,
+  workers: readonly Worker[],
+  facts: ProcessFacts,
+): Promise<void> {
   const server = createServer(({ method, url = '' }, response) => {
     const isRead = method === 'GET' || method === 'HEAD';
-    const [status, type, body] = answer(isRead ? url.split('?', 1)[0] : undefined, workers);
+    const [status, type, body] = answer(isRead ? url.split('?', 1)[0] : undefined, workers, facts);
     response.writeHead(status, { 'content-type': type }).end(body);
   });
   // Functions without jails can connect, and must not use up the worker's file descriptors.
@@ -31,7 +36,7 @@ export async function listenAdmin({ host, port }: Listen, workers: readonly Work
   });
 }
 
-function answer(path: string | undefined, workers: readonly Worker[]): Answer {
+function answer(path: string | undefined, workers: readonly Worker[], facts: ProcessFacts): Answer {
   if (path === '/healthz') return [200, TEXT, 'ok\n'];
   if (path === '/readyz') {
     const reason = workers.map((worker) => worker.obstacle).find((one) => one !== undefined);
@@ -43,6 +48,7 @@ function answer(path: string | undefined, workers: readonly Worker[]): Answer {
   const { user, system } = process.cpuUsage();
   const text =
     workerMetrics(workers.flatMap((worker) => worker.figures() ?? [])) +
+    expirySeries(facts) +
     family('process_resident_memory_bytes', 'gauge', 'Resident memory', process.memoryUsage.rss()) +
     family('process_cpu_seconds_total', 'counter', 'User and system CPU time', (user + system) / 1e6);
   return [200, 'text/plain; version=0.0.4; charset=utf-8', text];

@@ -32,6 +32,7 @@ import { workerDefaults } from '../../worker/config.ts';
 import { Worker } from '../../worker/worker.ts';
 import type { Identity } from '../../tls/identity.ts';
 import { callRelayFor } from './call-relay.ts';
+import { processFacts } from './facts.ts';
 import { jailsFor } from './jails.ts';
 import { beginProcess } from './lifecycle.ts';
 import { identityOf } from './tls.ts';
@@ -52,6 +53,7 @@ export async function runWorker(path: string, labels: readonly string[]): Promis
   const own = loopback === undefined ? bus : sharedBus(bus, systemClock, isUrgent);
   const images = new ImageStore({ directory: join(file.stateDir, 'images'), source: artifacts, logger });
   const opener = secretOpener();
+  const facts = processFacts({ identity });
   const workers = selves.map(
     ({ id, driver, state, output, directory }) =>
       new Worker(
@@ -79,13 +81,14 @@ export async function runWorker(path: string, labels: readonly string[]): Promis
           state,
           ...(output && { output }),
           opener,
+          facts,
           logger,
           nonce: systemNonce(),
           onFatal,
         },
       ),
   );
-  if (file.admin !== undefined) await listenAdmin(file.admin, workers);
+  if (file.admin !== undefined) await listenAdmin(file.admin, workers, facts);
   await Promise.all(workers.map((worker) => worker.start()));
   logger.info({ workers: workers.length, driver: file.runtime, admin: file.admin?.port }, 'worker is up');
   await untilStopped(async () => {

@@ -127,6 +127,7 @@ const workerColumns: readonly Column<api.Worker>[] = [
   { title: 'LABELS', value: ({ labels }) => labelText(labels), wide: true },
   { title: 'ARTIFACTS', value: ({ artifacts }) => artifacts, wide: true },
   { title: 'HEARD', value: ({ heardMsAgo }) => `${heardMsAgo} ms ago`, wide: true },
+  { title: 'VERSION', value: ({ version }) => version || undefined, wide: true },
   { title: 'ISOLATION', value: ({ isolation }) => isolation },
 ];
 
@@ -166,6 +167,7 @@ const dataPlaneColumns: readonly Column<api.DataPlane>[] = [
   { title: 'SEQ', value: ({ endpointSeq }) => endpointSeq },
   { title: 'SPEC INDEX', value: ({ specIndex }) => specIndex, wide: true },
   { title: 'PEER', value: ({ peer }) => peer, wide: true },
+  { title: 'VERSION', value: ({ version }) => version || undefined, wide: true },
 ];
 
 const replicaColumns: readonly Column<api.Replica>[] = [

@@ -1,11 +1,18 @@
 /** `baton status` shows the state of a cluster, local or not. */
 import type { Command } from 'commander';
 import { viewOf, type ClusterView } from '../../../cluster/local/local-cluster.ts';
-import type { ApiClient, ClusterStatus, Reconstruction } from '../../api/client/client.ts';
+import type { ApiClient, CertificateExpiry, ClusterStatus, Reconstruction } from '../../api/client/client.ts';
 import { Context } from '../context.ts';
 import { renderTable, workerState } from '../output.ts';
 import { FAILURE_KINDS, type Recent } from '../summary/health.ts';
 import { statusSummary } from '../summary/status.ts';
+import {
+  expiryState,
+  expiryText,
+  mixedVersionsText,
+  renewalHint,
+  type ExpiryState,
+} from '../summary/upkeep.ts';
 import { printable, type Terminal } from '../terminal.ts';
 import { mayPass } from './events.ts';
 
@@ -32,6 +39,8 @@ export interface StatusView {
     appliedIndex: number;
     stateHash: string;
     voter: boolean;
+    /** Empty: unknown. So also for data planes and workers. */
+    version: string;
   }[];
   readonly dataPlanes: readonly {
     id: string;
@@ -39,6 +48,7 @@ export interface StatusView {
     url: string;
     endpointSeq: number;
     live: boolean;
+    version: string;
   }[];
   readonly workers: readonly {
     id: string;
@@ -47,10 +57,19 @@ export interface StatusView {
     state: string;
     cordoned: boolean;
     draining: boolean;
+    version: string;
   }[];
   readonly functions: readonly { name: string; ready: number; desired: number; generation: number }[];
   /** Absent if there are none. */
   readonly failingTriggers?: readonly { function: string; trigger: string; problem: string }[];
+  /** Absent without TLS. */
+  readonly earliestCertificate?: {
+    owner: string;
+    kind: string;
+    subject: string;
+    expiresMs: number;
+    state: ExpiryState;
+  };
   /** The store of asynchronous calls. Undefined without a leader. */
   readonly queue: ClusterStatus['queue'];
   /** Undefined without a leader. Times count from the start of the term. */
@@ -85,8 +104,8 @@ function statusView(status: ClusterStatus, local: ClusterView | undefined): Stat
     leader: status.leader,
     term: status.term,
     commitIndex: status.commitIndex,
-    replicas: status.replicas.map(({ id, pid, role, term, appliedIndex, stateHash, voter }) => {
-      return { id, pid, role, term, appliedIndex, stateHash, voter };
+    replicas: status.replicas.map(({ id, pid, role, term, appliedIndex, stateHash, voter, version }) => {
+      return { id, pid, role, term, appliedIndex, stateHash, voter, version };
     }),
     dataPlanes: [...planeIds].map((id) => ({
       id,
@@ -94,6 +113,7 @@ function statusView(status: ClusterStatus, local: ClusterView | undefined): Stat
       url: planes.get(id)?.url ?? local?.dataPlanes.find((plane) => plane.id === id)?.url ?? '',
       endpointSeq: planes.get(id)?.endpointSeq ?? 0,
       live: planes.get(id)?.live ?? false,
+      version: planes.get(id)?.version ?? '',
     })),
     workers: [...workerIds].map((id) => ({
       id,
@@ -102,6 +122,7 @@ function statusView(status: ClusterStatus, local: ClusterView | undefined): Stat
       state: workers.get(id)?.state ?? 'unknown',
       cordoned: workers.get(id)?.cordoned ?? false,
       draining: workers.get(id)?.draining ?? false,
+      version: workers.get(id)?.version ?? '',
     })),
     functions: status.functions.map(({ name, ready, desired, generation }) => ({
       name,
@@ -110,9 +131,15 @@ function statusView(status: ClusterStatus, local: ClusterView | undefined): Stat
       generation,
     })),
     ...(failingTriggers.length > 0 && { failingTriggers }),
+    ...(status.earliestCertificate && { earliestCertificate: shownCertificate(status.earliestCertificate) }),
     queue: status.queue,
     reconstruction: status.reconstruction && shownReconstruction(status.reconstruction),
   };
+}
+
+function shownCertificate(of: CertificateExpiry): NonNullable<StatusView['earliestCertificate']> {
+  const { owner, kind, subject, expiresMs } = of;
+  return { owner, kind, subject, expiresMs, state: expiryState(of, Date.now()) };
 }
 
 function shownReconstruction(of: Reconstruction): ReconstructionShown {
@@ -177,12 +204,27 @@ async function runStatus(context: Context): Promise<void> {
   const view = statusView(status, local);
   context.summary(
     view,
-    () => renderStatus(view, status),
+    () => renderStatus(view, status, local !== undefined),
     (layout) => statusSummary(layout, status, local, recent),
   );
 }
 
-function renderStatus(view: StatusView, status: ClusterStatus): string {
+/** The earliest certificate expiry, and mixed versions. */
+function upkeepLines(status: ClusterStatus, isLocal: boolean): string {
+  const { earliestCertificate: first } = status;
+  const mixed = mixedVersionsText(status);
+  const lines = mixed === undefined ? [] : [`warning: ${mixed}`];
+  if (first !== undefined) {
+    const text = expiryText(first, Date.now());
+    const isValid = expiryState(first, Date.now()) === 'valid';
+    lines.push(isValid ? `next expiry: ${text}` : `warning: ${text} — ${renewalHint(first, isLocal)}`);
+  }
+  return lines.map((line) => `${printable(line)}\n`).join('');
+}
+
+const versionOf = ({ version }: { readonly version: string }): string => printable(version) || '-';
+
+function renderStatus(view: StatusView, status: ClusterStatus, isLocal: boolean): string {
   const table = <Row>(
     title: string,
     rows: readonly Row[],
@@ -201,12 +243,15 @@ function renderStatus(view: StatusView, status: ClusterStatus): string {
     `${status.cluster}: ${leads}, term ${view.term}, commit ${view.commitIndex}${reconstruction === undefined ? '' : `, ${reconstruction.phase}`}\n`,
     reconstruction === undefined ? '' : termLine(view.term, reconstruction),
     view.queue?.isProblem === true ? `${view.queue.message} — ${view.queue.hint}\n` : '',
+    upkeepLines(status, isLocal),
     table('REPLICAS', view.replicas, [
       ['ID', ({ id }) => id],
       ['ROLE', ({ role, voter }) => (voter ? role : `${role} (no vote)`)],
       ['TERM', ({ term }) => term],
       ['APPLIED', ({ appliedIndex }) => appliedIndex],
       ['STATE', ({ stateHash }) => stateHash.slice(0, 12)],
+      ['VERSION', versionOf],
+      // Scripts read the last column.
       ['PID', ({ pid }) => pid],
     ]),
     table('DATA PLANES', view.dataPlanes, [
@@ -214,11 +259,13 @@ function renderStatus(view: StatusView, status: ClusterStatus): string {
       ['LIVE', ({ live }) => (live ? 'yes' : 'no')],
       ['URL', ({ url }) => url],
       ['SEQ', ({ endpointSeq }) => endpointSeq],
+      ['VERSION', versionOf],
     ]),
     table('WORKERS', view.workers, [
       ['ID', ({ id }) => id],
       ['STATE', workerState],
       ['SANDBOXES', ({ sandboxes }) => sandboxes],
+      ['VERSION', versionOf],
     ]),
     table('FUNCTIONS', view.functions, [
       ['NAME', ({ name }) => name],

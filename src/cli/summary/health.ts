@@ -2,6 +2,7 @@
 import type { ClusterStatus, Event, FunctionScale, Replica } from '../../api/client/client.ts';
 import { keysText } from '../commands/answers.ts';
 import type { Tone } from './layout.ts';
+import { expiryState, expiryText, mixedVersionsText, renewalHint } from './upkeep.ts';
 
 export interface Problem {
   /** `bad`: deployments or calls fail, or data is at risk. */
@@ -42,6 +43,8 @@ export function problemsOf(
     ...stopped('NATS server', local?.nats),
     ...replicaProblems(status, local),
     ...consistencyProblems(status),
+    ...versionProblems(status),
+    ...certificateProblems(status, local, recent.nowMs),
     ...dataPlaneProblems(status, local),
     ...workerProblems(status, local),
     ...queueProblems(status),
@@ -126,13 +129,22 @@ function consistencyProblems({ replicas }: ClusterStatus): readonly Problem[] {
       text: `replicas ${idsText(diverged)} have different state hashes at the same log index`,
       hint: 'compare them with baton get replicas, and take a backup',
     });
-  if (new Set(up.map(({ version }) => version)).size > 1)
-    problems.push({
-      tone: 'warning',
-      text: `replicas run different versions: ${up.map(({ id, version }) => `${id} ${version}`).join(', ')}`,
-      hint: 'finish the upgrade',
-    });
   return problems;
+}
+
+function versionProblems(status: ClusterStatus): readonly Problem[] {
+  const text = mixedVersionsText(status);
+  return text === undefined ? [] : [{ tone: 'warning', text, hint: 'finish the upgrade' }];
+}
+
+function certificateProblems(
+  { earliestCertificate: first }: ClusterStatus,
+  local: LocalProcesses | undefined,
+  nowMs: number,
+): readonly Problem[] {
+  if (first === undefined || expiryState(first, nowMs) === 'valid') return [];
+  const tone = expiryState(first, nowMs) === 'expired' ? 'bad' : 'warning';
+  return [{ tone, text: expiryText(first, nowMs), hint: renewalHint(first, local !== undefined) }];
 }
 
 function dataPlaneProblems(status: ClusterStatus, local: LocalProcesses | undefined): readonly Problem[] {

@@ -1,9 +1,10 @@
 /** `baton status` at a terminal: one line on the cluster's health, its problems, then its parts. */
 import type { ClusterStatus, Worker } from '../../api/client/client.ts';
-import { ageText, workerState } from '../output.ts';
+import { ageText, workerState, type Column } from '../output.ts';
 import { counted } from '../quantities.ts';
 import { isShort, isUp, problemsOf, type LocalProcesses, type Problem, type Recent } from './health.ts';
 import { blocks, type Layout } from './layout.ts';
+import { expiryText } from './upkeep.ts';
 
 const CAUSES: Readonly<Record<string, string>> = {
   advisory: 'elected after the previous leader disconnected',
@@ -11,6 +12,12 @@ const CAUSES: Readonly<Record<string, string>> = {
   timeout: 'elected after a heartbeat timeout',
   transfer: 'elected by a leadership transfer',
 };
+
+interface Versioned {
+  readonly version?: string | undefined;
+}
+
+const VERSION: Column<Versioned> = { title: 'VERSION', value: ({ version }) => version || undefined };
 
 /** @param local undefined: a remote cluster */
 export function statusSummary(
@@ -20,32 +27,43 @@ export function statusSummary(
   recent: Recent,
 ): string {
   const problems = problemsOf(status, local, recent);
+  const first = status.earliestCertificate;
+  const usual = status.replicas.find(({ id }) => id === status.leader)?.version;
+  const differs = ({ version = usual }: Versioned): boolean => version !== usual;
   return blocks(
     headline(layout, status, problems),
     problems.map(({ tone, text, hint }) => layout.item(tone, text, hint)).join(''),
-    leaderLine(layout, status),
+    layout.fields([
+      ['Leader', [leaderLine(status)]],
+      ['Next expiry', [first && expiryText(first, recent.nowMs)]],
+    ]),
     layout.table(status.replicas, [
       { title: 'REPLICA', value: ({ id }) => id },
       { title: 'ROLE', value: ({ role, voter }) => (voter ? role : `${role} (no vote)`) },
       { title: 'TERM', value: (one) => (isUp(one) ? one.term : undefined) },
       { title: 'APPLIED', value: (one) => (isUp(one) ? one.appliedIndex : undefined) },
-      { title: 'VERSION', value: ({ version }) => version || undefined },
+      VERSION,
     ]),
     layout.table(
-      sorted(status.dataPlanes, ({ live }) => !live),
+      sorted(status.dataPlanes, (one) => !one.live || differs(one)),
       [
         { title: 'DATA PLANE', value: ({ id }) => id },
         { title: 'LIVE', value: ({ live }) => (live ? 'yes' : 'no') },
         { title: 'IN FLIGHT', value: ({ inFlight }) => inFlight },
         { title: 'URL', value: ({ url }) => url },
+        VERSION,
       ],
     ),
-    layout.table(sorted(status.workers, needsAttention), [
-      { title: 'WORKER', value: ({ id }) => id },
-      { title: 'STATE', value: workerState },
-      { title: 'SANDBOXES', value: ({ sandboxes }) => sandboxes },
-      { title: 'MEMORY', value: (one) => `${one.allocatedMemoryMib}/${one.memoryMib}Mi` },
-    ]),
+    layout.table(
+      sorted(status.workers, (one) => needsAttention(one) || differs(one)),
+      [
+        { title: 'WORKER', value: ({ id }) => id },
+        { title: 'STATE', value: workerState },
+        { title: 'SANDBOXES', value: ({ sandboxes }) => sandboxes },
+        { title: 'MEMORY', value: (one) => `${one.allocatedMemoryMib}/${one.memoryMib}Mi` },
+        VERSION,
+      ],
+    ),
     layout.table(
       sorted(
         status.functions.map((fn) => ({ ...fn, id: fn.name })),
@@ -76,12 +94,11 @@ function headline(layout: Layout, status: ClusterStatus, problems: readonly Prob
   return layout.headline(subject, 'good', 'healthy', parts.join(', '));
 }
 
-function leaderLine(layout: Layout, status: ClusterStatus): string {
+function leaderLine(status: ClusterStatus): string {
   const { leader, term, reconstruction } = status;
   if (reconstruction === undefined) return '';
   const { ageMs, cause } = reconstruction;
-  const line = `${leader} for ${ageText(ageMs)} (term ${term}), ${CAUSES[cause] ?? cause}`;
-  return layout.fields([['Leader', [line]]]);
+  return `${leader} for ${ageText(ageMs)} (term ${term}), ${CAUSES[cause] ?? cause}`;
 }
 
 const needsAttention = ({ state, cordoned }: Worker): boolean => state !== 'alive' || cordoned;

@@ -13,6 +13,7 @@ import type {
   WorkerInventory,
   WorkerReport,
 } from '../model/worker-report.ts';
+import type { ProcessInfo } from '../model/process-info.ts';
 
 const NO_ARTIFACTS: ReadonlySet<Digest> = new Set();
 const NO_MEMORY: ReadonlyMap<RevisionId, number> = new Map();
@@ -54,6 +55,7 @@ export class WorkerView {
   hostPorts: string | undefined;
   specVersion = 0;
   sealingKey: string | undefined;
+  info: ProcessInfo | undefined;
   labels: readonly Label[] = [];
   natsServer = '';
   /** As last reported. An entry may outlast the revision's last sandbox on this worker. */
@@ -122,6 +124,7 @@ export class WorkerView {
     this.#seq = 0;
     this.#version = 0;
     this.#partial = undefined;
+    this.info = undefined;
     this.counts = [];
     this.hasInventory = false;
     this.#helloSeq = 0;
@@ -148,6 +151,8 @@ export class WorkerView {
       if (memory !== undefined)
         this.memoryMiB = new Map(memory.revisions.map((id, i) => [id, memory.mebibytes[i] ?? 0]));
     }
+    // Few heartbeats have it, so a late one counts too.
+    this.info = heartbeat.info ?? this.info;
     for (const status of heartbeat.changes) this.#apply(status, changes);
     const gap = heartbeat.sinceVersion > this.#version;
     if (!gap) {

@@ -47,6 +47,7 @@ function admit(s: LeaderState, id: DataPlaneId, incarnation: Incarnation): DataP
     node.incarnation = incarnation;
     node.caller = '';
     node.peer = '';
+    node.info = undefined;
     node.seq = 0;
     node.reportedAt = 0;
     node.demanded.clear();
@@ -159,6 +160,7 @@ export function onReport(s: LeaderState, id: DataPlaneId, report: DataPlaneRepor
   node.peer = report.peer;
   node.settingsVersion = report.settingsVersion ?? 0;
   node.domain = report.domain ?? '';
+  node.info = report.info ?? node.info;
   node.fence = report.fence;
   node.endpointSeq = report.endpointSeq;
   const follows = report.specIndex !== node.specIndex || report.unfollowed.length !== node.unfollowed.size;

@@ -31,6 +31,7 @@ import type { Candidate, FitRequest } from '../placement/filter.ts';
 import type { Turn } from '../placement/placement.ts';
 import type { TimesOfRevision } from './revision-times.ts';
 import type { PlacedState } from './types.ts';
+import type { ProcessInfo } from '../model/process-info.ts';
 
 /** A sandbox that the leader uses, has created or is removing. */
 export interface Placed {
@@ -318,6 +319,7 @@ export class DataPlaneNode {
   caller = '';
   peer = '';
   settingsVersion = 0;
+  info: ProcessInfo | undefined;
   domain = '';
   fence: Fence = NO_FENCE;
   endpointSeq = 0;

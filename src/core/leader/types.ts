@@ -12,6 +12,7 @@ import type { Label } from '../model/resources.ts';
 import type { ColdStart } from '../model/timing.ts';
 import type { EventKind } from './event-kinds.ts';
 import type { WorkerCapacity } from '../model/worker-report.ts';
+import type { ProcessInfo } from '../model/process-info.ts';
 
 export interface LeaderOptions {
   readonly fence: Fence;
@@ -97,6 +98,7 @@ export interface WorkerRow {
   readonly driver: string;
   readonly isolation: string;
   readonly hostPorts?: string | undefined;
+  readonly info?: ProcessInfo | undefined;
   readonly labels: readonly Label[];
   /** How many artifacts it reports as unpacked. */
   readonly artifacts: number;
@@ -129,6 +131,7 @@ export interface DataPlaneRow {
   readonly peer: string;
   /** The newest function settings that it enforces; 0: none. */
   readonly settingsVersion: number;
+  readonly info?: ProcessInfo | undefined;
   /** Hosts under it name functions. */
   readonly domain: string;
   readonly endpointSeq: number;

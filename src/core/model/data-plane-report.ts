@@ -6,6 +6,7 @@ import type { RoutedFunction } from './function.ts';
 import type { RequestCounts } from './request-counts.ts';
 import type { Endpoint } from './sandbox.ts';
 import type { RevisionTimes } from './timing.ts';
+import type { ProcessInfo } from './process-info.ts';
 
 export interface RevisionLoad {
   readonly revision: RevisionId;
@@ -44,6 +45,8 @@ export interface DataPlaneReport {
   readonly settingsVersion?: number | undefined;
   /** Hosts under this domain name functions. Earlier releases do not report it. */
   readonly domain?: string | undefined;
+  /** Sent to a new leader, and every few seconds. Earlier releases do not send it. */
+  readonly info?: ProcessInfo | undefined;
   /** Undefined: no request has ended, or the data plane is of an earlier release. */
   readonly counted?: { readonly rows: readonly RequestCounts[] } | undefined;
 }

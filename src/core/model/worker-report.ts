@@ -7,6 +7,7 @@ import type { Digest, RevisionId } from '../../lib/ids.ts';
 import type { Fence, Incarnation } from './fence.ts';
 import type { Label } from './resources.ts';
 import type { SandboxStatus } from './sandbox.ts';
+import type { ProcessInfo } from './process-info.ts';
 
 export interface WorkerCapacity {
   readonly cpuMillis: number;
@@ -45,6 +46,8 @@ export interface WorkerHeartbeat {
   readonly sealingKey?: string | undefined;
   /** Sent every few seconds, while it has measured sandboxes. */
   readonly memory?: MemoryUsage | undefined;
+  /** Sent in a hello, and every few seconds. Earlier releases do not send it. */
+  readonly info?: ProcessInfo | undefined;
   /** Functions select workers by these. Sorted by name. */
   readonly labels: readonly Label[];
   /** Highest fence that this worker has seen. It is persisted before the worker acts under it. */

@@ -1,4 +1,5 @@
 /** The certificates of the listener for callers: one for each name that they may use, read again when their files change. */
+import type { X509Certificate } from 'node:crypto';
 import type { SecureContext, Server } from 'node:tls';
 import type { Logger } from '../../ports/system.ts';
 import { dateProblem } from '../../tls/certificate.ts';
@@ -17,10 +18,11 @@ export class Certificates {
     };
     reload();
     const paths = files.flatMap(({ cert, key }) => [cert, key]);
-    this.close = watchCertificates(
-      { paths, certificates: () => this.#loaded.map(({ certificate }) => certificate), reload },
-      logger,
-    );
+    this.close = watchCertificates({ paths, certificates: () => this.all, reload }, logger);
+  }
+
+  get all(): readonly X509Certificate[] {
+    return this.#loaded.map(({ certificate }) => certificate);
   }
 
   /** Callers that name no host, or an unknown one, get the first certificate. */

@@ -18,9 +18,18 @@ const replica = (id: string, changes: Partial<Replica> = {}): Replica =>
     ...{ voter: true, reachable: ['r1', 'r2', 'r3'], version: '0.2.0', ...changes },
   });
 const worker = (id: string, changes: Partial<Worker> = {}): Worker =>
-  message(Worker, { id, state: 'alive', sandboxes: 1, allocatedMemoryMib: 64, memoryMib: 2048, ...changes });
+  message(Worker, {
+    id,
+    state: 'alive',
+    sandboxes: 1,
+    allocatedMemoryMib: 64,
+    memoryMib: 2048,
+    driver: 'process',
+    version: '0.2.0',
+    ...changes,
+  });
 const plane = (id: string, live = true): DataPlane =>
-  message(DataPlane, { id, live, url: `http://${id}:8080` });
+  message(DataPlane, { id, live, url: `http://${id}:8080`, version: '0.2.0' });
 const fn = (name: string, ready: number, starting: number, desired: number): FunctionScale =>
   message(FunctionScale, { name, ready, starting, desired, generation: 1 });
 
@@ -62,13 +71,13 @@ describe('the summary', () => {
       r2       follower  2     100      0.2.0
       r3       follower  2     100      0.2.0
 
-      DATA PLANE  LIVE  IN FLIGHT  URL
-      dp1         yes   0          http://dp1:8080
-      dp2         yes   0          http://dp2:8080
+      DATA PLANE  LIVE  IN FLIGHT  URL              VERSION
+      dp1         yes   0          http://dp1:8080  0.2.0
+      dp2         yes   0          http://dp2:8080  0.2.0
 
-      WORKER  STATE  SANDBOXES  MEMORY
-      w1      alive  1          64/2048Mi
-      w2      alive  1          64/2048Mi
+      WORKER  STATE  SANDBOXES  MEMORY     VERSION
+      w1      alive  1          64/2048Mi  0.2.0
+      w2      alive  1          64/2048Mi  0.2.0
 
       FUNCTION  READY  GENERATION
       hello     2/2    1
@@ -100,6 +109,47 @@ describe('the summary', () => {
 
   it('of a cluster without a leader calls it unhealthy', async () => {
     expect(await status(NO_LEADER)).toMatch(/^Cluster shop is unhealthy: 1 problem\n\n {2}! no leader: /);
+  });
+
+  it('names few of many workers with one version, and lists those with another first', async () => {
+    const workers = Array.from({ length: 300 }, (_, i) =>
+      worker(`w${i + 1}`, i === 299 ? { version: '' } : {}),
+    );
+    expect(problems({ workers })).toEqual([
+      expect.stringMatching(
+        /^warning: processes run different versions: 0\.2\.0 \(r1, .{0,80} more\), an earlier release \(w300\)$/,
+      ),
+    ]);
+    expect(await status({ workers })).toMatch(/VERSION\nw300 .* -\nw1 /);
+  });
+
+  it('does not warn of versions that an earlier leader leaves out', () => {
+    expect(problems(withW2({ version: undefined }))).toEqual([]);
+  });
+
+  it('shows the next certificate expiry, which becomes a problem when it is near', async () => {
+    const DAY_MS = 86_400_000;
+    const expiring = (kind: string, days: number, fromMs = 0): Partial<ClusterStatus> => {
+      const expiresMs = fromMs + days * DAY_MS;
+      return {
+        earliestCertificate: {
+          owner: 'dp1',
+          kind,
+          subject: 'shop',
+          expiresMs,
+          warnMs: expiresMs - 30 * DAY_MS,
+        },
+      };
+    };
+    expect(await status(expiring('process', 60.5, Date.now()))).toMatch(
+      /is healthy[^]*\nNext expiry +the certificate of dp1 expires in 60d, on /,
+    );
+    expect(problems(expiring('authority', 12))).toEqual([
+      'warning: the certificate authority "shop" of dp1 expires in 12d, on 1970-01-13 00:00 UTC',
+    ]);
+    expect(problems(expiring('caller', -1))).toEqual([
+      'bad: the caller certificate "shop" of dp1 expired on 1969-12-31 00:00 UTC',
+    ]);
   });
 
   it('cuts long tables but keeps the rows with a problem; -o wide shows all', async () => {
@@ -137,7 +187,10 @@ describe('a problem', () => {
       'bad: replicas r1, r2, r3 have different state hashes at the same log index',
       withR3({ stateHash: 'x' }),
     ],
-    ['warning: replicas run different versions: r1 0.2.0, r2 0.2.0, r3 0.1.0', withR3({ version: '0.1.0' })],
+    [
+      'warning: processes run different versions: 0.2.0 (r1, r2, dp1, dp2, w2, w1), 0.1.0 (r3)',
+      withR3({ version: '0.1.0' }),
+    ],
     ['warning: worker w2 is missing heartbeats', withW2({ state: 'silent' })],
     ['warning: worker w2 is dead', withW2({ state: 'dead', cordoned: true })],
     ['warning: worker w2 is cordoned', withW2({ cordoned: true })],

@@ -411,6 +411,16 @@ export const LIMIT_ENTRIES: Readonly<Record<keyof typeof limits, LimitEntry>> = 
   exitLogBytes: [LOGS, 'Size of the output collected for that report', 'Only the last lines are included.'],
   events: [LOGS, '[Events](events.md) kept per replica', OLDEST_DROPPED],
   eventChars: [LOGS, 'Length of an event message', 'The message is truncated.'],
+  processInfoMs: [
+    INTERNAL,
+    'Time between two reports of a process’ version and certificate expiry',
+    '`baton status` shows the previous ones until then.',
+  ],
+  processInfoChars: [
+    INTERNAL,
+    'Length of a version or of a certificate’s name in such a report',
+    'The text is truncated.',
+  ],
 
   tokens: [CLUSTER, 'API tokens per cluster', NO_CAPACITY],
   requestIds: [

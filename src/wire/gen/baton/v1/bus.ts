@@ -188,7 +188,27 @@ export interface WorkerHeartbeat {
     | string
     | undefined;
   /** In a heartbeat every few seconds, while it has measured sandboxes. */
-  readonly memory?: MemoryUsage | undefined;
+  readonly memory?:
+    | MemoryUsage
+    | undefined;
+  /** In a hello, and in a heartbeat every few seconds. */
+  readonly info?: ProcessInfo | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface ProcessInfo {
+  readonly version: string;
+  /** The one that expires first. */
+  readonly certificate?: ReportedCertificate | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+/** As in the API's CertificateExpiry. */
+export interface ReportedCertificate {
+  readonly kind: string;
+  readonly subject: string;
+  readonly expiresMs: number;
+  readonly warnMs: number;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -315,7 +335,11 @@ export interface DataPlaneReport {
     | undefined;
   /** Hosts under this domain name functions. */
   readonly domain?: string | undefined;
-  readonly counted?: RequestCountList | undefined;
+  readonly counted?:
+    | RequestCountList
+    | undefined;
+  /** In the first report to a leader, and then every few seconds. */
+  readonly info?: ProcessInfo | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -1781,6 +1805,7 @@ function createBaseWorkerHeartbeat(): WorkerHeartbeat {
     hostPorts: undefined,
     sealingKey: undefined,
     memory: undefined,
+    info: undefined,
     _unknownFields: {},
   };
 }
@@ -1849,6 +1874,9 @@ export const WorkerHeartbeat: MessageFns<WorkerHeartbeat> = {
     }
     if (message.memory !== undefined) {
       MemoryUsage.encode(message.memory, writer.uint32(1922).fork()).join();
+    }
+    if (message.info !== undefined) {
+      ProcessInfo.encode(message.info, writer.uint32(2882).fork()).join();
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -2040,6 +2068,182 @@ export const WorkerHeartbeat: MessageFns<WorkerHeartbeat> = {
             }
 
             message.memory = MemoryUsage.decode(reader, reader.uint32());
+            continue;
+          }
+          case 360: {
+            if (tag !== 2882) {
+              break;
+            }
+
+            message.info = ProcessInfo.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseProcessInfo(): ProcessInfo {
+  return { version: "", certificate: undefined, _unknownFields: {} };
+}
+
+export const ProcessInfo: MessageFns<ProcessInfo> = {
+  encode(message: ProcessInfo, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.version !== "") {
+      writer.uint32(10).string(message.version);
+    }
+    if (message.certificate !== undefined) {
+      ReportedCertificate.encode(message.certificate, writer.uint32(18).fork()).join();
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ProcessInfo {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseProcessInfo() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.version = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.certificate = ReportedCertificate.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseReportedCertificate(): ReportedCertificate {
+  return { kind: "", subject: "", expiresMs: 0, warnMs: 0, _unknownFields: {} };
+}
+
+export const ReportedCertificate: MessageFns<ReportedCertificate> = {
+  encode(message: ReportedCertificate, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.kind !== "") {
+      writer.uint32(10).string(message.kind);
+    }
+    if (message.subject !== "") {
+      writer.uint32(18).string(message.subject);
+    }
+    if (message.expiresMs !== 0) {
+      writer.uint32(25).double(message.expiresMs);
+    }
+    if (message.warnMs !== 0) {
+      writer.uint32(33).double(message.warnMs);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ReportedCertificate {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseReportedCertificate() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.kind = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.subject = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 25) {
+              break;
+            }
+
+            message.expiresMs = reader.double();
+            continue;
+          }
+          case 4: {
+            if (tag !== 33) {
+              break;
+            }
+
+            message.warnMs = reader.double();
             continue;
           }
         }
@@ -3199,6 +3403,7 @@ function createBaseDataPlaneReport(): DataPlaneReport {
     settingsVersion: undefined,
     domain: undefined,
     counted: undefined,
+    info: undefined,
     _unknownFields: {},
   };
 }
@@ -3266,6 +3471,9 @@ export const DataPlaneReport: MessageFns<DataPlaneReport> = {
     }
     if (message.counted !== undefined) {
       RequestCountList.encode(message.counted, writer.uint32(1922).fork()).join();
+    }
+    if (message.info !== undefined) {
+      ProcessInfo.encode(message.info, writer.uint32(2882).fork()).join();
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -3453,6 +3661,14 @@ export const DataPlaneReport: MessageFns<DataPlaneReport> = {
             }
 
             message.counted = RequestCountList.decode(reader, reader.uint32());
+            continue;
+          }
+          case 360: {
+            if (tag !== 2882) {
+              break;
+            }
+
+            message.info = ProcessInfo.decode(reader, reader.uint32());
             continue;
           }
         }

@@ -59,6 +59,22 @@ export interface Replica {
   /** Members that this replica has had recent contact with, itself included. */
   readonly reachable: readonly string[];
   readonly version: string;
+  /** Its certificate that expires first, as last reported. Absent without TLS. */
+  readonly certificate?: CertificateExpiry | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface CertificateExpiry {
+  /** The id of the process or NATS server that uses it. */
+  readonly owner: string;
+  /** process: the owner's own; authority: one of its issuers; caller: a data plane's for callers; nats: a NATS server's. */
+  readonly kind: string;
+  /** The common name. */
+  readonly subject: string;
+  /** Milliseconds since 1970. */
+  readonly expiresMs: number;
+  /** From then on, renewal is overdue: the last 30 days, or the last quarter of a shorter lifetime. */
+  readonly warnMs: number;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -116,6 +132,8 @@ export interface ClusterStatus {
     | undefined;
   /** Up to 20 triggers that have a problem. */
   readonly failingTriggers: readonly TriggerState[];
+  /** The certificate that expires first, of the replicas and the live data planes and workers. Absent without TLS. */
+  readonly earliestCertificate?: CertificateExpiry | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -882,7 +900,15 @@ export interface Worker {
   readonly artifacts: number;
   readonly draining: boolean;
   /** Ports of its host that jails may reach as localhost: `none`, `5432, 6379` or `all except 4222, 7100`. Absent without jails. */
-  readonly hostPorts?: string | undefined;
+  readonly hostPorts?:
+    | string
+    | undefined;
+  /** Empty: its release does not report it. */
+  readonly version?:
+    | string
+    | undefined;
+  /** Its certificate that expires first. Absent without TLS. */
+  readonly certificate?: CertificateExpiry | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -938,6 +964,12 @@ export interface DataPlane {
   readonly inFlight: number;
   readonly queued: number;
   readonly heardMsAgo: number;
+  /** Empty: its release does not report it. */
+  readonly version?:
+    | string
+    | undefined;
+  /** Its certificate that expires first. Absent without TLS. */
+  readonly certificate?: CertificateExpiry | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -1759,6 +1791,7 @@ function createBaseReplica(): Replica {
     http: "",
     reachable: [],
     version: "",
+    certificate: undefined,
     _unknownFields: {},
   };
 }
@@ -1803,6 +1836,9 @@ export const Replica: MessageFns<Replica> = {
     }
     if (message.version !== "") {
       writer.uint32(106).string(message.version);
+    }
+    if (message.certificate !== undefined) {
+      CertificateExpiry.encode(message.certificate, writer.uint32(2890).fork()).join();
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -1930,6 +1966,120 @@ export const Replica: MessageFns<Replica> = {
             }
 
             message.version = reader.string();
+            continue;
+          }
+          case 361: {
+            if (tag !== 2890) {
+              break;
+            }
+
+            message.certificate = CertificateExpiry.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseCertificateExpiry(): CertificateExpiry {
+  return { owner: "", kind: "", subject: "", expiresMs: 0, warnMs: 0, _unknownFields: {} };
+}
+
+export const CertificateExpiry: MessageFns<CertificateExpiry> = {
+  encode(message: CertificateExpiry, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.owner !== "") {
+      writer.uint32(10).string(message.owner);
+    }
+    if (message.kind !== "") {
+      writer.uint32(18).string(message.kind);
+    }
+    if (message.subject !== "") {
+      writer.uint32(26).string(message.subject);
+    }
+    if (message.expiresMs !== 0) {
+      writer.uint32(33).double(message.expiresMs);
+    }
+    if (message.warnMs !== 0) {
+      writer.uint32(41).double(message.warnMs);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): CertificateExpiry {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseCertificateExpiry() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.owner = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.kind = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.subject = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 33) {
+              break;
+            }
+
+            message.expiresMs = reader.double();
+            continue;
+          }
+          case 5: {
+            if (tag !== 41) {
+              break;
+            }
+
+            message.warnMs = reader.double();
             continue;
           }
         }
@@ -2234,6 +2384,7 @@ function createBaseClusterStatus(): ClusterStatus {
     queue: undefined,
     nextPageToken: undefined,
     failingTriggers: [],
+    earliestCertificate: undefined,
     _unknownFields: {},
   };
 }
@@ -2275,6 +2426,9 @@ export const ClusterStatus: MessageFns<ClusterStatus> = {
     }
     for (const v of message.failingTriggers) {
       TriggerState.encode(v!, writer.uint32(1442).fork()).join();
+    }
+    if (message.earliestCertificate !== undefined) {
+      CertificateExpiry.encode(message.earliestCertificate, writer.uint32(2890).fork()).join();
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -2394,6 +2548,14 @@ export const ClusterStatus: MessageFns<ClusterStatus> = {
             }
 
             message.failingTriggers.push(TriggerState.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 361: {
+            if (tag !== 2890) {
+              break;
+            }
+
+            message.earliestCertificate = CertificateExpiry.decode(reader, reader.uint32());
             continue;
           }
         }
@@ -8936,6 +9098,8 @@ function createBaseWorker(): Worker {
     artifacts: 0,
     draining: false,
     hostPorts: undefined,
+    version: undefined,
+    certificate: undefined,
     _unknownFields: {},
   };
 }
@@ -8989,6 +9153,12 @@ export const Worker: MessageFns<Worker> = {
     }
     if (message.hostPorts !== undefined) {
       writer.uint32(162).string(message.hostPorts);
+    }
+    if (message.version !== undefined) {
+      writer.uint32(2882).string(message.version);
+    }
+    if (message.certificate !== undefined) {
+      CertificateExpiry.encode(message.certificate, writer.uint32(2890).fork()).join();
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -9143,6 +9313,22 @@ export const Worker: MessageFns<Worker> = {
             }
 
             message.hostPorts = reader.string();
+            continue;
+          }
+          case 360: {
+            if (tag !== 2882) {
+              break;
+            }
+
+            message.version = reader.string();
+            continue;
+          }
+          case 361: {
+            if (tag !== 2890) {
+              break;
+            }
+
+            message.certificate = CertificateExpiry.decode(reader, reader.uint32());
             continue;
           }
         }
@@ -9669,6 +9855,8 @@ function createBaseDataPlane(): DataPlane {
     inFlight: 0,
     queued: 0,
     heardMsAgo: 0,
+    version: undefined,
+    certificate: undefined,
     _unknownFields: {},
   };
 }
@@ -9701,6 +9889,12 @@ export const DataPlane: MessageFns<DataPlane> = {
     }
     if (message.heardMsAgo !== 0) {
       writer.uint32(73).double(message.heardMsAgo);
+    }
+    if (message.version !== undefined) {
+      writer.uint32(2882).string(message.version);
+    }
+    if (message.certificate !== undefined) {
+      CertificateExpiry.encode(message.certificate, writer.uint32(2890).fork()).join();
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -9796,6 +9990,22 @@ export const DataPlane: MessageFns<DataPlane> = {
             }
 
             message.heardMsAgo = reader.double();
+            continue;
+          }
+          case 360: {
+            if (tag !== 2882) {
+              break;
+            }
+
+            message.version = reader.string();
+            continue;
+          }
+          case 361: {
+            if (tag !== 2890) {
+              break;
+            }
+
+            message.certificate = CertificateExpiry.decode(reader, reader.uint32());
             continue;
           }
         }

@@ -1,0 +1,55 @@
+/** The versions of a cluster's processes, and its earliest certificate expiry. */
+import type { CertificateExpiry, ClusterStatus } from '../../api/client/client.ts';
+import { dateOf } from '../../tls/certificate.ts';
+import { keysText } from '../commands/answers.ts';
+import { ageText } from '../output.ts';
+
+/** Undefined: all live processes run one version. */
+export function mixedVersionsText({ replicas, dataPlanes, workers }: ClusterStatus): string | undefined {
+  const processes = [
+    ...replicas.filter(({ role }) => role !== 'unreachable'),
+    // A process can be known before its first report.
+    ...dataPlanes.filter(({ live, url }) => live && url !== ''),
+    ...workers.filter(({ state, driver }) => state === 'alive' && driver !== ''),
+  ];
+  const idsByVersion = new Map<string, string[]>();
+  for (const { id, version } of processes) {
+    // A leader of an earlier release does not list the versions of data planes and workers.
+    if (version === undefined) continue;
+    const ids = idsByVersion.get(version) ?? [];
+    ids.push(id);
+    idsByVersion.set(version, ids);
+  }
+  if (idsByVersion.size < 2) return undefined;
+  const groups = [...idsByVersion].map(
+    ([version, ids]) => `${version || 'an earlier release'} (${keysText(ids)})`,
+  );
+  return `processes run different versions: ${groups.join(', ')}`;
+}
+
+export type ExpiryState = 'valid' | 'expiring' | 'expired';
+
+export function expiryState({ expiresMs, warnMs }: CertificateExpiry, nowMs: number): ExpiryState {
+  if (nowMs > expiresMs) return 'expired';
+  return nowMs > warnMs ? 'expiring' : 'valid';
+}
+
+function certificateName({ owner, kind, subject }: CertificateExpiry): string {
+  if (kind === 'authority') return `the certificate authority ${JSON.stringify(subject)} of ${owner}`;
+  if (kind === 'caller') return `the caller certificate ${JSON.stringify(subject)} of ${owner}`;
+  return `the certificate of ${kind === 'nats' ? 'NATS server ' : ''}${owner}`;
+}
+
+/** `the certificate of w1 expires in 12d, on 2031-05-17 09:30 UTC` */
+export function expiryText(certificate: CertificateExpiry, nowMs: number): string {
+  const { expiresMs } = certificate;
+  const when = nowMs > expiresMs ? 'expired' : `expires in ${ageText(expiresMs - nowMs)},`;
+  return `${certificateName(certificate)} ${when} on ${dateOf(new Date(expiresMs).toISOString())}`;
+}
+
+export function renewalHint({ kind }: CertificateExpiry, isLocal: boolean): string {
+  if (kind === 'authority') return 'replace the authority: docs/operate/tls.md';
+  return isLocal
+    ? 'to renew it: baton up --detach'
+    : 'renew it, and others of the same age: docs/operate/tls.md';
+}

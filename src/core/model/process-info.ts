@@ -1,0 +1,79 @@
+/** The version of a process and the expiry of its certificates, as `baton status` and the metrics show them. */
+import { family } from '../../lib/exposition.ts';
+import { limits } from '../../lib/limits.ts';
+
+/** The process' own certificate, its issuers, those for callers, and those of the NATS servers. */
+export const CERTIFICATE_KINDS = ['process', 'authority', 'caller', 'nats'] as const;
+export type CertificateKind = (typeof CERTIFICATE_KINDS)[number];
+
+/** Times are in ms since 1970. */
+export interface CertificateExpiry {
+  readonly kind: CertificateKind;
+  /** The common name. */
+  readonly subject: string;
+  readonly expiresMs: number;
+  /** From then on, renewal is overdue. */
+  readonly warnMs: number;
+}
+
+export interface ProcessInfo {
+  readonly version: string;
+  /** The one that expires first. Undefined: the process has none. */
+  readonly certificate?: CertificateExpiry | undefined;
+}
+
+export interface ProcessFacts {
+  readonly version: string;
+  certificates(): readonly CertificateExpiry[];
+  /** One line if the process is not ready because of an expired certificate. */
+  expiryProblem(): string | undefined;
+}
+
+/** Of several that expire together, the first in the list. */
+export function earliest<T extends { readonly expiresMs: number }>(
+  all: readonly (T | undefined)[],
+): T | undefined {
+  let first: T | undefined;
+  for (const one of all) if (one !== undefined && one.expiresMs < (first?.expiresMs ?? Infinity)) first = one;
+  return first;
+}
+
+/** Adds the info to one report every few seconds, so that the others stay small. */
+export class InfoSchedule {
+  readonly #facts: ProcessFacts | undefined;
+  #dueMs = Number.NEGATIVE_INFINITY;
+
+  constructor(facts: ProcessFacts | undefined) {
+    this.#facts = facts;
+  }
+
+  /** The next report has the info. Call this for a new leader. */
+  reset(): void {
+    this.#dueMs = Number.NEGATIVE_INFINITY;
+  }
+
+  addTo<Report extends { readonly info?: ProcessInfo | undefined }>(report: Report, nowMs: number): Report {
+    if (nowMs < this.#dueMs || this.#facts === undefined) return report;
+    this.#dueMs = nowMs + limits.processInfoMs;
+    return {
+      info: { version: this.#facts.version, certificate: earliest(this.#facts.certificates()) },
+      ...report,
+    };
+  }
+}
+
+/** In Prometheus' text format; empty without certificates. */
+export function expirySeries(facts: ProcessFacts | undefined): string {
+  const all = facts?.certificates() ?? [];
+  const samples = CERTIFICATE_KINDS.flatMap((kind) => {
+    const first = earliest(all.filter((one) => one.kind === kind));
+    return first === undefined ? [] : [[{ kind }, first.expiresMs / 1_000] as const];
+  });
+  if (samples.length === 0) return '';
+  return family(
+    'baton_certificate_expiry_timestamp_seconds',
+    'gauge',
+    'Earliest expiry of the certificates of a kind that this process uses',
+    samples,
+  );
+}
