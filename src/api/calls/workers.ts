@@ -71,6 +71,14 @@ export const getDrain: Call<'getDrain'> = {
   handle: ({ worker }, { backend, by }) => shownTo(by, backend.drainOf(workerId(worker))),
 };
 
+export const forgetProcesses: Call<'forgetProcesses'> = {
+  role: 'operate',
+  action: 'forget workers and data planes',
+  needsAllNames: true,
+  http: [],
+  handle: ({ ids }, { backend }) => ({ ids: backend.leading().forget(ids) }),
+};
+
 /** The reasons for waiting name functions. */
 function shownTo(by: ApiToken, drain: api.Drain): api.Drain {
   return by.prefix === '' ? drain : { ...drain, waiting: [] };

@@ -38,6 +38,7 @@ import type {
   WorkerRow,
 } from './types.ts';
 import { checkWorkers, onWorkerProbed, onWorkerReport } from './workers.ts';
+import { forget, isListed } from './forgetting.ts';
 
 const LIVENESS_EVERY_MS = 50;
 /** Between two ticks: while callers may wait for postponed work; with other work left; with scales to watch; and otherwise. */
@@ -225,6 +226,11 @@ export class Leader {
     return node !== undefined && s.command(node, { kind: 'cordon', on, drain }) > 0;
   }
 
+  /** Hides removed workers and data planes until they report again. @returns the known ones */
+  forget(ids: readonly string[]): string[] {
+    return forget(this.#s, ids);
+  }
+
   /** As the worker reported last. Undefined: there is no such worker, or no current report, as of a dead one. */
   cordonOf(worker: WorkerId): Cordon | undefined {
     const view = this.#s.workers.get(worker)?.view;
@@ -272,7 +278,7 @@ export class Leader {
 
   workers(): WorkerRow[] {
     const s = this.#s;
-    return [...s.workers.values()].map((node) => ({
+    return [...s.workers.values()].filter(isListed).map((node) => ({
       id: node.id,
       state: node.state,
       cordoned: node.view.cordoned,
@@ -313,7 +319,7 @@ export class Leader {
 
   dataPlanes(): DataPlaneRow[] {
     const s = this.#s;
-    return [...s.dataPlanes.values()].map((node) => {
+    return [...s.dataPlanes.values()].filter(isListed).map((node) => {
       let inFlight = 0;
       let queued = 0;
       for (const load of node.loads.values()) {

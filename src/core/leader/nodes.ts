@@ -100,6 +100,8 @@ export class WorkerNode implements Candidate {
   /** Taken by what the worker claims to run, and by what was created since; undefined: its inventory has arrived. */
   claimed: Room | undefined;
   heardMs: number;
+  /** It was removed from the cluster, and is not listed unless it reports after this time. */
+  hiddenUntilMs: number = Number.NEGATIVE_INFINITY;
   /** Heard under this term; otherwise known from data planes' endpoints alone. */
   heard = false;
   /** Its complete inventory has arrived under this term. */
@@ -315,6 +317,8 @@ export class DataPlaneNode {
   incarnation: Incarnation = NO_INCARNATION;
   refusedIncarnation: Incarnation = NO_INCARNATION;
   heardMs: number;
+  /** It was removed from the cluster, and is not listed unless it reports after this time. */
+  hiddenUntilMs: number = Number.NEGATIVE_INFINITY;
   live = true;
   caller = '';
   peer = '';

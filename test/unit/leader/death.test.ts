@@ -179,3 +179,19 @@ it('is told to end when another process has its id that was started later', () =
     if (effect.kind === 'notice') older.onNotice(effect.notice, 0);
   expect(older.takeEffects()).toMatchObject([{ kind: 'duplicate-id' }]);
 });
+
+describe('a removed process', () => {
+  it('is not listed once it is forgotten, until it reports again', () => {
+    const watch = new Watch([]).run(REPORT_MS);
+    const listed = (): string[] =>
+      [...watch.leader.workers(), ...watch.leader.dataPlanes()].map(({ id }) => id);
+    watch.reporting = [];
+    expect(listed()).toEqual(['w2', 'dp1']);
+    expect(watch.leader.forget(['w2', 'dp1', 'w9'])).toEqual(['w2', 'dp1']);
+    watch.run(2 * SUSPICION_MS);
+    expect(listed()).toEqual([]);
+    watch.reporting = [['dp1', 'n1']];
+    watch.run(2 * REPORT_MS);
+    expect(listed()).toEqual(['dp1']);
+  });
+});

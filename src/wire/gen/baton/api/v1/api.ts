@@ -1067,6 +1067,17 @@ export interface Drain {
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
+export interface ForgetProcessesRequest {
+  readonly ids: readonly string[];
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface ForgetProcessesReply {
+  /** Those that the leader knew. */
+  readonly ids: readonly string[];
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
 export interface TransferLeadershipRequest {
   /** Empty: the successor that the leader would name. */
   readonly to: string;
@@ -10988,6 +10999,130 @@ export const Drain: MessageFns<Drain> = {
   },
 };
 
+function createBaseForgetProcessesRequest(): ForgetProcessesRequest {
+  return { ids: [], _unknownFields: {} };
+}
+
+export const ForgetProcessesRequest: MessageFns<ForgetProcessesRequest> = {
+  encode(message: ForgetProcessesRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.ids) {
+      writer.uint32(10).string(v!);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ForgetProcessesRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseForgetProcessesRequest() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.ids.push(reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseForgetProcessesReply(): ForgetProcessesReply {
+  return { ids: [], _unknownFields: {} };
+}
+
+export const ForgetProcessesReply: MessageFns<ForgetProcessesReply> = {
+  encode(message: ForgetProcessesReply, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.ids) {
+      writer.uint32(10).string(v!);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ForgetProcessesReply {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseForgetProcessesReply() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.ids.push(reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
 function createBaseTransferLeadershipRequest(): TransferLeadershipRequest {
   return { to: "", _unknownFields: {} };
 }
@@ -16921,6 +17056,21 @@ export const BatonService = {
     responseSerialize: (value: Drain): Buffer => Buffer.from(Drain.encode(value).finish()),
     responseDeserialize: (value: Buffer): Drain => Drain.decode(value),
   },
+  /**
+   * Takes stopped workers and data planes out of the leader's lists, where they would stay as dead until the next election.
+   * One that reports again is listed again.
+   */
+  forgetProcesses: {
+    path: "/baton.api.v1.Baton/ForgetProcesses" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ForgetProcessesRequest): Buffer =>
+      Buffer.from(ForgetProcessesRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ForgetProcessesRequest => ForgetProcessesRequest.decode(value),
+    responseSerialize: (value: ForgetProcessesReply): Buffer =>
+      Buffer.from(ForgetProcessesReply.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ForgetProcessesReply => ForgetProcessesReply.decode(value),
+  },
   transferLeadership: {
     path: "/baton.api.v1.Baton/TransferLeadership" as const,
     requestStream: false as const,
@@ -17138,6 +17288,11 @@ export interface BatonServer extends UntypedServiceImplementation {
    */
   drainWorker: handleUnaryCall<DrainWorkerRequest, Drain>;
   getDrain: handleUnaryCall<GetDrainRequest, Drain>;
+  /**
+   * Takes stopped workers and data planes out of the leader's lists, where they would stay as dead until the next election.
+   * One that reports again is listed again.
+   */
+  forgetProcesses: handleUnaryCall<ForgetProcessesRequest, ForgetProcessesReply>;
   transferLeadership: handleUnaryCall<TransferLeadershipRequest, TransferLeadershipReply>;
   /** Lines after a cursor; to follow, repeat the call with the cursors of the reply. */
   getLogs: handleUnaryCall<GetLogsRequest, GetLogsReply>;
@@ -17701,6 +17856,25 @@ export interface BatonClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: Drain) => void,
+  ): ClientUnaryCall;
+  /**
+   * Takes stopped workers and data planes out of the leader's lists, where they would stay as dead until the next election.
+   * One that reports again is listed again.
+   */
+  forgetProcesses(
+    request: ForgetProcessesRequest,
+    callback: (error: ServiceError | null, response: ForgetProcessesReply) => void,
+  ): ClientUnaryCall;
+  forgetProcesses(
+    request: ForgetProcessesRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: ForgetProcessesReply) => void,
+  ): ClientUnaryCall;
+  forgetProcesses(
+    request: ForgetProcessesRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: ForgetProcessesReply) => void,
   ): ClientUnaryCall;
   transferLeadership(
     request: TransferLeadershipRequest,
