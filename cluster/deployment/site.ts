@@ -1,8 +1,8 @@
 /** Where the processes of a deployment run and how they reach each other, as in deploy/compose.yaml and deploy/kubernetes. */
 import { DEFAULT_PORTS } from '../../src/config/jail-network.ts';
-import { DEFAULT_DOMAIN } from '../../src/config/data-plane.ts';
+import { DEFAULT_DOMAIN } from '../../src/lib/host-port.ts';
 import type { Isolation, WorkerFile } from '../../src/config/worker.ts';
-import type { Holder } from '../tls/authority.ts';
+import type { Holder } from '../../src/tls/authority.ts';
 
 export interface Place {
   readonly id: string;

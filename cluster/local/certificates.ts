@@ -1,11 +1,11 @@
 /** The authority of a local cluster with TLS, and the certificates of its processes and its user. */
 import { join, resolve } from 'node:path';
 import type { LocalCluster } from '../../src/config/cluster.ts';
-import { DEFAULT_DOMAIN } from '../../src/config/data-plane.ts';
+import { DEFAULT_DOMAIN } from '../../src/lib/host-port.ts';
 import { endsSoon } from '../../src/tls/certificate.ts';
 import { filesIn, readKeyPair, readPem } from '../../src/tls/files.ts';
 import { Identity } from '../../src/tls/identity.ts';
-import type { Holder, Issued } from '../tls/authority.ts';
+import type { Holder, Issued } from '../../src/tls/authority.ts';
 import { authorityIn, issueInto } from '../tls/directories.ts';
 
 export const certificatesOf = (root: string, id: string): string => join(resolve(root), 'tls', id);

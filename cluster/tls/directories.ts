@@ -2,7 +2,7 @@
 import { existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { filesIn, readKeyPair, readPem } from '../../src/tls/files.ts';
-import type { Holder, Issued } from './authority.ts';
+import type { Holder, Issued } from '../../src/tls/authority.ts';
 
 /** @throws BatonError `invalid-argument` that names the file */
 export const readAuthority = (directory: string): Issued => readKeyPair(filesIn(directory), 'authority').pem;
@@ -11,7 +11,7 @@ export const readAuthority = (directory: string): Issued => readKeyPair(filesIn(
 export async function authorityIn(directory: string, name: string): Promise<Issued> {
   const { cert, key } = filesIn(directory);
   if (existsSync(cert)) return readAuthority(directory);
-  const { newAuthority } = await import('./authority.ts');
+  const { newAuthority } = await import('../../src/tls/authority.ts');
   const authority = await newAuthority(name);
   replaceFile(key, authority.key, 0o600);
   replaceFile(cert, authority.cert, 0o644);
@@ -25,7 +25,7 @@ export async function issueInto(
   holder: Holder,
   keyMode = 0o600,
 ): Promise<void> {
-  const { issue } = await import('./authority.ts');
+  const { issue } = await import('../../src/tls/authority.ts');
   const { cert, key } = await issue(authority, holder);
   const files = filesIn(directory);
   // While an authority is being changed, the file has the other one too.

@@ -67,7 +67,8 @@ async function writeBundles(): Promise<void> {
     format: 'cjs',
     platform: 'node',
     target: 'node20',
-    external: ['esbuild'],
+    // Few runs need the certificate library, so it stays out of the files that every start reads.
+    external: ['esbuild', '@peculiar/x509', 'reflect-metadata'],
     define: { 'import.meta.url': 'ownUrl' },
     banner: { js: BANNER },
     plugins: [ownPlaces],

@@ -56,6 +56,8 @@ export interface ControlPlaneFile {
   readonly dataDir: string;
   /** The keys that encrypt secrets; the same on each replica. It may be missing until the first secret is set. */
   readonly secretsKeyFile: string;
+  /** Set by `baton host`. The key encrypts the credentials in the table of hosts. */
+  readonly hosts: { readonly keyFile: string } | undefined;
   /** All replicas, the same list in the file of each. */
   readonly members: readonly Member[];
   readonly nats: NatsClient & {
@@ -126,6 +128,7 @@ export function controlPlaneSchema(context: ParseContext): z.ZodType<ControlPlan
       replica: replicaField,
       dataDir: pathField(context),
       secretsKeyFile: pathField(context).prefault(DEFAULT_KEY_FILE),
+      hosts: orUndefined(z.strictObject({ keyFile: pathField(context) })),
       members: z.array(memberField).min(1),
       nats: z.strictObject({ ...natsShape, system: orUndefined(systemUserField) }),
       queue: queueField(context),
@@ -205,6 +208,13 @@ function relations(file: ControlPlaneFile, context: z.core.$RefinementCtx): void
     complain(
       context,
       ['secretsKeyFile'],
+      'inside dataDir',
+      'move it: a copy of the data must not contain its key',
+    );
+  if (file.hosts?.keyFile.startsWith(join(file.dataDir, sep)))
+    complain(
+      context,
+      ['hosts', 'keyFile'],
       'inside dataDir',
       'move it: a copy of the data must not contain its key',
     );

@@ -5,6 +5,7 @@
  *   CD2  each listener has an address of their own.
  */
 import * as z from 'zod';
+import { DEFAULT_DOMAIN } from '../lib/host-port.ts';
 import type { ClusterId, DataPlaneId } from '../lib/ids.ts';
 import type { KeyPairFiles, IdentityFiles } from '../tls/files.ts';
 import { addressRangeField } from './address-range.ts';
@@ -82,7 +83,6 @@ function certificatesField(context: ParseContext): z.ZodType<readonly KeyPairFil
     .transform((all) => all ?? []);
 }
 
-export const DEFAULT_DOMAIN = 'baton.localhost';
 const DOMAIN = /^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$/;
 
 /** Its keys, defaults and ranges; docs/reference/configuration.md is held to them. */

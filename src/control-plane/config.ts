@@ -6,6 +6,7 @@ import type { ArtifactPeers } from '../ports/artifact-peers.ts';
 import type { ArtifactStore } from '../ports/artifact-store.ts';
 import type { Bus } from '../ports/bus.ts';
 import type { CallStore } from '../ports/call-store.ts';
+import type { HostCrypto } from '../ports/host-crypto.ts';
 import type { LogStore } from '../ports/log-store.ts';
 import type { SecretCipher } from '../ports/secret-crypto.ts';
 import type { MessageSources } from '../ports/message-sources.ts';
@@ -67,6 +68,8 @@ export interface ControlPlanePorts {
   readonly vouchers?: VoucherSigner;
   /** Undefined: it can neither store nor deliver secrets. */
   readonly cipher?: SecretCipher;
+  /** Undefined: `baton host` does not manage this cluster. */
+  readonly hostCrypto?: HostCrypto | undefined;
   readonly logger: Logger;
   /** Distinguishes two processes that claim the same incarnation. */
   readonly nonce: number;

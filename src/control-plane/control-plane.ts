@@ -41,6 +41,8 @@ import type { ControlPlaneConfig, ControlPlanePorts } from './config.ts';
 import { Cordons } from './cordons.ts';
 import { EarlierEvents } from './earlier-events.ts';
 import { functionSeries } from './function-series.ts';
+import { Hosts } from './hosts/hosts.ts';
+import { fixedMembers } from './hosts/members.ts';
 import { Keys } from './keys.ts';
 import { transferLeadership } from './leadership-transfer.ts';
 import { replicaMetrics } from './metrics.ts';
@@ -65,6 +67,7 @@ export class ControlPlane implements ControlPlaneBackend {
   readonly secrets: Secrets;
   readonly backups: Backups;
   readonly calls: CallOperations;
+  readonly hosts: Hosts;
   readonly #config: ControlPlaneConfig;
   readonly #ports: ControlPlanePorts;
   readonly #replica: Replica;
@@ -122,12 +125,19 @@ export class ControlPlane implements ControlPlaneBackend {
       flush: () => replica.loop.bulk(() => undefined),
       until: (timeoutMs, condition) => replica.until(timeoutMs, condition),
     });
+    const { clock, logger, hostCrypto } = ports;
+    const [cluster, replicas, queue] = [config.cluster, fixedMembers(config.members), undefined];
+    this.hosts = new Hosts(
+      { cluster, self, replica, replicas, cordons: this.#cordons, queue, clock, logger },
+      hostCrypto,
+    );
   }
 
   /** @throws BatonError when the directory is another's, or cannot be opened */
   async start(): Promise<void> {
     await this.#replica.start();
     this.#artifacts.start();
+    this.hosts.start();
     if (!this.raft().voter) this.#collectArtifacts();
   }
 
@@ -138,6 +148,7 @@ export class ControlPlane implements ControlPlaneBackend {
     if (replica.isReady && this.raft().role === 'leader' && this.members.length > 1)
       await this.transferLeadership('').catch(() => undefined);
     this.#artifacts.stop();
+    this.hosts.stop();
     await replica.stop();
   }
 

@@ -329,6 +329,7 @@ export class RaftDriver {
   /** All members knew the version of what is stored, so a member that is down need not hold up a revocation or the next deployment. */
   #isKnownToAll(command: ProposedCommand): boolean {
     if (this.#state.tables.secrets.dataKeys.length > 0 && commandVersionOf(command) <= 6) return true;
+    if (command.kind === 'edit-hosts') return this.#state.tables.hosts.version > 0;
     if (command.kind === 'revoke-token') return this.#state.tokens.size > 0;
     if (command.kind !== 'put-function' && command.kind !== 'route-function') return false;
     const { revisions = [], settings, canary } = this.#state.get(command.name) ?? {};

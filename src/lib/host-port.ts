@@ -14,3 +14,6 @@ export function hostAndPort(address: string): HostPort {
 export function joinHostPort(host: string, port: number): string {
   return host.includes(':') ? `[${withoutBrackets(host)}]:${port}` : `${host}:${port}`;
 }
+
+/** Hosts under it name functions, unless a data plane has another `domain`. */
+export const DEFAULT_DOMAIN = 'baton.localhost';

@@ -298,6 +298,29 @@ export const limits = {
   loggedFailuresBurst: 50,
   loggedFailuresPerSecond: 5,
 
+  /** Each replica forwards at most 1,024 calls to the leader at once, and an agent keeps one open. */
+  hosts: 1_000,
+  replicaHosts: 7,
+  removedHosts: 1_000,
+  initialHostNumber: 1_000_000,
+  joinTokens: 1_000,
+  joinTokenMs: 31_536_000_000,
+  minCertificateMs: 60_000,
+  maxCertificateMs: 31_536_000_000,
+  /** Further names in the certificates of replicas; as many in those of data planes. */
+  certificateNames: 32,
+  /** The authority is replaced when it has less than this left, so that it outlasts its certificates. */
+  authorityReserveMs: 31_536_000_000,
+  crossCertificates: 4,
+  distributedSecretsKeys: 100,
+  hostRestartMs: 600_000,
+  hostSyncMs: 10_000,
+  agentSilenceMs: 5_000,
+  agentReconnectMs: 30_000,
+  agentReportChars: 100,
+  /** In one line of progress. */
+  namedHosts: 3,
+
   logLineBytes: 16_384,
   logBytesPerSandbox: 262_144,
   exitedSandboxLogs: 64,

@@ -22,6 +22,7 @@ import type { MetadataSnapshot } from '../core/metadata/metadata-state.ts';
 import { canaryFrom, planFrom, verdictFrom } from './canary-codec.ts';
 import { recordOfFormat1, specOfFormat1 } from './format-1.ts';
 import * as wire from './gen/baton/v1/metadata.ts';
+import { editHostsFrom, hostsFrom } from './host-codec.ts';
 import { createKeyFrom, revokeKeyFrom, storedKeyFrom, storedKeyTo } from './key-codec.ts';
 import { outcomeFrom, outcomeTo } from './outcome-codec.ts';
 import { knownSettingsFrom, settingsTo } from './settings-codec.ts';
@@ -47,7 +48,7 @@ import {
 import { encode, enumeration, fieldsOf, known, oneOf, required, unpackWhole } from './wire-error.ts';
 
 /** The newest command version that this build can apply. Replicas announce it to each other. */
-export const COMMAND_VERSION = 6;
+export const COMMAND_VERSION = 7;
 
 /**
  * The lowest version that can apply the command. A command with a new kind or a new field needs the next version, and is only proposed once
@@ -69,6 +70,8 @@ export function commandVersionOf(command: ProposedCommand): number {
       return 1;
     case 'note-call-store':
       return 6;
+    case 'edit-hosts':
+      return 7;
     case 'create-token':
     case 'revoke-token':
       return 3;
@@ -130,6 +133,8 @@ function commandTo(command: ProposedCommand): Command {
       return { $case: 'deleteFunction', value: command };
     case 'note-call-store':
       return { $case: 'noteCallStore', value: command };
+    case 'edit-hosts':
+      return { $case: 'editHosts', value: { ...command, edit: JSON.stringify(command.edit) } };
     case 'create-token':
       return { $case: 'createToken', value: { ...command, token: tokenTo(command.token) } };
     case 'revoke-token':
@@ -209,6 +214,8 @@ export function decodeMetadataCommand(bytes: Uint8Array): MetadataCommand {
         return { kind: 'put-function-1', requestId, ifGeneration, spec: specOfFormat1(command.value.spec) };
       case 'noteCallStore':
         return { kind: 'note-call-store', requestId, note: fieldsOf(required(command.value.note, 'note')) };
+      case 'editHosts':
+        return editHostsFrom(command.value, requestId);
       case 'createToken':
         return { kind: 'create-token', requestId, token: tokenFrom(required(command.value.token, 'token')) };
       case 'revokeToken':
@@ -350,6 +357,7 @@ export function* encodeMetadataSnapshotInParts(snapshot: MetadataSnapshot): Gene
     yield encodePart({ tokens: tokens.slice(at, at + PART_ENTRIES).map(tokenTo) });
   for (let at = 0; at < keys.length; at += PART_ENTRIES)
     yield encodePart({ keys: keys.slice(at, at + PART_ENTRIES).map(storedKeyTo) });
+  if (snapshot.hosts !== undefined) yield encodePart({ hosts: JSON.stringify(snapshot.hosts) });
   for (const record of restoring) yield encodePart({ restoring: [recordTo(record)] });
   if (snapshot.dataKeys.length > 0) yield encodePart({ dataKeys: snapshot.dataKeys.map(dataKeyTo) });
   for (const secrets of snapshot.secrets) yield encodePart({ secrets: [functionSecretsTo(secrets)] });
@@ -380,6 +388,7 @@ export function decodeMetadataSnapshot(bytes: Uint8Array): MetadataSnapshot {
     dataKeys: message.dataKeys.map(dataKeyFrom),
     secrets: message.secrets.map(functionSecretsFrom),
     ...(message.callStore && { callStore: fieldsOf(message.callStore) }),
+    ...hostsFrom(message.hosts),
     ...(message.lastId === undefined ? {} : { lastId: message.lastId }),
   }));
 }

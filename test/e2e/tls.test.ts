@@ -9,7 +9,7 @@ import { buffer, text } from 'node:stream/consumers';
 import { connect as connectTls, createSecureContext, type SecureContextOptions } from 'node:tls';
 import { credentials } from '@grpc/grpc-js';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { issue, newAuthority, type Issued } from '../../cluster/tls/authority.ts';
+import { issue, newAuthority, type Issued } from '../../src/tls/authority.ts';
 import { loadHostAccess } from '../../cluster/local/host-access.ts';
 import { readAuthority } from '../../cluster/tls/directories.ts';
 import { loadLocalCluster, type LocalCluster } from '../../src/config/cluster.ts';

@@ -31,13 +31,13 @@ export interface KeySource {
 }
 
 /** @returns nonce, ciphertext and tag */
-function encrypt(key: Uint8Array, context: string, plain: Uint8Array, random: RandomBytes): Buffer {
+export function encrypt(key: Uint8Array, context: string, plain: Uint8Array, random: RandomBytes): Buffer {
   const nonce = random(NONCE_BYTES);
   const cipher = createCipheriv('aes-256-gcm', key, nonce).setAAD(Buffer.from(context));
   return Buffer.concat([nonce, cipher.update(plain), cipher.final(), cipher.getAuthTag()]);
 }
 
-function decrypt(key: Uint8Array, context: string, bytes: Uint8Array): Buffer {
+export function decrypt(key: Uint8Array, context: string, bytes: Uint8Array): Buffer {
   try {
     const nonce = bytes.subarray(0, NONCE_BYTES);
     const decipher = createDecipheriv('aes-256-gcm', key, nonce, { authTagLength: TAG_BYTES });
@@ -48,7 +48,7 @@ function decrypt(key: Uint8Array, context: string, bytes: Uint8Array): Buffer {
   }
 }
 
-const derive = (key: Uint8Array, purpose: string): Uint8Array =>
+export const derive = (key: Uint8Array, purpose: string): Uint8Array =>
   new Uint8Array(hkdfSync('sha256', key, '', purpose, KEY_BYTES));
 
 /** The X25519 key pair of one process. A key agreement costs far more than the encryption after it, so the results are kept. */

@@ -7,6 +7,7 @@ import type { AnyCall, Call } from './call.ts';
 import * as callsOverview from './calls-overview.ts';
 import * as cluster from './cluster.ts';
 import * as functions from './functions.ts';
+import * as hosts from './hosts.ts';
 import * as invoke from './invoke.ts';
 import * as keys from './keys.ts';
 import * as logs from './logs.ts';
@@ -40,6 +41,7 @@ const CALLS: { readonly [M in Method]: Call<M> } = {
   ...tokens,
   ...keys,
   ...backups,
+  ...hosts,
 };
 
 /** The sections of the reference page and the tags of OpenAPI, in order. */
@@ -57,6 +59,7 @@ export const RESOURCES: Readonly<Record<string, object>> = {
   Tokens: tokens,
   Keys: keys,
   Backups: backups,
+  Hosts: hosts,
 };
 
 export const METHODS = Object.keys(CALLS) as readonly Method[];

@@ -183,15 +183,18 @@ export const rotateSecretsKey: Call<'rotateSecretsKey'> = {
   http: [
     {
       route: 'POST /v1/secrets-key/rotate',
-      summary: 'Encrypts the secrets with the first key of the key file',
+      summary:
+        'Encrypts the secrets with the first key of the key file; on hosts of `baton host`, with a new key',
       query: { skipUnreachable: flag('does not check the key files of replicas that are down', false) },
     },
   ],
-  handle({ requestId, skipUnreachable }, context) {
+  async handle({ requestId, skipUnreachable }, context) {
     const { backend, by } = context;
     const check = async (): Promise<api.ReplicaKeys[]> =>
       (await keysOfReplicas(context)).filter(({ isReachable }) => isReachable || !skipUnreachable);
-    return backend.secrets.keys.rotate(parseRequestId(requestId, by), check, by);
+    const id = parseRequestId(requestId, by);
+    await backend.hosts.addSecretsKey(id, by);
+    return backend.secrets.keys.rotate(id, check, by);
   },
 };
 

@@ -25,6 +25,7 @@ import type { RaftStatus } from '../../core/raft/types.ts';
 import type { StoredArtifact } from '../../ports/artifact-store.ts';
 import type { RequestPage, RequestsQuery } from './requests-backend.ts';
 import type { CallsBackend } from './calls-backend.ts';
+import type { HostsBackend } from './hosts-backend.ts';
 
 export type { RequestPage };
 
@@ -263,6 +264,7 @@ export interface ControlPlaneBackend {
   readonly secrets: SecretsBackend;
   readonly backups: BackupBackend;
   readonly calls: CallsBackend;
+  readonly hosts: HostsBackend;
 
   /** The state of this replica only. */
   raft(): RaftStatus;

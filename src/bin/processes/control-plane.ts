@@ -10,7 +10,7 @@ import { NatsSources } from '../../adapters/jetstream/sources.ts';
 import { FileLogStore } from '../../adapters/log-file/log-file.ts';
 import { natsBus } from '../../adapters/nats/nats-bus.ts';
 import { watchServerCertificates } from '../../adapters/nats/server-certificates.ts';
-import { KeyFileCipher } from '../../adapters/secret-crypto/secret-crypto.ts';
+import { KeyFileCipher, type KeySource } from '../../adapters/secret-crypto/secret-crypto.ts';
 import { systemClock } from '../../adapters/system/clock.ts';
 import { systemNonce, systemRandom } from '../../adapters/system/random.ts';
 import { loadControlPlaneFile, type ControlPlaneFile } from '../../config/control-plane.ts';
@@ -22,6 +22,7 @@ import {
 } from '../../control-plane/config.ts';
 import { ControlPlane } from '../../control-plane/control-plane.ts';
 import type { ProcessFacts } from '../../core/model/process-info.ts';
+import type { HostCrypto } from '../../ports/host-crypto.ts';
 import type { Logger } from '../../ports/system.ts';
 import type { Identity } from '../../tls/identity.ts';
 import { VoucherSigner } from '../../wire/voucher.ts';
@@ -41,6 +42,7 @@ export async function runControlPlane(path: string): Promise<void> {
     id: file.replica,
   });
   const { nats } = file;
+  const hostCrypto = await hostCryptoOf(file);
   const identity = identityOf(file, { grpc: file.grpc.host, http: file.http.host }, logger);
   const connection = { servers: nats.servers, user: nats.user, password: nats.password, identity };
   const raftBus = natsBus(
@@ -70,6 +72,7 @@ export async function runControlPlane(path: string): Promise<void> {
       artifacts: new FileArtifactStore(artifactDirectory(file.dataDir)),
       peers: artifacts,
       cipher: cipherWith(file.secretsKeyFile),
+      hostCrypto,
       logger,
       nonce: systemNonce(),
       onFatal,
@@ -84,7 +87,16 @@ export async function runControlPlane(path: string): Promise<void> {
 
 /** The file is read when a key is needed, so a replica notices a new key without a restart. */
 export function cipherWith(keyFile: string): KeyFileCipher {
-  return new KeyFileCipher({ path: keyFile, read: () => readKeyFile(keyFile) });
+  return new KeyFileCipher(keySource(keyFile));
+}
+
+const keySource = (path: string): KeySource => ({ path, read: () => readKeyFile(path) });
+
+/** Loads the certificate library before the replica joins the cluster: later, that pause could cause an election. */
+async function hostCryptoOf({ hosts, secretsKeyFile }: ControlPlaneFile): Promise<HostCrypto | undefined> {
+  if (hosts === undefined) return undefined;
+  const { hostCrypto } = await import('../../adapters/host-crypto/host-crypto.ts');
+  return hostCrypto(keySource(hosts.keyFile), keySource(secretsKeyFile));
 }
 
 function configOf(file: ControlPlaneFile): ControlPlaneConfig {

@@ -7,6 +7,7 @@ import { addCompletionCommands } from './completion.ts';
 import { addDashboardCommand } from './dashboard.ts';
 import { addFunctionCommands } from './functions.ts';
 import { addGenerateCommands } from './generate.ts';
+import { addHostCommands } from './host.ts';
 import { addInspectCommands } from './inspect.ts';
 import { addKeyCommands } from './key.ts';
 import { addOperateCommands } from './operate.ts';
@@ -21,6 +22,7 @@ export function addPeoplesCommands(program: Command, terminal: Terminal, self: r
   addInspectCommands(program, terminal);
   addDashboardCommand(program, terminal);
   addOperateCommands(program, terminal);
+  addHostCommands(program, terminal);
   addTokenCommands(program, terminal);
   addKeyCommands(program, terminal);
   addBackupCommands(program, terminal);

@@ -231,6 +231,11 @@ export class Leader {
     return forget(this.#s, ids);
   }
 
+  isWorkerAlive(worker: WorkerId): boolean {
+    const node = this.#s.workers.get(worker);
+    return node?.heard === true && node.state === 'alive';
+  }
+
   /** As the worker reported last. Undefined: there is no such worker, or no current report, as of a dead one. */
   cordonOf(worker: WorkerId): Cordon | undefined {
     const view = this.#s.workers.get(worker)?.view;

@@ -1,6 +1,7 @@
 /** The list of replicated tables. Command dispatch, snapshots, the state hash and backups are derived from it. */
 import { CallStoreTable } from './call-store-table.ts';
 import { FunctionTable } from './function-table.ts';
+import { HostTable } from './host-table.ts';
 import { KeyTable } from './key-table.ts';
 import { SecretTable } from './secret-table.ts';
 import { TokenTable } from './token-table.ts';
@@ -12,6 +13,7 @@ export class Tables {
   readonly functions: FunctionTable = new FunctionTable();
   readonly keys: KeyTable = new KeyTable(this.functions);
   readonly callStore: CallStoreTable = new CallStoreTable();
+  readonly hosts: HostTable = new HostTable();
 }
 
 type AnyTable = Tables[keyof Tables];

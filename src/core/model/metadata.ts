@@ -2,6 +2,7 @@
 import type { Digest, FunctionName, FunctionUid, RevisionId } from '../../lib/ids.ts';
 import type { CanaryPlan, CanaryVerdict } from './canary.ts';
 import type { FunctionSpec, Revision } from './function.ts';
+import type { HostsEdit } from './host.ts';
 import type { FunctionSettings } from './settings.ts';
 import type { DataKey, Secret, SecretsEdit } from './secret.ts';
 import type { ApiToken } from './token.ts';
@@ -171,6 +172,14 @@ export interface NoteCallStore {
   readonly note: CallStoreNote;
 }
 
+export interface EditHosts {
+  readonly kind: 'edit-hosts';
+  readonly requestId: RequestId;
+  /** Of the table after this edit. The edit is refused unless that is the next one. */
+  readonly version: number;
+  readonly edit: HostsEdit;
+}
+
 /** A backup holds the commands that make its state again. */
 export type BackupEntry = CreateToken | RestoreRevision | CreateKey | RestoreSecrets | PutDataKeys;
 
@@ -184,7 +193,8 @@ export type ProposedCommand =
   | CreateKey
   | RevokeKey
   | SecretCommand
-  | NoteCallStore;
+  | NoteCallStore
+  | EditHosts;
 
 export type MetadataCommand =
   /** A new leader's first entry. Before it is applied, the leader answers, places, publishes and sweeps nothing. */

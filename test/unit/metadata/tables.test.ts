@@ -22,8 +22,11 @@ const edit = {
   digest: 0,
 } as const;
 
-/** For each table a command that adds a row, and one that removes it. The note on the call store has no backup and no removal. */
-const SAMPLES: Record<Exclude<keyof Tables, 'callStore'>, readonly [add: Mutation, remove: Mutation]> = {
+/** For each table a command that adds a row, and one that removes it. The note on the call store and the hosts have no backup. */
+const SAMPLES: Record<
+  Exclude<keyof Tables, 'callStore' | 'hosts'>,
+  readonly [add: Mutation, remove: Mutation]
+> = {
   tokens: [
     { kind: 'create-token', requestId, token },
     { kind: 'revoke-token', requestId, name: 'ci' },

@@ -11,7 +11,7 @@ import { SocketFront, type FrontOptions } from '../../../src/proxy/server/front.
 import { Certificates } from '../../../src/proxy/server/tls.ts';
 import type { ByteSink } from '../../../src/ports/byte-stream.ts';
 import type { InboundRequest } from '../../../src/ports/http-front.ts';
-import { issue, newAuthority } from '../../../cluster/tls/authority.ts';
+import { issue, newAuthority } from '../../../src/tls/authority.ts';
 import { until } from '../../../chaos/until.ts';
 import { quiet } from '../system/quiet-logger.ts';
 

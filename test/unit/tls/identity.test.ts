@@ -7,7 +7,7 @@ import { dirname, join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { connect as connectTls, createServer, type Server } from 'node:tls';
 import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
-import { issue } from '../../../cluster/tls/authority.ts';
+import { issue } from '../../../src/tls/authority.ts';
 import { issueInto } from '../../../cluster/tls/directories.ts';
 import { Certificates } from '../../../src/proxy/server/tls.ts';
 import { identityOf } from '../../../src/bin/processes/tls.ts';

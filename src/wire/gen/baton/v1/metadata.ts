@@ -300,6 +300,14 @@ export interface NoteCallStore {
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
+export interface EditHosts {
+  readonly requestId: RequestId | undefined;
+  readonly version: number;
+  /** JSON (core/model/host.ts). */
+  readonly edit: string;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
 /** An unknown command halts application; it is never skipped. */
 export interface MetadataCommand {
   readonly command:
@@ -316,6 +324,7 @@ export interface MetadataCommand {
     | { readonly $case: "putSecrets"; readonly value: PutSecrets }
     | { readonly $case: "restoreSecrets"; readonly value: RestoreSecrets }
     | { readonly $case: "putDataKeys"; readonly value: PutDataKeys }
+    | { readonly $case: "editHosts"; readonly value: EditHosts }
     | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
@@ -411,7 +420,11 @@ export interface MetadataSnapshot {
   readonly restoring: readonly FunctionMessage[];
   /** The last revision id that came from a leader's clock. */
   readonly lastId?: number | undefined;
-  readonly callStore?: CallStoreNote | undefined;
+  readonly callStore?:
+    | CallStoreNote
+    | undefined;
+  /** JSON (core/metadata/host-table.ts). */
+  readonly hosts?: string | undefined;
   readonly keys: readonly CallerKey[];
   readonly dataKeys: readonly DataKey[];
   readonly secrets: readonly FunctionSecrets[];
@@ -3499,6 +3512,90 @@ export const NoteCallStore: MessageFns<NoteCallStore> = {
   },
 };
 
+function createBaseEditHosts(): EditHosts {
+  return { requestId: undefined, version: 0, edit: "", _unknownFields: {} };
+}
+
+export const EditHosts: MessageFns<EditHosts> = {
+  encode(message: EditHosts, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.requestId !== undefined) {
+      RequestId.encode(message.requestId, writer.uint32(10).fork()).join();
+    }
+    if (message.version !== 0) {
+      writer.uint32(16).uint64(message.version);
+    }
+    if (message.edit !== "") {
+      writer.uint32(26).string(message.edit);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): EditHosts {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseEditHosts() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.requestId = RequestId.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.version = longToNumber(reader.uint64());
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.edit = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
 function createBaseMetadataCommand(): MetadataCommand {
   return { command: undefined, _unknownFields: {} };
 }
@@ -3544,6 +3641,9 @@ export const MetadataCommand: MessageFns<MetadataCommand> = {
         break;
       case "putDataKeys":
         PutDataKeys.encode(message.command.value, writer.uint32(1138).fork()).join();
+        break;
+      case "editHosts":
+        EditHosts.encode(message.command.value, writer.uint32(2562).fork()).join();
         break;
     }
     if (message._unknownFields !== undefined) {
@@ -3672,6 +3772,14 @@ export const MetadataCommand: MessageFns<MetadataCommand> = {
             }
 
             message.command = { $case: "putDataKeys", value: PutDataKeys.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 320: {
+            if (tag !== 2562) {
+              break;
+            }
+
+            message.command = { $case: "editHosts", value: EditHosts.decode(reader, reader.uint32()) };
             continue;
           }
         }
@@ -4564,6 +4672,7 @@ function createBaseMetadataSnapshot(): MetadataSnapshot {
     restoring: [],
     lastId: undefined,
     callStore: undefined,
+    hosts: undefined,
     keys: [],
     dataKeys: [],
     secrets: [],
@@ -4602,6 +4711,9 @@ export const MetadataSnapshot: MessageFns<MetadataSnapshot> = {
     }
     if (message.callStore !== undefined) {
       CallStoreNote.encode(message.callStore, writer.uint32(1282).fork()).join();
+    }
+    if (message.hosts !== undefined) {
+      writer.uint32(2562).string(message.hosts);
     }
     for (const v of message.keys) {
       CallerKey.encode(v!, writer.uint32(962).fork()).join();
@@ -4714,6 +4826,14 @@ export const MetadataSnapshot: MessageFns<MetadataSnapshot> = {
             }
 
             message.callStore = CallStoreNote.decode(reader, reader.uint32());
+            continue;
+          }
+          case 320: {
+            if (tag !== 2562) {
+              break;
+            }
+
+            message.hosts = reader.string();
             continue;
           }
           case 120: {

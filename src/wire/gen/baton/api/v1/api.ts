@@ -1652,6 +1652,335 @@ export interface PauseCallsRequest {
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
+/** One text for each process of a host. A host without a replica has empty `nats` and `control_plane`. */
+export interface PerProcess {
+  readonly nats: string;
+  readonly controlPlane: string;
+  readonly dataPlane: string;
+  readonly worker: string;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+/** The passwords of the NATS users replica-rN, data-plane-dpN and worker-wN of host N. `replica` is empty on a host without one. */
+export interface HostPasswords {
+  readonly replica: string;
+  readonly dataPlane: string;
+  readonly worker: string;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+/** The `tokens` of the configuration files. */
+export interface ClusterTokens {
+  readonly api: string;
+  readonly replica: string;
+  readonly worker: string;
+  readonly dataPlane: string;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface InitialHost {
+  /** A DNS name or an IP address, without port or brackets. */
+  readonly address: string;
+  /** From 1. Its processes are rN, nN, dpN and wN. */
+  readonly number: number;
+  readonly replica: boolean;
+  /** ECDSA P-256 public keys as PEM (SubjectPublicKeyInfo), all different. */
+  readonly publicKeys: PerProcess | undefined;
+  readonly passwords:
+    | HostPasswords
+    | undefined;
+  /** Empty: the host is unclaimed, until a JoinHost with its address and public keys. */
+  readonly hostSecret: string;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+/** A repeated call with the same authority changes nothing. */
+export interface InitHostsRequest {
+  /** PEM. */
+  readonly authorityCert: string;
+  readonly authorityKey: string;
+  readonly tokens: ClusterTokens | undefined;
+  readonly systemPassword: string;
+  readonly routePassword: string;
+  /** The keys of the secrets' key file, 64 hexadecimal digits each, newest first. Empty: the leader creates one. */
+  readonly secretsKeys: readonly string[];
+  /** At least one minute. 0: 90 days. */
+  readonly certificateLifetimeMs: number;
+  /** The hosts that are already running. Those with a replica must be exactly the current members. */
+  readonly hosts: readonly InitialHost[];
+  /** Further names in the certificates of all replicas, such as that of a load balancer. */
+  readonly apiNames: readonly string[];
+  /** Further names in the certificates of all data planes. Wildcards are allowed. */
+  readonly callerNames: readonly string[];
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface InitHostsReply {
+  readonly cluster: string;
+  /** `sha256:` and the SHA-256 of the authority's certificate. */
+  readonly fingerprint: string;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface CreateJoinTokenRequest {
+  /** True: admits only hosts with a replica. False: only hosts without one. */
+  readonly replica: boolean;
+  /** 0: one hour. */
+  readonly lifetimeMs: number;
+  /** 0: one. */
+  readonly uses: number;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface CreateJoinTokenReply {
+  /** Holds a secret and the authority's fingerprint. Only this reply contains it. */
+  readonly token: string;
+  readonly expiresMs: number;
+  readonly uses: number;
+  /** The address of a replica host to join at. */
+  readonly address: string;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface Host {
+  readonly address: string;
+  readonly number: number;
+  /** replica or worker. */
+  readonly role: string;
+  /**
+   * A join: queued (behind another replica's change), admitting (other hosts receive its keys), starting (its replica and the queue catch up), active.
+   * A removal: draining, stopping (its data plane and worker), retiring (the queue moves, its replica is removed), retired (its other processes stop).
+   * Also shown in place of active: unclaimed, restarting.
+   */
+  readonly state: string;
+  /** Its agent is in contact with the leader. */
+  readonly live: boolean;
+  /** Of baton, as its agent last reported to this leader; empty if it has not. */
+  readonly version: string;
+  /** The earliest expiry of its certificates, as last reported. */
+  readonly certificateExpiresMs?:
+    | number
+    | undefined;
+  /** The ids of its processes. */
+  readonly processes: readonly string[];
+  /** During a join or removal: the condition for the next step, such as "b.example to apply the change". */
+  readonly waitsFor: string;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface AuthorityState {
+  /** Of the authority that issues certificates. */
+  readonly fingerprint: string;
+  readonly expiresMs: number;
+  /** stable; or a step of a replacement: trusting (hosts add the new authority), issuing (they get its certificates), dropping (they remove the old one). */
+  readonly phase: string;
+  readonly waitsFor: string;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface ListHostsRequest {
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface ListHostsReply {
+  /** Ordered by number. */
+  readonly rows: readonly Host[];
+  readonly authority: AuthorityState | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface RotateAuthorityRequest {
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface RemoveHostRequest {
+  readonly address: string;
+  /** Skips the drain, also of a removal that is in progress. */
+  readonly force: boolean;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface GetRemovalRequest {
+  readonly receipt: string;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface HostProgress {
+  readonly done: boolean;
+  /** As in Host; after the deletion of its row: removed. */
+  readonly state: string;
+  /** Empty when done. */
+  readonly waitsFor: string;
+  /** Of a removal: the credential for GetRemoval. */
+  readonly receipt: string;
+  /** The host has, or had, a replica. */
+  readonly replica: boolean;
+  /** Of a removal: the addresses of the other replica hosts. */
+  readonly replicas: readonly string[];
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+/**
+ * A refusal of a token or host secret has the code `unauthorized` and the field `reason`: malformed, unknown, expired, used-up, wrong-role,
+ * wrong-authority or removed. A repeated call with the same host secret returns the same host and ignores the token.
+ */
+export interface JoinHostRequest {
+  readonly token: string;
+  /** Created and stored by the host before its first call: "baton_host_" and 32 random bytes in hexadecimal. */
+  readonly hostSecret: string;
+  readonly address: string;
+  readonly replica: boolean;
+  /** As in InitialHost. */
+  readonly publicKeys:
+    | PerProcess
+    | undefined;
+  /** Only checks the token, the role and the address. `public_keys` may be absent, and the reply has no `host`. */
+  readonly dryRun: boolean;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+/** SyncHost returns the host's configuration and certificates. */
+export interface JoinHostReply {
+  readonly cluster: string;
+  readonly host:
+    | Host
+    | undefined;
+  /** The addresses of the replica hosts. */
+  readonly replicas: readonly string[];
+  /** The leader's clock. */
+  readonly nowMs: number;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+/**
+ * The agent keeps one call open at all times, also while it applies a configuration: it counts as dead 5 s after its last call ended.
+ * It sends a new call as soon as a reported value changes, which ends the earlier call.
+ */
+export interface SyncHostRequest {
+  readonly hostSecret: string;
+  /** The `version` of the last configuration that the agent received; empty: none. */
+  readonly knownVersion: string;
+  /** That of the last one that it has applied: the files are written, NATS has reloaded, and exactly the processes in `run` were started. */
+  readonly appliedVersion: string;
+  /** Of baton. */
+  readonly programVersion: string;
+  /** The earliest expiry of the last certificates that it received or signed; 0: it has none, and the reply will. */
+  readonly certificateExpiresMs: number;
+  /** The fingerprint of the authority that issued them. */
+  readonly certificateIssuer: string;
+  /** The longest wait for a change; at most 10 s. 0: respond at once. */
+  readonly waitMs: number;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface SyncHostReply {
+  /** Present only if it is newer than `known_version`, so an agent never goes back. */
+  readonly config?:
+    | HostConfig
+    | undefined;
+  /** Present once a third of their lifetime has passed, or the issuer has changed. Write them after the configuration's `authorities`. */
+  readonly certificates?:
+    | HostCertificates
+    | undefined;
+  /** With the progress of its join or removal. A call then waits at most 1 s. The join is complete in the state active. */
+  readonly host: Host | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface HostCertificates {
+  /** The contents of each tls.crt: the certificate, then cross-certificates. */
+  readonly chains: PerProcess | undefined;
+  readonly expiresMs: number;
+  /** The authority's fingerprint. */
+  readonly issuer: string;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface HostPlace {
+  readonly address: string;
+  readonly number: number;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+/** All that an agent needs to write its host's files. */
+export interface HostConfig {
+  /** Opaque. It increases with each change that concerns this host, also across `baton recover`. */
+  readonly version: string;
+  readonly cluster: string;
+  readonly address: string;
+  readonly number: number;
+  /**
+   * The processes that must run now, of nats, control-plane, data-plane and worker. The agent stops the others.
+   * Empty until all live hosts accept this host's keys.
+   */
+  readonly run: readonly string[];
+  /** The contents of ca.crt. */
+  readonly authorities: string;
+  /** The lines of the file `tls.peers`. */
+  readonly peers: readonly string[];
+  /** The replica hosts in service: for `nats.servers`, for the agent's calls, and for `members`, to which a replica host adds itself if it is missing. */
+  readonly replicas: readonly HostPlace[];
+  readonly passwords:
+    | HostPasswords
+    | undefined;
+  /** `api` and `replica` are empty on a host without a replica. */
+  readonly tokens:
+    | ClusterTokens
+    | undefined;
+  /** Present on a replica host. */
+  readonly replica?: ReplicaHostConfig | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface ReplicaHostConfig {
+  /** For the file `hosts.keyFile`, which has the format of the secrets' key file: 64 hexadecimal digits. */
+  readonly clusterKey: string;
+  /** The first lines of the secrets' key file. The agent keeps other keys of that file after them, since a restore may need them. */
+  readonly secretsKeys: readonly string[];
+  readonly systemPassword: string;
+  readonly routePassword: string;
+  /** The other NATS servers. Empty: this one is alone. */
+  readonly routes: readonly HostPlace[];
+  /** `pinned_certs` for routes, with this server's own key, and for clients. */
+  readonly routeKeys: readonly string[];
+  readonly clientKeys: readonly string[];
+  readonly users: readonly NatsUsers[];
+  /** Lets the agent sign its host's certificates while no replica runs. */
+  readonly issuer: HostIssuer | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface NatsUsers {
+  /** Of the host. */
+  readonly number: number;
+  readonly passwords: HostPasswords | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface HostIssuer {
+  /** PEM. */
+  readonly cert: string;
+  readonly key: string;
+  readonly crossCertificates: readonly string[];
+  readonly lifetimeMs: number;
+  readonly apiNames: readonly string[];
+  readonly callerNames: readonly string[];
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface ChangeHostRequest {
+  readonly hostSecret: string;
+  /**
+   * prepare-restart: drains the worker and hands over leadership; refused with `conflict` while the restart would endanger the cluster.
+   * end-restart: waits until the host's processes serve again, and restores the worker's cordon. The leader does so itself after 10 minutes.
+   * leave: removes the host, like RemoveHost; done once all live hosts have revoked its keys.
+   */
+  readonly action: string;
+  /** Skips the drain. */
+  readonly force: boolean;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
 function createBaseGetStatusRequest(): GetStatusRequest {
   return { pageSize: undefined, pageToken: undefined, brief: undefined, _unknownFields: {} };
 }
@@ -16698,6 +17027,2731 @@ export const PauseCallsRequest: MessageFns<PauseCallsRequest> = {
   },
 };
 
+function createBasePerProcess(): PerProcess {
+  return { nats: "", controlPlane: "", dataPlane: "", worker: "", _unknownFields: {} };
+}
+
+export const PerProcess: MessageFns<PerProcess> = {
+  encode(message: PerProcess, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.nats !== "") {
+      writer.uint32(10).string(message.nats);
+    }
+    if (message.controlPlane !== "") {
+      writer.uint32(18).string(message.controlPlane);
+    }
+    if (message.dataPlane !== "") {
+      writer.uint32(26).string(message.dataPlane);
+    }
+    if (message.worker !== "") {
+      writer.uint32(34).string(message.worker);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): PerProcess {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBasePerProcess() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.nats = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.controlPlane = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.dataPlane = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.worker = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseHostPasswords(): HostPasswords {
+  return { replica: "", dataPlane: "", worker: "", _unknownFields: {} };
+}
+
+export const HostPasswords: MessageFns<HostPasswords> = {
+  encode(message: HostPasswords, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.replica !== "") {
+      writer.uint32(10).string(message.replica);
+    }
+    if (message.dataPlane !== "") {
+      writer.uint32(18).string(message.dataPlane);
+    }
+    if (message.worker !== "") {
+      writer.uint32(26).string(message.worker);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): HostPasswords {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseHostPasswords() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.replica = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.dataPlane = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.worker = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseClusterTokens(): ClusterTokens {
+  return { api: "", replica: "", worker: "", dataPlane: "", _unknownFields: {} };
+}
+
+export const ClusterTokens: MessageFns<ClusterTokens> = {
+  encode(message: ClusterTokens, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.api !== "") {
+      writer.uint32(10).string(message.api);
+    }
+    if (message.replica !== "") {
+      writer.uint32(18).string(message.replica);
+    }
+    if (message.worker !== "") {
+      writer.uint32(26).string(message.worker);
+    }
+    if (message.dataPlane !== "") {
+      writer.uint32(34).string(message.dataPlane);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ClusterTokens {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseClusterTokens() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.api = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.replica = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.worker = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.dataPlane = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseInitialHost(): InitialHost {
+  return {
+    address: "",
+    number: 0,
+    replica: false,
+    publicKeys: undefined,
+    passwords: undefined,
+    hostSecret: "",
+    _unknownFields: {},
+  };
+}
+
+export const InitialHost: MessageFns<InitialHost> = {
+  encode(message: InitialHost, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.address !== "") {
+      writer.uint32(10).string(message.address);
+    }
+    if (message.number !== 0) {
+      writer.uint32(16).uint32(message.number);
+    }
+    if (message.replica !== false) {
+      writer.uint32(24).bool(message.replica);
+    }
+    if (message.publicKeys !== undefined) {
+      PerProcess.encode(message.publicKeys, writer.uint32(34).fork()).join();
+    }
+    if (message.passwords !== undefined) {
+      HostPasswords.encode(message.passwords, writer.uint32(42).fork()).join();
+    }
+    if (message.hostSecret !== "") {
+      writer.uint32(50).string(message.hostSecret);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): InitialHost {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseInitialHost() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.address = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.number = reader.uint32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.replica = reader.bool();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.publicKeys = PerProcess.decode(reader, reader.uint32());
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.passwords = HostPasswords.decode(reader, reader.uint32());
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.hostSecret = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseInitHostsRequest(): InitHostsRequest {
+  return {
+    authorityCert: "",
+    authorityKey: "",
+    tokens: undefined,
+    systemPassword: "",
+    routePassword: "",
+    secretsKeys: [],
+    certificateLifetimeMs: 0,
+    hosts: [],
+    apiNames: [],
+    callerNames: [],
+    _unknownFields: {},
+  };
+}
+
+export const InitHostsRequest: MessageFns<InitHostsRequest> = {
+  encode(message: InitHostsRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.authorityCert !== "") {
+      writer.uint32(10).string(message.authorityCert);
+    }
+    if (message.authorityKey !== "") {
+      writer.uint32(18).string(message.authorityKey);
+    }
+    if (message.tokens !== undefined) {
+      ClusterTokens.encode(message.tokens, writer.uint32(26).fork()).join();
+    }
+    if (message.systemPassword !== "") {
+      writer.uint32(34).string(message.systemPassword);
+    }
+    if (message.routePassword !== "") {
+      writer.uint32(42).string(message.routePassword);
+    }
+    for (const v of message.secretsKeys) {
+      writer.uint32(50).string(v!);
+    }
+    if (message.certificateLifetimeMs !== 0) {
+      writer.uint32(56).uint64(message.certificateLifetimeMs);
+    }
+    for (const v of message.hosts) {
+      InitialHost.encode(v!, writer.uint32(66).fork()).join();
+    }
+    for (const v of message.apiNames) {
+      writer.uint32(74).string(v!);
+    }
+    for (const v of message.callerNames) {
+      writer.uint32(82).string(v!);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): InitHostsRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseInitHostsRequest() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.authorityCert = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.authorityKey = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.tokens = ClusterTokens.decode(reader, reader.uint32());
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.systemPassword = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.routePassword = reader.string();
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.secretsKeys.push(reader.string());
+            continue;
+          }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.certificateLifetimeMs = longToNumber(reader.uint64());
+            continue;
+          }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.hosts.push(InitialHost.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.apiNames.push(reader.string());
+            continue;
+          }
+          case 10: {
+            if (tag !== 82) {
+              break;
+            }
+
+            message.callerNames.push(reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseInitHostsReply(): InitHostsReply {
+  return { cluster: "", fingerprint: "", _unknownFields: {} };
+}
+
+export const InitHostsReply: MessageFns<InitHostsReply> = {
+  encode(message: InitHostsReply, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.cluster !== "") {
+      writer.uint32(10).string(message.cluster);
+    }
+    if (message.fingerprint !== "") {
+      writer.uint32(18).string(message.fingerprint);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): InitHostsReply {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseInitHostsReply() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.cluster = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.fingerprint = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseCreateJoinTokenRequest(): CreateJoinTokenRequest {
+  return { replica: false, lifetimeMs: 0, uses: 0, _unknownFields: {} };
+}
+
+export const CreateJoinTokenRequest: MessageFns<CreateJoinTokenRequest> = {
+  encode(message: CreateJoinTokenRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.replica !== false) {
+      writer.uint32(8).bool(message.replica);
+    }
+    if (message.lifetimeMs !== 0) {
+      writer.uint32(16).uint64(message.lifetimeMs);
+    }
+    if (message.uses !== 0) {
+      writer.uint32(24).uint32(message.uses);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): CreateJoinTokenRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseCreateJoinTokenRequest() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.replica = reader.bool();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.lifetimeMs = longToNumber(reader.uint64());
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.uses = reader.uint32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseCreateJoinTokenReply(): CreateJoinTokenReply {
+  return { token: "", expiresMs: 0, uses: 0, address: "", _unknownFields: {} };
+}
+
+export const CreateJoinTokenReply: MessageFns<CreateJoinTokenReply> = {
+  encode(message: CreateJoinTokenReply, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.token !== "") {
+      writer.uint32(10).string(message.token);
+    }
+    if (message.expiresMs !== 0) {
+      writer.uint32(16).uint64(message.expiresMs);
+    }
+    if (message.uses !== 0) {
+      writer.uint32(24).uint32(message.uses);
+    }
+    if (message.address !== "") {
+      writer.uint32(34).string(message.address);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): CreateJoinTokenReply {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseCreateJoinTokenReply() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.token = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.expiresMs = longToNumber(reader.uint64());
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.uses = reader.uint32();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.address = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseHost(): Host {
+  return {
+    address: "",
+    number: 0,
+    role: "",
+    state: "",
+    live: false,
+    version: "",
+    certificateExpiresMs: undefined,
+    processes: [],
+    waitsFor: "",
+    _unknownFields: {},
+  };
+}
+
+export const Host: MessageFns<Host> = {
+  encode(message: Host, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.address !== "") {
+      writer.uint32(10).string(message.address);
+    }
+    if (message.number !== 0) {
+      writer.uint32(16).uint32(message.number);
+    }
+    if (message.role !== "") {
+      writer.uint32(26).string(message.role);
+    }
+    if (message.state !== "") {
+      writer.uint32(34).string(message.state);
+    }
+    if (message.live !== false) {
+      writer.uint32(40).bool(message.live);
+    }
+    if (message.version !== "") {
+      writer.uint32(50).string(message.version);
+    }
+    if (message.certificateExpiresMs !== undefined) {
+      writer.uint32(56).uint64(message.certificateExpiresMs);
+    }
+    for (const v of message.processes) {
+      writer.uint32(66).string(v!);
+    }
+    if (message.waitsFor !== "") {
+      writer.uint32(74).string(message.waitsFor);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Host {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseHost() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.address = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.number = reader.uint32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.role = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.state = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.live = reader.bool();
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.version = reader.string();
+            continue;
+          }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.certificateExpiresMs = longToNumber(reader.uint64());
+            continue;
+          }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.processes.push(reader.string());
+            continue;
+          }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.waitsFor = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseAuthorityState(): AuthorityState {
+  return { fingerprint: "", expiresMs: 0, phase: "", waitsFor: "", _unknownFields: {} };
+}
+
+export const AuthorityState: MessageFns<AuthorityState> = {
+  encode(message: AuthorityState, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.fingerprint !== "") {
+      writer.uint32(10).string(message.fingerprint);
+    }
+    if (message.expiresMs !== 0) {
+      writer.uint32(16).uint64(message.expiresMs);
+    }
+    if (message.phase !== "") {
+      writer.uint32(26).string(message.phase);
+    }
+    if (message.waitsFor !== "") {
+      writer.uint32(34).string(message.waitsFor);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): AuthorityState {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseAuthorityState() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.fingerprint = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.expiresMs = longToNumber(reader.uint64());
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.phase = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.waitsFor = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseListHostsRequest(): ListHostsRequest {
+  return { _unknownFields: {} };
+}
+
+export const ListHostsRequest: MessageFns<ListHostsRequest> = {
+  encode(message: ListHostsRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListHostsRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListHostsRequest() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseListHostsReply(): ListHostsReply {
+  return { rows: [], authority: undefined, _unknownFields: {} };
+}
+
+export const ListHostsReply: MessageFns<ListHostsReply> = {
+  encode(message: ListHostsReply, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.rows) {
+      Host.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message.authority !== undefined) {
+      AuthorityState.encode(message.authority, writer.uint32(18).fork()).join();
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListHostsReply {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListHostsReply() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.rows.push(Host.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.authority = AuthorityState.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseRotateAuthorityRequest(): RotateAuthorityRequest {
+  return { _unknownFields: {} };
+}
+
+export const RotateAuthorityRequest: MessageFns<RotateAuthorityRequest> = {
+  encode(message: RotateAuthorityRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RotateAuthorityRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRotateAuthorityRequest() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseRemoveHostRequest(): RemoveHostRequest {
+  return { address: "", force: false, _unknownFields: {} };
+}
+
+export const RemoveHostRequest: MessageFns<RemoveHostRequest> = {
+  encode(message: RemoveHostRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.address !== "") {
+      writer.uint32(10).string(message.address);
+    }
+    if (message.force !== false) {
+      writer.uint32(16).bool(message.force);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RemoveHostRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRemoveHostRequest() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.address = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.force = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseGetRemovalRequest(): GetRemovalRequest {
+  return { receipt: "", _unknownFields: {} };
+}
+
+export const GetRemovalRequest: MessageFns<GetRemovalRequest> = {
+  encode(message: GetRemovalRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.receipt !== "") {
+      writer.uint32(10).string(message.receipt);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): GetRemovalRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseGetRemovalRequest() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.receipt = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseHostProgress(): HostProgress {
+  return { done: false, state: "", waitsFor: "", receipt: "", replica: false, replicas: [], _unknownFields: {} };
+}
+
+export const HostProgress: MessageFns<HostProgress> = {
+  encode(message: HostProgress, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.done !== false) {
+      writer.uint32(8).bool(message.done);
+    }
+    if (message.state !== "") {
+      writer.uint32(18).string(message.state);
+    }
+    if (message.waitsFor !== "") {
+      writer.uint32(26).string(message.waitsFor);
+    }
+    if (message.receipt !== "") {
+      writer.uint32(34).string(message.receipt);
+    }
+    if (message.replica !== false) {
+      writer.uint32(40).bool(message.replica);
+    }
+    for (const v of message.replicas) {
+      writer.uint32(50).string(v!);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): HostProgress {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseHostProgress() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.done = reader.bool();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.state = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.waitsFor = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.receipt = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.replica = reader.bool();
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.replicas.push(reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseJoinHostRequest(): JoinHostRequest {
+  return {
+    token: "",
+    hostSecret: "",
+    address: "",
+    replica: false,
+    publicKeys: undefined,
+    dryRun: false,
+    _unknownFields: {},
+  };
+}
+
+export const JoinHostRequest: MessageFns<JoinHostRequest> = {
+  encode(message: JoinHostRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.token !== "") {
+      writer.uint32(10).string(message.token);
+    }
+    if (message.hostSecret !== "") {
+      writer.uint32(18).string(message.hostSecret);
+    }
+    if (message.address !== "") {
+      writer.uint32(26).string(message.address);
+    }
+    if (message.replica !== false) {
+      writer.uint32(32).bool(message.replica);
+    }
+    if (message.publicKeys !== undefined) {
+      PerProcess.encode(message.publicKeys, writer.uint32(42).fork()).join();
+    }
+    if (message.dryRun !== false) {
+      writer.uint32(48).bool(message.dryRun);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): JoinHostRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseJoinHostRequest() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.token = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.hostSecret = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.address = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.replica = reader.bool();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.publicKeys = PerProcess.decode(reader, reader.uint32());
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.dryRun = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseJoinHostReply(): JoinHostReply {
+  return { cluster: "", host: undefined, replicas: [], nowMs: 0, _unknownFields: {} };
+}
+
+export const JoinHostReply: MessageFns<JoinHostReply> = {
+  encode(message: JoinHostReply, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.cluster !== "") {
+      writer.uint32(10).string(message.cluster);
+    }
+    if (message.host !== undefined) {
+      Host.encode(message.host, writer.uint32(18).fork()).join();
+    }
+    for (const v of message.replicas) {
+      writer.uint32(26).string(v!);
+    }
+    if (message.nowMs !== 0) {
+      writer.uint32(32).uint64(message.nowMs);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): JoinHostReply {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseJoinHostReply() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.cluster = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.host = Host.decode(reader, reader.uint32());
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.replicas.push(reader.string());
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.nowMs = longToNumber(reader.uint64());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseSyncHostRequest(): SyncHostRequest {
+  return {
+    hostSecret: "",
+    knownVersion: "",
+    appliedVersion: "",
+    programVersion: "",
+    certificateExpiresMs: 0,
+    certificateIssuer: "",
+    waitMs: 0,
+    _unknownFields: {},
+  };
+}
+
+export const SyncHostRequest: MessageFns<SyncHostRequest> = {
+  encode(message: SyncHostRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.hostSecret !== "") {
+      writer.uint32(10).string(message.hostSecret);
+    }
+    if (message.knownVersion !== "") {
+      writer.uint32(18).string(message.knownVersion);
+    }
+    if (message.appliedVersion !== "") {
+      writer.uint32(26).string(message.appliedVersion);
+    }
+    if (message.programVersion !== "") {
+      writer.uint32(34).string(message.programVersion);
+    }
+    if (message.certificateExpiresMs !== 0) {
+      writer.uint32(40).uint64(message.certificateExpiresMs);
+    }
+    if (message.certificateIssuer !== "") {
+      writer.uint32(50).string(message.certificateIssuer);
+    }
+    if (message.waitMs !== 0) {
+      writer.uint32(56).uint32(message.waitMs);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SyncHostRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSyncHostRequest() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.hostSecret = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.knownVersion = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.appliedVersion = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.programVersion = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.certificateExpiresMs = longToNumber(reader.uint64());
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.certificateIssuer = reader.string();
+            continue;
+          }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.waitMs = reader.uint32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseSyncHostReply(): SyncHostReply {
+  return { config: undefined, certificates: undefined, host: undefined, _unknownFields: {} };
+}
+
+export const SyncHostReply: MessageFns<SyncHostReply> = {
+  encode(message: SyncHostReply, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.config !== undefined) {
+      HostConfig.encode(message.config, writer.uint32(10).fork()).join();
+    }
+    if (message.certificates !== undefined) {
+      HostCertificates.encode(message.certificates, writer.uint32(18).fork()).join();
+    }
+    if (message.host !== undefined) {
+      Host.encode(message.host, writer.uint32(26).fork()).join();
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SyncHostReply {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSyncHostReply() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.config = HostConfig.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.certificates = HostCertificates.decode(reader, reader.uint32());
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.host = Host.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseHostCertificates(): HostCertificates {
+  return { chains: undefined, expiresMs: 0, issuer: "", _unknownFields: {} };
+}
+
+export const HostCertificates: MessageFns<HostCertificates> = {
+  encode(message: HostCertificates, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.chains !== undefined) {
+      PerProcess.encode(message.chains, writer.uint32(10).fork()).join();
+    }
+    if (message.expiresMs !== 0) {
+      writer.uint32(16).uint64(message.expiresMs);
+    }
+    if (message.issuer !== "") {
+      writer.uint32(26).string(message.issuer);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): HostCertificates {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseHostCertificates() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.chains = PerProcess.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.expiresMs = longToNumber(reader.uint64());
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.issuer = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseHostPlace(): HostPlace {
+  return { address: "", number: 0, _unknownFields: {} };
+}
+
+export const HostPlace: MessageFns<HostPlace> = {
+  encode(message: HostPlace, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.address !== "") {
+      writer.uint32(10).string(message.address);
+    }
+    if (message.number !== 0) {
+      writer.uint32(16).uint32(message.number);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): HostPlace {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseHostPlace() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.address = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.number = reader.uint32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseHostConfig(): HostConfig {
+  return {
+    version: "",
+    cluster: "",
+    address: "",
+    number: 0,
+    run: [],
+    authorities: "",
+    peers: [],
+    replicas: [],
+    passwords: undefined,
+    tokens: undefined,
+    replica: undefined,
+    _unknownFields: {},
+  };
+}
+
+export const HostConfig: MessageFns<HostConfig> = {
+  encode(message: HostConfig, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.version !== "") {
+      writer.uint32(10).string(message.version);
+    }
+    if (message.cluster !== "") {
+      writer.uint32(18).string(message.cluster);
+    }
+    if (message.address !== "") {
+      writer.uint32(26).string(message.address);
+    }
+    if (message.number !== 0) {
+      writer.uint32(32).uint32(message.number);
+    }
+    for (const v of message.run) {
+      writer.uint32(42).string(v!);
+    }
+    if (message.authorities !== "") {
+      writer.uint32(50).string(message.authorities);
+    }
+    for (const v of message.peers) {
+      writer.uint32(58).string(v!);
+    }
+    for (const v of message.replicas) {
+      HostPlace.encode(v!, writer.uint32(66).fork()).join();
+    }
+    if (message.passwords !== undefined) {
+      HostPasswords.encode(message.passwords, writer.uint32(74).fork()).join();
+    }
+    if (message.tokens !== undefined) {
+      ClusterTokens.encode(message.tokens, writer.uint32(82).fork()).join();
+    }
+    if (message.replica !== undefined) {
+      ReplicaHostConfig.encode(message.replica, writer.uint32(90).fork()).join();
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): HostConfig {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseHostConfig() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.version = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.cluster = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.address = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.number = reader.uint32();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.run.push(reader.string());
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.authorities = reader.string();
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.peers.push(reader.string());
+            continue;
+          }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.replicas.push(HostPlace.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.passwords = HostPasswords.decode(reader, reader.uint32());
+            continue;
+          }
+          case 10: {
+            if (tag !== 82) {
+              break;
+            }
+
+            message.tokens = ClusterTokens.decode(reader, reader.uint32());
+            continue;
+          }
+          case 11: {
+            if (tag !== 90) {
+              break;
+            }
+
+            message.replica = ReplicaHostConfig.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseReplicaHostConfig(): ReplicaHostConfig {
+  return {
+    clusterKey: "",
+    secretsKeys: [],
+    systemPassword: "",
+    routePassword: "",
+    routes: [],
+    routeKeys: [],
+    clientKeys: [],
+    users: [],
+    issuer: undefined,
+    _unknownFields: {},
+  };
+}
+
+export const ReplicaHostConfig: MessageFns<ReplicaHostConfig> = {
+  encode(message: ReplicaHostConfig, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.clusterKey !== "") {
+      writer.uint32(10).string(message.clusterKey);
+    }
+    for (const v of message.secretsKeys) {
+      writer.uint32(18).string(v!);
+    }
+    if (message.systemPassword !== "") {
+      writer.uint32(26).string(message.systemPassword);
+    }
+    if (message.routePassword !== "") {
+      writer.uint32(34).string(message.routePassword);
+    }
+    for (const v of message.routes) {
+      HostPlace.encode(v!, writer.uint32(42).fork()).join();
+    }
+    for (const v of message.routeKeys) {
+      writer.uint32(50).string(v!);
+    }
+    for (const v of message.clientKeys) {
+      writer.uint32(58).string(v!);
+    }
+    for (const v of message.users) {
+      NatsUsers.encode(v!, writer.uint32(66).fork()).join();
+    }
+    if (message.issuer !== undefined) {
+      HostIssuer.encode(message.issuer, writer.uint32(74).fork()).join();
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ReplicaHostConfig {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseReplicaHostConfig() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.clusterKey = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.secretsKeys.push(reader.string());
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.systemPassword = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.routePassword = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.routes.push(HostPlace.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.routeKeys.push(reader.string());
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.clientKeys.push(reader.string());
+            continue;
+          }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.users.push(NatsUsers.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.issuer = HostIssuer.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseNatsUsers(): NatsUsers {
+  return { number: 0, passwords: undefined, _unknownFields: {} };
+}
+
+export const NatsUsers: MessageFns<NatsUsers> = {
+  encode(message: NatsUsers, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.number !== 0) {
+      writer.uint32(8).uint32(message.number);
+    }
+    if (message.passwords !== undefined) {
+      HostPasswords.encode(message.passwords, writer.uint32(18).fork()).join();
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): NatsUsers {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseNatsUsers() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.number = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.passwords = HostPasswords.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseHostIssuer(): HostIssuer {
+  return { cert: "", key: "", crossCertificates: [], lifetimeMs: 0, apiNames: [], callerNames: [], _unknownFields: {} };
+}
+
+export const HostIssuer: MessageFns<HostIssuer> = {
+  encode(message: HostIssuer, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.cert !== "") {
+      writer.uint32(10).string(message.cert);
+    }
+    if (message.key !== "") {
+      writer.uint32(18).string(message.key);
+    }
+    for (const v of message.crossCertificates) {
+      writer.uint32(26).string(v!);
+    }
+    if (message.lifetimeMs !== 0) {
+      writer.uint32(32).uint64(message.lifetimeMs);
+    }
+    for (const v of message.apiNames) {
+      writer.uint32(42).string(v!);
+    }
+    for (const v of message.callerNames) {
+      writer.uint32(50).string(v!);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): HostIssuer {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseHostIssuer() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.cert = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.key = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.crossCertificates.push(reader.string());
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.lifetimeMs = longToNumber(reader.uint64());
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.apiNames.push(reader.string());
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.callerNames.push(reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseChangeHostRequest(): ChangeHostRequest {
+  return { hostSecret: "", action: "", force: false, _unknownFields: {} };
+}
+
+export const ChangeHostRequest: MessageFns<ChangeHostRequest> = {
+  encode(message: ChangeHostRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.hostSecret !== "") {
+      writer.uint32(10).string(message.hostSecret);
+    }
+    if (message.action !== "") {
+      writer.uint32(18).string(message.action);
+    }
+    if (message.force !== false) {
+      writer.uint32(24).bool(message.force);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ChangeHostRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseChangeHostRequest() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.hostSecret = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.action = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.force = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
 export type BatonService = typeof BatonService;
 export const BatonService = {
   /** The leader's view of the cluster, and the state that each replica reports. */
@@ -17226,6 +20280,100 @@ export const BatonService = {
     responseSerialize: (value: RestoreReply): Buffer => Buffer.from(RestoreReply.encode(value).finish()),
     responseDeserialize: (value: Buffer): RestoreReply => RestoreReply.decode(value),
   },
+  /**
+   * Hosts that `baton host` manages: docs/operate/hosts.md. Each of these calls can be repeated.
+   * Creates the table of hosts. Needs tokens.api.
+   */
+  initHosts: {
+    path: "/baton.api.v1.Baton/InitHosts" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: InitHostsRequest): Buffer => Buffer.from(InitHostsRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): InitHostsRequest => InitHostsRequest.decode(value),
+    responseSerialize: (value: InitHostsReply): Buffer => Buffer.from(InitHostsReply.encode(value).finish()),
+    responseDeserialize: (value: Buffer): InitHostsReply => InitHostsReply.decode(value),
+  },
+  createJoinToken: {
+    path: "/baton.api.v1.Baton/CreateJoinToken" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: CreateJoinTokenRequest): Buffer =>
+      Buffer.from(CreateJoinTokenRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): CreateJoinTokenRequest => CreateJoinTokenRequest.decode(value),
+    responseSerialize: (value: CreateJoinTokenReply): Buffer =>
+      Buffer.from(CreateJoinTokenReply.encode(value).finish()),
+    responseDeserialize: (value: Buffer): CreateJoinTokenReply => CreateJoinTokenReply.decode(value),
+  },
+  listHosts: {
+    path: "/baton.api.v1.Baton/ListHosts" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ListHostsRequest): Buffer => Buffer.from(ListHostsRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ListHostsRequest => ListHostsRequest.decode(value),
+    responseSerialize: (value: ListHostsReply): Buffer => Buffer.from(ListHostsReply.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ListHostsReply => ListHostsReply.decode(value),
+  },
+  /** Starts a removal, which the leader completes. */
+  removeHost: {
+    path: "/baton.api.v1.Baton/RemoveHost" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: RemoveHostRequest): Buffer => Buffer.from(RemoveHostRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): RemoveHostRequest => RemoveHostRequest.decode(value),
+    responseSerialize: (value: HostProgress): Buffer => Buffer.from(HostProgress.encode(value).finish()),
+    responseDeserialize: (value: Buffer): HostProgress => HostProgress.decode(value),
+  },
+  /** Starts the replacement of the certificate authority, unless one is in progress. ListHosts reports the progress. */
+  rotateAuthority: {
+    path: "/baton.api.v1.Baton/RotateAuthority" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: RotateAuthorityRequest): Buffer =>
+      Buffer.from(RotateAuthorityRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): RotateAuthorityRequest => RotateAuthorityRequest.decode(value),
+    responseSerialize: (value: AuthorityState): Buffer => Buffer.from(AuthorityState.encode(value).finish()),
+    responseDeserialize: (value: Buffer): AuthorityState => AuthorityState.decode(value),
+  },
+  /** The remaining calls carry their own credential, and need neither an API token nor a client certificate. */
+  joinHost: {
+    path: "/baton.api.v1.Baton/JoinHost" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: JoinHostRequest): Buffer => Buffer.from(JoinHostRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): JoinHostRequest => JoinHostRequest.decode(value),
+    responseSerialize: (value: JoinHostReply): Buffer => Buffer.from(JoinHostReply.encode(value).finish()),
+    responseDeserialize: (value: Buffer): JoinHostReply => JoinHostReply.decode(value),
+  },
+  /** A long poll of a host's agent. Without a leader, any replica responds from its applied state. */
+  syncHost: {
+    path: "/baton.api.v1.Baton/SyncHost" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: SyncHostRequest): Buffer => Buffer.from(SyncHostRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): SyncHostRequest => SyncHostRequest.decode(value),
+    responseSerialize: (value: SyncHostReply): Buffer => Buffer.from(SyncHostReply.encode(value).finish()),
+    responseDeserialize: (value: Buffer): SyncHostReply => SyncHostReply.decode(value),
+  },
+  /** A host prepares or ends its restart, or leaves. Repeat the call until the reply has `done`. */
+  changeHost: {
+    path: "/baton.api.v1.Baton/ChangeHost" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ChangeHostRequest): Buffer => Buffer.from(ChangeHostRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ChangeHostRequest => ChangeHostRequest.decode(value),
+    responseSerialize: (value: HostProgress): Buffer => Buffer.from(HostProgress.encode(value).finish()),
+    responseDeserialize: (value: Buffer): HostProgress => HostProgress.decode(value),
+  },
+  /** The progress of a removal. Also works on the removed host, whose other credentials are revoked. */
+  getRemoval: {
+    path: "/baton.api.v1.Baton/GetRemoval" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: GetRemovalRequest): Buffer => Buffer.from(GetRemovalRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): GetRemovalRequest => GetRemovalRequest.decode(value),
+    responseSerialize: (value: HostProgress): Buffer => Buffer.from(HostProgress.encode(value).finish()),
+    responseDeserialize: (value: Buffer): HostProgress => HostProgress.decode(value),
+  },
 } as const;
 
 export interface BatonServer extends UntypedServiceImplementation {
@@ -17318,6 +20466,25 @@ export interface BatonServer extends UntypedServiceImplementation {
   beginBackup: handleUnaryCall<BackupRequest, BeginBackupReply>;
   /** One entry of such a file. Its artifact was uploaded before. */
   restore: handleUnaryCall<RestoreRequest, RestoreReply>;
+  /**
+   * Hosts that `baton host` manages: docs/operate/hosts.md. Each of these calls can be repeated.
+   * Creates the table of hosts. Needs tokens.api.
+   */
+  initHosts: handleUnaryCall<InitHostsRequest, InitHostsReply>;
+  createJoinToken: handleUnaryCall<CreateJoinTokenRequest, CreateJoinTokenReply>;
+  listHosts: handleUnaryCall<ListHostsRequest, ListHostsReply>;
+  /** Starts a removal, which the leader completes. */
+  removeHost: handleUnaryCall<RemoveHostRequest, HostProgress>;
+  /** Starts the replacement of the certificate authority, unless one is in progress. ListHosts reports the progress. */
+  rotateAuthority: handleUnaryCall<RotateAuthorityRequest, AuthorityState>;
+  /** The remaining calls carry their own credential, and need neither an API token nor a client certificate. */
+  joinHost: handleUnaryCall<JoinHostRequest, JoinHostReply>;
+  /** A long poll of a host's agent. Without a leader, any replica responds from its applied state. */
+  syncHost: handleUnaryCall<SyncHostRequest, SyncHostReply>;
+  /** A host prepares or ends its restart, or leaves. Repeat the call until the reply has `done`. */
+  changeHost: handleUnaryCall<ChangeHostRequest, HostProgress>;
+  /** The progress of a removal. Also works on the removed host, whose other credentials are revoked. */
+  getRemoval: handleUnaryCall<GetRemovalRequest, HostProgress>;
 }
 
 export interface BatonClient extends Client {
@@ -18107,6 +21274,151 @@ export interface BatonClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: RestoreReply) => void,
+  ): ClientUnaryCall;
+  /**
+   * Hosts that `baton host` manages: docs/operate/hosts.md. Each of these calls can be repeated.
+   * Creates the table of hosts. Needs tokens.api.
+   */
+  initHosts(
+    request: InitHostsRequest,
+    callback: (error: ServiceError | null, response: InitHostsReply) => void,
+  ): ClientUnaryCall;
+  initHosts(
+    request: InitHostsRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: InitHostsReply) => void,
+  ): ClientUnaryCall;
+  initHosts(
+    request: InitHostsRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: InitHostsReply) => void,
+  ): ClientUnaryCall;
+  createJoinToken(
+    request: CreateJoinTokenRequest,
+    callback: (error: ServiceError | null, response: CreateJoinTokenReply) => void,
+  ): ClientUnaryCall;
+  createJoinToken(
+    request: CreateJoinTokenRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: CreateJoinTokenReply) => void,
+  ): ClientUnaryCall;
+  createJoinToken(
+    request: CreateJoinTokenRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: CreateJoinTokenReply) => void,
+  ): ClientUnaryCall;
+  listHosts(
+    request: ListHostsRequest,
+    callback: (error: ServiceError | null, response: ListHostsReply) => void,
+  ): ClientUnaryCall;
+  listHosts(
+    request: ListHostsRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: ListHostsReply) => void,
+  ): ClientUnaryCall;
+  listHosts(
+    request: ListHostsRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: ListHostsReply) => void,
+  ): ClientUnaryCall;
+  /** Starts a removal, which the leader completes. */
+  removeHost(
+    request: RemoveHostRequest,
+    callback: (error: ServiceError | null, response: HostProgress) => void,
+  ): ClientUnaryCall;
+  removeHost(
+    request: RemoveHostRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: HostProgress) => void,
+  ): ClientUnaryCall;
+  removeHost(
+    request: RemoveHostRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: HostProgress) => void,
+  ): ClientUnaryCall;
+  /** Starts the replacement of the certificate authority, unless one is in progress. ListHosts reports the progress. */
+  rotateAuthority(
+    request: RotateAuthorityRequest,
+    callback: (error: ServiceError | null, response: AuthorityState) => void,
+  ): ClientUnaryCall;
+  rotateAuthority(
+    request: RotateAuthorityRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: AuthorityState) => void,
+  ): ClientUnaryCall;
+  rotateAuthority(
+    request: RotateAuthorityRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: AuthorityState) => void,
+  ): ClientUnaryCall;
+  /** The remaining calls carry their own credential, and need neither an API token nor a client certificate. */
+  joinHost(
+    request: JoinHostRequest,
+    callback: (error: ServiceError | null, response: JoinHostReply) => void,
+  ): ClientUnaryCall;
+  joinHost(
+    request: JoinHostRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: JoinHostReply) => void,
+  ): ClientUnaryCall;
+  joinHost(
+    request: JoinHostRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: JoinHostReply) => void,
+  ): ClientUnaryCall;
+  /** A long poll of a host's agent. Without a leader, any replica responds from its applied state. */
+  syncHost(
+    request: SyncHostRequest,
+    callback: (error: ServiceError | null, response: SyncHostReply) => void,
+  ): ClientUnaryCall;
+  syncHost(
+    request: SyncHostRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: SyncHostReply) => void,
+  ): ClientUnaryCall;
+  syncHost(
+    request: SyncHostRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: SyncHostReply) => void,
+  ): ClientUnaryCall;
+  /** A host prepares or ends its restart, or leaves. Repeat the call until the reply has `done`. */
+  changeHost(
+    request: ChangeHostRequest,
+    callback: (error: ServiceError | null, response: HostProgress) => void,
+  ): ClientUnaryCall;
+  changeHost(
+    request: ChangeHostRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: HostProgress) => void,
+  ): ClientUnaryCall;
+  changeHost(
+    request: ChangeHostRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: HostProgress) => void,
+  ): ClientUnaryCall;
+  /** The progress of a removal. Also works on the removed host, whose other credentials are revoked. */
+  getRemoval(
+    request: GetRemovalRequest,
+    callback: (error: ServiceError | null, response: HostProgress) => void,
+  ): ClientUnaryCall;
+  getRemoval(
+    request: GetRemovalRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: HostProgress) => void,
+  ): ClientUnaryCall;
+  getRemoval(
+    request: GetRemovalRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: HostProgress) => void,
   ): ClientUnaryCall;
 }
 

@@ -1,0 +1,104 @@
+/** API calls for the hosts that `baton host` manages. */
+import { ROOT } from '../../core/model/token.ts';
+import { limits } from '../../lib/limits.ts';
+import { hostAddress, hostKeys } from '../resources/host-identity.ts';
+import { parseInitialHosts } from '../resources/initial-hosts.ts';
+import { invalidField } from '../resources/invalid.ts';
+import { hashOfHostSecret } from '../resources/join-token.ts';
+import { forbidden } from '../resources/rights.ts';
+import type { HostAction } from '../server/hosts-backend.ts';
+import type { Call } from './call.ts';
+
+const DEFAULT_TOKEN_MS = 3_600_000;
+const ACTIONS: readonly HostAction[] = ['prepare-restart', 'end-restart', 'leave'];
+
+export const initHosts: Call<'initHosts'> = {
+  role: 'operate',
+  action: 'create the table of hosts',
+  needsAllNames: true,
+  http: [],
+  handle(request, { backend, by }) {
+    if (by !== ROOT) throw forbidden(by, 'create the table of hosts', 'use tokens.api');
+    return backend.hosts.init(parseInitialHosts(request), by);
+  },
+};
+
+export const createJoinToken: Call<'createJoinToken'> = {
+  role: 'operate',
+  action: 'create join tokens',
+  needsAllNames: true,
+  http: [],
+  handle({ replica, lifetimeMs, uses }, { backend, by }) {
+    if (lifetimeMs > limits.joinTokenMs)
+      throw invalidField('lifetimeMs', 'too long', `use at most ${limits.joinTokenMs / 86_400_000} days`);
+    if (uses > limits.hosts) throw invalidField('uses', 'too many', `use at most ${limits.hosts}`);
+    const token = { isReplica: replica, lifetimeMs: lifetimeMs || DEFAULT_TOKEN_MS, uses: uses || 1 };
+    return backend.hosts.createToken(token, by);
+  },
+};
+
+export const listHosts: Call<'listHosts'> = {
+  role: 'view',
+  http: [],
+  handle: (_request, { backend }) => backend.hosts.list(),
+};
+
+export const removeHost: Call<'removeHost'> = {
+  role: 'operate',
+  action: 'remove hosts',
+  needsAllNames: true,
+  http: [],
+  handle: ({ address, force }, { backend, by }) =>
+    backend.hosts.remove(hostAddress(address, 'address'), force, by),
+};
+
+export const rotateAuthority: Call<'rotateAuthority'> = {
+  role: 'operate',
+  action: 'replace the authority',
+  needsAllNames: true,
+  http: [],
+  handle: (_request, { backend, by }) => backend.hosts.rotateAuthority(by),
+};
+
+export const joinHost: Call<'joinHost'> = {
+  role: 'view',
+  checksOwnCredential: true,
+  http: [],
+  handle: ({ token, hostSecret, address, replica, publicKeys, dryRun }, { backend }) =>
+    backend.hosts.join({
+      token,
+      // A dry run may come before the host has a secret.
+      secretHash: dryRun && hostSecret === '' ? '' : hashOfHostSecret(hostSecret),
+      address: hostAddress(address, 'address'),
+      isReplica: replica,
+      isDryRun: dryRun,
+      keys: dryRun && publicKeys === undefined ? undefined : hostKeys(publicKeys, replica, 'publicKeys'),
+    }),
+};
+
+export const syncHost: Call<'syncHost'> = {
+  role: 'view',
+  checksOwnCredential: true,
+  http: [],
+  timeoutMs: limits.hostSyncMs + 5_000,
+  isLocal: (_request, backend) => backend.leader().kind === 'none',
+  handle: (request, { backend }) => backend.hosts.sync(hashOfHostSecret(request.hostSecret), request),
+};
+
+export const changeHost: Call<'changeHost'> = {
+  role: 'view',
+  checksOwnCredential: true,
+  http: [],
+  handle({ hostSecret, action, force }, { backend }) {
+    const known = ACTIONS.find((one) => one === action);
+    if (known === undefined) throw invalidField('action', 'unknown', `use ${ACTIONS.join(', ')}`);
+    return backend.hosts.change(hashOfHostSecret(hostSecret), known, force);
+  },
+};
+
+export const getRemoval: Call<'getRemoval'> = {
+  role: 'view',
+  checksOwnCredential: true,
+  http: [],
+  handle: ({ receipt }, { backend }) => backend.hosts.removal(receipt),
+};

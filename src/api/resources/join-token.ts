@@ -1,0 +1,32 @@
+/** The texts of join tokens and host secrets. Both are random, and stored only as hashes. */
+import { randomBytes } from 'node:crypto';
+import { BatonError } from '../../lib/errors.ts';
+import { hashOfSecret } from './token-secret.ts';
+
+const JOIN_TOKEN = /^baton_join_([0-9a-f]{64})_[0-9a-f]{32}$/;
+
+/** @param fingerprint of the authority: `sha256:HEX` */
+export function newJoinToken(fingerprint: string): string {
+  return `baton_join_${fingerprint.replace('sha256:', '')}_${randomBytes(16).toString('hex')}`;
+}
+
+/** @returns the fingerprint of the authority that the token pins @throws BatonError `unauthorized` */
+export function parseJoinToken(token: string): { readonly fingerprint: string } {
+  const hex = JOIN_TOKEN.exec(token)?.[1];
+  if (hex !== undefined) return { fingerprint: `sha256:${hex}` };
+  throw new BatonError('unauthorized', 'the token is not a join token, or is incomplete', {
+    fields: { reason: 'malformed' },
+    hint: 'run baton host token on a replica host, and copy the whole command',
+  });
+}
+
+export const newHostSecret = (): string => `baton_host_${randomBytes(32).toString('hex')}`;
+
+/** @throws BatonError `unauthorized` */
+export function hashOfHostSecret(secret: string): string {
+  if (/^baton_host_[0-9a-f]{64}$/.test(secret)) return hashOfSecret(secret);
+  throw new BatonError('unauthorized', 'the host secret is missing or malformed', {
+    fields: { reason: 'malformed' },
+    hint: 'send "baton_host_" and 32 random bytes in hexadecimal',
+  });
+}

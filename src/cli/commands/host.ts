@@ -1,0 +1,197 @@
+/** `baton host list|token|remove|rotate-authority`: the commands that act on the whole cluster (docs/operate/hosts.md). */
+import { setTimeout as delay } from 'node:timers/promises';
+import { Option, type Command } from 'commander';
+import { ApiClient, type AuthorityState, type Host, type HostProgress } from '../../api/client/client.ts';
+import { DEFAULT_PORTS } from '../../config/jail-network.ts';
+import { isBatonError } from '../../lib/errors.ts';
+import { joinHostPort } from '../../lib/host-port.ts';
+import { limits } from '../../lib/limits.ts';
+import { Trust } from '../../tls/trust.ts';
+import { Context } from '../context.ts';
+import { duration, usage, wholeNumber } from '../flags.ts';
+import { ageText, type Column } from '../output.ts';
+import { counted } from '../quantities.ts';
+import type { Terminal } from '../terminal.ts';
+
+const POLL_MS = 250;
+const CALL_TIMEOUT_MS = 5_000;
+const DAY_MS = 86_400_000;
+
+interface TokenFlags {
+  readonly replica?: boolean;
+  readonly expires: number;
+  readonly uses: number;
+}
+
+function expiryText(expiresMs: number | undefined): string | undefined {
+  if (expiresMs === undefined) return undefined;
+  return expiresMs <= Date.now() ? 'expired' : `${ageText(expiresMs - Date.now())} left`;
+}
+
+const columns: readonly Column<Host>[] = [
+  { title: 'ADDRESS', value: ({ address }) => address },
+  { title: 'ROLE', value: ({ role }) => role },
+  { title: 'STATE', value: ({ state }) => state },
+  { title: 'AGENT', value: ({ live }) => (live ? 'live' : 'down') },
+  { title: 'VERSION', value: ({ version }) => version || undefined },
+  { title: 'CERTIFICATES', value: ({ certificateExpiresMs }) => expiryText(certificateExpiresMs) },
+  { title: 'PROCESSES', value: ({ processes }) => processes.join(',') },
+];
+
+export function joinCommand(address: string, token: string, isReplica: boolean): string {
+  return `baton host join ${address}${isReplica ? ' --replica' : ''} --token ${token}`;
+}
+
+export function addHostCommands(program: Command, terminal: Terminal): void {
+  const host = program
+    .command('host')
+    .description('create a cluster of hosts, and add, remove and upgrade them');
+  host
+    .command('token')
+    .description('create a join token, and print the command that uses it')
+    .option('--replica', 'for a host with a replica and a NATS server')
+    .addOption(
+      new Option('--expires <time>', 'how long the token is valid')
+        .argParser(duration('--expires'))
+        .default(3_600_000, '1h'),
+    )
+    .addOption(
+      new Option('--uses <count>', 'how many hosts may join with it')
+        .argParser(wholeNumber('--uses'))
+        .default(1),
+    )
+    .action((flags: TokenFlags, command: Command) => createToken(new Context(terminal, command), flags));
+  host
+    .command('list')
+    .description('list the hosts of the cluster')
+    .action((_flags: object, command: Command) => list(new Context(terminal, command)));
+  host
+    .command('remove')
+    .description('drain a host, remove it from the cluster and revoke its credentials')
+    .argument('<address>', 'address of the host, as in baton host list')
+    .option('--force', 'do not drain its worker')
+    .action((address: string, { force = false }: { force?: boolean }, command: Command) =>
+      remove(new Context(terminal, command), address, force),
+    );
+  host
+    .command('rotate-authority')
+    .description('replace the certificate authority without downtime')
+    .action((_flags: object, command: Command) => rotateAuthority(new Context(terminal, command)));
+}
+
+async function createToken(context: Context, { replica = false, expires, uses }: TokenFlags): Promise<void> {
+  if (expires < 1 || expires > limits.joinTokenMs)
+    throw usage('--expires', 'out of range', `use a time from 1ms to ${limits.joinTokenMs / DAY_MS}d`);
+  if (uses < 1 || uses > limits.hosts) throw usage('--uses', 'out of range', `use 1 to ${limits.hosts}`);
+  const request = { replica, lifetimeMs: Math.round(expires), uses };
+  const reply = await context.withClient((client) => client.call('createJoinToken', request));
+  const command = joinCommand(reply.address, reply.token, replica);
+  context.value({ command, ...reply }, () => `${command}\n`);
+  context.progress(
+    `the token admits ${counted(uses, 'host')} until ${new Date(reply.expiresMs).toISOString().slice(0, 19)}Z`,
+  );
+}
+
+async function list(context: Context): Promise<void> {
+  const reply = await context.withClient((client) => client.call('listHosts', {}));
+  if (context.format === 'json' || context.format === 'yaml') return context.value(reply, () => '');
+  context.rows(reply.rows, columns, 'no hosts');
+  for (const { address, waitsFor } of reply.rows)
+    if (waitsFor !== '') context.progress(`${address}: waiting for ${waitsFor}`);
+  const { authority } = reply;
+  if (authority !== undefined && authority.phase !== 'stable') context.progress(authorityLine(authority));
+}
+
+/** The leader completes the change, so an election or a restarting replica only delays the next reply. */
+const mayPass = (error: unknown): boolean =>
+  (['no-leader', 'not-leader', 'unavailable', 'timeout', 'disconnected'] as const).some((code) =>
+    isBatonError(error, code),
+  );
+
+/** Polls until `lineOf` is undefined, and prints each line that differs from the last. An empty line is skipped. */
+async function follow<State>(
+  context: Context,
+  first: State,
+  read: () => Promise<State>,
+  lineOf: (state: State) => string | undefined,
+): Promise<State> {
+  let shown = '';
+  const show = (line: string): void => {
+    if (line !== shown && line !== '') context.progress((shown = line));
+  };
+  let [state, failures] = [first, 0];
+  for (let line = lineOf(state); line !== undefined; line = lineOf(state)) {
+    if (failures === 0) show(line);
+    await delay(POLL_MS);
+    try {
+      [state, failures] = [await read(), 0];
+    } catch (error) {
+      if (!mayPass(error)) throw error;
+      if (++failures > 2)
+        show('waiting for the cluster to respond; the change continues without this command');
+    }
+  }
+  return state;
+}
+
+async function remove(context: Context, address: string, force: boolean): Promise<void> {
+  const { replica } = await context.withClient(async (client) => {
+    const begun = await client.call('removeHost', { address, force });
+    const others = clientOfOthers(context, begun);
+    const ask = (at: ApiClient): Promise<HostProgress> =>
+      at.call('getRemoval', { receipt: begun.receipt }, CALL_TIMEOUT_MS);
+    let clients = others === undefined ? [client] : [client, others];
+    const read = (): Promise<HostProgress> => {
+      const [first = client, second] = clients;
+      return ask(first).catch((error: unknown) => {
+        if (second === undefined) throw error;
+        clients = [second, first];
+        return ask(second).catch((later: unknown) => Promise.reject(mayPass(error) ? error : later));
+      });
+    };
+    const lineOf = ({ done, state, waitsFor }: HostProgress): string | undefined =>
+      done ? undefined : waitsFor && `${address}: ${state}, waiting for ${waitsFor}`;
+    return follow(context, begun, read, lineOf).finally(() => others?.close());
+  });
+  context.value({ address, removed: true }, () => `${address} removed\n`);
+  if (replica)
+    context.progress(
+      'it held the keys of the authority and of secrets; if you do not trust it, run baton host rotate-authority and baton secret rotate-key',
+    );
+}
+
+/** The command may have only the removed host's replica to call, and only its certificate to show. */
+function clientOfOthers(context: Context, { replicas }: HostProgress): ApiClient | undefined {
+  const authorities = context.identity()?.authorities;
+  if (authorities === undefined || replicas.length === 0) return undefined;
+  return new ApiClient({
+    servers: replicas.map((address) => joinHostPort(address, DEFAULT_PORTS.grpc)),
+    token: undefined,
+    identity: new Trust(authorities),
+    timeoutMs: CALL_TIMEOUT_MS,
+  });
+}
+
+const PHASES: Readonly<Record<string, string>> = {
+  trusting: 'step 1 of 3, hosts add the new authority',
+  issuing: 'step 2 of 3, hosts get new certificates',
+  dropping: 'step 3 of 3, hosts drop the old authority',
+};
+
+const authorityLine = ({ phase, waitsFor }: AuthorityState): string =>
+  `authority: ${PHASES[phase] ?? phase}; waiting for ${waitsFor}`;
+
+async function rotateAuthority(context: Context): Promise<void> {
+  const { fingerprint, expiresMs } = await context.withClient(async (client) => {
+    const begun = await client.call('rotateAuthority', {});
+    const read = async (): Promise<AuthorityState> =>
+      (await client.call('listHosts', {}, CALL_TIMEOUT_MS)).authority ?? begun;
+    return follow(context, begun, read, (state) =>
+      state.phase === 'stable' ? undefined : authorityLine(state),
+    );
+  });
+  context.value({ fingerprint, expiresMs }, () => `the authority is now ${fingerprint}\n`);
+  context.progress(
+    'earlier join tokens are void; callers and logins keep working, and trust the old authority until they get the new one',
+  );
+}

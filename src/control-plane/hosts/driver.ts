@@ -1,0 +1,179 @@
+/** Carries out the steps of core/hosts on the leader: joins, removals, the queue's servers, and the replacement of the authority. */
+import {
+  authorityWaitsFor,
+  beginReplacement,
+  isReplacementDue,
+  nextPhase,
+} from '../../core/hosts/authority.ts';
+import { isRestarting } from '../../core/hosts/restart.ts';
+import { laggardsOf, nextStep, queueServersOf, type Laggards, type Wait } from '../../core/hosts/steps.ts';
+import {
+  dataPlaneOf,
+  replicaOf,
+  workerOf,
+  type Host,
+  type HostsCluster,
+  type RemovedHost,
+} from '../../core/model/host.ts';
+import { ROOT, type ApiToken } from '../../core/model/token.ts';
+import { explain, isBatonError } from '../../lib/errors.ts';
+import { hostAndPort, joinHostPort } from '../../lib/host-port.ts';
+import { endRestart } from './restarts.ts';
+import { clusterOf, type HostsTerm } from './term.ts';
+
+/** Between two attempts of an action. */
+const REPEAT_MS = 500;
+const QUEUE_AT_REST_MS = 30_000;
+/** Processes read changed certificates within 2 s. A busy one takes longer. */
+const CERTIFICATE_RELOAD_MS = 5_000;
+/** They close the connections of a revoked key within 0.8 s. */
+const PEERS_RELOAD_MS = 1_000;
+
+const processesOf = (host: RemovedHost): string[] => [workerOf(host), dataPlaneOf(host)];
+
+interface Attempt {
+  isRunning: boolean;
+  endedMs: number;
+  /** Its progress or its error. */
+  result: string;
+}
+
+export class HostsDriver {
+  readonly #term: HostsTerm;
+  /** Actions take seconds, so they run beside the ticks. */
+  readonly #attempts = new Map<string, Attempt>();
+  /** When all hosts had completed the phase of the authority that began at this version. */
+  #phaseDone: { readonly version: number; readonly atMs: number } | undefined;
+  /** By removed host: when all live hosts had applied its removal. */
+  readonly #revokedMs = new Map<number, number>();
+
+  constructor(term: HostsTerm) {
+    this.#term = term;
+  }
+
+  /** @returns whether a change is in progress */
+  async tick(): Promise<boolean> {
+    const term = this.#term;
+    const { table } = term;
+    if (table.cluster === undefined) return false;
+    term.endChangedPolls();
+    term.leader.forget(table.listRemoved().flatMap(processesOf));
+    this.#moveQueue();
+    const hosts = table.list();
+    const changing = hosts.filter(({ state }) => state !== 'active');
+    const facts = term.facts();
+    for (const host of hosts)
+      if (host.restart !== undefined && !isRestarting(host, facts.wallMs))
+        this.#attempt(`restart ${host.number}`, () => endRestart(term, host));
+    if (changing.length > 0) {
+      const laggards = laggardsOf(facts);
+      for (const host of changing) await this.#advance(host, laggards);
+    }
+    await this.#advanceAuthority(clusterOf(term.table));
+    if (changing.length === 0) this.#dropAttempts();
+    return changing.length > 0 || table.cluster.authorities.phase !== 'stable';
+  }
+
+  #advance(host: Host, laggards: Laggards): Promise<void> {
+    const term = this.#term;
+    return term.edit(ROOT, () => {
+      // `laggards` is older than a row that has changed since.
+      if (term.table.get(host.number) !== host) return undefined;
+      const step = nextStep(term.facts(), host, laggards);
+      if (step === undefined || 'edit' in step) return step;
+      const { action, waitsFor } = step;
+      const result = action && this.#attempt(`${action} ${host.number}`, () => this.#act(action, host));
+      term.waits.set(host.number, result ? `${waitsFor}: ${result}` : waitsFor);
+      return undefined;
+    });
+  }
+
+  async #act(action: NonNullable<Wait['action']>, host: Host): Promise<string> {
+    const { cordons, replicas, self } = this.#term.parts;
+    if (action === 'drain') return cordons.set(workerOf(host), { on: true, drain: true }).then(() => '');
+    const id = replicaOf(host);
+    if (action === 'remove-replica') return (await replicas.remove(id, ROOT)).waitsFor;
+    // All hosts use the same ports.
+    const at = (own: string): string => joinHostPort(host.address, hostAndPort(own).port);
+    return (await replicas.add({ id, grpc: at(self.grpc), http: at(self.http) }, ROOT)).waitsFor;
+  }
+
+  /** Starts the action unless it runs or has just ended. @returns the result of its last attempt */
+  #attempt(key: string, act: () => Promise<string | undefined>, pauseMs = REPEAT_MS): string {
+    const { clock } = this.#term.parts;
+    const attempt = this.#attempts.get(key) ?? { isRunning: false, endedMs: -Infinity, result: '' };
+    this.#attempts.set(key, attempt);
+    if (attempt.isRunning || clock.now() - attempt.endedMs < pauseMs) return attempt.result;
+    attempt.isRunning = true;
+    void act()
+      .catch((error: unknown) => (isBatonError(error, 'not-leader') ? '' : explain(error)))
+      .then((result = '') => Object.assign(attempt, { isRunning: false, endedMs: clock.now(), result }));
+    return attempt.result;
+  }
+
+  #dropAttempts(): void {
+    const nowMs = this.#term.parts.clock.now();
+    for (const [key, { isRunning, endedMs }] of this.#attempts)
+      if (!isRunning && nowMs - endedMs > QUEUE_AT_REST_MS) this.#attempts.delete(key);
+  }
+
+  #moveQueue(): void {
+    const term = this.#term;
+    const { queue } = term.parts;
+    if (queue === undefined) return;
+    const wanted = queueServersOf(term.table);
+    const servers = wanted.join();
+    const isDone = term.queue?.servers === servers && term.queue.waitsFor === undefined;
+    const step = async (): Promise<undefined> => {
+      const progress = await queue.step(wanted);
+      term.queue = { servers, waitsFor: progress.isDone ? undefined : `the queue: ${progress.waitsFor}` };
+    };
+    this.#attempt('queue', step, isDone ? QUEUE_AT_REST_MS : REPEAT_MS);
+  }
+
+  /** Does nothing while a replacement is in progress. */
+  async replaceAuthority(by: ApiToken): Promise<void> {
+    const term = this.#term;
+    const before = clusterOf(term.table);
+    if (before.authorities.phase !== 'stable') return;
+    const { vault, parts } = term;
+    const successor = await vault.crypto.successorOf(vault.issuer(before), parts.clock.wall());
+    await term.edit(by, () => {
+      const cluster = clusterOf(term.table);
+      if (cluster.authorities.version !== before.authorities.version) return undefined;
+      return beginReplacement(term.table, cluster, vault.sealAuthority(successor, [successor.cross]));
+    });
+  }
+
+  async #advanceAuthority({ authorities }: HostsCluster): Promise<void> {
+    const term = this.#term;
+    const { clock } = term.parts;
+    if (isReplacementDue(authorities, clock.wall())) return this.replaceAuthority(ROOT);
+    const { phase, version } = authorities;
+    if (phase === 'stable') return;
+    if (authorityWaitsFor(term.facts(), authorities) !== undefined) {
+      this.#phaseDone = undefined;
+      return;
+    }
+    if (this.#phaseDone?.version !== version) this.#phaseDone = { version, atMs: clock.now() };
+    if (clock.now() - this.#phaseDone.atMs < CERTIFICATE_RELOAD_MS) return;
+    await term.edit(ROOT, () => {
+      const cluster = clusterOf(term.table);
+      return cluster.authorities.version === version ? nextPhase(term.table, cluster) : undefined;
+    });
+  }
+
+  /** Undefined: the host is cut off, and its processes have left the leader's lists. */
+  revocationWaitsFor(host: RemovedHost): string | undefined {
+    const term = this.#term;
+    const nowMs = term.parts.clock.now();
+    const laggards = laggardsOf(term.facts())(host.version);
+    if (laggards !== undefined) return laggards;
+    for (const number of this.#revokedMs.keys())
+      if (term.table.removed(number) === undefined) this.#revokedMs.delete(number);
+    const revokedMs = this.#revokedMs.get(host.number) ?? nowMs;
+    this.#revokedMs.set(host.number, revokedMs);
+    term.leader.forget(processesOf(host));
+    return nowMs - revokedMs >= PEERS_RELOAD_MS ? undefined : 'its connections to close';
+  }
+}

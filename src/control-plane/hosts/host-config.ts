@@ -1,0 +1,69 @@
+/** Builds the configuration and the certificates of a host. A host without a replica receives only the secrets of its own two processes. */
+import { layoutOf, unitsOf, type Layout } from '../../core/hosts/layout.ts';
+import type { HostsView } from '../../core/metadata/host-table.ts';
+import type { Host, HostsCluster } from '../../core/model/host.ts';
+import type * as api from '../../wire/gen/baton/api/v1/api.ts';
+import type { Vault } from './vault.ts';
+
+const placeOf = ({ address, number }: Host): api.HostPlace => ({ address, number });
+
+export class HostConfigs {
+  readonly #name: string;
+  readonly #vault: Vault;
+  /** A shared change is sent to all hosts, and is computed once. */
+  #cached: { readonly version: number; readonly layout: Layout } | undefined;
+
+  /** @param name of the cluster */
+  constructor(name: string, vault: Vault) {
+    this.#name = name;
+    this.#vault = vault;
+  }
+
+  configOf(table: HostsView, cluster: HostsCluster, host: Host, version: string): api.HostConfig {
+    if (this.#cached?.version !== table.sharedVersion)
+      this.#cached = { version: table.sharedVersion, layout: layoutOf(table) };
+    const { layout } = this.#cached;
+    const { issuer, other } = cluster.authorities;
+    const { tokens, secretsKeys, systemPassword, routePassword } = this.#vault.credentials(cluster);
+    const config = {
+      version,
+      cluster: this.#name,
+      address: host.address,
+      number: host.number,
+      run: unitsOf(host),
+      authorities: issuer.cert + (other?.cert ?? ''),
+      peers: host.isReplica ? layout.clientKeys : layout.callerKeys,
+      replicas: layout.servingReplicas.map(placeOf),
+      passwords: this.#vault.passwords(host),
+      tokens: host.isReplica ? tokens : { ...tokens, api: '', replica: '' },
+    };
+    if (!host.isReplica) return config;
+    const replica = {
+      clusterKey: this.#vault.crypto.clusterKey,
+      secretsKeys,
+      systemPassword,
+      routePassword,
+      routes: layout.natsHosts.filter(({ number }) => number !== host.number).map(placeOf),
+      routeKeys: layout.routeKeys,
+      clientKeys: layout.clientKeys,
+      users: layout.admitted.map((one) => ({ number: one.number, passwords: this.#vault.passwords(one) })),
+      issuer: this.#vault.issuer(cluster),
+    };
+    return { replica, ...config };
+  }
+
+  certificatesOf(cluster: HostsCluster, host: Host, wallMs: number): Promise<api.HostCertificates> {
+    const { address, number, keys } = host;
+    const publicKeys = {
+      nats: keys.nats?.pem ?? '',
+      controlPlane: keys.controlPlane?.pem ?? '',
+      dataPlane: keys.dataPlane.pem,
+      worker: keys.worker.pem,
+    };
+    return this.#vault.crypto.certifyHost(
+      this.#vault.issuer(cluster),
+      { address, number, publicKeys },
+      wallMs,
+    );
+  }
+}

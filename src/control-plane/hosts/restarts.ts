@@ -1,0 +1,104 @@
+/** Prepares and ends the restart of a host. Each function takes one step, and returns the condition that it waits for; undefined: done. */
+import { demandSafeRestart, isRestarting } from '../../core/hosts/restart.ts';
+import { drainWait, queueServersOf } from '../../core/hosts/steps.ts';
+import { dataPlaneOf, natsServerOf, replicaOf, workerOf, type Host } from '../../core/model/host.ts';
+import { ROOT } from '../../core/model/token.ts';
+import { isBatonError } from '../../lib/errors.ts';
+import { transferLeadership } from '../leadership-transfer.ts';
+import type { HostsTerm } from './term.ts';
+
+/** A long drain renews the restart's time at this interval, so that it does not count as abandoned. */
+const RENEW_MS = 60_000;
+
+const laggingServers = async ({ parts, table }: HostsTerm): Promise<readonly string[]> =>
+  (await parts.queue?.lagging(queueServersOf(table))) ?? [];
+
+/** @returns false: the step failed for a reason that may pass */
+function succeeds(step: Promise<unknown>): Promise<boolean> {
+  return step.then(
+    () => true,
+    (error: unknown) => {
+      if (!isBatonError(error) || error.code === 'not-leader') throw error;
+      return false;
+    },
+  );
+}
+
+export async function prepareRestart(
+  term: HostsTerm,
+  asking: Host,
+  isForced: boolean,
+): Promise<string | undefined> {
+  const { leader, parts } = term;
+  if (!leader.isReconciled) return 'the workers to report to the leader';
+  await beginRestart(term, asking);
+  const worker = workerOf(asking);
+  const isDrained = !isForced && term.table.get(asking.number)?.restart?.cordon !== undefined;
+  const wait = isDrained ? drainWait(leader.drainOf(worker)) : undefined;
+  if (wait?.action === 'drain') await succeeds(parts.cordons.set(worker, { on: true, drain: true }));
+  if (wait !== undefined) return wait.waitsFor;
+  const { replica, replicas, self } = parts;
+  const hasSuccessor = replicas.list().some(({ id, isLearner }) => id !== self.id && !isLearner);
+  if (!asking.isReplica || replicaOf(asking) !== self.id || !hasSuccessor) return undefined;
+  const transfer = transferLeadership(replica.driver(), '', (ms, condition) => replica.until(ms, condition));
+  return (await succeeds(transfer)) ? undefined : 'another replica to take over leadership';
+}
+
+async function beginRestart(term: HostsTerm, asking: Host): Promise<void> {
+  const { leader } = term;
+  // Under load a copy is often behind for a moment, which must not end a restart that has begun.
+  const lagging = isRestarting(asking, term.parts.clock.wall()) ? [] : await laggingServers(term);
+  await term.edit(ROOT, () => {
+    const facts = term.facts();
+    const host = facts.table.get(asking.number);
+    if (host === undefined) return undefined;
+    demandSafeRestart(facts, host, lagging);
+    const { restart, address } = host;
+    const sinceMs = facts.wallMs;
+    if (restart !== undefined)
+      return sinceMs - restart.sinceMs < RENEW_MS
+        ? undefined
+        : { edit: { hosts: [{ ...host, restart: { ...restart, sinceMs } }] } };
+    const worker = workerOf(host);
+    const hasOther = leader
+      .workers()
+      .some(({ id, state, cordoned }) => id !== worker && state === 'alive' && !cordoned);
+    const cordon = hasOther ? leader.cordonOf(worker) : undefined;
+    return {
+      edit: { hosts: [{ restart: { sinceMs, ...(cordon && { cordon }) }, ...host }] },
+      event: {
+        kind: 'host-restarting',
+        subject: address,
+        message: cordon ? 'after a drain' : 'without a drain',
+      },
+    };
+  });
+}
+
+export async function endRestart(term: HostsTerm, host: Host): Promise<string | undefined> {
+  const { leader, parts } = term;
+  const { restart } = host;
+  if (restart === undefined) return undefined;
+  const [worker, dataPlane, replica] = [workerOf(host), dataPlaneOf(host), replicaOf(host)];
+  if (!leader.isWorkerAlive(worker)) return `worker ${worker} to report`;
+  const now = leader.cordonOf(worker);
+  const { cordon } = restart;
+  const isRestored = cordon === undefined || (now?.on === cordon.on && now.drain === cordon.drain);
+  if (!isRestored && !(await succeeds(parts.cordons.set(worker, cordon))))
+    return `worker ${worker} to end its drain`;
+  // An abandoned restart ends here. The other hosts' restarts make these checks again.
+  if (isRestarting(host, parts.clock.wall())) {
+    if (!leader.dataPlanes().some(({ id, live }) => live && id === dataPlane))
+      return `data plane ${dataPlane} to report`;
+    if (host.isReplica && !parts.replica.driver().status().reachable.includes(replica))
+      return `replica ${replica} to respond`;
+    if (host.isReplica && (await laggingServers(term)).includes(natsServerOf(host)))
+      return 'its copy of the queue to catch up';
+  }
+  await term.edit(ROOT, () => {
+    const { restart: present, ...rest } = term.table.get(host.number) ?? host;
+    if (term.table.get(host.number) === undefined || present?.sinceMs !== restart.sinceMs) return undefined;
+    return { edit: { hosts: [rest] } };
+  });
+  return undefined;
+}

@@ -1,0 +1,112 @@
+/** Serves the long polls of agents. */
+import { hostWithSecret, unknownHost } from '../../core/hosts/admission.ts';
+import { compareVersions, versionText, type AgentReport } from '../../core/hosts/agents.ts';
+import { renewalMs } from '../../core/hosts/authority.ts';
+import { configVersionOf } from '../../core/hosts/layout.ts';
+import type { HostsView } from '../../core/metadata/host-table.ts';
+import type { Host } from '../../core/model/host.ts';
+import { BatonError } from '../../lib/errors.ts';
+import { limits } from '../../lib/limits.ts';
+import type * as api from '../../wire/gen/baton/api/v1/api.ts';
+import { HostConfigs } from './host-config.ts';
+import { clusterOf, type HostsParts, type HostsTerm } from './term.ts';
+import type { Vault } from './vault.ts';
+import { hostView } from './views.ts';
+
+/** While a host joins or leaves, its agent shows progress. Without a leader, it must report to the next one soon. */
+const SHORT_WAIT_MS = 1_000;
+
+interface Due {
+  /** Undefined: the agent has this configuration, or a newer one. */
+  readonly version: string | undefined;
+  /** When its certificates are due. */
+  readonly renewalMs: number;
+}
+
+/** The leader keeps these texts, and operators' terminals show one of them. */
+function reportOf(request: api.SyncHostRequest): AgentReport {
+  const plain = (text: string): string => text.slice(0, limits.agentReportChars).replaceAll(/[^ -~]/g, '?');
+  return {
+    appliedVersion: plain(request.appliedVersion),
+    programVersion: plain(request.programVersion),
+    certificateExpiresMs: request.certificateExpiresMs,
+    certificateIssuer: plain(request.certificateIssuer),
+  };
+}
+
+export class HostSync {
+  readonly #parts: HostsParts;
+  readonly #configs: HostConfigs;
+
+  constructor(parts: HostsParts, vault: Vault) {
+    this.#parts = parts;
+    this.#configs = new HostConfigs(parts.cluster, vault);
+  }
+
+  get #table(): HostsView {
+    return this.#parts.replica.driver().state.tables.hosts;
+  }
+
+  /** @param term undefined: there is no leader */
+  async serve(
+    secretHash: string,
+    request: api.SyncHostRequest,
+    term: HostsTerm | undefined,
+  ): Promise<api.SyncHostReply> {
+    const { clock, replica } = this.#parts;
+    // Only a current leader may call a host unknown.
+    if (term !== undefined && this.#table.numberOf(secretHash) === undefined)
+      await replica.driver().readIndex();
+    const host = this.#hostOf(secretHash, term);
+    const due = this.#dueOf(host, request);
+    const longestMs = term !== undefined && host.state === 'active' ? limits.hostSyncMs : SHORT_WAIT_MS;
+    const waitMs =
+      due.version === undefined ? Math.min(request.waitMs, longestMs, due.renewalMs - clock.wall()) : 0;
+    if (term === undefined) {
+      if (waitMs > 0) await new Promise<void>((resolve) => void clock.after(waitMs, resolve));
+    } else {
+      const ended = term.agents.called(host.number, reportOf(request), clock.now());
+      await term.poll(host, waitMs);
+      ended(clock.now());
+    }
+    return this.#reply(this.#hostOf(secretHash, term), request, term);
+  }
+
+  #hostOf(secretHash: string, term: HostsTerm | undefined): Host {
+    const host = hostWithSecret(this.#table, secretHash);
+    if (host !== undefined) return host;
+    if (term === undefined)
+      throw new BatonError('no-leader', 'the cluster has no leader, and this replica does not know the host');
+    clusterOf(this.#table);
+    throw unknownHost();
+  }
+
+  #dueOf(host: Host, request: api.SyncHostRequest): Due {
+    const table = this.#table;
+    const cluster = clusterOf(table);
+    const version = versionText(this.#parts.replica.driver().epoch, configVersionOf(table, host));
+    const order = compareVersions(version, request.knownVersion);
+    // A replica that is behind the agent may hold an authority that was replaced since.
+    const isOutdated = order < 0 && request.certificateIssuer !== cluster.authorities.issuer.fingerprint;
+    return {
+      version: order > 0 ? version : undefined,
+      renewalMs: isOutdated ? Infinity : renewalMs(cluster, request),
+    };
+  }
+
+  async #reply(
+    host: Host,
+    request: api.SyncHostRequest,
+    term: HostsTerm | undefined,
+  ): Promise<api.SyncHostReply> {
+    const table = this.#table;
+    const cluster = clusterOf(table);
+    const wallMs = this.#parts.clock.wall();
+    const { version, renewalMs: dueMs } = this.#dueOf(host, request);
+    return {
+      host: hostView(host, wallMs, term),
+      config: version === undefined ? undefined : this.#configs.configOf(table, cluster, host, version),
+      certificates: dueMs <= wallMs ? await this.#configs.certificatesOf(cluster, host, wallMs) : undefined,
+    };
+  }
+}

@@ -1,0 +1,145 @@
+/** The state about hosts that one leader holds: the agents' reports and open calls. It also commits the edits of the table, one at a time. */
+import { Agents } from '../../core/hosts/agents.ts';
+import type { Decision, Facts } from '../../core/hosts/facts.ts';
+import { configVersionOf } from '../../core/hosts/layout.ts';
+import { queueServersOf } from '../../core/hosts/steps.ts';
+import type { Leader } from '../../core/leader/leader.ts';
+import type { HostsView } from '../../core/metadata/host-table.ts';
+import { workerOf, type Host, type HostsCluster } from '../../core/model/host.ts';
+import type { ApiToken } from '../../core/model/token.ts';
+import { BatonError } from '../../lib/errors.ts';
+import type { Clock, Logger } from '../../ports/system.ts';
+import type { MemberAddress } from '../config.ts';
+import type { Cordons } from '../cordons.ts';
+import type { Leadership } from '../leadership.ts';
+import { refusal } from '../refusals.ts';
+import type { Replica } from '../replica.ts';
+import type { QueueServers, ReplicasBackend } from './members.ts';
+import type { Vault } from './vault.ts';
+
+export interface HostsParts {
+  readonly cluster: string;
+  readonly self: MemberAddress;
+  readonly replica: Replica;
+  readonly replicas: ReplicasBackend;
+  readonly cordons: Cordons;
+  readonly queue: QueueServers | undefined;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+export function clusterOf({ cluster }: HostsView): HostsCluster {
+  if (cluster !== undefined) return cluster;
+  throw new BatonError('not-bootstrapped', 'the cluster has no table of hosts yet', {
+    hint: 'repeat baton host init on the first host',
+  });
+}
+
+export class HostsTerm {
+  readonly parts: HostsParts;
+  readonly vault: Vault;
+  readonly leadership: Leadership;
+  readonly agents: Agents;
+  /** By host: the condition for the next step of its join or removal. */
+  readonly waits: Map<number, string> = new Map();
+  /** The last result of moving the queue, and the servers that it is for. */
+  queue: { readonly servers: string; readonly waitsFor: string | undefined } | undefined;
+  /** By host: its open call, and the version of the configuration when the call arrived. */
+  readonly #polls = new Map<number, { readonly version: number; readonly end: () => void }>();
+  #edits: Promise<unknown> = Promise.resolve();
+  #proposals = 0;
+
+  constructor(parts: HostsParts, vault: Vault, leadership: Leadership) {
+    this.parts = parts;
+    this.vault = vault;
+    this.leadership = leadership;
+    this.agents = new Agents(leadership.fence.epoch, parts.clock.now());
+  }
+
+  get table(): HostsView {
+    return this.parts.replica.driver().state.tables.hosts;
+  }
+
+  get leader(): Leader {
+    return this.leadership.leader;
+  }
+
+  facts(): Facts {
+    const { replica, replicas, clock } = this.parts;
+    const { table, leader } = this;
+    const { reachable } = replica.driver().status();
+    const nowMs = clock.now();
+    return {
+      table,
+      wallMs: clock.wall(),
+      members: replicas.list().map(({ id, isLearner }) => ({
+        id,
+        isVoter: !isLearner,
+        isReachable: reachable.includes(id),
+      })),
+      queueWaitsFor: this.#queueWaitsFor(),
+      agentOf: (host) => this.agents.factsOf(host.number, leader.isWorkerAlive(workerOf(host)), nowMs),
+      drainOf: (host) => leader.drainOf(workerOf(host)),
+    };
+  }
+
+  #queueWaitsFor(): string | undefined {
+    if (this.parts.queue === undefined) return undefined;
+    return this.queue?.servers === queueServersOf(this.table).join() ? this.queue.waitsFor : 'the queue';
+  }
+
+  /** @param decide runs after all earlier edits were applied, and again if one that had timed out was applied first */
+  edit(by: ApiToken, decide: () => Decision | undefined): Promise<void> {
+    const done = this.#edits.then(() => this.#commit(by, decide));
+    this.#edits = done.catch(() => undefined);
+    return done;
+  }
+
+  async #commit(by: ApiToken, decide: () => Decision | undefined): Promise<void> {
+    const { replica } = this.parts;
+    const { term } = this.leadership.fence;
+    if (replica.leading() !== this.leadership) throw new BatonError('not-leader', 'the term has ended');
+    const decision = decide();
+    if (decision === undefined) return;
+    const requestId = { base: replica.driver().status().commit, nonce: `hosts.${term}.${++this.#proposals}` };
+    const version = this.table.version + 1;
+    const outcome = await replica.commit({ kind: 'edit-hosts', requestId, version, edit: decision.edit }, by);
+    if (outcome.kind === 'generation-mismatch') return this.#commit(by, decide);
+    if (outcome.kind !== 'done') throw refusal(outcome, 'hosts');
+    for (const number of decision.edit.removed ?? []) this.agents.forget(number);
+    for (const { number } of decision.edit.hosts ?? []) this.waits.delete(number);
+    if (decision.event !== undefined) {
+      const { kind, subject, message } = decision.event;
+      replica.events.add(term, { kind, subject, function: '', message, token: by.name });
+      this.parts.logger.info({ kind, subject }, message);
+    }
+    this.endChangedPolls();
+  }
+
+  /** Resolves when the host's configuration changes, the time is up, or the same agent calls again. */
+  poll(host: Host, waitMs: number): Promise<void> {
+    this.#polls.get(host.number)?.end();
+    if (waitMs <= 0) return Promise.resolve();
+    return new Promise((resolve) => {
+      const end = (): void => {
+        timer.cancel();
+        this.#polls.delete(host.number);
+        resolve();
+      };
+      const timer = this.parts.clock.after(waitMs, end);
+      this.#polls.set(host.number, { version: configVersionOf(this.table, host), end });
+    });
+  }
+
+  endChangedPolls(): void {
+    const { table } = this;
+    for (const [number, { version, end }] of this.#polls) {
+      const host = table.get(number);
+      if (host === undefined || configVersionOf(table, host) > version) end();
+    }
+  }
+
+  stop(): void {
+    for (const { end } of this.#polls.values()) end();
+  }
+}

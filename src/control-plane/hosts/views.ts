@@ -1,0 +1,62 @@
+/** Hosts and the authority as the API shows them. */
+import { roleOf } from '../../core/hosts/admission.ts';
+import { authorityWaitsFor } from '../../core/hosts/authority.ts';
+import { isRestarting } from '../../core/hosts/restart.ts';
+import type { HostsView } from '../../core/metadata/host-table.ts';
+import {
+  dataPlaneOf,
+  isServingReplica,
+  natsServerOf,
+  replicaOf,
+  workerOf,
+  type Host,
+} from '../../core/model/host.ts';
+import type * as api from '../../wire/gen/baton/api/v1/api.ts';
+import { clusterOf, type HostsTerm } from './term.ts';
+
+export function stateOf(host: Host, wallMs: number): string {
+  if (host.state !== 'active') return host.state;
+  if (host.secretHash === '') return 'unclaimed';
+  return isRestarting(host, wallMs) ? 'restarting' : 'active';
+}
+
+/** @param term undefined: this replica is not the leader */
+export function hostView(host: Host, wallMs: number, term: HostsTerm | undefined): api.Host {
+  const { address, number } = host;
+  const report = term?.agents.reportOf(number);
+  const waitsFor = term === undefined ? 'a leader' : (term.waits.get(number) ?? '');
+  return {
+    address,
+    number,
+    role: roleOf(host),
+    state: stateOf(host, wallMs),
+    live: term?.agents.isLive(number, term.parts.clock.now()) ?? false,
+    version: report?.programVersion ?? '',
+    certificateExpiresMs: report?.certificateExpiresMs || undefined,
+    processes: [
+      ...(host.isReplica ? [replicaOf(host), natsServerOf(host)] : []),
+      dataPlaneOf(host),
+      workerOf(host),
+    ],
+    waitsFor: host.state === 'active' ? '' : waitsFor,
+  };
+}
+
+export function authorityView(term: HostsTerm): api.AuthorityState {
+  const { authorities } = clusterOf(term.table);
+  const { phase, issuer } = authorities;
+  const waitsFor =
+    authorityWaitsFor(term.facts(), authorities) ?? 'the processes to reload their certificates';
+  return {
+    fingerprint: issuer.fingerprint,
+    expiresMs: issuer.expiresMs,
+    phase,
+    waitsFor: phase === 'stable' ? '' : waitsFor,
+  };
+}
+
+export const replicaAddresses = (table: HostsView, except = 0): string[] =>
+  table
+    .list()
+    .filter((host) => isServingReplica(host) && host.number !== except)
+    .map(({ address }) => address);

@@ -1,0 +1,207 @@
+/** Decides on join tokens, joins and host secrets. Refusals are thrown as BatonErrors. */
+import { BatonError } from '../../lib/errors.ts';
+import { limits } from '../../lib/limits.ts';
+import type { HostsView } from '../metadata/host-table.ts';
+import { isLeaving, keyHashesOf, type Host, type HostKeys, type JoinToken } from '../model/host.ts';
+import { addressesOf, type Decision } from './facts.ts';
+
+export interface Applicant {
+  readonly address: string;
+  readonly isReplica: boolean;
+  readonly secretHash: string;
+}
+
+export interface ShownToken {
+  readonly hash: string;
+  /** Of the authority that it pins. */
+  readonly fingerprint: string;
+}
+
+export const roleOf = ({ isReplica }: { readonly isReplica: boolean }): string =>
+  isReplica ? 'replica' : 'worker';
+
+const dateOf = (ms: number): string => `${new Date(ms).toISOString().slice(0, 19).replace('T', ' ')} UTC`;
+
+function refused(reason: string, message: string, hint: string): BatonError {
+  return new BatonError('unauthorized', message, { fields: { reason }, hint });
+}
+
+/** Spent tokens stay until their room is needed, so that their refusal has the right reason. */
+export function decideToken(table: HostsView, token: JoinToken, wallMs: number): Decision {
+  const all = table.listTokens();
+  const isFull = all.length >= limits.joinTokens;
+  const spent = all.find(({ expiresMs, used, uses }) => expiresMs <= wallMs || used >= uses);
+  if (isFull && spent === undefined)
+    throw new BatonError('no-capacity', `${limits.joinTokens} join tokens are valid, which is the limit`, {
+      hint: 'wait until some expire; with --uses, one token admits many hosts',
+    });
+  const message = `for ${token.uses} ${roleOf(token)} ${token.uses === 1 ? 'host' : 'hosts'}, until ${dateOf(token.expiresMs)}`;
+  return {
+    edit: { tokens: [token], droppedTokens: isFull && spent !== undefined ? [spent.hash] : [] },
+    event: { kind: 'join-token-created', subject: roleOf(token), message },
+  };
+}
+
+/** Undefined: the secret is unknown. @throws BatonError `unauthorized` for a removed host */
+export function hostWithSecret(table: HostsView, secretHash: string): Host | undefined {
+  const number = table.numberOf(secretHash);
+  if (number === undefined) return undefined;
+  const removed = table.removed(number);
+  if (removed === undefined) return table.get(number);
+  throw refused(
+    'removed',
+    `host ${removed.address} was removed from the cluster`,
+    'run baton host leave on it; it can then join again with a new token',
+  );
+}
+
+export function unknownHost(): BatonError {
+  return refused(
+    'unknown',
+    'this host is not a member of the cluster',
+    'run baton host leave --force on it, then join again with a new token',
+  );
+}
+
+/** The host that an earlier call with the same secret has created. */
+export function joinedBefore(
+  table: HostsView,
+  applicant: Applicant,
+  keys: HostKeys | undefined,
+): Host | undefined {
+  const host = hostWithSecret(table, applicant.secretHash);
+  if (host === undefined) return undefined;
+  if (isLeaving(host))
+    throw new BatonError('conflict', `host ${host.address} is being removed`, {
+      hint: 'run baton host leave on it; it can then join again with a new token',
+    });
+  if (host.address === applicant.address && isSame(host, applicant, keys)) return host;
+  throw new BatonError(
+    'conflict',
+    `this host has already joined as the ${roleOf(host)} host ${host.address}`,
+    { hint: 'repeat the first command, or run baton host leave before you join differently' },
+  );
+}
+
+function isSame(host: Host, { isReplica }: Applicant, keys: HostKeys | undefined): boolean {
+  const hasSameKeys = keys === undefined || keyHashesOf(keys).join() === keyHashesOf(host.keys).join();
+  return host.isReplica === isReplica && hasSameKeys;
+}
+
+export function validToken(
+  table: HostsView,
+  shown: ShownToken,
+  { isReplica }: Applicant,
+  wallMs: number,
+): JoinToken {
+  const another = `run baton host token${isReplica ? ' --replica' : ''} on a replica host for a new one`;
+  const { issuer, other } = table.cluster?.authorities ?? {};
+  if (shown.fingerprint !== issuer?.fingerprint && shown.fingerprint !== other?.fingerprint)
+    throw refused('wrong-authority', 'the join token is for another authority than this cluster’s', another);
+  const token = table.token(shown.hash);
+  if (token === undefined) throw refused('unknown', 'the join token is unknown to this cluster', another);
+  if (token.used >= token.uses)
+    throw refused(
+      'used-up',
+      `the join token is used up: it admitted ${token.uses} ${token.uses === 1 ? 'host' : 'hosts'}`,
+      another,
+    );
+  if (token.expiresMs <= wallMs)
+    throw refused('expired', `the join token expired on ${dateOf(token.expiresMs)}`, another);
+  if (token.isReplica !== isReplica)
+    throw refused(
+      'wrong-role',
+      `the join token is for a ${roleOf(token)} host, not a ${roleOf({ isReplica })} host`,
+      `${isReplica ? 'omit' : 'pass'} --replica, or ${another}`,
+    );
+  return token;
+}
+
+/** A replica host without an agent would not apply the change. @param action completes "cannot …" */
+export function demandClaimedReplicas(table: HostsView, action: string): void {
+  const unclaimed = table.list().filter(({ isReplica, secretHash }) => isReplica && secretHash === '');
+  if (unclaimed.length === 0) return;
+  throw new BatonError('conflict', `cannot ${action}: no agent runs on ${addressesOf(unclaimed)} yet`, {
+    hint: 'first adopt or remove every replica host (docs/operate/hosts.md)',
+  });
+}
+
+/** @param keys undefined in a dry run @returns the row that the applicant claims; undefined: it gets a new one */
+export function placeFor(
+  table: HostsView,
+  applicant: Applicant,
+  keys: HostKeys | undefined,
+): Host | undefined {
+  const { address } = applicant;
+  const hosts = table.list();
+  const present = hosts.find((host) => host.address === address);
+  if (present?.secretHash === '' && !isLeaving(present) && isSame(present, applicant, keys)) return present;
+  if (present !== undefined)
+    throw new BatonError('already-exists', `${address} is already a member, as a ${roleOf(present)} host`, {
+      fields: { path: 'address' },
+      hint: `to replace it, first run baton host remove ${address}; otherwise pass another --address`,
+    });
+  demandClaimedReplicas(table, `add ${address}`);
+  const { apiNames = [], callerNames = [] } = table.cluster ?? {};
+  if ([...apiNames, ...callerNames].includes(address))
+    throw new BatonError('already-exists', `${address} is a name of the whole cluster`, {
+      fields: { path: 'address' },
+      hint: 'pass the host’s own name or IP address to --address',
+    });
+  const own = keys === undefined ? [] : keyHashesOf(keys);
+  const holder = hosts.find((host) => keyHashesOf(host.keys).some((hash) => own.includes(hash)));
+  if (holder !== undefined)
+    throw new BatonError('already-exists', `${address} has a key of host ${holder.address}`, {
+      fields: { path: 'publicKeys' },
+      hint: 'if its disk is a copy of that host’s, delete the copied files of baton and join again',
+    });
+  demandRoom(hosts, applicant);
+  return undefined;
+}
+
+function demandRoom(hosts: readonly Host[], { isReplica }: Applicant): void {
+  if (hosts.length >= limits.hosts)
+    throw new BatonError('no-capacity', `the cluster has ${limits.hosts} hosts, which is the limit`, {
+      hint: 'first remove one with baton host remove',
+    });
+  if (isReplica && hosts.filter((host) => host.isReplica).length >= limits.replicaHosts)
+    throw new BatonError(
+      'no-capacity',
+      `the cluster has ${limits.replicaHosts} replicas, which is the limit`,
+      {
+        hint: 'join without --replica, or first remove a replica host',
+      },
+    );
+}
+
+/** @param passwordsOf creates the NATS passwords of a new host */
+export function decideJoin(
+  table: HostsView,
+  applicant: Applicant & { readonly keys: HostKeys },
+  token: JoinToken,
+  passwordsOf: (number: number) => Host['passwords'],
+): Decision {
+  const { address, isReplica, secretHash, keys } = applicant;
+  const tokens = [{ ...token, used: token.used + 1 }];
+  const claimed = placeFor(table, applicant, keys);
+  if (claimed !== undefined)
+    return {
+      edit: { tokens, hosts: [{ ...claimed, secretHash }] },
+      event: { kind: 'host-joined', subject: address, message: `adopted as host ${claimed.number}` },
+    };
+  const number = table.lastNumber + 1;
+  const state = isReplica ? 'queued' : 'admitting';
+  const host = {
+    number,
+    address,
+    isReplica,
+    state,
+    keys,
+    secretHash,
+    passwords: passwordsOf(number),
+  } as const;
+  return {
+    edit: { isShared: !isReplica, tokens, hosts: [host] },
+    event: { kind: 'host-joining', subject: address, message: `as ${roleOf(host)} host ${number}` },
+  };
+}

@@ -1,0 +1,86 @@
+/** The reports of agents to one leader. Times are monotonic. */
+import { limits } from '../../lib/limits.ts';
+import type { Fence } from '../model/fence.ts';
+import type { AgentFacts } from './facts.ts';
+
+export interface AgentReport {
+  readonly appliedVersion: string;
+  readonly programVersion: string;
+  readonly certificateExpiresMs: number;
+  readonly certificateIssuer: string;
+}
+
+/** A version as agents see it. The epoch comes first, because `baton recover` may take the table back to an earlier version. */
+export const versionText = (epoch: Fence['epoch'], version: number): string => `${epoch}.${version}`;
+
+function parseVersion(text: string): { readonly epoch: number; readonly version: number } {
+  const [, epoch = 0, version = 0] = /^(\d{1,16})\.(\d{1,16})$/.exec(text) ?? [];
+  return { epoch: Number(epoch), version: Number(version) };
+}
+
+/** Negative if `a` is older than `b`. */
+export function compareVersions(a: string, b: string): number {
+  const [first, second] = [parseVersion(a), parseVersion(b)];
+  return first.epoch - second.epoch || first.version - second.version;
+}
+
+interface Agent {
+  report: AgentReport;
+  applied: number;
+  openCalls: number;
+  lastMs: number;
+}
+
+export class Agents {
+  readonly #epoch: number;
+  readonly #sinceMs: number;
+  readonly #agents = new Map<number, Agent>();
+
+  constructor(epoch: number, nowMs: number) {
+    this.#epoch = epoch;
+    this.#sinceMs = nowMs;
+  }
+
+  /** @returns the function to call when the agent's call ends */
+  called(number: number, report: AgentReport, nowMs: number): (nowMs: number) => void {
+    const agent = this.#agents.get(number) ?? { report, applied: 0, openCalls: 0, lastMs: nowMs };
+    const { epoch, version } = parseVersion(report.appliedVersion);
+    this.#agents.set(number, agent);
+    agent.report = report;
+    agent.applied = epoch === this.#epoch ? version : 0;
+    agent.openCalls++;
+    return (endedMs) => {
+      agent.openCalls--;
+      agent.lastMs = endedMs;
+    };
+  }
+
+  forget(number: number): void {
+    this.#agents.delete(number);
+  }
+
+  reportOf(number: number): AgentReport | undefined {
+    return this.#agents.get(number)?.report;
+  }
+
+  isLive(number: number, nowMs: number): boolean {
+    return this.#agents.has(number) && this.#silentMs(number, nowMs) < limits.agentSilenceMs;
+  }
+
+  /** @param isWorkerAlive then the host runs, and its agent may be restarting, or waiting for a replica that lost power */
+  factsOf(number: number, isWorkerAlive: boolean, nowMs: number): AgentFacts {
+    const agent = this.#agents.get(number);
+    const patienceMs = isWorkerAlive ? limits.agentReconnectMs : limits.agentSilenceMs;
+    return {
+      isAwaited: this.#silentMs(number, nowMs) < patienceMs,
+      applied: agent?.applied ?? 0,
+      issuer: agent?.report.certificateIssuer ?? '',
+    };
+  }
+
+  #silentMs(number: number, nowMs: number): number {
+    const agent = this.#agents.get(number);
+    if (agent === undefined) return nowMs - this.#sinceMs;
+    return agent.openCalls > 0 ? 0 : nowMs - agent.lastMs;
+  }
+}

@@ -1,0 +1,67 @@
+/**
+ * Replaces the certificate authority in three phases: all hosts trust both, all get certificates of the new one, all drop the old one.
+ * Each phase waits for every host, also for one that is down: it would otherwise come back unable to reach the others.
+ */
+import { limits } from '../../lib/limits.ts';
+import type { HostsView } from '../metadata/host-table.ts';
+import { isWaiting, type Authorities, type Authority, type HostsCluster } from '../model/host.ts';
+import { addressesOf, type Decision, type Facts } from './facts.ts';
+
+export function isReplacementDue({ phase, issuer }: Authorities, wallMs: number): boolean {
+  return phase === 'stable' && issuer.expiresMs - wallMs < limits.authorityReserveMs;
+}
+
+function entered(
+  table: HostsView,
+  cluster: HostsCluster,
+  next: Omit<Authorities, 'version'>,
+  message: string,
+): Decision {
+  const authorities = { version: table.version + 1, ...next };
+  return {
+    edit: { isShared: next.phase !== 'stable', cluster: { ...cluster, authorities } },
+    event: { kind: 'authority', subject: next.phase, message },
+  };
+}
+
+/** @param successor with the one cross-certificate that the present authority has signed */
+export function beginReplacement(table: HostsView, cluster: HostsCluster, successor: Authority): Decision {
+  const { issuer } = cluster.authorities;
+  const chain = [...successor.crossCertificates, ...issuer.crossCertificates];
+  const other = { ...successor, crossCertificates: chain.slice(0, limits.crossCertificates) };
+  return entered(table, cluster, { phase: 'trusting', issuer, other }, `hosts add ${other.fingerprint}`);
+}
+
+/** Undefined: all hosts have completed the phase. */
+export function authorityWaitsFor(facts: Facts, { phase, issuer, version }: Authorities): string | undefined {
+  if (phase === 'stable') return undefined;
+  const behind = facts.table.list().filter((host) => {
+    const agent = facts.agentOf(host);
+    return !isWaiting(host) && (agent.applied < version || agent.issuer !== issuer.fingerprint);
+  });
+  const down = behind.filter((host) => !facts.agentOf(host).isAwaited);
+  if (down.length > 0)
+    return `${addressesOf(down)}, whose agent is down: start it, or remove the host with baton host remove`;
+  return behind.length === 0 ? undefined : `${addressesOf(behind)} to apply the change`;
+}
+
+/** Call it once {@link authorityWaitsFor} is undefined, and the processes have had time to reload their files. */
+export function nextPhase(table: HostsView, cluster: HostsCluster): Decision {
+  const { phase, issuer, other = issuer } = cluster.authorities;
+  if (phase === 'trusting') {
+    const next = { phase: 'issuing', issuer: other, other: issuer } as const;
+    return entered(table, cluster, next, `hosts get certificates of ${other.fingerprint}`);
+  }
+  if (phase === 'issuing')
+    return entered(table, cluster, { phase: 'dropping', issuer }, `hosts drop ${other.fingerprint}`);
+  return entered(table, cluster, { phase: 'stable', issuer }, `replaced by ${issuer.fingerprint}`);
+}
+
+/** When a host's certificates are renewed: after a third of their lifetime, or at once if another authority issued them. */
+export function renewalMs(
+  { authorities, certificateLifetimeMs }: HostsCluster,
+  held: { readonly certificateExpiresMs: number; readonly certificateIssuer: string },
+): number {
+  if (held.certificateIssuer !== authorities.issuer.fingerprint) return 0;
+  return held.certificateExpiresMs - (2 * certificateLifetimeMs) / 3;
+}

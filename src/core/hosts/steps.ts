@@ -1,0 +1,192 @@
+/**
+ * The next step of each join and removal. It follows from the table and the present facts, so any leader can continue.
+ *
+ *   HS1  a host starts no process before all live hosts accept its keys;
+ *   HS2  replica hosts join one at a time. A removal does not wait for a join, which may never end;
+ *   HS3  a NATS server keeps its routes until the queue has left it, and a replica runs until it is no member.
+ */
+import { unreachable } from '../../lib/assert.ts';
+import { BatonError } from '../../lib/errors.ts';
+import { limits } from '../../lib/limits.ts';
+import type { DrainRow } from '../leader/types.ts';
+import type { HostsView } from '../metadata/host-table.ts';
+import {
+  isLeaving,
+  isServingReplica,
+  isWaiting,
+  natsServerOf,
+  replicaOf,
+  type Host,
+  type HostState,
+} from '../model/host.ts';
+import { demandClaimedReplicas, roleOf } from './admission.ts';
+import { addressesOf, type Decision, type Facts } from './facts.ts';
+
+export interface Wait {
+  /** Completes "waiting for …". */
+  readonly waitsFor: string;
+  /** The leader repeats it until the facts change. */
+  readonly action?: 'drain' | 'add-replica' | 'remove-replica';
+}
+
+export type Step = Decision | Wait;
+
+/** For a shared version: the hosts that it waits for, or undefined. */
+export type Laggards = (version: number) => string | undefined;
+
+/** Reads the hosts once, however many changes are in progress. */
+export function laggardsOf(facts: Facts): Laggards {
+  const { table } = facts;
+  const behind = table
+    .list()
+    .filter((host) => !isWaiting(host) && host.secretHash !== '')
+    .map((host) => ({ host, agent: facts.agentOf(host) }))
+    .filter(({ agent }) => agent.isAwaited && agent.applied < table.sharedVersion)
+    .sort((a, b) => a.agent.applied - b.agent.applied);
+  return (version) => {
+    const first = behind.slice(0, limits.namedHosts).filter(({ agent }) => agent.applied < version);
+    if (first.length === 0) return undefined;
+    return `${addressesOf(first.map(({ host }) => host))} to apply the change`;
+  };
+}
+
+/** The NATS servers that should hold the queue. */
+export function queueServersOf(table: HostsView): string[] {
+  return table
+    .list()
+    .filter((host) => isServingReplica(host) || host.state === 'starting')
+    .map(natsServerOf);
+}
+
+export const isChangingReplica = ({ isReplica, state }: Host): boolean =>
+  isReplica && (state === 'admitting' || state === 'starting' || state === 'retiring' || state === 'retired');
+
+function moved(host: Host, state: HostState, isShared: boolean): Decision {
+  return { edit: { isShared, hosts: [{ ...host, state }] } };
+}
+
+function joined(host: Host): Decision {
+  const message = `as ${roleOf(host)} host ${host.number}`;
+  return {
+    event: { kind: 'host-joined', subject: host.address, message },
+    ...moved(host, 'active', host.isReplica),
+  };
+}
+
+function removed({ number, address }: Host): Decision {
+  return {
+    edit: { isShared: true, removed: [number] },
+    event: { kind: 'host-removed', subject: address, message: `the keys of host ${number} are revoked` },
+  };
+}
+
+/** Undefined: the host is active. */
+export function nextStep(facts: Facts, host: Host, laggards: Laggards): Step | undefined {
+  const member = facts.members.find(({ id }) => id === replicaOf(host));
+  const others = waitFor(laggards(host.version));
+  switch (host.state) {
+    case 'queued':
+      return turnOf(facts, host) ?? moved(host, 'admitting', true);
+    case 'admitting':
+      return others ?? (host.isReplica ? moved(host, 'starting', false) : joined(host));
+    case 'starting':
+      if (member?.isVoter === true) return waitFor(facts.queueWaitsFor) ?? joined(host);
+      // The addition is not begun for a host that may be gone, since it would hold up other changes of the members.
+      return (
+        ownAgent(facts, host, 'start its replica', true) ?? {
+          waitsFor: `replica ${replicaOf(host)} to catch up`,
+          action: 'add-replica',
+        }
+      );
+    case 'active':
+      return undefined;
+    case 'draining':
+      return drainWait(facts.drainOf(host)) ?? moved(host, 'stopping', false);
+    case 'stopping':
+      return (
+        ownAgent(facts, host, 'stop its data plane and worker', false) ??
+        (host.isReplica ? moved(host, 'retiring', true) : removed(host))
+      );
+    case 'retiring':
+      return (
+        others ??
+        waitFor(facts.queueWaitsFor) ??
+        (member === undefined
+          ? moved(host, 'retired', false)
+          : { waitsFor: `the removal of replica ${member.id}`, action: 'remove-replica' })
+      );
+    case 'retired':
+      return ownAgent(facts, host, 'stop its replica and NATS server', false) ?? removed(host);
+    default:
+      return unreachable(host.state, 'state of a host');
+  }
+}
+
+const waitFor = (waitsFor: string | undefined): Wait | undefined =>
+  waitsFor === undefined ? undefined : { waitsFor };
+
+/** @param isRequired false: a dead agent is not waited for */
+function ownAgent(facts: Facts, host: Host, task: string, isRequired: boolean): Wait | undefined {
+  const { isAwaited, applied } = facts.agentOf(host);
+  const isSkipped = !isRequired && (!isAwaited || host.secretHash === '');
+  return isSkipped || applied >= host.version ? undefined : { waitsFor: `${host.address} to ${task}` };
+}
+
+/** HS2. A queued host whose agent is gone loses its place. */
+function turnOf(facts: Facts, host: Host): Wait | undefined {
+  const hosts = facts.table.list();
+  const changing = hosts.find(isChangingReplica);
+  if (changing === undefined)
+    return facts.agentOf(host).isAwaited ? undefined : { waitsFor: `the agent of ${host.address}` };
+  const { address } = changing;
+  if (isLeaving(changing)) return { waitsFor: `the removal of ${address}` };
+  const fix = facts.agentOf(changing).isAwaited
+    ? ''
+    : `, which is down: baton host remove ${address} ends it`;
+  return { waitsFor: `the join of ${address}${fix}` };
+}
+
+/** Undefined: no sandbox is left to move. */
+export function drainWait(drain: DrainRow | undefined): Wait | undefined {
+  if (drain === undefined || drain.phase === 'drained' || drain.phase === 'dead') return undefined;
+  const { worker, phase, left, waiting } = drain;
+  if (phase === 'reconciling') return { waitsFor: 'the workers to report to the leader' };
+  if (phase === 'none') return { waitsFor: `worker ${worker} to begin its drain`, action: 'drain' };
+  const sandboxes = `${left} ${left === 1 ? 'sandbox' : 'sandboxes'} to leave worker ${worker}`;
+  if (waiting.length === 0) return { waitsFor: sandboxes };
+  return { waitsFor: `${sandboxes}: ${waiting[0]}; join another host, or pass --force to skip the drain` };
+}
+
+/** Undefined: the removal is in progress already. @throws BatonError `conflict` */
+export function decideRemoval(facts: Facts, host: Host, isForced: boolean): Decision | undefined {
+  if (isLeaving(host))
+    return isForced && host.state === 'draining' ? moved(host, 'stopping', false) : undefined;
+  if (host.secretHash !== '') demandClaimedReplicas(facts.table, `remove ${host.address}`);
+  if (isWaiting(host)) return removed(host);
+  if (host.isReplica) demandMajority(facts, host);
+  const { restart: _restart, ...rest } = host;
+  const decision =
+    host.state === 'starting'
+      ? moved(rest, 'retiring', true)
+      : moved(rest, isForced ? 'stopping' : 'draining', false);
+  const message = isForced ? 'without a drain' : 'after a drain';
+  return { event: { kind: 'host-leaving', subject: host.address, message }, ...decision };
+}
+
+function demandMajority({ table, members }: Facts, host: Host): void {
+  const staying = table.list().filter((other) => other !== host && other.isReplica && !isLeaving(other));
+  if (!staying.some(({ state }) => state === 'active'))
+    throw new BatonError('conflict', `${host.address} has the last replica`, {
+      hint: 'first join another host with --replica; baton host leave --force on the host ends the cluster',
+    });
+  const memberOf = (other: Host): Facts['members'][number] | undefined =>
+    members.find(({ id, isVoter }) => isVoter && id === replicaOf(other));
+  const voters = staying.filter((other) => memberOf(other) !== undefined);
+  const down = voters.filter((other) => memberOf(other)?.isReachable !== true);
+  if (2 * down.length < voters.length) return;
+  throw new BatonError(
+    'conflict',
+    `without ${host.address}, no majority of the replicas would be live: ${addressesOf(down)} ${down.length === 1 ? 'is' : 'are'} down`,
+    { hint: 'first start or remove the hosts that are down' },
+  );
+}
