@@ -20,6 +20,23 @@ export interface WorkerUser extends NatsUser {
   readonly fleet?: readonly string[];
 }
 
+export interface NatsRoutes {
+  /** host:port */
+  readonly listen: string;
+  readonly password: string;
+  /** The other servers' addresses for routes. */
+  readonly others: readonly string[];
+  /** For a cluster whose number of servers changes, down to one: see lone-server.ts. */
+  readonly elastic?:
+    | {
+        /** This server's address as the others have it. */
+        readonly self: string;
+        /** The server is not yet a member of JetStream's group, which exists elsewhere. */
+        readonly isJoining: boolean;
+      }
+    | undefined;
+}
+
 export interface NatsConf {
   readonly cluster: string;
   readonly serverName: string;
@@ -29,10 +46,15 @@ export interface NatsConf {
   readonly storeDir: string;
   /** For clients and routes; absolute paths. */
   readonly tls?: TlsFiles | undefined;
+  /**
+   * With `tls`, the only public keys that are accepted: SHA-256 of the SubjectPublicKeyInfo, in hex. `routes` includes this server's own.
+   * A server's key is also accepted from a client.
+   */
+  readonly pinnedKeys?:
+    { readonly clients: readonly string[]; readonly routes: readonly string[] } | undefined;
   readonly systemPassword: string;
-  /** With more than one server: where this one listens for routes, and the others' addresses. */
-  readonly routes:
-    { readonly listen: string; readonly password: string; readonly others: readonly string[] } | undefined;
+  /** Undefined: a single server that cannot join others without a restart. */
+  readonly routes: NatsRoutes | undefined;
   readonly replicas: readonly NatsUser[];
   readonly dataPlanes: readonly NatsUser[];
   readonly workers: readonly WorkerUser[];
@@ -54,6 +76,8 @@ export function renderNatsConf(conf: NatsConf, template: string = natsConfTempla
     SYSTEM_PASSWORD: conf.systemPassword,
     ...(tls && { CA_FILE: tls.ca, CERT_FILE: tls.cert, KEY_FILE: tls.key }),
     ...(routes === undefined ? {} : { CLUSTER_LISTEN: routes.listen, ROUTE_PASSWORD: routes.password }),
+    ...(routes?.elastic && { ELASTIC_ADDRESS: routes.elastic.self }),
+    ...pinsOf(conf),
   };
   const users = (list: readonly NatsUser[]): Values[] =>
     list.map(({ id, password }) => ({ ID: id, PASSWORD: password }));
@@ -62,9 +86,7 @@ export function renderNatsConf(conf: NatsConf, template: string = natsConfTempla
     ({ id }: NatsUser): Values => ({ USER: `${role}-${id}` });
   return expand(template.split('\n'), {
     ...values,
-    ROUTE: (routes?.others ?? []).map((address) => ({
-      URL: `nats://route:${encodeURIComponent(routes?.password ?? '')}@${address}`,
-    })),
+    ROUTE: routes === undefined ? [] : routeUrls(routes).map((url) => ({ URL: url })),
     ASKER: [...conf.replicas.map(asker('replica')), ...conf.dataPlanes.map(asker('data-plane'))],
     REPLICA_USER: conf.replicas.map(asker('replica')),
     REPLICA: users(conf.replicas),
@@ -75,6 +97,31 @@ export function renderNatsConf(conf: NatsConf, template: string = natsConfTempla
       SELF: fleet.map((self) => ({ SELF_ID: self })),
     })),
   }).join('\n');
+}
+
+/** More than a cluster has servers. */
+const JOINING_ROUTES = 8;
+
+/**
+ * A server that starts with an empty store expects as many JetStream peers as it has routes, and wins an election only with the votes of
+ * all (`bootstrapRaftNode` and `runAsCandidate` in nats-server's raft.go). It ignores routes to itself, and the path of a URL.
+ */
+function routeUrls({ password, others, elastic }: NatsRoutes): string[] {
+  const urlOf = (address: string): string => `nats://route:${encodeURIComponent(password)}@${address}`;
+  if (elastic === undefined) return others.map(urlOf);
+  const self = urlOf(elastic.self);
+  const padding = Array.from({ length: elastic.isJoining ? JOINING_ROUTES : 0 }, (_, i) => `${self}/${i}`);
+  return [...others.map(urlOf), self, ...padding];
+}
+
+function pinsOf({ pinnedKeys, tls }: NatsConf): Values {
+  if (pinnedKeys === undefined) return {};
+  const { clients, routes } = pinnedKeys;
+  // NATS accepts every key if the list is empty.
+  if (tls === undefined || routes.length === 0)
+    throw new BatonError('internal', "nats.conf: pinned keys need TLS and the server's own key");
+  const pins = (keys: readonly string[]): Values[] => [...new Set(keys)].map((key) => ({ KEY: key }));
+  return { CLIENT_PIN: pins([...clients, ...routes]), ROUTE_PIN: pins(routes) };
 }
 
 function expand(lines: readonly string[], values: Values): string[] {

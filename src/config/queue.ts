@@ -11,6 +11,8 @@ export interface QueueAccess {
   readonly password: string | undefined;
   /** `none`: the queue's servers have no TLS although the bus has. */
   readonly tls: TlsFiles | 'none' | undefined;
+  /** `nats.servers` lists all servers, and their number changes: the leader sets the copies of the stream. */
+  readonly elastic: boolean | undefined;
 }
 
 export interface QueueSettings extends QueueAccess {
@@ -27,6 +29,7 @@ function accessShape(context: ParseContext): { [Key in keyof QueueAccess]: z.Zod
     user: orUndefined(natsShape.user),
     password: orUndefined(natsShape.password),
     tls: orUndefined(z.union([z.literal('none'), tlsFilesField(context)])),
+    elastic: orUndefined(z.boolean()),
   };
 }
 
@@ -45,7 +48,7 @@ export function queueField(context: ParseContext): z.ZodType<QueueSettings> {
 }
 
 /** By default the queue is on the servers of the bus, in the account that deploy/nats.conf gives it. */
-export function queueClient(nats: NatsClient, queue: QueueAccess): NatsClient {
+export function queueClient(nats: NatsClient, queue: Partial<QueueAccess>): NatsClient {
   return {
     servers: queue.servers ?? nats.servers,
     user: queue.user ?? `queue-${nats.user}`,

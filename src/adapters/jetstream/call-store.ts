@@ -37,7 +37,7 @@ export class JetStreamCallStore implements CallStore {
 
   constructor(link: LinkOptions, settings: StreamSettings, logger: Logger) {
     this.#connection = new QueueConnection(link);
-    this.#stream = new QueueStream(settings, link.servers.length, logger);
+    this.#stream = new QueueStream(settings, () => this.#connection.serverCount, logger);
   }
 
   async info(): Promise<StoreInfo> {

@@ -21,6 +21,7 @@ const HEADER_BYTES = 8_192;
 const MANUAL = 'see docs/operate/queue.md';
 
 export interface Session {
+  readonly server: string;
   readonly connection: NatsConnection;
   readonly client: JetStreamClient;
   readonly manager: JetStreamManager;
@@ -29,6 +30,7 @@ export interface Session {
 
 export class QueueConnection {
   readonly #options: LinkOptions;
+  #servers: readonly string[];
   #opening: Promise<Session> | undefined;
   #session: Session | undefined;
   /** Index of the server to try first. */
@@ -38,11 +40,21 @@ export class QueueConnection {
 
   constructor(options: LinkOptions) {
     this.#options = options;
+    this.#servers = options.servers;
+    options.onServers?.((servers) => {
+      this.#servers = servers;
+      this.#first = 0;
+    });
+  }
+
+  get serverCount(): number {
+    return this.#servers.length;
   }
 
   /** @throws BatonError `unsupported` or `unavailable` */
   async use<T>(work: (session: Session) => Promise<T>): Promise<T> {
     if (this.#isClosed) throw new BatonError('unavailable', 'the connection to the queue is closed');
+    if (this.#session && !this.#servers.includes(this.#session.server)) this.#retire(this.#session);
     const session = this.#session ?? (await (this.#opening ??= this.#open()));
     try {
       const result = await work(session);
@@ -61,10 +73,10 @@ export class QueueConnection {
   }
 
   async #open(): Promise<Session> {
-    const { servers } = this.#options;
+    const servers = this.#servers;
     const errors: unknown[] = [];
     while (errors.length < servers.length) {
-      const server = servers[this.#first] ?? '';
+      const server = servers[this.#first % servers.length] ?? '';
       this.#first = (this.#first + 1) % servers.length;
       try {
         const session = await connectTo(server, this.#options);
@@ -94,13 +106,24 @@ export class QueueConnection {
     this.#leave(session);
   }
 
+  /** Requests that were sent still get their replies. */
+  #retire(session: Session): void {
+    this.#session = undefined;
+    this.#opening = undefined;
+    setTimeout(() => closeAtOnce(session), 2 * REQUEST_TIMEOUT_MS).unref();
+  }
+
   #leave(session: Session): void {
     if (session !== this.#session) return;
     this.#session = undefined;
     this.#opening = undefined;
-    // `close` would first wait until all data is sent, which a server that hangs never allows.
-    void (session.connection as NatsConnectionImpl).protocol.transport.close();
+    closeAtOnce(session);
   }
+}
+
+/** `close` would first wait until all data is sent, which a server that hangs never allows. */
+function closeAtOnce({ connection }: Session): void {
+  void (connection as NatsConnectionImpl).protocol.transport.close();
 }
 
 async function connectTo(server: string, options: LinkOptions): Promise<Session> {
@@ -120,7 +143,7 @@ async function connectTo(server: string, options: LinkOptions): Promise<Session>
   const settings = { timeout: REQUEST_TIMEOUT_MS, checkAPI: false };
   const manager = await jetstreamManager(connection, settings);
   const requests = new Requests(connection, inboxOf(options));
-  return { connection, client: jetstream(connection, settings), manager, requests };
+  return { server, connection, client: jetstream(connection, settings), manager, requests };
 }
 
 function problemOf({ info }: NatsConnection): BatonError | undefined {
@@ -151,6 +174,7 @@ function unsupported(reason: string, fix: string): BatonError {
 /** JetStream's error codes (https://github.com/nats-io/nats-server/blob/main/server/errors.json). */
 export const CODES = {
   accountFull: 10_002,
+  noPeers: 10_005,
   consumerNotFound: 10_014,
   serverFull: 10_023,
   messageNotFound: 10_037,

@@ -7,7 +7,9 @@ import { codeOf, CODES, type Session } from './connection.ts';
 
 export const IDENTITY_KEY = 'baton.identity';
 /** JetStream's maximum. */
-const MAX_REPLICAS = 5;
+export const MAX_REPLICAS = 5;
+
+export const streamNameOf = (cluster: string): string => `baton-${cluster}`;
 
 export interface StreamSettings {
   readonly cluster: string;
@@ -16,6 +18,8 @@ export interface StreamSettings {
   readonly replicas: number | undefined;
   /** An existing stream is changed to these settings. */
   readonly isEnforced: boolean;
+  /** The list of servers is complete, and servers.ts sets the copies of an existing stream. */
+  readonly isElastic?: boolean | undefined;
 }
 
 export class QueueStream {
@@ -23,12 +27,13 @@ export class QueueStream {
   /** Of its subjects, with the final dot. */
   readonly prefix: string;
   readonly #settings: StreamSettings;
-  readonly #servers: number;
+  readonly #servers: () => number;
   readonly #logger: Logger;
-  #isChecked = false;
+  /** The number of servers for which the stream was last found to have its settings. */
+  #checkedFor: number | undefined;
 
-  constructor(settings: StreamSettings, servers: number, logger: Logger) {
-    this.name = `baton-${settings.cluster}`;
+  constructor(settings: StreamSettings, servers: () => number, logger: Logger) {
+    this.name = streamNameOf(settings.cluster);
     this.prefix = `queue.${settings.cluster}.`;
     this.#settings = settings;
     this.#servers = servers;
@@ -37,22 +42,26 @@ export class QueueStream {
 
   async info(session: Session): Promise<StreamInfo> {
     const info = await session.manager.streams.info(this.name).catch((error: unknown) => {
-      if (codeOf(error) === CODES.streamNotFound) return this.#create(session);
+      if (codeOf(error) === CODES.streamNotFound) return this.#create(session, this.#replicas(session));
       throw error;
     });
     // Without a leader, any replica answers, possibly with an old state.
     if (info.config.num_replicas > 1 && !info.cluster?.leader)
       throw new BatonError('unavailable', 'the queue is unavailable: its stream has no leader');
-    return this.#settings.isEnforced && !this.#isChecked ? this.#enforce(session, info) : info;
+    const isChecked = this.#checkedFor === this.#servers();
+    return this.#settings.isEnforced && !isChecked ? this.#enforce(session, info) : info;
   }
 
   /** A server does not announce the size of its cluster, and a process may know only one of its servers. */
   #replicas({ connection }: Session): number {
-    const perServer = this.#servers === 1 ? 3 : Math.min(this.#servers, MAX_REPLICAS);
-    return this.#settings.replicas ?? (connection.info?.cluster ? perServer : 1);
+    const { replicas, isElastic } = this.#settings;
+    const servers = this.#servers();
+    if (isElastic) return Math.min(servers, replicas ?? MAX_REPLICAS);
+    const perServer = servers === 1 ? 3 : Math.min(servers, MAX_REPLICAS);
+    return replicas ?? (connection.info?.cluster ? perServer : 1);
   }
 
-  async #create(session: Session): Promise<StreamInfo> {
+  async #create(session: Session, replicas: number): Promise<StreamInfo> {
     const { streams } = session.manager;
     try {
       const info = await streams.add({
@@ -63,7 +72,7 @@ export class QueueStream {
         discard: 'new',
         max_msgs_per_subject: 1,
         max_bytes: this.#settings.maxBytes,
-        num_replicas: this.#replicas(session),
+        num_replicas: replicas,
         allow_msg_ttl: true,
         metadata: { [IDENTITY_KEY]: randomBytes(16).toString('hex') },
       });
@@ -75,19 +84,23 @@ export class QueueStream {
     } catch (error) {
       // Another process was first.
       if (codeOf(error) === CODES.streamExists) return streams.info(this.name);
+      // A listed server has not joined yet, or has left.
+      if (codeOf(error) === CODES.noPeers && this.#settings.isElastic && replicas > 1)
+        return this.#create(session, replicas - 1);
       throw error;
     }
   }
 
   /** Only an explicit setting lowers the number of replicas, and no setting lowers the size below the stored bytes: NATS would drop records. */
   async #enforce(session: Session, info: StreamInfo): Promise<StreamInfo> {
-    const { maxBytes, replicas } = this.#settings;
+    const { maxBytes, replicas, isElastic } = this.#settings;
     const { config, state } = info;
+    const copies = replicas ?? Math.max(config.num_replicas, this.#replicas(session));
     const wanted = {
       max_bytes: maxBytes < config.max_bytes && state.bytes > maxBytes / 2 ? config.max_bytes : maxBytes,
-      num_replicas: replicas ?? Math.max(config.num_replicas, this.#replicas(session)),
+      num_replicas: isElastic ? config.num_replicas : copies,
     };
-    this.#isChecked = wanted.max_bytes === maxBytes;
+    if (wanted.max_bytes === maxBytes) this.#checkedFor = this.#servers();
     if (wanted.max_bytes === config.max_bytes && wanted.num_replicas === config.num_replicas) return info;
     return session.manager.streams.update(this.name, wanted).catch((error: unknown) => {
       this.#logger.warn(

@@ -23,6 +23,9 @@ const TIMEOUT_MS = 2_000;
 const PING_INTERVAL_MS = 500;
 const DEFAULT_PORT = 4222;
 
+/** A server with `pinned_certs` completes the handshake with any other key, and then closes the connection without a reason. */
+export class KeyRefusedError extends Error {}
+
 export const inboxOf = ({ user }: Login): string => `_INBOX_${user}`;
 
 export function addressOf(server: string): HostPort {
@@ -55,8 +58,13 @@ export async function dial(server: string, login: Login): Promise<NatsConnection
   }).catch((error: unknown) => {
     // In TLS 1.3 this alert comes after the client has finished its handshake.
     const alert = /alert ([a-z ]+)/.exec(explain(error))?.[1];
-    if (alert === undefined || identity === undefined) throw error;
-    throw new Error(`${datedName(identity.certificate)} is refused by the server: ${alert}`);
+    if (identity === undefined) throw error;
+    const name = datedName(identity.certificate);
+    if (alert !== undefined) throw new KeyRefusedError(`${name} is refused by the server: ${alert}`);
+    if (!/ECONNRESET|EPIPE|closed/i.test(explain(error))) throw error;
+    throw new KeyRefusedError(
+      `the server closes the connection after the TLS handshake: the key of ${name} may be revoked, or missing from pinned_certs`,
+    );
   });
 }
 

@@ -6,10 +6,12 @@
  *   NL3  it returns to its first server, and leaves one that says that it is about to stop
  *        (https://docs.nats.io/running-a-nats-service/nats_admin/lame_duck_mode). The new connection subscribes before the old one ends,
  *        so nobody hears "no responders";
- *   NL4  it returns only after a message has come from the present server through the first: that one may be up, and cut off from the others.
+ *   NL4  it returns only after a message has come from the present server through the first: that one may be up, and cut off from the others;
+ *   NL5  it leaves a server that its configuration no longer names in the same way.
  */
 import { setImmediate as turn, setTimeout as delay } from 'node:timers/promises';
 import {
+  AuthorizationError,
   createInbox,
   PermissionViolationError,
   type Msg,
@@ -19,11 +21,13 @@ import {
 } from 'nats';
 import { explain } from '../../lib/errors.ts';
 import type { Clock, Logger } from '../../ports/system.ts';
-import { dial, inboxOf, type Login } from './dial.ts';
+import { dial, inboxOf, KeyRefusedError, type Login } from './dial.ts';
 
 /** Between two attempts at one server. */
 const REDIAL_MS = 100;
 const REDIAL_JITTER_MS = 150;
+/** After a server has refused the user or its key. It logs every attempt. */
+const REFUSED_MS = 1_000;
 /** A server that fails for this long is warned of. */
 const LATE_MS = 1_000;
 /** Between two attempts to return; up to twice that, so that clients do not all come at once. */
@@ -41,6 +45,8 @@ const LINGER_MS = 5_000;
 export interface LinkOptions extends Login {
   /** The first is preferred: it is on the same host, or spreads the clients. */
   readonly servers: readonly string[];
+  /** Registers a listener for later lists of servers. */
+  readonly onServers?: ((listener: (servers: readonly string[]) => void) => void) | undefined;
 }
 
 interface Subscribed {
@@ -53,6 +59,8 @@ interface Wire {
   readonly connection: NatsConnection;
   readonly subscriptions: Map<Subscribed, Subscription>;
   isStopping: boolean;
+  isLeaving: boolean;
+  isReturning: boolean;
 }
 
 export class NatsLink {
@@ -64,6 +72,7 @@ export class NatsLink {
   /** All that are open. Only the current one delivers messages. */
   readonly #wires = new Set<Wire>();
   readonly #triedMs = new Map<string, number>();
+  #servers: readonly string[];
   #current: Wire | undefined;
   #isClosed = false;
 
@@ -73,6 +82,11 @@ export class NatsLink {
     this.#clock = clock;
     this.#logger = logger;
     this.#onChange = onChange;
+    this.#servers = options.servers;
+    options.onServers?.((servers) => {
+      this.#servers = servers;
+      if (this.#current !== undefined) this.#reconsider(this.#current);
+    });
     void this.#connect();
   }
 
@@ -102,18 +116,21 @@ export class NatsLink {
 
   /** Tries the server that was tried longest ago: a host that is down answers nothing until the timeout, and by then this process would count as dead. */
   async #connect(): Promise<void> {
-    const { servers, user } = this.#options;
+    const { user } = this.#options;
     const triedMs = (server: string): number => this.#triedMs.get(server) ?? Number.NEGATIVE_INFINITY;
     const sinceMs = this.#clock.now();
     const told = new Set<string>();
     while (!this.#isClosed) {
-      const server = servers.reduce((oldest, one) => (triedMs(one) < triedMs(oldest) ? one : oldest));
+      const server = this.#servers.reduce((oldest, one) => (triedMs(one) < triedMs(oldest) ? one : oldest));
       const waitMs = triedMs(server) + REDIAL_MS + Math.random() * REDIAL_JITTER_MS - this.#clock.now();
       if (waitMs > 0) await delay(waitMs);
       try {
         if (this.#use(await this.#open(server))) return;
       } catch (thrown) {
-        const error = explain(thrown);
+        const isUnknown = thrown instanceof AuthorizationError;
+        if (isUnknown || thrown instanceof KeyRefusedError)
+          this.#triedMs.set(server, this.#clock.now() + REFUSED_MS);
+        const error = isUnknown ? `the server refuses the user ${user} or its password` : explain(thrown);
         if (told.has(server + error) || this.#clock.now() - sinceMs < LATE_MS) continue;
         told.add(server + error);
         this.#logger.warn({ user, server, error }, 'cannot connect to NATS; retrying');
@@ -124,7 +141,14 @@ export class NatsLink {
   async #open(server: string): Promise<Wire> {
     this.#triedMs.set(server, this.#clock.now());
     const connection = await dial(server, this.#options);
-    const wire: Wire = { server, connection, subscriptions: new Map(), isStopping: false };
+    const wire: Wire = {
+      server,
+      connection,
+      subscriptions: new Map(),
+      isStopping: false,
+      isLeaving: false,
+      isReturning: false,
+    };
     this.#wires.add(wire);
     void connection.closed().then(() => this.#onClosed(wire));
     void this.#watch(wire);
@@ -148,7 +172,10 @@ export class NatsLink {
       if (status.type === 'staleConnection')
         void (wire.connection as NatsConnectionImpl).protocol.transport.close();
       else if (status.type === 'error') this.#reportError(status.error);
-      else if (status.type === 'ldm' && !wire.isStopping) void this.#leave(wire);
+      else if (status.type === 'ldm') {
+        wire.isStopping = true;
+        this.#reconsider(wire);
+      }
     }
   }
 
@@ -157,8 +184,13 @@ export class NatsLink {
     if (wire.connection.isClosed()) return false;
     this.#current = wire;
     this.#onChange();
-    void this.#returnFrom(wire);
+    this.#reconsider(wire);
     return true;
+  }
+
+  #reconsider(wire: Wire): void {
+    if (!wire.isLeaving) void this.#leave(wire);
+    if (!wire.isReturning) void this.#returnFrom(wire);
   }
 
   #onClosed(wire: Wire): void {
@@ -166,28 +198,33 @@ export class NatsLink {
     if (wire !== this.#current) return;
     this.#current = undefined;
     // The server that was just lost is tried last; at once if it is the only one.
-    if (this.#options.servers.length > 1) this.#triedMs.set(wire.server, this.#clock.now());
+    if (this.#servers.length > 1) this.#triedMs.set(wire.server, this.#clock.now());
     this.#onChange();
     void this.#connect();
   }
 
   async #returnFrom(wire: Wire): Promise<void> {
-    const [first = wire.server] = this.#options.servers;
-    for (let pauseMs = RETURN_MS; wire === this.#current && wire.server !== first;) {
+    wire.isReturning = true;
+    for (let pauseMs = RETURN_MS; wire === this.#current && wire.server !== this.#servers[0];) {
       await delay(pauseMs * (1 + Math.random()), undefined, { ref: false });
-      const isUp = await this.#move(wire, first, true);
+      const [first = wire.server] = this.#servers;
+      const isUp = first !== wire.server && (await this.#move(wire, first, true));
       pauseMs = isUp ? Math.min(LONGEST_RETURN_MS, 2 * pauseMs) : RETURN_MS;
     }
+    wire.isReturning = false;
   }
 
+  /** NL3, NL5 */
   async #leave(wire: Wire): Promise<void> {
-    wire.isStopping = true;
-    // After the first round any server is better than none.
-    for (let needsEcho = true; wire === this.#current; needsEcho = false) {
-      for (const server of this.#options.servers)
+    const mustLeave = (): boolean => wire.isStopping || !this.#servers.includes(wire.server);
+    wire.isLeaving = true;
+    // After the first round any server is better than one that stops.
+    for (let needsEcho = true; wire === this.#current && mustLeave(); needsEcho = !wire.isStopping) {
+      for (const server of this.#servers)
         if (server !== wire.server) await this.#move(wire, server, needsEcho);
-      await delay(REDIAL_MS);
+      await delay(wire.isStopping ? REDIAL_MS : REFUSED_MS, undefined, { ref: wire.isStopping });
     }
+    wire.isLeaving = false;
   }
 
   /** NL3. @returns whether the server is up */

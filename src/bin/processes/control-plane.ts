@@ -29,7 +29,8 @@ import { VoucherSigner } from '../../wire/voucher.ts';
 import { artifactDirectory, logDirectory } from './data-directory.ts';
 import { processFacts, watchExpiry } from './facts.ts';
 import { beginProcess } from './lifecycle.ts';
-import { callStoreOf } from './queue.ts';
+import { followServers } from './nats-servers.ts';
+import { callStoreOf, queueServersOf } from './queue.ts';
 import { identityOf } from './tls.ts';
 
 const LEADER_WAIT_MS = 5_000;
@@ -44,7 +45,8 @@ export async function runControlPlane(path: string): Promise<void> {
   const { nats } = file;
   const hostCrypto = await hostCryptoOf(file);
   const identity = identityOf(file, { grpc: file.grpc.host, http: file.http.host }, logger);
-  const connection = { servers: nats.servers, user: nats.user, password: nats.password, identity };
+  const lists = followServers(path, file, loadControlPlaneFile, logger);
+  const connection = { ...lists.bus, user: nats.user, password: nats.password, identity };
   const raftBus = natsBus(
     { ...connection, name: `${file.replica} raft`, system: nats.system },
     systemClock,
@@ -52,7 +54,8 @@ export async function runControlPlane(path: string): Promise<void> {
   );
   const bus = natsBus({ ...connection, name: file.replica, system: undefined }, systemClock, logger);
   const artifacts = artifactHttp(file.tokens.replica, identity);
-  const callStore = callStoreOf(file, identity, logger, file.queue);
+  const callStore = callStoreOf(file, lists, identity, logger, file.queue);
+  const queueServers = queueServersOf(file, lists, identity, logger);
   const replica = await serveReplica(configOf(file), {
     file,
     identity,
@@ -67,6 +70,7 @@ export async function runControlPlane(path: string): Promise<void> {
       raftBus,
       bus,
       callStore,
+      queueServers,
       sources: new NatsSources(file.sources, { prefix: `baton-${file.cluster}`, isTemporary: false }),
       store: new FileLogStore(logDirectory(file.dataDir)),
       artifacts: new FileArtifactStore(artifactDirectory(file.dataDir)),
@@ -80,7 +84,13 @@ export async function runControlPlane(path: string): Promise<void> {
   });
   await untilStopped(async () => {
     await replica.stop();
-    await Promise.allSettled([raftBus.close(), bus.close(), callStore.close(), artifacts.close()]);
+    await Promise.allSettled([
+      raftBus.close(),
+      bus.close(),
+      callStore.close(),
+      queueServers?.close(),
+      artifacts.close(),
+    ]);
   });
   process.exit(0);
 }

@@ -20,6 +20,7 @@ import { collectProcessMetrics } from '../../data-plane/metrics.ts';
 import { limits } from '../../lib/limits.ts';
 import { processFacts } from './facts.ts';
 import { beginProcess } from './lifecycle.ts';
+import { followServers } from './nats-servers.ts';
 import { callStoreOf } from './queue.ts';
 import { identityOf, warnOfPlain } from './tls.ts';
 
@@ -47,12 +48,13 @@ export async function runDataPlane(path: string): Promise<void> {
     id: file.dataPlane,
   });
   const identity = identityOf(file, { peer: file.peer.host }, logger, 'data-plane');
+  const lists = followServers(path, file, loadDataPlaneFile, logger);
   const bus = natsBus(
-    { ...file.nats, identity, name: file.dataPlane, system: undefined },
+    { ...file.nats, ...lists.bus, identity, name: file.dataPlane, system: undefined },
     systemClock,
     logger,
   );
-  const callStore = callStoreOf(file, identity, logger);
+  const callStore = callStoreOf(file, lists, identity, logger);
   const { callerIdleMs } = file;
   const { tls } = file.caller;
   const certificates = tls.length === 0 ? undefined : new Certificates(tls, logger);

@@ -1,10 +1,14 @@
 /** The call store of a replica or a data plane. It connects when it is first used. */
 import { JetStreamCallStore } from '../../adapters/jetstream/call-store.ts';
+import { JetStreamServers } from '../../adapters/jetstream/servers.ts';
+import { systemClock } from '../../adapters/system/clock.ts';
 import type { NatsClient } from '../../config/common.ts';
+import type { ControlPlaneFile } from '../../config/control-plane.ts';
 import { QUEUE_MIB, queueClient, type QueueAccess, type QueueSettings } from '../../config/queue.ts';
 import type { CallStore } from '../../ports/call-store.ts';
 import type { Logger } from '../../ports/system.ts';
 import { Identity } from '../../tls/identity.ts';
+import type { ServerLists } from './nats-servers.ts';
 
 const MIB = 1_048_576;
 
@@ -15,6 +19,7 @@ export function callStoreOf(
     nats,
     queue,
   }: { readonly cluster: string; readonly nats: NatsClient; readonly queue: QueueAccess },
+  lists: ServerLists,
   busIdentity: Identity | undefined,
   logger: Logger,
   settings?: QueueSettings,
@@ -23,13 +28,36 @@ export function callStoreOf(
   const { tls } = queue;
   const identity = tls === 'none' ? undefined : tls === undefined ? busIdentity : new Identity(tls, logger);
   return new JetStreamCallStore(
-    { ...client, name: client.user, identity },
+    { ...client, ...lists.queue, name: client.user, identity },
     {
       cluster,
       maxBytes: (settings?.maxMiB ?? QUEUE_MIB) * MIB,
       replicas: settings?.replicas,
       isEnforced: settings !== undefined,
+      isElastic: queue.elastic === true && queue.servers === undefined,
     },
+    logger,
+  );
+}
+
+/** With `queue.servers`, the servers of the bus have no stream, and only their membership changes. */
+export function queueServersOf(
+  { cluster, replica, nats, queue }: ControlPlaneFile,
+  lists: ServerLists,
+  identity: Identity | undefined,
+  logger: Logger,
+): JetStreamServers | undefined {
+  if (queue.elastic !== true || nats.system === undefined) return undefined;
+  const link = { ...lists.bus, identity, name: `${replica} queue servers` };
+  const { user, password } = queueClient(nats, queue.servers === undefined ? queue : {});
+  return new JetStreamServers(
+    {
+      cluster,
+      system: { ...link, ...nats.system },
+      queue: { ...link, user, password },
+      replicas: queue.replicas,
+    },
+    systemClock,
     logger,
   );
 }

@@ -35,6 +35,7 @@ import { callRelayFor } from './call-relay.ts';
 import { processFacts } from './facts.ts';
 import { jailsFor } from './jails.ts';
 import { beginProcess } from './lifecycle.ts';
+import { followServers } from './nats-servers.ts';
 import { identityOf } from './tls.ts';
 import { listenAdmin } from './worker-admin.ts';
 
@@ -47,7 +48,12 @@ export async function runWorker(path: string, labels: readonly string[]): Promis
   });
   const identity = identityOf(file, { sandboxes: file.host && (file.listenHost ?? '0.0.0.0') }, logger);
   const artifacts = artifactHttp(file.tokens.worker, identity);
-  const bus = natsBus({ ...file.nats, identity, name: file.worker, system: undefined }, systemClock, logger);
+  const lists = followServers(path, file, loadWorkerFile, logger);
+  const bus = natsBus(
+    { ...file.nats, ...lists.bus, identity, name: file.worker, system: undefined },
+    systemClock,
+    logger,
+  );
   const loopback = file.fleet === undefined ? undefined : await LoopbackServer.listen();
   const selves = loopback === undefined ? [await aloneIn(file, identity, logger)] : fleetOf(file, loopback);
   const own = loopback === undefined ? bus : sharedBus(bus, systemClock, isUrgent);

@@ -1,0 +1,105 @@
+/**
+ * The next step that brings JetStream's servers, and the copies of the queue's stream, to the wanted servers. A new server joins by itself.
+ *
+ *   QM1  a server is removed only after the stream has left it. JetStream drops a copy only once the remaining ones have caught up;
+ *   QM2  a server is removed only if a majority of the remaining ones is up;
+ *   QM3  the number of copies is lowered only when all are on wanted servers, because JetStream chooses which ones to drop;
+ *   QM4  a group without a majority is forced only if exactly half of it is up, and the other half is unwanted. Every majority included a
+ *        server of this half, so it has every acknowledged write.
+ */
+
+/** Servers are named by `server_name`. */
+export interface QueueView {
+  /** The servers that have just responded, with JetStream enabled. */
+  readonly up: readonly string[];
+  readonly leader: string | undefined;
+  readonly members: readonly string[];
+  /** A majority of the members, unless it was lowered. */
+  readonly quorum: number;
+  /** Undefined: there is none. A string: why its state is unknown. */
+  readonly stream: StreamView | string | undefined;
+}
+
+export interface StreamView {
+  readonly hasLeader: boolean;
+  /** As configured. */
+  readonly copies: number;
+  readonly holders: readonly string[];
+  /** While JetStream changes the holders; `to` is empty until it has chosen them. */
+  readonly move: { readonly to: readonly string[]; readonly status: string } | undefined;
+}
+
+export type QueueStep =
+  | { readonly kind: 'done' }
+  | { readonly kind: 'wait'; readonly reason: string }
+  | { readonly kind: 'evacuate' | 'remove'; readonly server: string }
+  | { readonly kind: 'hand-over'; readonly to: string }
+  | { readonly kind: 'resize'; readonly copies: number }
+  | { readonly kind: 'lower-quorum'; readonly quorum: number };
+
+const wait = (reason: string): QueueStep => ({ kind: 'wait', reason });
+const within = (all: readonly string[], some: readonly string[]): string[] =>
+  all.filter((one) => some.includes(one));
+const without = (all: readonly string[], some: readonly string[]): string[] =>
+  all.filter((one) => !some.includes(one));
+
+export function nextQueueStep(view: QueueView, wanted: readonly string[], maxCopies: number): QueueStep {
+  const { up, leader, members, stream } = view;
+  // A leader that has lost its majority steps down only after some seconds.
+  if (leader === undefined || within(members, up).length < view.quorum)
+    return leader === undefined && hasLostUnwantedHalf(members, up, wanted)
+      ? { kind: 'lower-quorum', quorum: members.length / 2 }
+      : wait('JetStream has no leader');
+  if (typeof stream === 'string') {
+    const down = without(members, up);
+    return wait(down.length === 0 ? stream : `${stream}; down: ${down.join(', ')}`);
+  }
+  const unwanted = without(members, wanted);
+  const staying = within(members, wanted);
+  const [leaving] = [...without(unwanted, up), ...unwanted];
+  if (leaving !== undefined && staying.length > 0) return removal(leaving, view, stream, wanted);
+  if (stream !== undefined && staying.length > 0) {
+    if (!stream.hasLeader) return wait("the queue's stream has no leader");
+    const target = Math.min(maxCopies, staying.length);
+    const copies = Math.min(target, Math.max(stream.copies, within(staying, up).length));
+    if (stream.move !== undefined) return wait(`the queue's stream is being copied: ${stream.move.status}`);
+    if (copies !== stream.copies) return { kind: 'resize', copies };
+    if (stream.holders.length !== copies)
+      return wait(`the queue's stream has ${stream.holders.length} of ${copies} copies`);
+  }
+  const [missing] = without(wanted, members);
+  return missing === undefined ? { kind: 'done' } : wait(`${missing} has not joined JetStream yet`);
+}
+
+function removal(
+  server: string,
+  { up, leader, members }: QueueView,
+  stream: StreamView | undefined,
+  wanted: readonly string[],
+): QueueStep {
+  const remaining = without(members, [server]);
+  const [successor] = within(within(remaining, up), wanted);
+  // QM2
+  if (successor === undefined || 2 * within(remaining, up).length <= remaining.length)
+    return wait(`without ${server}, JetStream has no majority; down: ${without(remaining, up).join(', ')}`);
+  if (stream !== undefined && !stream.hasLeader) {
+    const isLost = stream.holders.includes(server) && hasLostUnwantedHalf(stream.holders, up, wanted);
+    return isLost ? { kind: 'remove', server } : wait("the queue's stream has no leader");
+  }
+  // QM1
+  if (stream?.move?.to.includes(server)) return { kind: 'evacuate', server };
+  if (stream?.move !== undefined && (stream.move.to.length === 0 || stream.holders.includes(server)))
+    return wait(`the queue's stream is leaving ${server}: ${stream.move.status}`);
+  if (stream?.holders.includes(server)) return { kind: 'evacuate', server };
+  return server === leader ? { kind: 'hand-over', to: successor } : { kind: 'remove', server };
+}
+
+/** QM4 */
+function hasLostUnwantedHalf(
+  group: readonly string[],
+  up: readonly string[],
+  wanted: readonly string[],
+): boolean {
+  const lost = without(group, up);
+  return lost.length > 0 && 2 * lost.length === group.length && within(lost, wanted).length === 0;
+}

@@ -1,0 +1,15 @@
+/** The NATS servers that hold the queue, in a cluster whose hosts change (docs/operate/queue.md). */
+
+/** `waitsFor` is a line for the user, such as "n4 has not joined JetStream yet". */
+export type QueueProgress = { readonly isDone: true } | { readonly isDone: false; readonly waitsFor: string };
+
+export interface QueueServers {
+  /**
+   * Moves JetStream's membership and the stream's copies one step towards these servers. It keeps no state between calls, settles within
+   * a few seconds, and never rejects. A server that leaves must keep its routes until this is done, unless it is dead.
+   * @param wanted `server_name` of each
+   */
+  step(wanted: readonly string[]): Promise<QueueProgress>;
+  /** Those of the servers that are down, or behind in JetStream's group or in the stream; all of them if that is unknown. Never rejects. */
+  lagging(wanted: readonly string[]): Promise<readonly string[]>;
+}
