@@ -126,7 +126,7 @@ export class ControlPlane implements ControlPlaneBackend {
       until: (timeoutMs, condition) => replica.until(timeoutMs, condition),
     });
     const { clock, logger, hostCrypto } = ports;
-    const [cluster, replicas, queue] = [config.cluster, fixedMembers(config.members), undefined];
+    const [cluster, replicas, queue] = [config.cluster, fixedMembers(config.members), ports.queueServers];
     this.hosts = new Hosts(
       { cluster, self, replica, replicas, cordons: this.#cordons, queue, clock, logger },
       hostCrypto,

@@ -314,6 +314,7 @@ export const limits = {
   crossCertificates: 4,
   distributedSecretsKeys: 100,
   hostRestartMs: 600_000,
+  hostStopMs: 60_000,
   hostSyncMs: 10_000,
   agentSilenceMs: 5_000,
   agentReconnectMs: 30_000,

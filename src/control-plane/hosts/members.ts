@@ -1,4 +1,4 @@
-/** The membership and the queue's servers, as the changes of hosts need them. */
+/** The membership, as the changes of hosts need it. */
 import type { ApiToken } from '../../core/model/token.ts';
 import { BatonError } from '../../lib/errors.ts';
 import type { ReplicaId } from '../../lib/ids.ts';
@@ -8,11 +8,6 @@ export interface ReplicasBackend {
   list(): readonly (MemberAddress & { readonly isLearner?: boolean })[];
   add(address: MemberAddress, by: ApiToken): Promise<{ readonly waitsFor: string }>;
   remove(id: ReplicaId, by: ApiToken): Promise<{ readonly waitsFor: string }>;
-}
-
-export interface QueueServers {
-  step(wanted: readonly string[]): Promise<{ isDone: true } | { isDone: false; waitsFor: string }>;
-  lagging(wanted: readonly string[]): Promise<readonly string[]>;
 }
 
 export function fixedMembers(members: readonly MemberAddress[]): ReplicasBackend {

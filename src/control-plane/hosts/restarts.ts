@@ -9,9 +9,24 @@ import type { HostsTerm } from './term.ts';
 
 /** A long drain renews the restart's time at this interval, so that it does not count as abandoned. */
 const RENEW_MS = 60_000;
+const LAG_PATIENCE_MS = 2_000;
+const LAG_SAMPLE_MS = 250;
 
 const laggingServers = async ({ parts, table }: HostsTerm): Promise<readonly string[]> =>
   (await parts.queue?.lagging(queueServersOf(table))) ?? [];
+
+/** Under load a copy is often behind for a moment, so only a server that lags in every sample counts. */
+async function persistentlyLagging(term: HostsTerm): Promise<readonly string[]> {
+  const { clock } = term.parts;
+  const deadline = clock.now() + LAG_PATIENCE_MS;
+  let lagging = await laggingServers(term);
+  while (lagging.length > 0 && clock.now() < deadline) {
+    await new Promise<void>((resolve) => void clock.after(LAG_SAMPLE_MS, resolve));
+    const again = await laggingServers(term);
+    lagging = lagging.filter((server) => again.includes(server));
+  }
+  return lagging;
+}
 
 /** @returns false: the step failed for a reason that may pass */
 function succeeds(step: Promise<unknown>): Promise<boolean> {
@@ -46,8 +61,7 @@ export async function prepareRestart(
 
 async function beginRestart(term: HostsTerm, asking: Host): Promise<void> {
   const { leader } = term;
-  // Under load a copy is often behind for a moment, which must not end a restart that has begun.
-  const lagging = isRestarting(asking, term.parts.clock.wall()) ? [] : await laggingServers(term);
+  const lagging = isRestarting(asking, term.parts.clock.wall()) ? [] : await persistentlyLagging(term);
   await term.edit(ROOT, () => {
     const facts = term.facts();
     const host = facts.table.get(asking.number);

@@ -8,13 +8,14 @@ import type { HostsView } from '../../core/metadata/host-table.ts';
 import { workerOf, type Host, type HostsCluster } from '../../core/model/host.ts';
 import type { ApiToken } from '../../core/model/token.ts';
 import { BatonError } from '../../lib/errors.ts';
+import type { QueueServers } from '../../ports/queue-servers.ts';
 import type { Clock, Logger } from '../../ports/system.ts';
 import type { MemberAddress } from '../config.ts';
 import type { Cordons } from '../cordons.ts';
 import type { Leadership } from '../leadership.ts';
 import { refusal } from '../refusals.ts';
 import type { Replica } from '../replica.ts';
-import type { QueueServers, ReplicasBackend } from './members.ts';
+import type { ReplicasBackend } from './members.ts';
 import type { Vault } from './vault.ts';
 
 export interface HostsParts {

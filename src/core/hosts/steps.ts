@@ -3,7 +3,8 @@
  *
  *   HS1  a host starts no process before all live hosts accept its keys;
  *   HS2  replica hosts join one at a time. A removal does not wait for a join, which may never end;
- *   HS3  a NATS server keeps its routes until the queue has left it, and a replica runs until it is no member.
+ *   HS3  a NATS server keeps its routes until the queue has left it, and a replica runs until it is no member;
+ *   HS4  after its drain, a host cannot hold up its own removal.
  */
 import { unreachable } from '../../lib/assert.ts';
 import { BatonError } from '../../lib/errors.ts';
@@ -34,12 +35,15 @@ export type Step = Decision | Wait;
 /** For a shared version: the hosts that it waits for, or undefined. */
 export type Laggards = (version: number) => string | undefined;
 
+/** Hosts in other states run nothing yet, or are about to stop (HS4). */
+const AWAITED_STATES: readonly HostState[] = ['starting', 'active', 'draining'];
+
 /** Reads the hosts once, however many changes are in progress. */
 export function laggardsOf(facts: Facts): Laggards {
   const { table } = facts;
   const behind = table
     .list()
-    .filter((host) => !isWaiting(host) && host.secretHash !== '')
+    .filter((host) => AWAITED_STATES.includes(host.state) && host.secretHash !== '')
     .map((host) => ({ host, agent: facts.agentOf(host) }))
     .filter(({ agent }) => agent.isAwaited && agent.applied < table.sharedVersion)
     .sort((a, b) => a.agent.applied - b.agent.applied);
@@ -63,6 +67,10 @@ export const isChangingReplica = ({ isReplica, state }: Host): boolean =>
 
 function moved(host: Host, state: HostState, isShared: boolean): Decision {
   return { edit: { isShared, hosts: [{ ...host, state }] } };
+}
+
+function stopped({ wallMs }: Facts, host: Host, state: 'stopping' | 'retired'): Decision {
+  return moved({ ...host, stopByMs: wallMs + limits.hostStopMs }, state, false);
 }
 
 function joined(host: Host): Decision {
@@ -91,20 +99,16 @@ export function nextStep(facts: Facts, host: Host, laggards: Laggards): Step | u
       return others ?? (host.isReplica ? moved(host, 'starting', false) : joined(host));
     case 'starting':
       if (member?.isVoter === true) return waitFor(facts.queueWaitsFor) ?? joined(host);
-      // The addition is not begun for a host that may be gone, since it would hold up other changes of the members.
-      return (
-        ownAgent(facts, host, 'start its replica', true) ?? {
-          waitsFor: `replica ${replicaOf(host)} to catch up`,
-          action: 'add-replica',
-        }
-      );
+      if (facts.agentOf(host).applied < host.version)
+        return { waitsFor: `${host.address} to start its replica` };
+      return { waitsFor: `replica ${replicaOf(host)} to catch up`, action: 'add-replica' };
     case 'active':
       return undefined;
     case 'draining':
-      return drainWait(facts.drainOf(host)) ?? moved(host, 'stopping', false);
+      return drainWait(facts.drainOf(host)) ?? stopped(facts, host, 'stopping');
     case 'stopping':
       return (
-        ownAgent(facts, host, 'stop its data plane and worker', false) ??
+        stopWait(facts, host, 'data plane and worker') ??
         (host.isReplica ? moved(host, 'retiring', true) : removed(host))
       );
     case 'retiring':
@@ -112,11 +116,11 @@ export function nextStep(facts: Facts, host: Host, laggards: Laggards): Step | u
         others ??
         waitFor(facts.queueWaitsFor) ??
         (member === undefined
-          ? moved(host, 'retired', false)
+          ? stopped(facts, host, 'retired')
           : { waitsFor: `the removal of replica ${member.id}`, action: 'remove-replica' })
       );
     case 'retired':
-      return ownAgent(facts, host, 'stop its replica and NATS server', false) ?? removed(host);
+      return stopWait(facts, host, 'replica and NATS server') ?? removed(host);
     default:
       return unreachable(host.state, 'state of a host');
   }
@@ -125,11 +129,13 @@ export function nextStep(facts: Facts, host: Host, laggards: Laggards): Step | u
 const waitFor = (waitsFor: string | undefined): Wait | undefined =>
   waitsFor === undefined ? undefined : { waitsFor };
 
-/** @param isRequired false: a dead agent is not waited for */
-function ownAgent(facts: Facts, host: Host, task: string, isRequired: boolean): Wait | undefined {
-  const { isAwaited, applied } = facts.agentOf(host);
-  const isSkipped = !isRequired && (!isAwaited || host.secretHash === '');
-  return isSkipped || applied >= host.version ? undefined : { waitsFor: `${host.address} to ${task}` };
+/** HS4 */
+function stopWait({ agentOf, wallMs }: Facts, host: Host, processes: string): Wait | undefined {
+  const { isAwaited, applied } = agentOf(host);
+  const isSkipped = !isAwaited || host.secretHash === '' || wallMs >= (host.stopByMs ?? 0);
+  return isSkipped || applied >= host.version
+    ? undefined
+    : { waitsFor: `${host.address} to stop its ${processes}` };
 }
 
 /** HS2. A queued host whose agent is gone loses its place. */
@@ -160,7 +166,7 @@ export function drainWait(drain: DrainRow | undefined): Wait | undefined {
 /** Undefined: the removal is in progress already. @throws BatonError `conflict` */
 export function decideRemoval(facts: Facts, host: Host, isForced: boolean): Decision | undefined {
   if (isLeaving(host))
-    return isForced && host.state === 'draining' ? moved(host, 'stopping', false) : undefined;
+    return isForced && host.state === 'draining' ? stopped(facts, host, 'stopping') : undefined;
   if (host.secretHash !== '') demandClaimedReplicas(facts.table, `remove ${host.address}`);
   if (isWaiting(host)) return removed(host);
   if (host.isReplica) demandMajority(facts, host);
@@ -168,7 +174,9 @@ export function decideRemoval(facts: Facts, host: Host, isForced: boolean): Deci
   const decision =
     host.state === 'starting'
       ? moved(rest, 'retiring', true)
-      : moved(rest, isForced ? 'stopping' : 'draining', false);
+      : isForced
+        ? stopped(facts, rest, 'stopping')
+        : moved(rest, 'draining', false);
   const message = isForced ? 'without a drain' : 'after a drain';
   return { event: { kind: 'host-leaving', subject: host.address, message }, ...decision };
 }

@@ -42,6 +42,8 @@ export interface Host {
   readonly secretHash: string;
   readonly passwords: Sealed;
   readonly restart?: HostRestart;
+  /** While `stopping` or `retired`: when the removal continues without the agent's confirmation. */
+  readonly stopByMs?: number;
   /** Of the table, when the row last changed. */
   readonly version: number;
 }

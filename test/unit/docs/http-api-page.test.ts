@@ -99,11 +99,11 @@ it('docs/reference/http-api.md is up to date', async () => {
   const messages = Object.entries(document.components.schemas).filter(([name]) => name !== 'Function');
   const page = await formatted([
     INTRODUCTION,
-    `These calls have no HTTP route: ${grpcOnly.map((method) => `${code(capitalized(method))} (role ${code(callOf(method).role)})`).join(', ')}.`,
-    ...Object.keys(RESOURCES).flatMap((resource) => [
-      `## ${resource}`,
-      ...operations.filter(([, { tags }]) => tags.includes(resource)).flatMap((entry) => section(...entry)),
-    ]),
+    `These calls have no HTTP route: ${grpcOnly.map((method) => `${code(capitalized(method))} (${callOf(method).checksOwnCredential ? 'own credential' : `role ${code(callOf(method).role)}`})`).join(', ')}.`,
+    ...Object.keys(RESOURCES).flatMap((resource) => {
+      const own = operations.filter(([, { tags }]) => tags.includes(resource));
+      return own.length === 0 ? [] : [`## ${resource}`, ...own.flatMap((entry) => section(...entry))];
+    }),
     '## Response types',
     'Later versions may add fields.',
     ...messages

@@ -490,6 +490,7 @@ export const LIMIT_ENTRIES: Readonly<Record<keyof typeof limits, LimitEntry>> = 
     'Duration of an interrupted `baton host upgrade`',
     'Other hosts may restart, and the drain of its worker ends.',
   ],
+  hostStopMs: [CLUSTER, 'Wait for a removed host to stop its processes', 'The removal continues.'],
   hostSyncMs: [INTERNAL, 'Wait of one call of an agent', 'The agent calls again.'],
   agentSilenceMs: [INTERNAL, 'Time between two calls of an agent', 'It counts as down.'],
   agentReconnectMs: [

@@ -86,7 +86,7 @@ describe('a removal', () => {
     world.drains.set('c', { phase: 'drained' });
     expect(seen()).toEqual([{ state: 'stopping', waitsFor: 'c to stop its data plane and worker' }, 2]);
     world.apply('c');
-    expect(world.advance('c')).toEqual({ state: 'retiring', waitsFor: 'a, b, c to apply the change' });
+    expect(world.advance('c')).toEqual({ state: 'retiring', waitsFor: 'a, b to apply the change' });
     world.apply();
     world.queueWaitsFor = 'the queue';
     expect(seen()).toEqual([{ state: 'retiring', waitsFor: 'the queue' }, 2]);
@@ -106,6 +106,14 @@ describe('a removal', () => {
     const world = new World(1, 1);
     world.kill('b');
     remove(world, 'b');
+    expect(world.advance('b').state).toBe('removed');
+  });
+
+  it('waits only for a limited time for an agent that never confirms', () => {
+    const world = new World(1, 1);
+    remove(world, 'b', true);
+    expect(world.advance('b').state).toBe('stopping');
+    world.wallMs += limits.hostStopMs;
     expect(world.advance('b').state).toBe('removed');
   });
 
