@@ -36,14 +36,14 @@ export type Step = Decision | Wait;
 export type Laggards = (version: number) => string | undefined;
 
 /** Hosts in other states run nothing yet, or are about to stop (HS4). */
-const AWAITED_STATES: readonly HostState[] = ['starting', 'active', 'draining'];
+const AWAITED_STATES: ReadonlySet<HostState> = new Set(['starting', 'active', 'draining']);
 
 /** Reads the hosts once, however many changes are in progress. */
 export function laggardsOf(facts: Facts): Laggards {
   const { table } = facts;
   const behind = table
     .list()
-    .filter((host) => AWAITED_STATES.includes(host.state) && host.secretHash !== '')
+    .filter((host) => AWAITED_STATES.has(host.state) && host.secretHash !== '')
     .map((host) => ({ host, agent: facts.agentOf(host) }))
     .filter(({ agent }) => agent.isAwaited && agent.applied < table.sharedVersion)
     .sort((a, b) => a.agent.applied - b.agent.applied);
