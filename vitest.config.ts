@@ -17,7 +17,7 @@ const LONG = [
  */
 const ISOLATED = [
   'test/unit/{cli,local}/up.test.ts',
-  'test/unit/cli/{cluster-above,default-name,project}.test.ts',
+  'test/unit/cli/{cluster-above,contexts,default-name,project}.test.ts',
   'test/unit/packaging/packaged-digest.test.ts',
   'test/unit/runtime/**/*.test.ts',
 ];
@@ -74,7 +74,7 @@ const config: ViteUserConfig = defineConfig({
         pool: 'forks',
         testTimeout: 60_000,
         hookTimeout: 180_000,
-        setupFiles: ['test/setup/port-range.ts', 'test/setup/restore.ts'],
+        setupFiles: ['test/setup/port-range.ts', 'test/setup/restore.ts', 'test/setup/user-files.ts'],
         sequence: { groupOrder },
         ...options,
       },

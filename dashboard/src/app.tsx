@@ -3,6 +3,7 @@ import type { VNode } from 'preact';
 import { useEffect, useErrorBoundary, useState } from 'preact/hooks';
 import { asApiError, isProxied, token, type api } from './lib/api.ts';
 import { Caller } from './lib/caller.ts';
+import { relative } from './lib/format.ts';
 import { usePoll } from './lib/poll.ts';
 import { href, usePlace } from './lib/router.ts';
 import { healthOf, useStatus, type Status } from './lib/status.ts';
@@ -92,8 +93,10 @@ function Health({ status }: { status: Status }): VNode {
 
 function Account({ caller, onSignIn }: { caller: api.Token | undefined; onSignIn: () => void }): VNode {
   const hasToken = useStore(token) !== '';
+  const expiry = caller?.expiresMs && `expires ${relative(caller.expiresMs)}`;
   const rights =
-    caller && [caller.name, caller.role, caller.prefix && `${caller.prefix}*`].filter(Boolean).join(' · ');
+    caller &&
+    [caller.name, caller.role, caller.prefix && `${caller.prefix}*`, expiry].filter(Boolean).join(' · ');
   const action = hasToken ? 'Sign out' : 'Use a token';
   return (
     <>

@@ -6,7 +6,6 @@ import { connect as connectTls, createServer, type Server, type TLSSocket } from
 import { ServerCredentials, type Server as Grpc } from '@grpc/grpc-js';
 import { BatonError } from '../lib/errors.ts';
 import { hostAndPort } from '../lib/host-port.ts';
-import { certificatesIn } from '../tls/files.ts';
 import { CERTIFICATE_HINT, SERVER_OPTIONS, type Identity } from '../tls/identity.ts';
 import { explaining, isCertificateError, type ClientTls } from '../tls/trust.ts';
 import { toGrpc } from './errors.ts';
@@ -15,6 +14,8 @@ import { toGrpc } from './errors.ts';
 const REFUSED_MS = 5_000;
 const EXAMINE_MS = 500;
 const CERTS_HINT = 'pass --certs DIR or set BATON_CERTS; curl takes --cacert, --cert and --key';
+const LOGIN_HINT =
+  'pass --certs DIR or set BATON_CERTS; if the cluster makes certificates optional, use baton login';
 
 export const certificateRefused = (problem: string): BatonError =>
   new BatonError('unauthorized', problem, { hint: CERTS_HINT });
@@ -39,9 +40,8 @@ export function tlsInFrontOf(grpc: Grpc, anonymous: Grpc | undefined, identity: 
   return identity.serve(server);
 }
 
-/** Only the certificates: a PEM file may also hold a private key. */
 function sendAuthorities(socket: TLSSocket, { authorities }: Identity): void {
-  socket.end(certificatesIn(authorities).join('')).resume();
+  socket.end(authorities).resume();
   setTimeout(() => socket.destroy(), REFUSED_MS).unref();
 }
 
@@ -85,7 +85,11 @@ export async function tlsProblemAt(
   socket.on('error', () => undefined).destroy();
   const speaksTls = failure === undefined || isCertificateError(failure);
   if (identity === undefined)
-    return speaksTls ? certificateRefused(`${address} requires TLS and a client certificate`) : undefined;
+    return speaksTls
+      ? new BatonError('unauthorized', `${address} requires TLS and a client certificate`, {
+          hint: LOGIN_HINT,
+        })
+      : undefined;
   if (isCertificateError(failure))
     return new BatonError('unauthorized', failure.message, { hint: CERTIFICATE_HINT });
   if (!isPlainServer(failure)) return undefined;

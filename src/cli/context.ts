@@ -1,25 +1,35 @@
 /** The cluster that a command uses, and the format of its output. */
-import { existsSync, statSync } from 'node:fs';
-import { dirname, join, relative } from 'node:path';
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
 import type { Command } from 'commander';
 import { clientIdentity } from '../../cluster/local/certificates.ts';
 import { ApiClient } from '../api/client/client.ts';
 import { CLUSTER_FILE, loadLocalCluster, type LocalCluster } from '../config/cluster.ts';
 import { BatonError } from '../lib/errors.ts';
-import { filesIn } from '../tls/files.ts';
-import { Identity } from '../tls/identity.ts';
-import { findAbove } from './ancestors.ts';
+import type { ClientTls } from '../tls/trust.ts';
 import { usage } from './flags.ts';
 import { OUTPUT_FORMATS, printRows, printValue, type Column, type OutputFormat } from './output.ts';
+import { refresh, tlsOf, withContextHint } from './saved-context.ts';
 import { Layout } from './summary/layout.ts';
-import type { Terminal } from './terminal.ts';
+import {
+  clusterAbove,
+  contextForTls,
+  DEFAULT_DIRECTORY,
+  givenDirectory,
+  selectTarget,
+  variable,
+  type ContextTarget,
+  type Target,
+  type TargetFlags,
+} from './target.ts';
+import { printable, type Terminal } from './terminal.ts';
 
-const DEFAULT_DIRECTORY = '.baton';
 const CALL_TIMEOUT_MS = 60_000;
+/** The longest that a command waits for the cluster's description after its own calls. */
+const DESCRIPTION_MS = 2_000;
 
-interface GlobalFlags {
-  readonly dir?: string;
-  readonly server?: readonly string[];
+interface GlobalFlags extends TargetFlags {
   readonly token?: string;
   readonly certs?: string;
   readonly output?: string;
@@ -31,6 +41,9 @@ export class Context {
   /** Parsed first, so that a mistyped format is reported before the command changes anything. */
   readonly format: OutputFormat;
   readonly #flags: GlobalFlags;
+  #selected: Target | undefined;
+  #isRefreshed = false;
+  #isNamed = false;
 
   constructor(terminal: Terminal, command: Command) {
     this.terminal = terminal;
@@ -38,91 +51,136 @@ export class Context {
     this.format = formatOf(this.#flags);
   }
 
+  /** Selected on first use, so that a command without a cluster reads no file. */
+  get #target(): Target {
+    if (this.#selected !== undefined) return this.#selected;
+    const target = (this.#selected = selectTarget(this.#flags));
+    const { context } = this.#flags;
+    const isIgnored =
+      target.kind === 'context' ? target.saved.name !== context : this.#flags.server === undefined;
+    if (context !== undefined && isIgnored)
+      this.progress(
+        `warning: ${target.kind === 'context' ? this.directory : target.source} takes precedence over --context`,
+      );
+    return target;
+  }
+
   /** Without a flag or variable: the nearest `.baton`, here or above. */
   get directory(): string {
-    return this.#flags.dir ?? process.env['BATON_DIR'] ?? clusterAbove() ?? DEFAULT_DIRECTORY;
+    return givenDirectory(this.#flags) ?? clusterAbove() ?? DEFAULT_DIRECTORY;
   }
 
   /** Whether the directory was found above the working directory. */
   get isAbove(): boolean {
-    return (
-      (this.#flags.dir ?? process.env['BATON_DIR']) === undefined && this.directory !== DEFAULT_DIRECTORY
-    );
+    return givenDirectory(this.#flags) === undefined && this.directory !== DEFAULT_DIRECTORY;
   }
 
+  /** The token of the flag or the variable, or else the selected cluster's own. */
   get token(): string | undefined {
-    return this.#flags.token ?? process.env['BATON_TOKEN'];
+    const target = this.#target;
+    if (target.kind === 'context') return this.#flags.token ?? variable('BATON_TOKEN') ?? target.saved.token;
+    return this.#flags.token ?? process.env['BATON_TOKEN'] ?? this.localCluster()?.tokens.api;
   }
 
   progress = (line: string): void => this.terminal.err(`${line}\n`);
 
-  /** For commands that start and stop processes on this machine. */
+  /** For commands that start and stop processes on this machine. They use the directory, whatever the default context is. */
   demandLocal(): void {
-    if (this.#flags.server === undefined) return;
-    throw usage(
-      '--server',
-      'this command works on a local cluster only',
-      'remove it; use --dir to select a local cluster',
-    );
+    for (const flag of ['server', 'context'] as const)
+      if (this.#flags[flag] !== undefined)
+        throw usage(
+          `--${flag}`,
+          'this command works on a local cluster only',
+          'remove it; use --dir to select a local cluster',
+        );
+    this.#selected = { kind: 'local', source: '--dir' };
   }
 
-  /** Undefined if --server names another cluster. @throws BatonError `not-found` if there is no local cluster */
+  /** Undefined if servers or a context are selected. @throws BatonError `not-found` if there is no local cluster */
   localCluster(): LocalCluster | undefined {
-    if (this.#flags.server !== undefined) return undefined;
+    if (this.#target.kind !== 'local') return undefined;
     if (existsSync(join(this.directory, CLUSTER_FILE))) return loadLocalCluster(this.directory);
     const shown = this.directory === DEFAULT_DIRECTORY ? './.baton or above' : this.directory;
     throw new BatonError('not-found', `no cluster in ${shown}`, {
-      hint: 'start one with baton up, or select one with --dir, BATON_DIR or --server',
+      hint: 'start one with baton up, log in with baton login, or select one with --dir, --context or --server',
     });
   }
 
-  /** Undefined: the cluster has no TLS. A local cluster has its own certificates, whatever the variable says. */
-  identity(): Identity | undefined {
-    const cluster = this.localCluster();
-    if (cluster !== undefined && this.#flags.certs === undefined)
-      return clientIdentity(this.directory, cluster);
-    const directory = this.#flags.certs ?? process.env['BATON_CERTS'] ?? '';
-    return directory === '' ? undefined : new Identity(filesIn(directory));
+  /** A local cluster has its own certificates, whatever the variable says. */
+  get #certs(): string | undefined {
+    return this.#flags.certs ?? (this.#target.kind === 'local' ? undefined : variable('BATON_CERTS'));
   }
 
-  /** @param replica call this replica; for a local cluster only */
-  client(replica?: string): ApiClient {
-    const cluster = this.localCluster();
-    return new ApiClient({
-      servers: cluster === undefined ? this.#servers(replica) : localServers(cluster, replica),
-      token: this.token ?? cluster?.tokens.api,
-      identity: this.identity(),
-      timeoutMs: CALL_TIMEOUT_MS,
-    });
+  /** Undefined: the cluster has no TLS. */
+  identity(): ClientTls | undefined {
+    const [target, certs] = [this.#target, this.#certs];
+    if (certs !== undefined) return certs === '' ? undefined : tlsOf({ certs });
+    if (target.kind === 'context') return tlsOf(target.saved);
+    if (target.kind === 'servers') return tlsOf(contextForTls(this.#flags, target.servers) ?? {});
+    return clientIdentity(this.directory, loadLocalCluster(this.directory));
   }
 
   #servers(replica: string | undefined): readonly string[] {
+    const [target, cluster] = [this.#target, this.localCluster()];
+    if (cluster !== undefined) return localServers(cluster, replica);
     if (replica !== undefined)
       throw usage(
         '--replica',
         'works on a local cluster only',
         'pass the address of the replica to --server instead',
       );
-    const servers = this.#flags.server ?? [];
-    for (const server of servers) {
-      if (!/^.+:\d{1,5}$/.test(server))
-        throw usage(
-          '--server',
-          `${JSON.stringify(server)} is not HOST:PORT`,
-          'give the gRPC address of a replica',
-        );
-    }
-    return servers;
+    return target.kind === 'servers' ? target.servers : (target as ContextTarget).saved.servers;
   }
 
-  /** Opens a client, runs `work` with it and closes it. */
+  /** Opens a client, runs `work` with it and closes it. @param replica call this replica; for a local cluster only */
   async withClient<T>(work: (client: ApiClient) => Promise<T>, replica?: string): Promise<T> {
-    const client = this.client(replica);
+    const target = this.#target;
+    const client: ApiClient = new ApiClient({
+      servers: this.#servers(replica),
+      token: this.token,
+      identity: this.identity(),
+      timeoutMs: CALL_TIMEOUT_MS,
+      onChange: () => this.nameCluster(client),
+    });
+    const refreshed = target.kind === 'context' ? this.#refresh(target, client) : undefined;
     try {
       return await work(client);
+    } catch (error) {
+      if (target.kind !== 'context' || target.isOfHost) throw error;
+      const override = this.#flags.token === undefined ? variable('BATON_TOKEN') && 'BATON_TOKEN' : '--token';
+      throw withContextHint(error, target.saved, override);
     } finally {
+      if (refreshed !== undefined)
+        await Promise.race([refreshed, delay(DESCRIPTION_MS, undefined, { ref: false })]);
       client.close();
     }
+  }
+
+  /** One call beside the command's own, on the same connection. If it fails, or the file is read-only, the context stays as it is. */
+  async #refresh({ saved, isOfHost }: ContextTarget, client: ApiClient): Promise<void> {
+    // Other certificates may verify another cluster.
+    if (this.#isRefreshed || isOfHost || this.#certs !== undefined) return;
+    this.#isRefreshed = true;
+    await client
+      .call('getCluster', {})
+      .then((cluster) => refresh(saved, cluster, client))
+      .catch(() => undefined);
+  }
+
+  /** Prints the line that names the cluster, once. The client calls it after a change; commands that change processes call it themselves. */
+  async nameCluster(client?: ApiClient): Promise<void> {
+    if (this.#isNamed) return;
+    this.#isNamed = true;
+    const target = this.#target;
+    if (target.kind === 'context')
+      return this.progress(`cluster ${target.saved.cluster} (context ${target.saved.name})`);
+    if (target.kind === 'local')
+      return this.progress(`cluster ${this.localCluster()?.cluster} (${printable(this.directory)})`);
+    const cluster = await client?.call('getCluster', {}, DESCRIPTION_MS).catch(() => undefined);
+    const servers = target.servers.join(', ');
+    this.progress(
+      printable(cluster === undefined ? `cluster at ${servers}` : `cluster ${cluster.name} (${servers})`),
+    );
   }
 
   rows<Row>(rows: readonly Row[], columns: readonly Column<Row>[], emptyLine: string): void {
@@ -143,15 +201,6 @@ export class Context {
       screen === undefined ? text : () => summary(new Layout(screen, this.format === 'wide')),
     );
   }
-}
-
-/** Another user's cluster does not count: its file would decide whom this user's functions and tokens go to. */
-function clusterAbove(): string | undefined {
-  const found = findAbove((directory) => {
-    const file = join(directory, DEFAULT_DIRECTORY, CLUSTER_FILE);
-    return existsSync(file) && statSync(file).uid === process.getuid?.() ? dirname(file) : undefined;
-  });
-  return found === undefined ? undefined : relative('.', found);
 }
 
 function formatOf({ json, output = 'table' }: GlobalFlags): OutputFormat {

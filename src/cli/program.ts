@@ -43,7 +43,15 @@ function emptyProgram({ terminal, version }: ProgramOptions): Command {
       '--dir <dir>',
       'directory of a local cluster (default: BATON_DIR, or the nearest .baton in this or a parent directory)',
     )
-    .option('--server <host:port>', 'gRPC address of a replica, for a remote cluster; repeatable', collect)
+    .option(
+      '--context <name>',
+      'a cluster that baton login saved (default: BATON_CONTEXT, or the default context)',
+    )
+    .option(
+      '--server <host:port>',
+      'gRPC address of a replica, for a remote cluster; repeatable (default: BATON_SERVER)',
+      collect,
+    )
     .option('--token <token>', 'API token (default: BATON_TOKEN)')
     .option(
       '--certs <dir>',

@@ -54,7 +54,7 @@ function variableOf(bytes: Buffer, source: string): Uint8Array {
 /** Lines that arrive together with the first were pasted, and belong to the value. */
 const PASTE_MS = 50;
 
-function askHidden(prompt: string): Promise<Uint8Array> {
+export function askHidden(prompt: string): Promise<Uint8Array> {
   const output = new Writable({ write: (_chunk, _encoding, done) => done() });
   const reader = createInterface({ input: process.stdin, output, terminal: true, historySize: 0 });
   process.stderr.write(prompt);

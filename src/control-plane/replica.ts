@@ -1,6 +1,7 @@
 /** One replica's part in the cluster: the turn loop, Raft, and, while it leads, a Leadership. */
 import { BatonError } from '../lib/errors.ts';
 import { unauthorized } from '../api/errors.ts';
+import { demandUnexpired } from '../api/resources/rights.ts';
 import type { MetadataOutcome, ProposedCommand } from '../core/model/metadata.ts';
 import { ROOT, type ApiToken } from '../core/model/token.ts';
 import type { Applied } from '../core/metadata/metadata-state.ts';
@@ -100,9 +101,10 @@ export class Replica {
     return this.#config.members.map(({ id }) => id).filter((id) => !reachable.includes(id));
   }
 
-  /** @throws BatonError `no-quorum`; `unauthorized` if the token was revoked meanwhile, as during a trial; as {@link RaftDriver.propose} */
+  /** @throws BatonError `no-quorum`; `unauthorized` if the token was revoked or has expired meanwhile, as during a trial; as {@link RaftDriver.propose} */
   async commit(command: ProposedCommand, by: ApiToken): Promise<MetadataOutcome> {
     if (by !== ROOT && this.driver().state.tokens.byHash(by.hash) === undefined) throw unauthorized();
+    demandUnexpired(by, this.#ports.clock.wall());
     const { commitTimeoutMs } = this.#config;
     return new Promise((resolve, reject) => {
       const timer = this.#ports.clock.after(commitTimeoutMs, () => {

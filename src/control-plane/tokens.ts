@@ -1,5 +1,6 @@
 /** Creates, finds and revokes API tokens, and knows which artifacts a token with a prefix may deploy. */
-import type { TokenBackend } from '../api/server/backend.ts';
+import { demandNoLaterExpiry, demandUnexpired } from '../api/resources/rights.ts';
+import type { NewToken, TokenBackend } from '../api/server/backend.ts';
 import type { RequestId } from '../core/model/metadata.ts';
 import { reaches, type ApiToken } from '../core/model/token.ts';
 import { keptArtifact } from '../core/model/function.ts';
@@ -26,7 +27,9 @@ export class Tokens implements TokenBackend {
   }
 
   findHere(hash: Digest): ApiToken | undefined {
-    return this.#replica.driver().state.tokens.byHash(hash);
+    const token = this.#replica.driver().state.tokens.byHash(hash);
+    if (token !== undefined) demandUnexpired(token, this.#clock.wall());
+    return token;
   }
 
   async find(hash: Digest): Promise<ApiToken | undefined> {
@@ -34,10 +37,22 @@ export class Tokens implements TokenBackend {
     return this.findHere(hash);
   }
 
-  async create(asked: Omit<ApiToken, 'createdMs'>, requestId: RequestId, by: ApiToken): Promise<void> {
-    const token = { ...asked, createdMs: this.#clock.wall() };
+  async create(
+    { expiresInMs, ...asked }: NewToken,
+    requestId: RequestId,
+    by: ApiToken,
+  ): Promise<number | undefined> {
+    const createdMs = this.#clock.wall();
+    const token: ApiToken = {
+      ...asked,
+      createdMs,
+      ...(expiresInMs !== undefined && { expiresMs: createdMs + expiresInMs }),
+    };
+    demandNoLaterExpiry(by, token.name, token.expiresMs);
     const outcome = await this.#replica.commit({ kind: 'create-token', requestId, token }, by);
     if (outcome.kind !== 'done') throw refusal(outcome, token.name);
+    // After a retry, the first attempt's token is stored.
+    return (this.#replica.driver().state.tokens.byHash(token.hash) ?? token).expiresMs;
   }
 
   async revoke(name: string, requestId: RequestId, by: ApiToken): Promise<void> {

@@ -32,6 +32,8 @@ export const limits = {
   routePathChars: 256,
   requestIds: 100_000,
   tokens: 10_000,
+  /** Of an API token that expires: 3,650 days. */
+  tokenLifetimeMs: 315_360_000_000,
   /** The authorities that a client reads from a replica that it does not trust yet. */
   authorityBytes: 65_536,
   /** Keys of callers, over all functions. */

@@ -54,6 +54,7 @@ const MOST_TOLD = 32;
 interface Loaded extends KeyPair {
   /** From its own to the authority's. */
   readonly chain: readonly X509Certificate[];
+  readonly authorities: string;
 }
 
 /** The result of a client's handshake. */
@@ -107,9 +108,9 @@ export class Identity implements ClientTls {
     return this.#loaded.chain;
   }
 
-  /** The authorities, as PEM. */
+  /** The authorities, as PEM. Only certificates: clients receive this text, and the file may also hold a private key. */
   get authorities(): string {
-    return this.#loaded.pem.ca ?? '';
+    return this.#loaded.authorities;
   }
 
   /** @param server made with SERVER_OPTIONS */
@@ -212,5 +213,5 @@ function load(files: TlsFiles, role: string | undefined): Loaded {
     const problem = dateProblem(certificate);
     if (problem !== undefined) throw wrong(certificate === chain.at(-1) ? 'ca' : 'cert', problem);
   }
-  return { ...pair, chain };
+  return { ...pair, chain, authorities: authorities.join('') };
 }

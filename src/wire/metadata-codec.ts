@@ -73,6 +73,7 @@ export function commandVersionOf(command: ProposedCommand): number {
     case 'edit-hosts':
       return 7;
     case 'create-token':
+      return command.token.expiresMs === undefined ? 3 : 7;
     case 'revoke-token':
       return 3;
     case 'create-key':
@@ -136,7 +137,10 @@ function commandTo(command: ProposedCommand): Command {
     case 'edit-hosts':
       return { $case: 'editHosts', value: { ...command, edit: JSON.stringify(command.edit) } };
     case 'create-token':
-      return { $case: 'createToken', value: { ...command, token: tokenTo(command.token) } };
+      return {
+        $case: command.token.expiresMs === undefined ? 'createToken' : 'createExpiringToken',
+        value: { ...command, token: tokenTo(command.token) },
+      };
     case 'revoke-token':
       return { $case: 'revokeToken', value: command };
     case 'create-key':
@@ -217,6 +221,7 @@ export function decodeMetadataCommand(bytes: Uint8Array): MetadataCommand {
       case 'editHosts':
         return editHostsFrom(command.value, requestId);
       case 'createToken':
+      case 'createExpiringToken':
         return { kind: 'create-token', requestId, token: tokenFrom(required(command.value.token, 'token')) };
       case 'revokeToken':
         return { kind: 'revoke-token', requestId, name: command.value.name };
@@ -266,8 +271,15 @@ function tokenTo(token: ApiToken): wire.ApiToken {
   return { ...token, hash: digestTo(token.hash) };
 }
 
-function tokenFrom({ name, role, prefix, hash, createdMs }: wire.ApiToken): ApiToken {
-  return { name, role: roleFrom(role), prefix, hash: digestFrom(hash), createdMs };
+function tokenFrom({ name, role, prefix, hash, createdMs, expiresMs }: wire.ApiToken): ApiToken {
+  return {
+    name,
+    role: roleFrom(role),
+    prefix,
+    hash: digestFrom(hash),
+    createdMs,
+    ...(expiresMs !== undefined && { expiresMs }),
+  };
 }
 
 function specTo({ routing, sandbox, scaling }: FunctionSpec): wire.RevisionSpec {

@@ -9,6 +9,7 @@ import { ApiClient } from '../../src/api/client/client.ts';
 import { GrpcChannel } from '../../src/api/client/grpc-channel.ts';
 import { loadLocalCluster } from '../../src/config/cluster.ts';
 import { renderError } from '../../src/cli/terminal.ts';
+import { encodeMetadataCommand } from '../../src/wire/metadata-codec.ts';
 import { http, TestCluster, until, type Answer } from './harness.ts';
 
 const SOURCE = `export default { fetch() { console.log('called'); return new Response('ok'); } };`;
@@ -317,6 +318,67 @@ describe('a token', () => {
     await expect(logs.next()).rejects.toMatchObject(UNAUTHORIZED);
     expect((await once(upload.end(), 'response'))[0].resume().statusCode).toBe(401);
     expect(await deployment).toMatchObject(UNAUTHORIZED);
+  });
+
+  it('that expires is refused from then on in one line, and its followed logs end', async () => {
+    const created = await cluster.json<{ token: string }>(
+      'token',
+      'create',
+      'brief',
+      '--role',
+      'view',
+      '--expires',
+      '1s',
+    );
+    secrets.set('brief', created.token);
+    const following = async (): Promise<void> => {
+      for await (const page of as('brief').followLogs(
+        { ...LOGS, function: 'bank' },
+        new AbortController().signal,
+      ))
+        void page;
+    };
+    await expect(following()).rejects.toThrow('token brief expired on');
+    expect((await cluster.baton('get', 'functions', '--token', created.token)).stderr).toMatch(
+      /^baton: token brief expired on \S+ \S+ UTC — .*\n$/,
+    );
+    for (const replica of [0, 1, 2])
+      expect((await overHttp('brief', 'GET /metrics', undefined, replica)).status).toBe(401);
+    expect((await cluster.baton('token', 'list')).stdout).toMatch(/^brief .* expired$/m);
+    await as('root').revokeToken('brief');
+  });
+
+  it('that expires creates and restores no token that would outlive it', async () => {
+    const asked = { role: 'operate', prefix: '', expiresInMs: 3_600_000 };
+    const request = {
+      ...asked,
+      name: 'temp',
+      token: newSecret(),
+      requestId: await as('root').newRequestId(),
+    };
+    const first = await as('root').call('createToken', request);
+    expect(await as('root').call('createToken', request), 'a retry').toEqual(first);
+    secrets.set('temp', first.token);
+    for (const expiresInMs of [undefined, 7_200_000])
+      await expect(as('temp').createToken({ ...asked, name: 'heir', expiresInMs })).rejects.toThrow(
+        'would outlive it',
+      );
+    const token = {
+      name: 'heir',
+      role: 'view',
+      prefix: '',
+      hash: hashOfSecret(newSecret()),
+      createdMs: 1,
+    } as const;
+    const entry = encodeMetadataCommand({ kind: 'create-token', requestId: { base: 0, nonce: 'a' }, token });
+    await expect(as('temp').restore(entry)).rejects.toMatchObject(FORBIDDEN);
+    const heir = await overHttp('temp', 'POST /v1/tokens', {
+      name: 'heir',
+      role: 'view',
+      expiresInMs: 60_000,
+    });
+    expect(JSON.parse(heir.body).expiresMs).toBeLessThan(first.expiresMs ?? 0);
+    for (const name of ['heir', 'temp']) await as('root').revokeToken(name);
   });
 
   it('is named in the event of each of its changes', async () => {

@@ -186,6 +186,16 @@ it('the command line says in one line what is wrong with its certificate', async
   expect(await said('expired')).toMatch(new RegExp(`^baton: .* expired on ${EXPIRED_ON} — .*\n$`));
 });
 
+it('a context reaches the API and the data planes without flags', async () => {
+  const certs = join(cluster.dir, 'tls', 'client');
+  const server = cluster.view.replicas[1]?.grpc ?? '';
+  expect((await baton('login', server, '--certs', certs, '--name', 'tls')).code).toBe(0);
+  expect((await baton('invoke', 'inner', '--context', 'tls')).stdout).toBe('inner');
+  expect((await baton('uncordon', 'w1', '--context', 'tls')).stderr).toBe(
+    `cluster ${ports.cluster} (context tls)\n`,
+  );
+});
+
 it('takes up a new authority in every process, and none is restarted', async () => {
   // A sandbox that is unreachable during the change may be replaced.
   onTestFinished(findSandbox);

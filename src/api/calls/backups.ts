@@ -3,16 +3,18 @@ import { canonical } from '../../core/metadata/canonical.ts';
 import type { RestoreRevision } from '../../core/model/metadata.ts';
 import { withoutDefaults } from '../../core/model/settings.ts';
 import { secretKeyProblem } from '../../core/model/secret.ts';
+import type { ApiToken } from '../../core/model/token.ts';
 import { limits } from '../../lib/limits.ts';
 import { decodeEntry, encodeBackup } from '../resources/backup-file.ts';
 import { invalidField } from '../resources/invalid.ts';
 import { keyName } from '../resources/key-secret.ts';
 import { keysOfReplicas } from '../resources/replica-keys.ts';
 import { parseRequestId } from '../resources/request-id.ts';
+import { demandNoLaterExpiry } from '../resources/rights.ts';
 import { parseFunctionDocument, toFunctionDocument } from '../resources/spec.ts';
 import { demandTag } from '../resources/tags.ts';
 import { parseToken } from '../resources/token.ts';
-import type { Call } from './call.ts';
+import type { Call, CallContext } from './call.ts';
 
 /** Leaves room for the request id and the epoch. */
 const ENTRY_BYTES = limits.commandBytes - 1_024;
@@ -66,13 +68,20 @@ export const restore: Call<'restore'> = {
       await backend.secrets.restore(entry, by);
       return {};
     }
-    if (entry.kind === 'create-token') parseToken(entry.token);
+    if (entry.kind === 'create-token') demandValidToken(entry.token, context);
     else if (entry.kind === 'create-key') keyName(entry.name);
     else demandValid(entry);
     await backend.backups.restore(entry, by);
     return {};
   },
 };
+
+function demandValidToken(token: ApiToken, { by, clock }: CallContext): void {
+  parseToken(token);
+  if ((token.expiresMs ?? 0) > clock.wall() + limits.tokenLifetimeMs)
+    throw invalidField(`${token.name}.expiresMs`, 'too far in the future', 'send one entry of a backup');
+  demandNoLaterExpiry(by, token.name, token.expiresMs);
+}
 
 function demandValid({ name, revision, completes }: RestoreRevision): void {
   const settings = completes?.settings;

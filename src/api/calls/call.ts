@@ -44,6 +44,8 @@ export interface ServiceOptions {
   /** How long a call may wait for a leader. */
   readonly leaderWaitMs: number;
   readonly peerTimeoutMs: number;
+  /** The certificates of the trusted authorities, as PEM. Absent without TLS. */
+  readonly authorities?: (() => string) | undefined;
   /** Absent in simulations. */
   readonly sendTestCall?: SendTestCall;
 }
@@ -133,6 +135,8 @@ export type Call<M extends Method> = ({ readonly role: 'view' } | Required<Pick<
     readonly isBetweenReplicas?: true;
     /** Over gRPC it needs no API token, and runs as `root`: the handler must check a credential in the request. */
     readonly checksOwnCredential?: true;
+    /** It changes nothing, although it needs more than `view` and has no GET route. */
+    readonly isReadOnly?: true;
     /** Empty: gRPC only. */
     readonly http: readonly HttpRoute<RequestOf<M>, ReplyOf<M>>[];
   } & (M extends MutationMethod ? { readonly mutates: true } : { readonly mutates?: never }) &
@@ -156,6 +160,7 @@ export type AnyCall<M extends Method = Method> = Right & {
   readonly http: readonly AnyRoute[];
   readonly isBetweenReplicas?: true;
   readonly checksOwnCredential?: true;
+  readonly isReadOnly?: true;
   readonly mutates?: true;
   readonly paged?: readonly string[];
 } & (M extends StreamMethod

@@ -74,6 +74,19 @@ export const getReplica: Call<'getReplica'> = {
   handle: (_request, context) => thisReplica(context),
 };
 
+/** The leader responds if there is one, since a follower may not know the latest members. */
+export const getCluster: Call<'getCluster'> = {
+  role: 'view',
+  http: [],
+  isLocal: (_request, backend) => backend.leader().kind === 'none',
+  handle: (_request, { backend, options }) => ({
+    name: backend.cluster,
+    servers: backend.members.map(({ grpc }) => grpc),
+    authorities: options.authorities?.() ?? '',
+    hasLeader: backend.leader().kind === 'self',
+  }),
+};
+
 export const listDataPlanes: Call<'listDataPlanes'> = {
   role: 'view',
   http: [{ route: 'GET /v1/data-planes', summary: 'Lists the data planes as last reported' }],

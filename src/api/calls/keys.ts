@@ -92,6 +92,7 @@ export const revokeKey: Call<'revokeKey'> = {
 export const createVoucher: Call<'createVoucher'> = {
   role: 'deploy',
   action: 'call internal functions',
+  isReadOnly: true,
   isLocal: () => true,
   http: [
     {

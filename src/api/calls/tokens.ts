@@ -5,13 +5,15 @@ import type * as api from '../../wire/gen/baton/api/v1/api.ts';
 import { invalidField } from '../resources/invalid.ts';
 import { parseRequestId } from '../resources/request-id.ts';
 import { hashOfSecret, isSecret, newSecret } from '../resources/token-secret.ts';
-import { parseToken, storedName } from '../resources/token.ts';
+import { parseLifetime, parseToken, storedName } from '../resources/token.ts';
 import type { Call } from './call.ts';
 import { jsonBody } from './http-input.ts';
 
 export const getCaller: Call<'getCaller'> = {
   role: 'view',
-  http: [{ route: 'GET /v1/caller', summary: 'Returns the name, role and prefix of the caller’s token' }],
+  http: [
+    { route: 'GET /v1/caller', summary: 'Returns the name, role, prefix and expiry of the caller’s token' },
+  ],
   handle: (_request, { by }) => tokenView(by),
 };
 
@@ -42,6 +44,7 @@ export const createToken: Call<'createToken'> = {
             .string()
             .default('')
             .describe('limits the token to functions whose names begin with this; empty: all functions'),
+          expiresInMs: z.number().optional().describe('its lifetime; omitted: it does not expire'),
         }),
       ),
       sets: () => ({ token: newSecret() }),
@@ -57,12 +60,12 @@ export const createToken: Call<'createToken'> = {
         'not a secret',
         'omit it, or send "baton_" and 32 random bytes in hexadecimal',
       );
-    await backend.tokens.create(
-      { ...asked, hash: hashOfSecret(token) },
+    const expiresMs = await backend.tokens.create(
+      { ...asked, hash: hashOfSecret(token), expiresInMs: parseLifetime(request.expiresInMs, 'expiresInMs') },
       parseRequestId(request.requestId, by),
       by,
     );
-    return { ...asked, token };
+    return { ...asked, token, expiresMs };
   },
 };
 
@@ -79,6 +82,6 @@ export const revokeToken: Call<'revokeToken'> = {
   },
 };
 
-function tokenView({ name, role, prefix, createdMs }: ApiToken): api.Token {
-  return { name, role, prefix, createdMs };
+function tokenView({ name, role, prefix, createdMs, expiresMs }: ApiToken): api.Token {
+  return { name, role, prefix, createdMs, expiresMs };
 }

@@ -7,7 +7,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { BatonError, isBatonError } from '../../lib/errors.ts';
 import type { ClientTls } from '../../tls/trust.ts';
 import type * as api from '../../wire/gen/baton/api/v1/api.ts';
-import { callOf } from '../calls/index.ts';
+import { callOf, changesCluster } from '../calls/index.ts';
 import { newKeySecret } from '../resources/key-secret.ts';
 import { newSecret } from '../resources/token-secret.ts';
 import { writtenToWire } from '../resources/document.ts';
@@ -40,6 +40,8 @@ export interface ClientOptions {
   readonly identity?: ClientTls | undefined;
   /** Timeout of one call, including its retries. */
   readonly timeoutMs: number;
+  /** Called after each successful call that changes something, before its reply is returned. */
+  readonly onChange?: () => Promise<void>;
 }
 
 export interface PutOptions extends Pick<api.PutFunctionRequest, 'canary' | 'stepMs'> {
@@ -78,6 +80,7 @@ export class ApiClient {
   readonly #channels: readonly GrpcChannel[];
   readonly #timeoutMs: number;
   readonly #identity: ClientTls | undefined;
+  readonly #onChange: ClientOptions['onChange'];
   #preferred = 0;
   #base: { readonly index: Promise<number>; readonly askedMs: number } | undefined;
   #status: { readonly askedMs: number; readonly reply: Promise<api.ClusterStatus> } | undefined;
@@ -98,6 +101,12 @@ export class ApiClient {
       (address) => new GrpcChannel(address, { token, identity, forwarded: false, connectMs }),
     );
     this.#timeoutMs = options.timeoutMs;
+    this.#onChange = options.onChange;
+  }
+
+  /** The replica that the next call tries first. */
+  get address(): string {
+    return this.#channel().address;
   }
 
   /** Reads all pages of a list. @throws BatonError as the replica threw it; `unavailable` when none can be reached */
@@ -113,12 +122,16 @@ export class ApiClient {
   }
 
   /** Like {@link call}, but returns only the requested page of a list. */
-  page<M extends UnaryMethod>(
+  async page<M extends UnaryMethod>(
     method: M,
     request: RequestOf<M>,
     timeoutMs: number = this.#timeoutOf(method),
   ): Promise<ReplyOf<M>> {
-    return this.#withRetries(timeoutMs, (channel, leftMs) => channel.call(method, request, leftMs));
+    const reply = await this.#withRetries(timeoutMs, (channel, leftMs) =>
+      channel.call(method, request, leftMs),
+    );
+    if (this.#onChange !== undefined && changesCluster(method)) await this.#onChange();
+    return reply;
   }
 
   /** For a call that must not run twice: finds a replica that responds, and makes one attempt. */
@@ -196,8 +209,16 @@ export class ApiClient {
   }
 
   /** The secret is generated here, so that a retry has the same one. */
-  createToken(asked: Pick<api.Token, 'name' | 'role' | 'prefix'>): Promise<api.CreateTokenReply> {
-    return this.mutate('createToken', { ...asked, token: newSecret() });
+  async createToken(
+    asked: Omit<api.CreateTokenRequest, 'requestId' | 'token'>,
+  ): Promise<api.CreateTokenReply> {
+    const reply = await this.mutate('createToken', { ...asked, token: newSecret() });
+    if (asked.expiresInMs === undefined || reply.expiresMs !== undefined) return reply;
+    // A replica of an earlier release has dropped the field.
+    await this.revokeToken(asked.name);
+    throw new BatonError('unsupported', 'a replica runs an earlier release, in which tokens cannot expire', {
+      hint: 'upgrade all replicas first',
+    });
   }
 
   /** The client generates the secret, so that a retry is the same request. */

@@ -36,3 +36,25 @@ export function reachedName(by: Caller, text: string, path?: string): FunctionNa
     'use a name that begins with the prefix, or another token',
   );
 }
+
+/** @throws BatonError `unauthorized` */
+export function demandUnexpired({ name, expiresMs }: ApiToken, nowMs: number): void {
+  if (expiresMs === undefined || nowMs < expiresMs) return;
+  throw new BatonError('unauthorized', `token ${name} expired on ${timeText(expiresMs)}`, {
+    fields: { token: name },
+    hint: 'get a new one with baton token create',
+  });
+}
+
+/** A token must not extend its own life through another one. @param expiresMs of the other; undefined: never @throws BatonError `forbidden` */
+export function demandNoLaterExpiry(by: ApiToken, name: string, expiresMs: number | undefined): void {
+  if (by.expiresMs === undefined || (expiresMs !== undefined && expiresMs <= by.expiresMs)) return;
+  throw forbidden(
+    by,
+    `create token ${name}, which would outlive it: it expires on ${timeText(by.expiresMs)}`,
+    'pass a shorter --expires, or use a token that lasts longer',
+  );
+}
+
+/** `2031-05-17 09:30:00 UTC` */
+const timeText = (ms: number): string => `${new Date(ms).toISOString().slice(0, 19).replace('T', ' ')} UTC`;

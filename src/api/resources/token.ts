@@ -1,6 +1,7 @@
-/** Validates the name, role and prefix of a token. */
+/** Validates the name, role, prefix and lifetime of a token. */
 import { ROLES, ROOT } from '../../core/model/token.ts';
 import { isLabel, tokenName } from '../../lib/ids.ts';
+import { limits } from '../../lib/limits.ts';
 import type * as api from '../../wire/gen/baton/api/v1/api.ts';
 import { invalidField } from './invalid.ts';
 import type { Caller } from './rights.ts';
@@ -31,4 +32,15 @@ export function storedName(text: string, hint: string): string {
     throw invalidField('name', `${text} is reserved for the token in the configuration`, hint);
   if (isSecret(text)) throw invalidField('name', 'this is a secret', 'give the name of the token');
   return tokenName(text);
+}
+
+/** @returns whole milliseconds; undefined: the token does not expire */
+export function parseLifetime(ms: number | undefined, path: string): number | undefined {
+  if (ms === undefined) return undefined;
+  if (ms > 0 && ms <= limits.tokenLifetimeMs) return Math.ceil(ms);
+  throw invalidField(
+    path,
+    `must be more than 0 and at most ${limits.tokenLifetimeMs / 86_400_000} days`,
+    'omit it for a token that does not expire',
+  );
 }

@@ -150,6 +150,11 @@ export type ReplicatedState = Omit<Queries<MetadataState>, 'apply'>;
 /** The leader's soft state. */
 export type LeaderState = Omit<Queries<Leader>, 'cordon' | 'takeEffects'>;
 
+export type NewToken = Omit<ApiToken, 'createdMs' | 'expiresMs'> & {
+  readonly expiresInMs?: number | undefined;
+};
+
+/** Finding an expired token throws BatonError `unauthorized`. */
 export interface TokenBackend {
   // As applied on this replica, which may be behind.
   hasAny(): boolean;
@@ -157,7 +162,8 @@ export interface TokenBackend {
 
   // Leader only. Reads are linearizable.
   find(hash: Digest): Promise<ApiToken | undefined>;
-  create(token: Omit<ApiToken, 'createdMs'>, requestId: RequestId, by: ApiToken): Promise<void>;
+  /** @returns its `expiresMs` */
+  create(token: NewToken, requestId: RequestId, by: ApiToken): Promise<number | undefined>;
   revoke(name: string, requestId: RequestId, by: ApiToken): Promise<void>;
   noteUpload(prefix: string, digest: Digest): void;
   /** Only functions outside the prefix use it, and no token with the prefix has uploaded it under this leader. */

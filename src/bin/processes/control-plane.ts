@@ -154,6 +154,7 @@ export async function serveReplica(
     facts,
     leaderWaitMs: LEADER_WAIT_MS,
     peerTimeoutMs: PEER_TIMEOUT_MS,
+    authorities: identity && (() => identity.authorities),
     sendTestCall: testCallSender(identity),
   });
   const access = { tokens: file.tokens, identity, servesAnonymous: file.clientCertificates === 'optional' };

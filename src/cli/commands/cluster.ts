@@ -98,6 +98,7 @@ export function addClusterCommands(program: Command, terminal: Terminal, self: r
       context.demandLocal();
       context.localCluster();
       const stopped = await down(context.directory);
+      await context.nameCluster();
       context.value(
         { stopped },
         () => `stopped ${stopped.length === 0 ? 'nothing: already stopped' : stopped.join(', ')}\n`,
@@ -114,6 +115,7 @@ export function addClusterCommands(program: Command, terminal: Terminal, self: r
       context.localCluster();
       const view = await start(context.directory, ids, context.progress);
       await untilWorkersReport(context.directory, ids, context.progress);
+      await context.nameCluster();
       context.value(view, () => `started ${ids.join(', ')}\n`);
     });
 
@@ -126,6 +128,7 @@ export function addClusterCommands(program: Command, terminal: Terminal, self: r
       context.demandLocal();
       context.localCluster();
       const stopped = await stop(context.directory, ids);
+      await context.nameCluster();
       context.value({ stopped }, () => `stopped ${stopped.join(', ') || 'nothing: already stopped'}\n`);
     });
 
@@ -191,6 +194,7 @@ async function runUp(context: Context, flags: UpFlags, self: readonly string[]):
   let isDown: boolean;
   try {
     if (flags.detach === true && flags.supervise === true) startSupervisor(directory, self);
+    await context.nameCluster();
     // With TLS a browser would need a client certificate.
     const dashboard = view.certs === undefined ? `${view.replicas[0]?.http}/dashboard/` : undefined;
     context.value(

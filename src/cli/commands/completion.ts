@@ -6,6 +6,7 @@ import { modelOf, SHELLS, type Model, type NameKind, type Shell } from '../compl
 import { zshScript } from '../completion/zsh.ts';
 import { Context } from '../context.ts';
 import { usage } from '../flags.ts';
+import { allContexts } from '../target.ts';
 import type { Terminal } from '../terminal.ts';
 
 /** Short, because the user is waiting for the completion. */
@@ -58,6 +59,8 @@ async function namesOf(context: Context, kind: NameKind): Promise<readonly strin
       if (kind === 'replicas') return ids(local.replicas);
       return ids([...local.nats, ...local.replicas, ...local.dataPlanes, ...local.workers]);
     }
+    case 'contexts':
+      return allContexts().map(({ saved }) => saved.name);
     case 'functions':
       return (await ask('listFunctions')).rows.map(({ name }) => name);
     case 'workers':

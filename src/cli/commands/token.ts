@@ -1,8 +1,9 @@
 /** `baton token create|list|revoke`: who may do what (docs/operate/tokens.md). */
 import { Option, type Command } from 'commander';
 import { ROLES, type Token } from '../../api/client/client.ts';
+import { parseLifetime } from '../../api/resources/token.ts';
 import { Context } from '../context.ts';
-import { usage } from '../flags.ts';
+import { duration, usage } from '../flags.ts';
 import { ageText, type Column } from '../output.ts';
 import type { Terminal } from '../terminal.ts';
 
@@ -13,7 +14,7 @@ Roles:
   operate   deploy, plus cordon, drain and transfer leadership; without a prefix, also manage tokens, back up and restore
 
 Examples:
-  baton token create ci --role deploy --prefix shop- > ci.token
+  baton token create ci --role deploy --prefix shop- --expires 90d > ci.token
   BATON_TOKEN=$(cat ci.token) baton deploy shop-cart.ts
   baton token revoke ci
 `;
@@ -21,6 +22,7 @@ Examples:
 interface CreateFlags {
   readonly role: string;
   readonly prefix?: string;
+  readonly expires?: number;
 }
 
 const columns: readonly Column<Token>[] = [
@@ -28,7 +30,13 @@ const columns: readonly Column<Token>[] = [
   { title: 'ROLE', value: ({ role }) => role },
   { title: 'PREFIX', value: ({ prefix }) => prefix || '-' },
   { title: 'AGE', value: ({ createdMs }) => ageText(Date.now() - createdMs) },
+  { title: 'EXPIRES', value: ({ expiresMs }) => expiryText(expiresMs) },
 ];
+
+function expiryText(expiresMs: number | undefined): string {
+  if (expiresMs === undefined) return 'never';
+  return expiresMs > Date.now() ? `in ${ageText(expiresMs - Date.now())}` : 'expired';
+}
 
 export function addTokenCommands(program: Command, terminal: Terminal): void {
   const token = program
@@ -41,6 +49,11 @@ export function addTokenCommands(program: Command, terminal: Terminal): void {
     .argument('<name>', 'token name; events show it as the author of a change')
     .addOption(new Option('--role <role>', 'permissions of the token').choices(ROLES).makeOptionMandatory())
     .option('--prefix <prefix>', 'restrict the token to functions whose names start with this prefix')
+    .option(
+      '--expires <duration>',
+      'lifetime, such as 12h or 90d (default: it does not expire)',
+      duration('--expires'),
+    )
     .action((name: string, flags: CreateFlags, command: Command) =>
       create(new Context(terminal, command), name, flags),
     );
@@ -64,16 +77,19 @@ export function addTokenCommands(program: Command, terminal: Terminal): void {
     });
 }
 
-async function create(context: Context, name: string, { role, prefix }: CreateFlags): Promise<void> {
+async function create(context: Context, name: string, { role, prefix, expires }: CreateFlags): Promise<void> {
   // An unset variable in a script must not make a token for all functions.
   if (prefix === '')
     throw usage('--prefix', 'empty', 'pass a prefix, or omit the flag to allow all functions');
+  const expiresInMs = parseLifetime(expires, '--expires');
   const reply = await context.withClient((client) =>
-    client.createToken({ name, role, prefix: prefix ?? '' }),
+    client.createToken({ name, role, prefix: prefix ?? '', expiresInMs }),
   );
   context.value(reply, () => `${reply.token}\n`);
-  context.progress(`token ${name} created; its secret is not shown again`);
-  if ((context.token ?? context.localCluster()?.tokens.api) === undefined)
+  const until =
+    reply.expiresMs === undefined ? '' : `, valid until ${new Date(reply.expiresMs).toISOString()}`;
+  context.progress(`token ${name} created${until}; its secret is not shown again`);
+  if (context.token === undefined)
     context.progress(
       'tokens.api is not set in this cluster: local clients without a token still have full access',
     );

@@ -29,7 +29,7 @@ __baton_ask() {
   local i flags=()
   for ((i = 1; i < last; i++)); do
     case "\${words[i]}" in
-      --dir | --server | --token) flags+=("\${words[i]}" "\${words[i + 1]}") ;;
+      --dir | --context | --server | --token | --certs) flags+=("\${words[i]}" "\${words[i + 1]}") ;;
     esac
   done
   "\${words[0]}" complete-names "$1" "\${flags[@]}" 2>/dev/null </dev/null

@@ -45,7 +45,7 @@ function __baton_names
     set -l words (commandline -opc)
     set -l flags
     for i in (seq (count $words))
-        if contains -- $words[$i] --dir --server --token
+        if contains -- $words[$i] --dir --context --server --token --certs
             set -a flags $words[$i] $words[(math $i + 1)]
         end
     end

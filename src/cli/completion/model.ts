@@ -16,6 +16,7 @@ export const NAME_KINDS = [
   'data-planes',
   'replicas',
   'processes',
+  'contexts',
 ] as const;
 export type NameKind = (typeof NAME_KINDS)[number];
 
@@ -71,6 +72,8 @@ export interface Model {
 /** By long name: an option takes the same values in every command. */
 const OPTION_VALUES: Readonly<Record<string, Values>> = {
   '--dir': 'directories',
+  '--certs': 'directories',
+  '--context': 'contexts',
   '--out': 'directories',
   '--output': 'formats',
   '--file': 'files',
@@ -114,6 +117,10 @@ const POSITION_VALUES: Readonly<Record<string, Values>> = {
   'uncordon worker': 'workers',
   'drain worker': 'workers',
   'transfer-leadership replica': 'replicas',
+  'logout name': 'contexts',
+  'context use name': 'contexts',
+  'context remove name': 'contexts',
+  'context authority name': 'contexts',
   'completion shell': 'shells',
 };
 

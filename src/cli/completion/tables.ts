@@ -32,6 +32,7 @@ export function shellTables(model: Model): string {
   };
   const all = allCommands([everywhere]);
   const groups = all.filter(({ subcommands }) => subcommands.length > 0);
+  const positions = all.flatMap(positionsOf);
   const valued = all.flatMap(({ name, options }) =>
     options.flatMap(({ names, value }) =>
       value === undefined ? [] : names.map((option) => ({ key: `${name} ${option}`, value })),
@@ -45,7 +46,14 @@ export function shellTables(model: Model): string {
       'return 1',
     ),
     choice('__baton_value', '"$1 $2"', grouped(valued)),
-    choice('__baton_position', '"$1 $2"', grouped(all.flatMap(positionsOf), true)),
+    choice('__baton_position', '"$1 $2"', [
+      // The first matching arm wins, so `deploy 0` must precede `deploy *`.
+      ...grouped(positions.filter(({ key }) => !key.endsWith('*'))),
+      ...grouped(
+        positions.filter(({ key }) => key.endsWith('*')),
+        true,
+      ),
+    ]),
     choice(
       '__baton_kind',
       '"$1"',

@@ -12,7 +12,7 @@ __baton_ask() {
   local i
   for ((i = 2; i < CURRENT; i++)); do
     case "$words[i]" in
-      (--dir|--server|--token) flags+=("$words[i]" "$words[i + 1]") ;;
+      (--dir|--context|--server|--token|--certs) flags+=("$words[i]" "$words[i + 1]") ;;
     esac
   done
   "$words[1]" complete-names "$1" "$flags[@]" 2>/dev/null </dev/null

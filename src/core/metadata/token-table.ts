@@ -49,8 +49,11 @@ export class TokenTable implements ReplicatedTable<Command, Snapshot> {
 
   fingerprint(command: Command): number {
     const { requestId: _id, ...content } = command;
+    if (content.kind === 'revoke-token') return hashLane(canonical(content));
+    // A retry has a later time, and the same lifetime.
+    const { createdMs, expiresMs } = content.token;
     return hashLane(
-      canonical(content.kind === 'create-token' ? { ...content.token, createdMs: 0 } : content),
+      canonical({ ...content.token, createdMs: 0, expiresMs: expiresMs && expiresMs - createdMs }),
     );
   }
 

@@ -14,6 +14,8 @@ export interface ApiToken {
   readonly hash: Digest;
   /** Wall clock of the leader that proposed it. */
   readonly createdMs: number;
+  /** Wall clock. Absent: it does not expire. */
+  readonly expiresMs?: number | undefined;
 }
 
 /** The token of the configuration, or no token where none is configured. It is not stored, and has all rights. */

@@ -99,7 +99,13 @@ export async function startReplica(access: Partial<GrpcServerOptions> = {}): Pro
     backend,
     () => Promise.reject(new Error('nobody else is there')),
     new SimProcess('r1', new Scheduler()).clock,
-    { pid: 1, version: 'test', leaderWaitMs: 100, peerTimeoutMs: 100 },
+    {
+      pid: 1,
+      version: 'test',
+      leaderWaitMs: 100,
+      peerTimeoutMs: 100,
+      authorities: () => access.identity?.authorities ?? '',
+    },
   );
   const common = {
     host: '127.0.0.1',
@@ -120,5 +126,6 @@ export async function startReplica(access: Partial<GrpcServerOptions> = {}): Pro
     interfere: undefined,
     close: async () => void (await Promise.all([grpc.close(), http.close()])),
   };
+  self.grpc = replica.grpc;
   return replica;
 }

@@ -99,11 +99,10 @@ describe('what is completed', () => {
     const blind = model.commands.flatMap(({ name, positions }) =>
       positions.flatMap((values, i) => (values === 'anything' ? [`${name} ${i}`] : [])),
     );
-    expect(blind, 'the command of a program, shares of traffic, the path below a function').toEqual([
-      'deploy 1',
-      'traffic 1',
-      'invoke 1',
-    ]);
+    expect(
+      blind,
+      'an address, the command of a program, shares of traffic, the path below a function',
+    ).toEqual(['login 0', 'deploy 1', 'traffic 1', 'invoke 1']);
   });
 });
 

@@ -44,7 +44,8 @@ async function baton(...argv: string[]): Promise<{ code: number; out: string; er
   };
   const options = { terminal, version: '0', self: [], addProcessCommands: () => undefined };
   const code = await run(options, [...argv, '--server', replica.grpc]);
-  return { code, ...said };
+  // contexts.test.ts specifies the line that names the cluster.
+  return { code, out: said.out, err: said.err.replace(/^cluster test \(.*\)\n/m, '') };
 }
 
 const deploy = (...flags: string[]): ReturnType<typeof baton> =>

@@ -14,8 +14,12 @@ const ENVIRONMENT = `
 | Variable | Meaning |
 | --- | --- |
 | \`BATON_DIR\` | Default for \`--dir\`. |
-| \`BATON_TOKEN\` | Default for \`--token\`. Without either, a local cluster's own token is used. |
-| \`BATON_CERTS\` | Default for \`--certs\`. Used only with \`--server\`: a local cluster has its own certificates. |
+| \`BATON_CONTEXT\` | Default for \`--context\`. See [the order of precedence](../operate/contexts.md#precedence). |
+| \`BATON_SERVER\` | Default for \`--server\`: addresses, separated by commas. |
+| \`BATON_TOKEN\` | Default for \`--token\`. Without either, the token of the context or the local cluster is used. |
+| \`BATON_HOST_CONTEXT\` | The file of a host's own context. Default: \`/etc/baton/context.yaml\`. |
+| \`XDG_CONFIG_HOME\` | Contexts are saved in \`baton/contexts.yaml\` below it. Default: \`~/.config\`. |
+| \`BATON_CERTS\` | Default for \`--certs\`. Not used for a local cluster, which has its own certificates. |
 | \`BATON_LOG\` | \`debug\` makes \`baton dev\` print the log of its in-process cluster. |
 | \`BATON_PORT_RANGE\` | The ports that \`baton up\` chooses from for a new local cluster, as \`FROM-TO\`. Default: \`10000-19999\`. |
 | \`BATON_NATS_SERVER\` | The path of the \`nats-server\` for a [local cluster](../operate/local-cluster.md#the-nats-server). |

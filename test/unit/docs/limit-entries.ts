@@ -428,6 +428,7 @@ export const LIMIT_ENTRIES: Readonly<Record<keyof typeof limits, LimitEntry>> = 
     'Request ids remembered for safe retries',
     'An older id is rejected with `request-expired`.',
   ],
+  tokenLifetimeMs: [CLUSTER, 'Lifetime of an API token that expires (ten years)', INVALID],
   authorityBytes: [
     CLUSTER,
     'Certificate authorities that a login or a join reads from a replica',

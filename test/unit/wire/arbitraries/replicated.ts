@@ -101,13 +101,17 @@ const requestId: Arbitrary<RequestId> = fc.record({ base: uint64, nonce: text })
 
 const ifGeneration = fc.option(uint64, { nil: undefined });
 
-const token = fc.record({
-  name: text,
-  role: fc.constantFrom(...ROLES),
-  prefix: text,
-  hash: spec.map(({ sandbox }) => sandbox.artifact),
-  createdMs: uint64,
-});
+const token = fc.record(
+  {
+    name: text,
+    role: fc.constantFrom(...ROLES),
+    prefix: text,
+    hash: spec.map(({ sandbox }) => sandbox.artifact),
+    createdMs: uint64,
+    expiresMs: uint64,
+  },
+  { requiredKeys: ['name', 'role', 'prefix', 'hash', 'createdMs'] },
+);
 
 const base64 = bytes.map((data) => Buffer.from(data).toString('base64'));
 const dataKey = fc.record({ id: text, wrappedBy: text, wrapped: base64 });

@@ -166,6 +166,7 @@ export interface ApiToken {
   /** SHA-256 of the secret. */
   readonly hash: Uint8Array;
   readonly createdMs: number;
+  readonly expiresMs?: number | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -316,6 +317,9 @@ export interface MetadataCommand {
     | { readonly $case: "deployFunction"; readonly value: DeployFunction }
     | { readonly $case: "routeFunction"; readonly value: RouteFunction }
     | { readonly $case: "createToken"; readonly value: CreateToken }
+    | //
+    /** A kind of its own, so that an earlier release refuses it in a backup, instead of restoring a token that never expires. */
+    { readonly $case: "createExpiringToken"; readonly value: CreateToken }
     | { readonly $case: "revokeToken"; readonly value: RevokeToken }
     | { readonly $case: "restoreRevision"; readonly value: RestoreRevision }
     | { readonly $case: "noteCallStore"; readonly value: NoteCallStore }
@@ -1961,7 +1965,15 @@ export const DeleteFunction: MessageFns<DeleteFunction> = {
 };
 
 function createBaseApiToken(): ApiToken {
-  return { name: "", role: "", prefix: "", hash: new Uint8Array(0), createdMs: 0, _unknownFields: {} };
+  return {
+    name: "",
+    role: "",
+    prefix: "",
+    hash: new Uint8Array(0),
+    createdMs: 0,
+    expiresMs: undefined,
+    _unknownFields: {},
+  };
 }
 
 export const ApiToken: MessageFns<ApiToken> = {
@@ -1980,6 +1992,9 @@ export const ApiToken: MessageFns<ApiToken> = {
     }
     if (message.createdMs !== 0) {
       writer.uint32(40).uint64(message.createdMs);
+    }
+    if (message.expiresMs !== undefined) {
+      writer.uint32(2720).uint64(message.expiresMs);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -2043,6 +2058,14 @@ export const ApiToken: MessageFns<ApiToken> = {
             }
 
             message.createdMs = longToNumber(reader.uint64());
+            continue;
+          }
+          case 340: {
+            if (tag !== 2720) {
+              break;
+            }
+
+            message.expiresMs = longToNumber(reader.uint64());
             continue;
           }
         }
@@ -3618,6 +3641,9 @@ export const MetadataCommand: MessageFns<MetadataCommand> = {
       case "createToken":
         CreateToken.encode(message.command.value, writer.uint32(42).fork()).join();
         break;
+      case "createExpiringToken":
+        CreateToken.encode(message.command.value, writer.uint32(2722).fork()).join();
+        break;
       case "revokeToken":
         RevokeToken.encode(message.command.value, writer.uint32(50).fork()).join();
         break;
@@ -3708,6 +3734,14 @@ export const MetadataCommand: MessageFns<MetadataCommand> = {
             }
 
             message.command = { $case: "createToken", value: CreateToken.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 340: {
+            if (tag !== 2722) {
+              break;
+            }
+
+            message.command = { $case: "createExpiringToken", value: CreateToken.decode(reader, reader.uint32()) };
             continue;
           }
           case 6: {

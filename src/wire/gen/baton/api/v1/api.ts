@@ -38,6 +38,21 @@ export interface GetStatusRequest {
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
+export interface GetClusterRequest {
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface Cluster {
+  readonly name: string;
+  /** The gRPC addresses of all replicas. */
+  readonly servers: readonly string[];
+  /** The certificates of the trusted authorities, as PEM. Empty without TLS. */
+  readonly authorities: string;
+  /** False: the reply is from a replica without a leader, and may be outdated. */
+  readonly hasLeader: boolean;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
 export interface GetReplicaRequest {
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
@@ -1364,6 +1379,8 @@ export interface Token {
   /** Limits the token to functions whose names begin with this. Empty: all functions. */
   readonly prefix: string;
   readonly createdMs: number;
+  /** Milliseconds since 1970. Absent: it does not expire. */
+  readonly expiresMs?: number | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -1375,6 +1392,8 @@ export interface CreateTokenRequest {
   readonly requestId: string;
   /** The secret: "baton_" and 32 random bytes in hexadecimal. Empty: the leader generates it, and a retry is a conflict. */
   readonly token: string;
+  /** Its lifetime, by the leader's clock. Absent: it does not expire. */
+  readonly expiresInMs?: number | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -1384,6 +1403,8 @@ export interface CreateTokenReply {
   readonly prefix: string;
   /** The secret. The cluster keeps only its hash. */
   readonly token: string;
+  /** Milliseconds since 1970. Absent: it does not expire. */
+  readonly expiresMs?: number | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -2042,6 +2063,152 @@ export const GetStatusRequest: MessageFns<GetStatusRequest> = {
             }
 
             message.brief = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseGetClusterRequest(): GetClusterRequest {
+  return { _unknownFields: {} };
+}
+
+export const GetClusterRequest: MessageFns<GetClusterRequest> = {
+  encode(message: GetClusterRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): GetClusterRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseGetClusterRequest() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseCluster(): Cluster {
+  return { name: "", servers: [], authorities: "", hasLeader: false, _unknownFields: {} };
+}
+
+export const Cluster: MessageFns<Cluster> = {
+  encode(message: Cluster, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    for (const v of message.servers) {
+      writer.uint32(18).string(v!);
+    }
+    if (message.authorities !== "") {
+      writer.uint32(26).string(message.authorities);
+    }
+    if (message.hasLeader !== false) {
+      writer.uint32(32).bool(message.hasLeader);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Cluster {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseCluster() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.servers.push(reader.string());
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.authorities = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.hasLeader = reader.bool();
             continue;
           }
         }
@@ -14056,7 +14223,7 @@ export const RotateSecretsKeyReply: MessageFns<RotateSecretsKeyReply> = {
 };
 
 function createBaseToken(): Token {
-  return { name: "", role: "", prefix: "", createdMs: 0, _unknownFields: {} };
+  return { name: "", role: "", prefix: "", createdMs: 0, expiresMs: undefined, _unknownFields: {} };
 }
 
 export const Token: MessageFns<Token> = {
@@ -14072,6 +14239,9 @@ export const Token: MessageFns<Token> = {
     }
     if (message.createdMs !== 0) {
       writer.uint32(33).double(message.createdMs);
+    }
+    if (message.expiresMs !== undefined) {
+      writer.uint32(2721).double(message.expiresMs);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -14129,6 +14299,14 @@ export const Token: MessageFns<Token> = {
             message.createdMs = reader.double();
             continue;
           }
+          case 340: {
+            if (tag !== 2721) {
+              break;
+            }
+
+            message.expiresMs = reader.double();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -14151,7 +14329,7 @@ export const Token: MessageFns<Token> = {
 };
 
 function createBaseCreateTokenRequest(): CreateTokenRequest {
-  return { name: "", role: "", prefix: "", requestId: "", token: "", _unknownFields: {} };
+  return { name: "", role: "", prefix: "", requestId: "", token: "", expiresInMs: undefined, _unknownFields: {} };
 }
 
 export const CreateTokenRequest: MessageFns<CreateTokenRequest> = {
@@ -14170,6 +14348,9 @@ export const CreateTokenRequest: MessageFns<CreateTokenRequest> = {
     }
     if (message.token !== "") {
       writer.uint32(42).string(message.token);
+    }
+    if (message.expiresInMs !== undefined) {
+      writer.uint32(2721).double(message.expiresInMs);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -14235,6 +14416,14 @@ export const CreateTokenRequest: MessageFns<CreateTokenRequest> = {
             message.token = reader.string();
             continue;
           }
+          case 340: {
+            if (tag !== 2721) {
+              break;
+            }
+
+            message.expiresInMs = reader.double();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -14257,7 +14446,7 @@ export const CreateTokenRequest: MessageFns<CreateTokenRequest> = {
 };
 
 function createBaseCreateTokenReply(): CreateTokenReply {
-  return { name: "", role: "", prefix: "", token: "", _unknownFields: {} };
+  return { name: "", role: "", prefix: "", token: "", expiresMs: undefined, _unknownFields: {} };
 }
 
 export const CreateTokenReply: MessageFns<CreateTokenReply> = {
@@ -14273,6 +14462,9 @@ export const CreateTokenReply: MessageFns<CreateTokenReply> = {
     }
     if (message.token !== "") {
       writer.uint32(34).string(message.token);
+    }
+    if (message.expiresMs !== undefined) {
+      writer.uint32(2721).double(message.expiresMs);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -14328,6 +14520,14 @@ export const CreateTokenReply: MessageFns<CreateTokenReply> = {
             }
 
             message.token = reader.string();
+            continue;
+          }
+          case 340: {
+            if (tag !== 2721) {
+              break;
+            }
+
+            message.expiresMs = reader.double();
             continue;
           }
         }
@@ -19774,6 +19974,16 @@ export const BatonService = {
     responseSerialize: (value: Replica): Buffer => Buffer.from(Replica.encode(value).finish()),
     responseDeserialize: (value: Buffer): Replica => Replica.decode(value),
   },
+  /** The addresses and authorities with which a client reaches the cluster. */
+  getCluster: {
+    path: "/baton.api.v1.Baton/GetCluster" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: GetClusterRequest): Buffer => Buffer.from(GetClusterRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): GetClusterRequest => GetClusterRequest.decode(value),
+    responseSerialize: (value: Cluster): Buffer => Buffer.from(Cluster.encode(value).finish()),
+    responseDeserialize: (value: Buffer): Cluster => Cluster.decode(value),
+  },
   /** Creates a function, or adds a revision to it. */
   putFunction: {
     path: "/baton.api.v1.Baton/PutFunction" as const,
@@ -20381,6 +20591,8 @@ export interface BatonServer extends UntypedServiceImplementation {
   getStatus: handleUnaryCall<GetStatusRequest, ClusterStatus>;
   /** The state of this replica. Needs no leader. */
   getReplica: handleUnaryCall<GetReplicaRequest, Replica>;
+  /** The addresses and authorities with which a client reaches the cluster. */
+  getCluster: handleUnaryCall<GetClusterRequest, Cluster>;
   /** Creates a function, or adds a revision to it. */
   putFunction: handleUnaryCall<PutFunctionRequest, PutFunctionReply>;
   /** Sets the traffic split and the tags of a function's revisions. */
@@ -20519,6 +20731,22 @@ export interface BatonClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: Replica) => void,
+  ): ClientUnaryCall;
+  /** The addresses and authorities with which a client reaches the cluster. */
+  getCluster(
+    request: GetClusterRequest,
+    callback: (error: ServiceError | null, response: Cluster) => void,
+  ): ClientUnaryCall;
+  getCluster(
+    request: GetClusterRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: Cluster) => void,
+  ): ClientUnaryCall;
+  getCluster(
+    request: GetClusterRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: Cluster) => void,
   ): ClientUnaryCall;
   /** Creates a function, or adds a revision to it. */
   putFunction(

@@ -1,0 +1,143 @@
+/** `baton context list|use|remove|authority` and `baton logout` (docs/operate/contexts.md). */
+import type { Command } from 'commander';
+import { updateContexts } from '../../config/contexts.ts';
+import { BatonError } from '../../lib/errors.ts';
+import { fingerprintOf } from '../../tls/certificate.ts';
+import { certificatesIn } from '../../tls/files.ts';
+import { Context } from '../context.ts';
+import type { Column } from '../output.ts';
+import { tlsOf } from '../saved-context.ts';
+import {
+  allContexts,
+  defaultContext,
+  explicitContext,
+  namedContext,
+  selectTarget,
+  type ContextTarget,
+  type TargetFlags,
+} from '../target.ts';
+import type { Terminal } from '../terminal.ts';
+
+interface Row {
+  readonly name: string;
+  readonly current: boolean;
+  readonly cluster: string;
+  readonly servers: readonly string[];
+  readonly tls: boolean;
+  readonly fingerprints: readonly string[];
+  readonly certs: string | undefined;
+}
+
+const columns: readonly Column<Row>[] = [
+  { title: 'CURRENT', value: ({ current }) => (current ? '*' : '') },
+  { title: 'NAME', value: ({ name }) => name },
+  { title: 'CLUSTER', value: ({ cluster }) => cluster },
+  { title: 'SERVERS', value: ({ servers }) => servers.join(',') },
+  {
+    title: 'TLS',
+    value: ({ tls, certs, fingerprints }) => (tls ? (certs ?? fingerprints.join(',')) : 'none'),
+    wide: true,
+  },
+];
+
+export function addContextCommands(program: Command, terminal: Terminal): void {
+  program
+    .command('logout')
+    .description('remove a context and its token from this machine')
+    .argument('[name]', 'context name (default: the current context)')
+    .action((name: string | undefined, _flags: object, command: Command) =>
+      remove(new Context(terminal, command), chosen(name, command)),
+    );
+  const group = program
+    .command('context')
+    .description('list, select and remove the clusters that baton login saved');
+  group
+    .command('list', { isDefault: true })
+    .description('list the contexts, without their tokens')
+    .action((_flags: object, command: Command) => list(new Context(terminal, command)));
+  group
+    .command('use')
+    .description('make a context the default')
+    .argument('<name>', 'context name')
+    .action(async (name: string, _flags: object, command: Command) => {
+      const context = new Context(terminal, command);
+      const { saved, isOfHost } = namedContext(name);
+      await updateContexts(({ contexts }) => ({ current: isOfHost ? undefined : name, contexts }));
+      context.value({ name, cluster: saved.cluster }, () => `context ${name} is now the default\n`);
+      noteOverride(context, name);
+    });
+  group
+    .command('remove')
+    .description('remove a context and its token from this machine')
+    .argument('<name>', 'context name')
+    .action((name: string, _flags: object, command: Command) =>
+      remove(new Context(terminal, command), namedContext(name)),
+    );
+  group
+    .command('authority')
+    .description('print the certificate authority of a context, for curl --cacert or a browser')
+    .argument('[name]', 'context name (default: the current context)')
+    .action((name: string | undefined, _flags: object, command: Command) => {
+      const { saved } = chosen(name, command);
+      const authority = certificatesIn(tlsOf(saved)?.authorities ?? '').join('');
+      if (authority === '') throw new BatonError('not-found', `context ${saved.name} does not use TLS`);
+      new Context(terminal, command).value({ authority }, () => authority);
+    });
+}
+
+/** Warns if commands in this shell and directory would not use the default context. */
+export function noteOverride({ progress }: Context, name: string): void {
+  const winner = overrideOf(name);
+  if (winner !== undefined) progress(`note: ${winner} takes precedence over the default context here`);
+}
+
+function overrideOf(name: string): string | undefined {
+  try {
+    const target = selectTarget({});
+    if (target.kind !== 'context') return target.source;
+    return target.saved.name === name ? undefined : `context ${target.saved.name}`;
+  } catch {
+    // The next command reports the invalid variable.
+    return undefined;
+  }
+}
+
+function chosen(name: string | undefined, command: Command): ContextTarget {
+  const flags = command.optsWithGlobals<TargetFlags>();
+  const found = name === undefined ? (explicitContext(flags) ?? defaultContext()) : namedContext(name);
+  if (found !== undefined) return found;
+  throw new BatonError('not-found', 'no default context', {
+    hint: 'name one; baton context list shows them',
+  });
+}
+
+function list(context: Context): void {
+  const current = defaultContext()?.saved.name;
+  const rows = allContexts().map(({ saved: { name, cluster, servers, authority, certs } }) => ({
+    name,
+    current: name === current,
+    cluster,
+    servers,
+    tls: (authority ?? certs) !== undefined,
+    fingerprints: certificatesIn(authority ?? '').map(fingerprintOf),
+    certs,
+  }));
+  context.rows(rows, columns, 'no contexts; create one: baton login HOST');
+  if (current !== undefined) noteOverride(context, current);
+}
+
+/** No other context becomes the default: the next command must not reach another cluster by surprise. */
+async function remove(context: Context, { saved, isOfHost }: ContextTarget): Promise<void> {
+  const { name, cluster, token } = saved;
+  if (isOfHost)
+    throw new BatonError('conflict', `context ${name} belongs to this host`, {
+      hint: 'baton host leave removes it',
+    });
+  await updateContexts(({ current, contexts }) => ({
+    current: current === name ? undefined : current,
+    contexts: contexts.filter((one) => one.name !== name),
+  }));
+  context.value({ name, cluster }, () => `context ${name} removed\n`);
+  if (token !== undefined)
+    context.progress(`its token stays valid in cluster ${cluster} until it expires or is revoked`);
+}

@@ -1,0 +1,13 @@
+/** No test, and no process that it starts, uses the contexts of the real user or host. */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll } from 'vitest';
+
+const directory = mkdtempSync(join(tmpdir(), 'baton-config-'));
+process.env['XDG_CONFIG_HOME'] = directory;
+process.env['BATON_HOST_CONTEXT'] = join(directory, 'host', 'context.yaml');
+for (const name of ['BATON_CONTEXT', 'BATON_SERVER', 'BATON_TOKEN', 'BATON_CERTS', 'BATON_DIR'])
+  delete process.env[name];
+
+afterAll(() => rmSync(directory, { recursive: true, force: true }));
