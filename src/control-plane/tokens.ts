@@ -48,7 +48,7 @@ export class Tokens implements TokenBackend {
       createdMs,
       ...(expiresInMs !== undefined && { expiresMs: createdMs + expiresInMs }),
     };
-    demandNoLaterExpiry(by, token.name, token.expiresMs);
+    demandNoLaterExpiry(by, `token ${token.name}`, token.expiresMs);
     const outcome = await this.#replica.commit({ kind: 'create-token', requestId, token }, by);
     if (outcome.kind !== 'done') throw refusal(outcome, token.name);
     // After a retry, the first attempt's token is stored.

@@ -80,7 +80,7 @@ function demandValidToken(token: ApiToken, { by, clock }: CallContext): void {
   parseToken(token);
   if ((token.expiresMs ?? 0) > clock.wall() + limits.tokenLifetimeMs)
     throw invalidField(`${token.name}.expiresMs`, 'too far in the future', 'send one entry of a backup');
-  demandNoLaterExpiry(by, token.name, token.expiresMs);
+  demandNoLaterExpiry(by, `token ${token.name}`, token.expiresMs);
 }
 
 function demandValid({ name, revision, completes }: RestoreRevision): void {

@@ -47,11 +47,11 @@ export function demandUnexpired({ name, expiresMs }: ApiToken, nowMs: number): v
 }
 
 /** A token must not extend its own life through another one. @param expiresMs of the other; undefined: never @throws BatonError `forbidden` */
-export function demandNoLaterExpiry(by: ApiToken, name: string, expiresMs: number | undefined): void {
+export function demandNoLaterExpiry(by: ApiToken, other: string, expiresMs: number | undefined): void {
   if (by.expiresMs === undefined || (expiresMs !== undefined && expiresMs <= by.expiresMs)) return;
   throw forbidden(
     by,
-    `create token ${name}, which would outlive it: it expires on ${timeText(by.expiresMs)}`,
+    `create ${other}, which would outlive it: it expires on ${timeText(by.expiresMs)}`,
     'pass a shorter --expires, or use a token that lasts longer',
   );
 }

@@ -1,5 +1,6 @@
 /** The backend of the API's calls for hosts (docs/internals/adr/0044-hosts.md). Without a cluster key it runs nothing. */
 import { newJoinToken, parseJoinToken } from '../../api/resources/join-token.ts';
+import { demandNoLaterExpiry } from '../../api/resources/rights.ts';
 import { hashOfSecret } from '../../api/resources/token-secret.ts';
 import type { HostAction, HostsBackend, InitialHosts, JoinRequest } from '../../api/server/hosts-backend.ts';
 import {
@@ -129,6 +130,7 @@ export class Hosts implements HostsBackend {
     const wallMs = this.#parts.clock.wall();
     const token = newJoinToken(clusterOf(term.table).authorities.issuer.fingerprint);
     const expiresMs = wallMs + lifetimeMs;
+    demandNoLaterExpiry(by, 'a join token', expiresMs);
     const row = { hash: hashOfSecret(token), isReplica, expiresMs, uses, used: 0 };
     await term.edit(by, () => decideToken(term.table, row, wallMs));
     const serving = term.table.list().filter(isServingReplica);
