@@ -134,3 +134,10 @@ export function missingSecrets(
     },
   );
 }
+
+/** On this code clients try another replica. */
+export function removedReplica(id: string): BatonError {
+  return new BatonError('disconnected', `replica ${id} was removed from the cluster`, {
+    hint: 'use the address of another replica',
+  });
+}

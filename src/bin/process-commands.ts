@@ -111,8 +111,9 @@ Examples:
     .command('recover')
     .description('restore the vote of a stopped replica after the majority was lost permanently')
     .option('--force', 'confirm that registrations known only to the lost majority are lost')
+    .option('--alone', 'remove all other replicas, so that this one is a majority')
     .requiredOption(...config)
-    .action(async (flags: { force?: boolean; config: string }) => {
+    .action(async (flags: { force?: boolean; alone?: boolean; config: string }) => {
       if (flags.force !== true)
         throw usage(
           '--force',
@@ -120,6 +121,6 @@ Examples:
           'recovery may lose acknowledged registrations; read docs/operate/backup.md, then pass --force',
         );
       const { recover } = await import('./processes/offline.ts');
-      terminal.out(`${await recover(flags.config)}\n`);
+      terminal.out(`${await recover(flags.config, flags.alone === true)}\n`);
     });
 }

@@ -2,7 +2,7 @@
  * The file of one control-plane replica (`baton control-plane --config FILE`, `baton bootstrap --config FILE`).
  *
  *   CC1  `replica` is one of `members`;
- *   CC2  ids and addresses of members are distinct, and their number is odd: 1 (development), 3 or 5;
+ *   CC2  ids and addresses of members are distinct, and there are at most `limits.replicas`;
  *   CC3  a listener on an address that is not loopback demands `tokens.api`, and so does `clientCertificates: optional`.
  */
 import { existsSync } from 'node:fs';
@@ -58,7 +58,7 @@ export interface ControlPlaneFile {
   readonly secretsKeyFile: string;
   /** Set by `baton host`. The key encrypts the credentials in the table of hosts. */
   readonly hosts: { readonly keyFile: string } | undefined;
-  /** All replicas, the same list in the file of each. */
+  /** At bootstrap: all replicas, the same list in each file. Later the log decides who is a member, and this list only gives addresses. */
   readonly members: readonly Member[];
   readonly nats: NatsClient & {
     /** A user of the system account, for disconnect advisories; leave out where the deployment grants none. */
@@ -194,8 +194,13 @@ function optionalCertificates(file: ControlPlaneFile, context: z.core.$Refinemen
 
 function relations(file: ControlPlaneFile, context: z.core.$RefinementCtx): void {
   const { members, raft, leader } = file;
-  if (members.length !== 1 && members.length !== 3 && members.length !== 5)
-    complain(context, ['members'], `${members.length} replicas`, 'list 3 or 5 (or 1 for development)');
+  if (members.length > limits.replicas)
+    complain(
+      context,
+      ['members'],
+      `${members.length} replicas`,
+      `list at most ${limits.replicas}; 3 or 5 are usual`,
+    );
   if (!members.some((member) => member.id === file.replica))
     complain(
       context,

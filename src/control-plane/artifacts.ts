@@ -6,9 +6,11 @@
  *   AR2  a replica takes an artifact only with a matching SHA-256, fsynced, under its final name;
  *   AR3  an artifact is removed only when for an hour no function has named it and nobody has stored it or asked for it. The hour begins
  *        anew when this process starts, so that a majority that was just counted stays one. It also begins anew when this replica could not
- *        know which functions exist.
+ *        know which functions exist;
+ *   AR4  during a change of the membership, "a majority" means one of the voters before it and one of those after it.
  */
 import { assert } from '../lib/assert.ts';
+import { majorityOf } from '../core/raft/membership.ts';
 import { BatonError, explain, isBatonError } from '../lib/errors.ts';
 import type { Digest, ReplicaId } from '../lib/ids.ts';
 import type { ArtifactPeers } from '../ports/artifact-peers.ts';
@@ -20,11 +22,11 @@ export interface Member {
   readonly id: ReplicaId;
   /** Base URL, "http://host:port". */
   readonly http: string;
+  readonly isLearner?: boolean;
 }
 
 export interface ArtifactsOptions {
   readonly self: Member;
-  readonly members: readonly Member[];
   readonly pullTimeoutMs: number;
   readonly keepUnnamedMs: number;
   readonly sweepEveryMs: number;
@@ -37,6 +39,9 @@ export interface ArtifactsView {
   readonly named: () => ReadonlySet<Digest>;
   readonly isNamed: (digest: Digest) => boolean;
   readonly term: () => number;
+  readonly members: () => readonly Member[];
+  /** The sets of voters of which each needs a majority (AR4). */
+  readonly electorates: () => readonly (readonly ReplicaId[])[];
   /** This replica has a vote and a leader, so its state is recent. */
   readonly isCurrent: () => boolean;
 }
@@ -107,6 +112,10 @@ export class Artifacts {
     return this.#ports.store.has(digest);
   }
 
+  list(): readonly StoredArtifact[] {
+    return this.#ports.store.list();
+  }
+
   bytesOf(digest: Digest): number {
     return this.#ports.store.bytesOf(digest);
   }
@@ -174,7 +183,7 @@ export class Artifacts {
   /** Asks the members one after the other until one provides it. @returns the failures */
   async #holdFromAny(digest: Digest): Promise<readonly Failure[]> {
     const failed: Failure[] = [];
-    for (const member of this.#options.members) {
+    for (const member of this.#voters()) {
       if (this.#ports.store.has(digest)) break;
       if (member.id === this.#options.self.id) continue;
       try {
@@ -205,7 +214,7 @@ export class Artifacts {
       if (this.#view.isNamed(digest)) return this.#confirmations.add(digest, term, now);
     } else {
       const failed = await this.#holdFromAny(digest);
-      if (!store.has(digest)) throw notStored(digest, failed, this.#options.members.length);
+      if (!store.has(digest)) throw notStored(digest, failed, this.#voters().length);
     }
     await this.replicate(digest, this.#options.self.http);
   }
@@ -222,29 +231,38 @@ export class Artifacts {
     this.#confirmations.add(digest, term, askedMs);
   }
 
-  async #majorityHolds(digest: Digest): Promise<void> {
-    const { self, members } = this.#options;
+  /** Members and majorities are read after each response, because the membership may change during a transfer (AR4). */
+  #majorityHolds(digest: Digest): Promise<void> {
+    const { self } = this.#options;
     const timeoutMs = this.#options.pullTimeoutMs + transferMs(this.#ports.store.bytesOf(digest));
-    const needed = Math.floor(members.length / 2);
-    if (needed === 0) return;
-    const others = members.filter((member) => member.id !== self.id);
-    await new Promise<void>((resolve, reject) => {
-      const failed: Failure[] = [];
-      let held = 0;
-      for (const member of others) {
-        this.#ports.peers.askToHold(member.http, digest, self.http, timeoutMs).then(
-          () => {
-            held++;
-            if (held === needed) resolve();
-            return undefined;
-          },
-          (error: unknown) => {
-            failed.push({ member, error });
-            if (failed.length > others.length - needed) reject(tooFew(failed));
-          },
-        );
-      }
+    const asked = new Set([self.id]);
+    const holders = new Set([self.id]);
+    const failed: Failure[] = [];
+    const hasFailed = (id: ReplicaId): boolean => failed.some(({ member }) => member.id === id);
+    return new Promise((resolve, reject) => {
+      const proceed = (): void => {
+        for (const member of this.#view.members().filter(({ id }) => !asked.has(id))) {
+          asked.add(member.id);
+          void this.#ports.peers
+            .askToHold(member.http, digest, self.http, timeoutMs)
+            .then(
+              () => holders.add(member.id),
+              (error: unknown) => failed.push({ member, error }),
+            )
+            .then(proceed);
+        }
+        const electorates = this.#view.electorates();
+        const isMet = (counts: (id: ReplicaId) => boolean): boolean =>
+          electorates.every((voters) => voters.filter(counts).length >= majorityOf(voters.length));
+        if (isMet((id) => holders.has(id))) resolve();
+        else if (!isMet((id) => asked.has(id) && !hasFailed(id))) reject(tooFew(failed));
+      };
+      proceed();
     });
+  }
+
+  #voters(): readonly Member[] {
+    return this.#view.members().filter(({ isLearner }) => isLearner !== true);
   }
 
   /** Undefined: the folder cannot be read now, for example because descriptors ran out. The next sweep tries again. */

@@ -4,7 +4,9 @@
  */
 import { explain, isBatonError } from '../lib/errors.ts';
 import type { MetadataState } from '../core/metadata/metadata-state.ts';
+import type { Membership } from '../core/raft/membership.ts';
 import type { Snapshot } from '../core/raft/types.ts';
+import { membershipCodec } from '../wire/membership-codec.ts';
 import { encodeMetadataSnapshotInParts } from '../wire/metadata-codec.ts';
 import type { ControlPlaneConfig, ControlPlanePorts } from './config.ts';
 import type { TurnLoop } from './turn-loop.ts';
@@ -13,6 +15,7 @@ import type { TurnLoop } from './turn-loop.ts';
 const KEEP_ENTRIES = 1_000;
 
 export interface CompactionEvents {
+  readonly membershipAt: (index: number) => Membership;
   /** Durable; entries below `keepFrom` are dropped. */
   readonly onCompacted: (snapshot: Snapshot, keepFrom: number) => void;
   readonly onFailed: (error: unknown) => void;
@@ -53,7 +56,8 @@ export class Compaction {
     this.#running = true;
     this.#index = index;
     const parts = encodeMetadataSnapshotInParts(state.snapshot());
-    const encoded: Uint8Array[] = [];
+    const membership = this.#events.membershipAt(index);
+    const encoded = membership.index > 0 ? [membershipCodec.encode(membership)] : [];
     const step = (): void => {
       const { value, done } = parts.next();
       if (done === true) return this.#store({ index, term, data: Buffer.concat(encoded) });

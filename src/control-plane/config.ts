@@ -25,6 +25,7 @@ export interface MemberAddress {
 export interface ControlPlaneConfig {
   readonly cluster: ClusterId;
   readonly replica: ReplicaId;
+  /** The founders, or for an empty replica the members to contact. The log's membership replaces them (membership/members.ts). */
   readonly members: readonly MemberAddress[];
   readonly electionTimeoutMs: number;
   readonly heartbeatMs: number;

@@ -1,6 +1,6 @@
 /** The control-plane role: one replica, as the backend of the API. */
 import { assert } from '../lib/assert.ts';
-import { BatonError, explain } from '../lib/errors.ts';
+import { BatonError } from '../lib/errors.ts';
 import {
   type Digest,
   type FunctionName,
@@ -13,6 +13,7 @@ import type { DrainRow } from '../core/leader/types.ts';
 import type { RequestId } from '../core/model/metadata.ts';
 import { reaches, ROOT, type ApiToken } from '../core/model/token.ts';
 import type { EventKind } from '../core/leader/event-kinds.ts';
+import { votersOf } from '../core/raft/membership.ts';
 import type { RaftStatus } from '../core/raft/types.ts';
 import type {
   ControlPlaneBackend,
@@ -45,6 +46,8 @@ import { Hosts } from './hosts/hosts.ts';
 import { fixedMembers } from './hosts/members.ts';
 import { Keys } from './keys.ts';
 import { transferLeadership } from './leadership-transfer.ts';
+import { catchUp } from './membership/catch-up.ts';
+import { ReplicaChanges } from './membership/replica-changes.ts';
 import { replicaMetrics } from './metrics.ts';
 import { refusal } from './refusals.ts';
 import { Registrations } from './registrations.ts';
@@ -60,8 +63,8 @@ const CONFIRMED_ARTIFACTS = { digests: 10_000, keepMs: 300_000 } as const;
 
 export class ControlPlane implements ControlPlaneBackend {
   readonly cluster: string;
-  readonly members: readonly MemberView[];
   readonly self: MemberView;
+  readonly replicas: ReplicaChanges;
   readonly tokens: Tokens;
   readonly keys: Keys;
   readonly secrets: Secrets;
@@ -82,14 +85,12 @@ export class ControlPlane implements ControlPlaneBackend {
     this.#config = config;
     this.#ports = ports;
     this.cluster = config.cluster;
-    this.members = config.members;
     this.self = self;
     const replica = new Replica(config, ports);
     this.#replica = replica;
     this.#artifacts = new Artifacts(
       {
         self,
-        members: config.members,
         pullTimeoutMs: ARTIFACT_TIMEOUT_MS,
         keepUnnamedMs: limits.unusedArtifactMs,
         sweepEveryMs: 600_000,
@@ -100,12 +101,15 @@ export class ControlPlane implements ControlPlaneBackend {
         named: () => replica.driver().state.artifacts(),
         isNamed: (digest) => replica.driver().state.names(digest),
         term: () => replica.driver().status().term,
+        members: () => this.members,
+        electorates: () => this.replicas.electorates(),
         isCurrent: () => {
           const { voter, leader } = replica.driver().status();
           return voter && leader !== '';
         },
       },
     );
+    this.replicas = new ReplicaChanges(config, ports, replica, this.#artifacts);
     this.#registrations = new Registrations(config, ports.clock, {
       artifacts: this.#artifacts,
       driver: () => replica.driver(),
@@ -138,39 +142,25 @@ export class ControlPlane implements ControlPlaneBackend {
     await this.#replica.start();
     this.#artifacts.start();
     this.hosts.start();
-    if (!this.raft().voter) this.#collectArtifacts();
+    void catchUp(this.self, this.#replica, this.#artifacts, this.#ports);
   }
 
   /** Transfers leadership first if another replica can take it. */
   async stop(): Promise<void> {
     const replica = this.#replica;
     if (replica.isStopped) return;
-    if (replica.isReady && this.raft().role === 'leader' && this.members.length > 1)
+    if (replica.isReady && this.raft().role === 'leader' && votersOf(this.raft().membership).length > 1)
       await this.transferLeadership('').catch(() => undefined);
     this.#artifacts.stop();
     this.hosts.stop();
     await replica.stop();
   }
 
-  /** For a replica without a vote: fetches the artifacts that its state names, until no missing one can be on another member. */
-  #collectArtifacts(): void {
-    const retry = (): void => void this.#ports.clock.after(500, () => this.#collectArtifacts());
-    if (this.#replica.isStopped || this.#replica.driver().status().voter) return;
-    const { appliedIndex } = this.#replica.driver().state;
-    this.#artifacts.holdAll(this.#replica.driver().state.artifacts()).then(
-      (missing) => {
-        if (missing.length === 0) this.#replica.driver().artifactsReady(appliedIndex);
-        retry();
-        return undefined;
-      },
-      (error: unknown) => {
-        this.#ports.logger.warn({ error: explain(error) }, 'artifact garbage collection failed');
-        retry();
-      },
-    );
-  }
-
   // ---- backend ----------------------------------------------------------------------------------------------------
+
+  get members(): readonly MemberView[] {
+    return this.replicas.list();
+  }
 
   raft(): RaftStatus {
     return this.#replica.driver().status();
@@ -186,7 +176,7 @@ export class ControlPlane implements ControlPlaneBackend {
   }
 
   isReady(): boolean {
-    return this.#replica.isReady;
+    return this.#replica.isReady && !this.raft().isRemoved;
   }
 
   leader(): LeaderView {
@@ -305,6 +295,10 @@ export class ControlPlane implements ControlPlaneBackend {
     return this.#artifacts.has(digest);
   }
 
+  listArtifacts(): readonly StoredArtifact[] {
+    return this.#artifacts.list();
+  }
+
   readArtifact(digest: Digest): AsyncIterable<Uint8Array> {
     return this.#artifacts.read(digest);
   }
@@ -320,7 +314,7 @@ export class ControlPlane implements ControlPlaneBackend {
     await replicateByLeader(clock, this.#config.commitTimeoutMs, {
       leader: () => this.leader(),
       noLeader: () => this.noLeader(),
-      replicate: () => this.#artifacts.replicate(stored.digest, this.self.http),
+      replicate: () => this.replicateArtifact(stored.digest, this.self.http),
       ask: ({ http }) => peers.askToReplicate(http, stored.digest, this.self.http, timeoutMs),
     });
     return stored;
@@ -345,6 +339,8 @@ export class ControlPlane implements ControlPlaneBackend {
   async replicateArtifact(digest: Digest, sourceHttp: string): Promise<void> {
     this.#replica.leading();
     await this.#artifacts.replicate(digest, sourceHttp);
+    // A later leader may have changed the voters meanwhile, without this artifact.
+    await this.#replica.driver().readIndex();
   }
 
   metrics(prefix = ''): ReturnType<typeof replicaMetrics> {

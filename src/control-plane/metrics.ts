@@ -2,12 +2,13 @@
 import { Counter, Gauge, Registry } from 'prom-client';
 import type { ReconstructionView } from '../core/leader/types.ts';
 import { reaches } from '../core/model/token.ts';
+import { votersOf } from '../core/raft/membership.ts';
 import type { RaftStatus } from '../core/raft/types.ts';
 import { limits } from '../lib/limits.ts';
 import type { CallFigures } from './calls/leader-calls.ts';
 
 export interface ReplicaFigures {
-  readonly raft: Pick<RaftStatus, 'term' | 'commit' | 'refusedMessages'>;
+  readonly raft: Pick<RaftStatus, 'membership' | 'term' | 'commit' | 'refusedMessages'>;
   readonly appliedIndex: number;
   readonly functions: number;
   readonly refusedWork: number;
@@ -52,6 +53,13 @@ export function replicaMetrics(figures: ReplicaFigures, prefix = ''): Registry {
     'baton_raft_is_leader',
     '1 while this replica is the active leader',
     leader === undefined ? 0 : 1,
+  );
+  const voters = votersOf(raft.membership).length;
+  series.gauge('baton_raft_voters', 'Voting members in the log of this replica', voters);
+  series.gauge(
+    'baton_raft_learners',
+    'Members that were added and have no vote yet',
+    raft.membership.members.length - voters,
   );
   series.renamedCounter(
     'baton_raft_refused_messages',

@@ -14,8 +14,9 @@ export function newLeader(
   fence: Fence,
   config: ControlPlaneConfig,
   ports: Pick<ControlPlanePorts, 'clock' | 'bus' | 'nonce'>,
-  { state, servers }: Pick<RaftDriver, 'state' | 'servers'>,
+  raft: Pick<RaftDriver, 'state' | 'servers' | 'members'>,
 ): Leader {
+  const { state, servers } = raft;
   const { up, upSinceMs, server } = ports.bus.status();
   return new Leader(
     {
@@ -32,7 +33,9 @@ export function newLeader(
       followTimeoutMs: FOLLOW_TIMEOUT_MS,
       placement: config.placement,
       secretsStampOf: (name) => state.tables.secrets.stampOf(name),
-      artifactSources: config.members.map((member) => member.http),
+      get artifactSources() {
+        return raft.members.filter(({ isLearner }) => isLearner !== true).map(({ http }) => http);
+      },
     },
     state.records(),
     ports.clock.now(),

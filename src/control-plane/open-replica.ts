@@ -3,9 +3,12 @@ import { BatonError } from '../lib/errors.ts';
 import type { ReplicaId } from '../lib/ids.ts';
 import type { Incarnation } from '../core/model/fence.ts';
 import { Raft } from '../core/raft/raft.ts';
+import type { Member } from '../core/raft/membership.ts';
 import type { OpenedStore, StoreIdentity } from '../ports/log-store.ts';
+import { membershipCodec } from '../wire/membership-codec.ts';
 import { COMMAND_VERSION } from '../wire/metadata-codec.ts';
 import type { ControlPlaneConfig, ControlPlanePorts } from './config.ts';
+import { foundersIn } from './membership/members.ts';
 
 const SUCCESSOR_GRACE_MS = 30;
 
@@ -26,14 +29,16 @@ export async function openReplica(
     ms: Math.max(opened.identity.incarnationMs + 1, Math.floor(clock.wall())),
     nonce: ports.nonce,
   };
-  const identity: StoreIdentity = { ...opened.identity, incarnationMs: incarnation.ms };
+  const founders = foundersOf(opened, config);
+  const identity: StoreIdentity = { ...opened.identity, incarnationMs: incarnation.ms, founders };
   await store.setIdentity(identity);
   const { hardState, snapshot, entries } = opened;
   const raft = new Raft(
     {
       cluster: config.cluster,
       id: config.replica,
-      members: config.members.map((member) => member.id),
+      members: founders.map(({ id }) => id),
+      codec: membershipCodec,
       epoch: identity.epoch,
       incarnation,
       electionTimeoutMs: config.electionTimeoutMs,
@@ -51,10 +56,30 @@ export async function openReplica(
     },
     clock.now(),
   );
+  const [inUse, listed] = [raft.membership, config].map(({ members }) =>
+    members
+      .map(({ id }) => id)
+      .sort()
+      .join(' '),
+  );
+  if (inUse !== listed)
+    logger.info(
+      { members: inUse, listed },
+      'using the members of the data directory; baton replica add and remove change them',
+    );
   return { identity, raft };
 }
 
 type Ready = Extract<OpenedStore, { kind: 'ready' }>;
+
+/** A voter with entries has proven its list: a majority had the same. Until then the configuration may correct it. */
+function foundersOf({ identity, snapshot, entries }: Ready, config: ControlPlaneConfig): readonly Member[] {
+  const listed = foundersIn(config);
+  const isProven = identity.voter && (snapshot !== undefined || entries.length > 0);
+  const stored = identity.founders ?? [];
+  if (!isProven || !stored.some(({ id }) => id === config.replica)) return listed;
+  return stored.map((founder) => listed.find(({ id }) => id === founder.id) ?? founder);
+}
 
 async function openStore({ cluster, replica }: ControlPlaneConfig, ports: ControlPlanePorts): Promise<Ready> {
   const { store, logger } = ports;

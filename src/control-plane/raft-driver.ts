@@ -8,11 +8,21 @@
  */
 import { assert } from '../lib/assert.ts';
 import { BatonError, explain } from '../lib/errors.ts';
+import type { MemberView } from '../api/server/backend.ts';
 import { MetadataState, type Applied } from '../core/metadata/metadata-state.ts';
 import type { MetadataCommand, MetadataOutcome, ProposedCommand } from '../core/model/metadata.ts';
 import { versionOfSettings } from '../core/model/settings.ts';
+import type { MembershipChange } from '../core/raft/membership.ts';
 import type { Raft } from '../core/raft/raft.ts';
-import type { LogEntry, Persist, RaftMessage, RaftStatus, Ready, Snapshot } from '../core/raft/types.ts';
+import type {
+  ChangeObstacle,
+  LogEntry,
+  Persist,
+  RaftMessage,
+  RaftStatus,
+  Ready,
+  Snapshot,
+} from '../core/raft/types.ts';
 import type { ReplicaId } from '../lib/ids.ts';
 import type { BusSubscription } from '../ports/bus.ts';
 import type { StoreIdentity } from '../ports/log-store.ts';
@@ -31,8 +41,11 @@ import type { ControlPlaneConfig, ControlPlanePorts } from './config.ts';
 import type { DropCounter } from './drop-counter.ts';
 import type { HintSource } from './failover-timeline.ts';
 import { LeaderDetector } from './leader-detector.ts';
+import { addressOf, Members } from './membership/members.ts';
 import { openReplica } from './open-replica.ts';
-import { overtaken, refusal } from './proposal-errors.ts';
+import { refusal } from './proposal-errors.ts';
+import { RaftWaiters } from './raft-waiters.ts';
+import { RaftWarnings } from './raft-warnings.ts';
 import type { TurnLoop } from './turn-loop.ts';
 
 const NO_PAYLOAD: Uint8Array = new Uint8Array(0);
@@ -40,24 +53,12 @@ const NO_PAYLOAD: Uint8Array = new Uint8Array(0);
 export interface RaftEvents {
   /** One command applied; `token` asked for it, if it was proposed here. */
   readonly onApplied: (applied: Applied, token: string | undefined) => void;
-  /** Role, leader or vote changed. */
+  /** Role, leader, vote or membership changed. */
   readonly onChanged: (status: RaftStatus) => void;
   /** The detector reports that the leader is gone. */
   readonly onHint: (source: HintSource) => void;
   /** A candidate's vote for itself is durable. */
   readonly onOwnVote: () => void;
-}
-
-interface Proposal {
-  readonly token: string;
-  readonly term: number;
-  readonly resolve: (outcome: MetadataOutcome) => void;
-  readonly reject: (error: Error) => void;
-}
-
-interface Read {
-  readonly resolve: () => void;
-  readonly reject: (error: Error) => void;
 }
 
 export class RaftDriver {
@@ -73,16 +74,15 @@ export class RaftDriver {
   #identity: StoreIdentity;
   #state = new MetadataState();
   #lastAppliedTerm = 0;
-  readonly #proposals = new Map<number, Proposal>();
-  readonly #reads = new Map<number, Read>();
-  #nextRead = 0;
-  #warnedOfEpoch = 0;
+  readonly #waiters = new RaftWaiters();
+  readonly #warnings: RaftWarnings;
+  readonly #members: Members;
   /** Workers and data planes that have made this replica skip a term. */
   readonly #skippedFor = new Set<string>();
   /** The NATS server that each member was last heard through. */
   readonly #servers = new Map<ReplicaId, string>();
   /** Subjects of the members, built once and not for each message. */
-  readonly #peers: ReadonlyMap<ReplicaId, string>;
+  #peers: ReadonlyMap<ReplicaId, string> = new Map();
   /** RD1: tickets whose write is running, oldest first. */
   readonly #tickets: { readonly ticket: number; readonly after: readonly RaftMessage[]; done: boolean }[] =
     [];
@@ -105,7 +105,8 @@ export class RaftDriver {
     this.#config = config;
     this.#ports = ports;
     this.#subjects = subjects;
-    this.#peers = new Map(config.members.map(({ id }) => [id, subjects.raft(id, config.replica)]));
+    this.#members = new Members(config, identity.founders ?? []);
+    this.#warnings = new RaftWarnings(raft, ports.logger);
     this.#loop = loop;
     this.#drops = drops;
     this.#events = events;
@@ -113,6 +114,7 @@ export class RaftDriver {
     this.#raft = raft;
     this.#alarm = new Alarm(ports.clock, () => this.#tick());
     this.#compaction = new Compaction(config, ports, loop, {
+      membershipAt: (index) => raft.membershipAt(index),
       onCompacted: (snapshot, keepFrom) => loop.raft(() => raft.compacted(snapshot, keepFrom)),
       onFailed: (error) => loop.raft(() => this.#storageFailed(error)),
     });
@@ -157,18 +159,8 @@ export class RaftDriver {
     if (message.from !== from) throw new BatonError('unauthorized', `${from} claims to be ${message.from}`);
     this.#raft.step(message, this.#ports.clock.now());
     this.#detector.heard(message.from);
-    if (this.#config.members.some(({ id }) => id === from)) this.#servers.set(message.from, natsServer);
-    if (message.epoch > this.#identity.epoch) this.#warnOfEpoch(message);
-  }
-
-  /** The cluster was recovered without this replica, whose directory is older than that. */
-  #warnOfEpoch({ from, epoch }: RaftMessage): void {
-    if (this.#warnedOfEpoch >= epoch || this.#raft.status().epoch >= epoch) return;
-    this.#warnedOfEpoch = epoch;
-    this.#ports.logger.error(
-      { from, epoch, own: this.#identity.epoch },
-      'the cluster was recovered under a higher epoch without this replica: delete its data directory and start it again',
-    );
+    if (this.#peers.has(message.from)) this.#servers.set(message.from, natsServer);
+    this.#warnings.received(message);
   }
 
   #tick(): void {
@@ -193,13 +185,17 @@ export class RaftDriver {
     for (const entry of ready.committed) if (!this.#apply(entry)) return;
     for (const { ctx, index } of ready.reads) this.#finishRead(ctx, index);
     if (ready.probe !== undefined) this.#probe(ready.probe);
-    if (ready.changed) {
-      const status = this.#raft.status();
-      this.#detector.follow(status.role === 'follower' ? status.leader : '');
-      if (status.role !== 'leader') this.#failProposals();
-      this.#events.onChanged(status);
-    }
+    if (ready.changed) this.#onChanged(this.#raft.status());
     this.#compaction.consider(this.#state, this.#lastAppliedTerm);
+  }
+
+  #onChanged(status: RaftStatus): void {
+    this.#peers = new Map(this.members.map(({ id }) => [id, this.#subjects.raft(id, status.id)]));
+    for (const id of this.#servers.keys()) if (!this.#peers.has(id)) this.#servers.delete(id);
+    this.#detector.follow(status.role === 'follower' ? status.leader : '');
+    if (status.role !== 'leader') this.#waiters.failProposals();
+    this.#warnings.changed(status);
+    this.#events.onChanged(status);
   }
 
   #send(message: RaftMessage): void {
@@ -248,7 +244,7 @@ export class RaftDriver {
   #fatal(error: Error): void {
     if (this.#stopped) return;
     this.#ports.logger.error({ error: explain(error) }, 'the replica cannot continue');
-    this.#failProposals();
+    this.#waiters.failProposals();
     this.#ports.onFatal(error);
   }
 
@@ -280,23 +276,9 @@ export class RaftDriver {
       return false;
     }
     const applied = this.#state.apply(entry.index, command);
-    const { outcome } = applied;
     this.#lastAppliedTerm = entry.term;
-    const proposal = this.#proposals.get(entry.index);
-    if (proposal !== undefined) {
-      this.#proposals.delete(entry.index);
-      if (proposal.term === entry.term && outcome !== undefined) proposal.resolve(outcome);
-      else proposal.reject(overtaken());
-    }
-    this.#events.onApplied(applied, proposal?.term === entry.term ? proposal.token : undefined);
+    this.#events.onApplied(applied, this.#waiters.applied(entry, applied.outcome));
     return true;
-  }
-
-  #failProposals(): void {
-    for (const [index, proposal] of this.#proposals) {
-      this.#proposals.delete(index);
-      proposal.reject(overtaken());
-    }
   }
 
   #probe(leader: ReplicaId): void {
@@ -318,7 +300,7 @@ export class RaftDriver {
       this.#loop.raft(() => {
         const result = this.#raft.propose(data, version);
         if (result.ok) {
-          this.#proposals.set(result.index, { term: result.term, token, resolve, reject });
+          this.#waiters.proposed(result.index, { term: result.term, token, resolve, reject });
           return;
         }
         reject(refusal(result.reason));
@@ -342,22 +324,29 @@ export class RaftDriver {
   /** Resolves when the state here is at least as new as everything acknowledged before the call. Leader only. */
   readIndex(): Promise<void> {
     return new Promise((resolve, reject) => {
-      this.#loop.raft(() => {
-        const ctx = ++this.#nextRead;
-        if (!this.#raft.readIndex(ctx))
-          return reject(new BatonError('not-leader', 'this replica is not the leader'));
-        this.#reads.set(ctx, { resolve, reject });
-      });
+      this.#loop.raft(() => this.#waiters.read({ resolve, reject }, (ctx) => this.#raft.readIndex(ctx)));
     });
   }
 
   #finishRead(ctx: number, index: number): void {
-    const read = this.#reads.get(ctx);
-    if (read === undefined) return;
-    this.#reads.delete(ctx);
-    if (index === 0) return read.reject(new BatonError('not-leader', 'this replica lost leadership'));
     assert(this.#state.appliedIndex >= index, 'what is committed was applied in the same turn');
-    read.resolve();
+    this.#waiters.finishRead(ctx, index > 0);
+  }
+
+  obstacleTo(change: MembershipChange, afterRound: number): ChangeObstacle | undefined {
+    return this.#raft.obstacleTo(change, afterRound);
+  }
+
+  /** @returns the index of the new entry, or why there is none */
+  changeMembers(change: MembershipChange, afterRound: number): number | ChangeObstacle {
+    const result = this.#raft.changeMembers(change, afterRound, this.members.map(addressOf));
+    this.#loop.raft(() => undefined);
+    return result;
+  }
+
+  /** By the last membership in the log, learners included. */
+  get members(): readonly MemberView[] {
+    return this.#members.of(this.#raft.membership);
   }
 
   transferLeadership(to: ReplicaId): boolean {
@@ -408,9 +397,7 @@ export class RaftDriver {
     this.#alarm.stop();
     this.#subscription?.unsubscribe();
     this.#detector.stop();
-    this.#failProposals();
-    for (const read of this.#reads.values())
-      read.reject(new BatonError('not-leader', 'this replica is stopping'));
+    this.#waiters.stop();
     await this.#identityChain.catch(() => undefined);
     await this.#ports.store.close();
   }

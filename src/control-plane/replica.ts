@@ -6,6 +6,7 @@ import type { MetadataOutcome, ProposedCommand } from '../core/model/metadata.ts
 import { ROOT, type ApiToken } from '../core/model/token.ts';
 import type { Applied } from '../core/metadata/metadata-state.ts';
 import type { SecretsChange } from '../core/metadata/table.ts';
+import { votersOf } from '../core/raft/membership.ts';
 import type { RaftStatus } from '../core/raft/types.ts';
 import { subjects, type Subjects } from '../wire/subjects.ts';
 import type { ControlPlaneConfig, ControlPlanePorts } from './config.ts';
@@ -32,6 +33,8 @@ export class Replica {
   #raft: RaftDriver | undefined;
   #leadership: Leadership | undefined;
   #isStopped = false;
+  /** Called when the role, the leader or the membership has changed. */
+  onChanged: () => void = () => undefined;
 
   constructor(config: ControlPlaneConfig, ports: ControlPlanePorts) {
     this.#config = config;
@@ -95,10 +98,10 @@ export class Replica {
     return this.#leadership;
   }
 
-  /** The members that this replica has not heard lately, for an error without a quorum. */
+  /** The voters that this replica has not heard lately, for an error without a quorum. */
   missing(): readonly string[] {
-    const { reachable } = this.driver().status();
-    return this.#config.members.map(({ id }) => id).filter((id) => !reachable.includes(id));
+    const { reachable, membership } = this.driver().status();
+    return votersOf(membership).filter((id) => !reachable.includes(id));
   }
 
   /** @throws BatonError `no-quorum`; `unauthorized` if the token was revoked or has expired meanwhile, as during a trial; as {@link RaftDriver.propose} */
@@ -184,6 +187,7 @@ export class Replica {
     const leadership = this.#leadership;
     if (leadership !== undefined && (role !== 'leader' || term !== leadership.fence.term))
       this.#stopLeading();
+    this.onChanged();
   }
 
   #stopLeading(): void {

@@ -25,8 +25,8 @@ export async function replicateByLeader(
   const deadline = clock.now() + timeoutMs;
   for (;;) {
     const leader = replica.leader();
-    if (leader.kind === 'self') return replica.replicate();
     try {
+      if (leader.kind === 'self') return await replica.replicate();
       if (leader.kind === 'none') throw replica.noLeader();
       return await askWhileItLeads(clock, leader.member, replica);
     } catch (error) {

@@ -340,6 +340,10 @@ export const limits = {
   /** Characters of a version, and of a certificate's name, in such a report. */
   processInfoChars: 80,
 
+  /** Voters and learners together. */
+  replicas: 7,
+  /** Ids of removed replicas that the cluster remembers, and refuses. */
+  removedReplicas: 1_000,
   /** Unacknowledged appends to one peer. The number is small, so that proposals are batched into the next append. */
   raftInflightAppends: 4,
   raftAppendBytes: 393_216,

@@ -1,5 +1,6 @@
 /** Moving artifacts between replicas, over HTTP with the replica token. */
 import type { Digest } from '../lib/ids.ts';
+import type { StoredArtifact } from './artifact-store.ts';
 
 /** What workers have too. */
 export interface ArtifactSource {
@@ -13,6 +14,8 @@ export interface ArtifactPeers extends ArtifactSource {
    * @param timeoutMs bound of the whole call
    */
   askToHold(replicaHttp: string, digest: Digest, sourceHttp: string, timeoutMs: number): Promise<void>;
+  /** All artifacts that a replica holds. */
+  list(replicaHttp: string): Promise<readonly StoredArtifact[]>;
   /** Asks the leader to make a majority hold the artifact; resolves when a majority, the leader included, does. */
   askToReplicate(leaderHttp: string, digest: Digest, sourceHttp: string, timeoutMs: number): Promise<void>;
 }

@@ -1,4 +1,5 @@
 /** Durable Raft state of one replica. */
+import type { Member } from '../core/raft/membership.ts';
 import type { ClusterId, ReplicaId } from '../lib/ids.ts';
 
 export interface StoredEntry {
@@ -35,6 +36,8 @@ export interface StoreIdentity {
    */
   readonly voter: boolean;
   readonly votesAboveTerm: number;
+  /** The members before the log's first membership entry, so that an edit of the configuration changes no majority. */
+  readonly founders?: readonly Member[];
 }
 
 export type OpenedStore =

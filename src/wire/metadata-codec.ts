@@ -175,6 +175,8 @@ export function decodeMetadataCommand(bytes: Uint8Array): MetadataCommand {
   if (bytes.length === 0) return { kind: 'no-op' };
   return unpackWhole('metadata command', wire.MetadataCommand, bytes, (message): MetadataCommand => {
     const command = known(message.command, 'metadata command');
+    // Raft reads it (membership-codec.ts). It changes no table.
+    if (command.$case === 'membership') return { kind: 'no-op' };
     const requestId = requestIdFrom(command.value.requestId);
     const ifGeneration = 'ifGeneration' in command.value ? command.value.ifGeneration : undefined;
     const reversible =

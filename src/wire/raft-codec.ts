@@ -24,6 +24,8 @@ function bodyTo(body: RaftBody): Body {
       return { $case: 'snapshotReply', value: body };
     case 'timeout-now':
       return { $case: 'timeoutNow', value: {} };
+    case 'removed':
+      return { $case: 'removed', value: {} };
     case 'rejoin-request':
       return { $case: 'rejoinRequest', value: body };
     case 'rejoin-reply':
@@ -72,6 +74,8 @@ function bodyFrom(body: Body): RaftBody {
       return { kind: 'snapshot-reply', ...fieldsOf(body.value) };
     case 'timeoutNow':
       return { kind: 'timeout-now' };
+    case 'removed':
+      return { kind: 'removed' };
     case 'rejoinRequest':
       return { kind: 'rejoin-request', nonce: body.value.nonce };
     case 'rejoinReply':
@@ -95,6 +99,7 @@ export function encodeRaftMessage(message: RaftMessage, natsServer = ''): Uint8A
     commandVersion,
     voter,
     natsServer,
+    hasMembership: message.hasMembership === true,
     body: bodyTo(body),
   });
 }
@@ -120,6 +125,7 @@ export function decodeRaftEnvelope(bytes: Uint8Array): {
       commandVersion: message.commandVersion,
       voter: message.voter,
       body: bodyFrom(known(message.body, 'raft message')),
+      ...(message.hasMembership && { hasMembership: true }),
     },
     natsServer: message.natsServer,
   }));

@@ -423,6 +423,9 @@ describe('the responses of a cluster with real sandboxes', () => {
     ])
       await send(route);
     await send('POST /v1/leadership/transfer', { to: leader });
+    values['{id}'] = 'never-started';
+    await send('PUT /v1/replicas/{id}', { grpc: '127.0.0.1:1', http: '127.0.0.1:2' });
+    await send('DELETE /v1/replicas/{id}');
     await send('GET /v1/functions/{name}', undefined, 404);
     await send('PUT /v1/functions/{name}', { timeout: 3 }, 400);
     expect(checker.routesWithoutSuccess()).toEqual([]);

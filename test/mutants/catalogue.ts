@@ -24,6 +24,7 @@ import { replacedHistory } from './recovery/replaced-history.ts';
 import { rollouts } from './recovery/rollouts.ts';
 import { triggers } from './recovery/triggers.ts';
 import { elections } from './raft/elections.ts';
+import { membership } from './raft/membership.ts';
 import { metadata } from './raft/metadata.ts';
 import { reads } from './raft/reads.ts';
 import { rejoin } from './raft/rejoin.ts';
@@ -37,6 +38,7 @@ export const mutants: readonly Mutant[] = [
   ...replication,
   ...reads,
   ...rejoin,
+  ...membership,
   ...storage,
   ...metadata,
   ...leader,

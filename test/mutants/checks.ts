@@ -1,6 +1,7 @@
 /** The checks, in a given copy of the tree: what fails, and whether it is the mutant that fails or only its loading. */
 import { existsSync, readdirSync, mkdtempSync, readFileSync, realpathSync } from 'node:fs';
 import { join, relative } from 'node:path';
+import type { Length } from '../sim/options.ts';
 import { runNode, type Ended } from './child.ts';
 import type { CheckName, Group } from './mutant.ts';
 import { oracleOf } from './oracle.ts';
@@ -25,7 +26,7 @@ export type Verdict =
   | { readonly kind: 'invalid'; readonly why: string };
 
 export interface SeedRange {
-  readonly length: 'quick' | 'long';
+  readonly length: Length;
   readonly from: number;
   readonly count: number;
 }
@@ -101,6 +102,8 @@ export function runCheck(
       return runQuickTestsFirst(tests, workspace);
     case 'sim':
       return runSim(budget, workspace);
+    case 'membership':
+      return runSeeds({ ...budget.quick, length: 'membership' }, workspace);
     default:
       return check satisfies never;
   }

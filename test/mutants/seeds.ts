@@ -3,7 +3,7 @@
  * line of JSON on the standard output. Without `--as-drawn` it adds rare faults ({@link roughen}).
  */
 import { parseArgs } from 'node:util';
-import { drawOptions, type Length } from '../sim/options.ts';
+import { drawOptions, isLength, type Length } from '../sim/options.ts';
 import { simulate } from '../sim/run.ts';
 import { roughen } from './rough.ts';
 
@@ -16,7 +16,7 @@ export interface SeedLine {
 
 async function runSeed(seed: number, length: Length): Promise<SeedLine> {
   const drawn = drawOptions(seed, length);
-  const { violations } = await simulate(seed, values['as-drawn'] ? drawn : roughen(drawn));
+  const { violations } = await simulate(seed, values['as-drawn'] || drawn.changesMembers ? drawn : roughen(drawn));
   // A fault that strikes nobody is no bug of the cluster.
   const violation = violations.find((text) => !text.includes('vacuous'));
   return { seed, violation, broken: /the run ended: (Reference|Syntax)Error:/.test(violation ?? '') };
@@ -32,7 +32,7 @@ const { values } = parseArgs({
 });
 const from = Number(values.from);
 for (let seed = from; seed < from + Number(values.count); seed++) {
-  const line = await runSeed(seed, values.length === 'long' ? 'long' : 'quick');
+  const line = await runSeed(seed, isLength(values.length) ? values.length : 'quick');
   process.stdout.write(`${JSON.stringify(line)}\n`);
   if (line.violation !== undefined) break;
 }

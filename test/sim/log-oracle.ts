@@ -3,6 +3,7 @@
  * matching, leader completeness; votes and commit indexes that are never taken back, and nothing called committed before it is on a
  * majority's disks. What messages promise: message-oracle.ts.
  */
+import { votersOf } from '../../src/core/raft/membership.ts';
 import { crc32c } from '../../src/lib/crc32c.ts';
 import type { SaveBatch } from '../../src/ports/log-store.ts';
 import type { DurableLog } from './sim-disk.ts';
@@ -37,20 +38,21 @@ export class LogOracle {
 
   constructor(world: World) {
     this.#world = world;
-    for (const replica of world.replicas)
-      replica.disk.onDurable = (batch, before) => {
-        this.#appendsOnly(replica, batch, before);
-        if (replica.disk.log.commit < before.commit)
-          world.violation(
-            `${replica.id}: stored commit index goes from ${before.commit} back to ${replica.disk.log.commit}`,
-          );
-        this.#onDurable(replica, batch);
-      };
+    for (const replica of world.replicas) this.watch(replica);
+  }
+
+  watch(replica: SimReplica): void {
+    const { id, disk } = replica;
+    disk.onDurable = (batch, before) => {
+      this.#appendsOnly(replica, batch, before);
+      if (disk.log.commit < before.commit)
+        this.#world.violation(`${id}: stored commit index goes from ${before.commit} back to ${disk.log.commit}`);
+      this.#onDurable(replica, batch);
+    };
     // Also what a process wrote and was killed before it could call it durable.
-    for (const { id, disk } of world.replicas)
-      disk.onFound = (entries) => {
-        for (const { index, term } of entries) this.#hold(id, index, term);
-      };
+    disk.onFound = (entries) => {
+      for (const { index, term } of entries) this.#hold(id, index, term);
+    };
   }
 
   /** The disk is gone, and with it what was promised from it. */
@@ -155,16 +157,25 @@ export class LogOracle {
   onCommitShown(id: string, commit: number, term: number | undefined, inTerm: number): void {
     if (commit <= this.#shownCommit) return;
     const byTerm = this.#holders.get(commit);
-    const holders = [...(byTerm?.keys() ?? [])].map((known) => byTerm?.get(known)?.size ?? 0);
-    const most = term === undefined ? Math.max(0, ...holders) : (byTerm?.get(term)?.size ?? 0);
-    const quorum = Math.floor(this.#world.replicas.length / 2) + 1;
-    if (most < quorum)
+    const holders = [...(byTerm ?? [])].filter(([known]) => term === undefined || known === term).map(([, ids]) => ids);
+    const most = Math.max(0, ...holders.map(({ size }) => size));
+    const isOnMajority = (voters: readonly string[]): boolean =>
+      holders.some((ids) => 2 * voters.filter((voter) => ids.has(voter)).length > voters.length);
+    if (!this.#electoratesOf(id).some(isOnMajority))
       this.#world.violation(
         `durable majority: ${id} calls index ${commit} committed, which ${most} replicas hold`,
       );
     for (let index = this.#shownCommit; index <= commit; index++) this.#holders.delete(index);
     this.#shownCommit = commit;
     if (term !== undefined) this.#committedIn(commit, term, inTerm);
+  }
+
+  /** A leader may have appended the next membership since it committed. */
+  #electoratesOf(id: string): readonly (readonly string[])[] {
+    const { replicas } = this.#world;
+    const status = replicas.find((one) => one.id === id)?.controlPlane?.raft();
+    if (status === undefined) return [replicas.map((one) => one.id)];
+    return [votersOf(status.membership), votersOf(status.committedMembership)];
   }
 
   /** Leader completeness: whoever begins to lead has everything that was committed in earlier terms. */

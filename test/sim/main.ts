@@ -1,7 +1,7 @@
 /**
  * `npm run sim -- --seed N` runs one seed and tells its story; `--seeds N [--from M] [--json FILE] [--resume]` runs many, on
  * all processors; `--regressions` runs those that failed once. Each is five virtual minutes unless `--length quick` says otherwise;
- * a failure is shrunk to the faults it needs.
+ * `--length membership` adds and removes replicas; a failure is shrunk to the faults it needs.
  */
 import { appendFileSync, writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describeCommit } from '../../cluster/commit.ts';
 import { Flags } from '../setup/flags.ts';
-import { drawOptions, type Length, type SimOptions } from './options.ts';
+import { drawOptions, isLength, type Length, type SimOptions } from './options.ts';
 import { everyFailedSeed } from './regressions/seeds.ts';
 import { journalLine, readJournal, rowOf, summary, type Journal, type Ran } from './rows.ts';
 import { simulate, type SimResult } from './run.ts';
@@ -40,8 +40,8 @@ function whole(flag: string, text: string | undefined, fallback: number): number
 
 function lengthOf(fallback: Length): Length {
   const { length = fallback } = values;
-  if (length === 'quick' || length === 'long') return length;
-  return flags.refuse(`--length: ${JSON.stringify(length)}: give quick or long`);
+  if (isLength(length)) return length;
+  return flags.refuse(`--length: ${JSON.stringify(length)}: give quick, long or membership`);
 }
 
 function tellDrawn({ schedule, ...drawn }: SimOptions, ranOn: string): void {

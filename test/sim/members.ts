@@ -13,6 +13,8 @@ import { SimFront } from './sim-http.ts';
 export interface SimReplica {
   readonly id: string;
   readonly disk: SimDisk;
+  /** The ids under `members` in its configuration. */
+  listed: readonly string[];
   process: SimProcess | undefined;
   controlPlane: ControlPlane | undefined;
   service: Pick<ApiService, 'call'> | undefined;
@@ -41,8 +43,9 @@ export interface SimDataPlane {
   peerFront: SimFront;
 }
 
-export const newReplica = (id: string, lyingDisks: boolean): SimReplica => ({
+export const newReplica = (id: string, listed: readonly string[], lyingDisks: boolean): SimReplica => ({
   id,
+  listed,
   disk: new SimDisk(lyingDisks),
   process: undefined,
   controlPlane: undefined,

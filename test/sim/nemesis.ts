@@ -12,6 +12,11 @@ export class Nemesis {
   readonly faultsByKind: Map<FaultKind, number> = new Map();
   leaderCrashes = 0;
   running = true;
+  /** With more than a minority without a vote there is no quorum, by design: one at a time. True: the disk is lost next. */
+  mayLoseDisk: (replica: Replica) => boolean = () =>
+    this.#world.replicas.every(
+      ({ process, controlPlane }) => process?.alive === true && controlPlane?.isReady() === true && controlPlane.raft().voter,
+    );
   #random: Prng = prng(0);
 
   constructor(world: World) {
@@ -306,15 +311,9 @@ export class Nemesis {
     return true;
   }
 
-  /** With more than a minority without a vote there is no quorum, by design: one at a time. */
   #loseDisk(how: 'lost' | 'damaged'): boolean {
-    const { replicas } = this.#world;
-    const all = replicas.every(
-      ({ process, controlPlane }) =>
-        process?.alive === true && controlPlane?.isReady() === true && controlPlane.raft().voter,
-    );
-    const replica = this.#pick(replicas);
-    if (!all || replica === undefined) return false;
+    const replica = this.#pick(this.#world.replicas);
+    if (replica === undefined || !this.mayLoseDisk(replica)) return false;
     this.#crashReplica(replica);
     if (how === 'lost') replica.disk.wipe();
     const what = how === 'lost' ? 'everything' : replica.disk.rot(this.#random);

@@ -73,6 +73,8 @@ export interface SimOptions {
   readonly delays: Delays;
   /** Plants the bug that an fsync is believed too early, to show that the oracles see it. */
   readonly lyingDisks: boolean;
+  /** Replicas are added and removed (membership/). There are no workers and no data planes. */
+  readonly changesMembers?: true;
 }
 
 const OTHERS: readonly FaultKind[] = [
@@ -106,9 +108,34 @@ const OTHERS: readonly FaultKind[] = [
   'lost-disk',
 ];
 
-export type Length = 'quick' | 'long';
+const OF_REPLICAS: readonly FaultKind[] = OTHERS.filter((kind) => !/worker|data-plane/.test(kind));
+
+export type Length = 'quick' | 'long' | 'membership';
+
+export const isLength = (text: string): text is Length => ['quick', 'long', 'membership'].includes(text);
+
+function drawMembershipOptions(seed: number): SimOptions {
+  const quick = drawOptions(seed);
+  const random = prng(`membership/${seed}`);
+  const always: FaultKind[] = ['crash-leader', 'crash-leader', 'partition', 'partition', 'lost-disk', 'lost-disk'];
+  const kinds = [...always, ...OF_REPLICAS.filter(() => random.below(3) === 0)];
+  const faultyMs = 10_000;
+  return {
+    ...quick,
+    changesMembers: true,
+    replicas: [1, 3, 3, 3, 5][random.below(5)] ?? 3,
+    dataPlanes: 0,
+    workers: 0,
+    functions: 0,
+    operateEveryMs: 400,
+    faultyMs,
+    schedule: drawSchedule(random.fork('schedule'), kinds, faultyMs, 350 + random.below(700)),
+    timing: { ...quick.timing, snapshotEvery: [5, 20, 10_000][random.below(3)] ?? 5 },
+  };
+}
 
 export function drawOptions(seed: number, length: Length = 'quick'): SimOptions {
+  if (length === 'membership') return drawMembershipOptions(seed);
   const random = prng(`options/${seed}`);
   const isLong = length === 'long';
   const faultyMs = isLong ? 300_000 : 3_000 + random.below(2_500);

@@ -2,6 +2,7 @@
 import { Agreement } from '../../chaos/verifiers/agreement.ts';
 import { divergence } from '../../chaos/verifiers/convergence.ts';
 import { FenceWitness } from '../../chaos/verifiers/fence.ts';
+import type { RaftMessage } from '../../src/core/raft/types.ts';
 import { decodeBeacon } from '../../src/wire/broadcast-codec.ts';
 import { decodeDataPlaneMessage } from '../../src/wire/data-plane-codec.ts';
 import { decodeRaftMessage } from '../../src/wire/raft-codec.ts';
@@ -28,6 +29,7 @@ export class Oracles {
   /** By process: the index whose state was looked at last. */
   readonly #applied = new WeakMap<SimProcess, number>();
   #maxTerm = 0;
+  onRaft: (sender: SimReplica, message: RaftMessage) => void = () => undefined;
 
   constructor(world: World) {
     this.#world = world;
@@ -35,6 +37,7 @@ export class Oracles {
     this.#log = new LogOracle(world);
     this.#messages = new MessageOracle(world, this.#log);
     this.#fences = new FenceWitness((what) => world.violation(`FENCE: ${what}`));
+    world.onNewReplica = (replica) => this.#log.watch(replica);
     world.onDiskLost = (replica) => this.#log.forget(replica);
     world.network.onMessage = (from, subject, payload) => this.#onMessage(from, subject, payload);
   }
@@ -60,6 +63,7 @@ export class Oracles {
     if (sender !== undefined && !isPre) sender.shownTerm = Math.max(sender.shownTerm, message.term);
     if (sender !== undefined) {
       this.#messages.onMessage(sender, message);
+      this.onRaft(sender, message);
       // At the end of its turn: between what it says and what it applies the two are not of one index.
       queueMicrotask(() => this.#holds(sender));
     }

@@ -14,6 +14,7 @@ export interface Row {
   readonly operations: number;
   readonly faultsByKind: SimResult['faultsByKind'];
   readonly leaderChanges: number;
+  readonly changes?: SimResult['changes'];
   readonly violations: readonly string[];
   /** Of one processor. */
   readonly seconds: number;
@@ -45,6 +46,7 @@ export function rowOf(result: SimResult, beganMs: number): Row {
     operations: result.operations,
     faultsByKind: result.faultsByKind,
     leaderChanges: result.leaderChanges,
+    changes: result.changes,
     violations: result.violations,
   };
 }
@@ -74,13 +76,17 @@ function readRow(line: string): (Row & Ran) | undefined {
   }
 }
 
+function sumByKey(counts: readonly Readonly<Record<string, number>>[]): Record<string, number> {
+  const sums: Record<string, number> = {};
+  for (const [key, count] of counts.flatMap((some) => Object.entries(some))) sums[key] = (sums[key] ?? 0) + count;
+  return sums;
+}
+
 /** @param ranOn the commit as it was when the run began */
 export function summary(rows: readonly Row[], wallSeconds: number, ranOn: string): object {
   const sum = (of: (row: Row) => number): number => rows.reduce((total, row) => total + of(row), 0);
-  const faultsByKind: Record<string, number> = {};
-  for (const row of rows)
-    for (const [kind, count] of Object.entries(row.faultsByKind))
-      faultsByKind[kind] = (faultsByKind[kind] ?? 0) + count;
+  const faultsByKind = sumByKey(rows.map((row) => row.faultsByKind));
+  const changes = rows.map((row) => row.changes).filter((some) => some !== undefined);
   const least = (of: (row: Row) => number): number => Math.min(...rows.map(of));
   return {
     commit: ranOn,
@@ -91,6 +97,7 @@ export function summary(rows: readonly Row[], wallSeconds: number, ranOn: string
     opsPerSeed: Math.round(sum((row) => row.operations) / Math.max(1, rows.length)),
     faultsByKind,
     leaderChanges: sum((row) => row.leaderChanges),
+    ...(changes.length > 0 && { membershipChanges: sumByKey(changes) }),
     opsChecked: sum((row) => row.operations),
     violations: sum((row) => row.violations.length),
     least: {

@@ -2,6 +2,7 @@
 import type { FunctionRecord } from '../../src/core/model/function.ts';
 import { explain } from '../../src/lib/errors.ts';
 import { ARTIFACT, Clients } from './clients.ts';
+import { playMembership } from './membership/play.ts';
 import { Nemesis } from './nemesis.ts';
 import { drawOptions, type FaultKind, type SimOptions } from './options.ts';
 import { Oracles } from './oracles.ts';
@@ -30,6 +31,8 @@ export interface SimResult {
   readonly settledMs: number;
   /** The last lines of the story. */
   readonly story: readonly string[];
+  /** Committed changes of the membership, and refused requests, by kind. */
+  readonly changes?: Readonly<Record<string, number>> | undefined;
   /** Of histories that no single copy fits, by name. */
   readonly pictures: ReadonlyMap<string, string>;
 }
@@ -54,7 +57,10 @@ export async function simulate(seed: number, options: SimOptions = drawOptions(s
   let played: Played = { settledMs: 0, pictures: new Map() };
   process.on('unhandledRejection', onThrown);
   try {
-    played = await play(world, oracles, nemesis, clients, registrars);
+    await boot(world);
+    played = options.changesMembers
+      ? await playMembership(world, oracles, nemesis, registrars)
+      : await play(world, oracles, nemesis, clients, registrars);
   } catch (error) {
     onThrown(error);
   } finally {
@@ -81,7 +87,7 @@ export async function simulate(seed: number, options: SimOptions = drawOptions(s
   };
 }
 
-type Played = Pick<SimResult, 'settledMs' | 'pictures'>;
+type Played = Pick<SimResult, 'settledMs' | 'pictures' | 'changes'>;
 
 async function play(
   world: World,
@@ -91,7 +97,6 @@ async function play(
   registrars: Registrars,
 ): Promise<Played> {
   const isBroken = (): boolean => world.violations.length > 0;
-  await boot(world);
   const hasLeader = await world.scheduler.runUntil(BOOT_MS, () => isBroken() || world.leader() !== undefined);
   if (!hasLeader) world.violation(`no leader ${BOOT_MS} ms after the start`);
 

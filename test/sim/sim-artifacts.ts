@@ -3,6 +3,8 @@ import type { Digest } from '../../src/lib/ids.ts';
 import { BatonError } from '../../src/lib/errors.ts';
 import type { ArtifactStore, StoredArtifact } from '../../src/ports/artifact-store.ts';
 import type { ArtifactPeers } from '../../src/ports/artifact-peers.ts';
+import type { Prng } from '../../src/lib/prng.ts';
+import type { SimProcess } from './process.ts';
 import type { SimDisk } from './sim-disk.ts';
 
 export class SimArtifactStore implements ArtifactStore {
@@ -44,30 +46,44 @@ export class SimArtifactStore implements ArtifactStore {
   }
 }
 
+/** The duration of a transfer, so that the membership can change during one. */
+export function delayOf({ clock }: SimProcess, random: Prng): () => Promise<void> {
+  return () => new Promise((resolve) => void clock.after(random.below(8) === 0 ? 300 * random.float() : 1, resolve));
+}
+
 /** HTTP between replicas, as far as artifacts need it. */
 export class SimArtifactPeers implements ArtifactPeers {
   readonly #disks: ReadonlyMap<string, SimDisk>;
   readonly #reachable: (http: string) => boolean;
+  readonly #delay: (() => Promise<void>) | undefined;
 
-  constructor(disks: ReadonlyMap<string, SimDisk>, reachable: (http: string) => boolean) {
+  constructor(disks: ReadonlyMap<string, SimDisk>, reachable: (http: string) => boolean, delay?: () => Promise<void>) {
+    this.#delay = delay;
     this.#disks = disks;
     this.#reachable = reachable;
   }
 
   async *fetch(fromHttp: string, digest: Digest): AsyncGenerator<Uint8Array> {
-    const disk = this.#disks.get(fromHttp);
-    if (disk === undefined || !this.#reachable(fromHttp)) throw new BatonError('disconnected', 'no answer');
-    if (!disk.artifacts.has(digest))
+    if (!this.#diskAt(fromHttp).artifacts.has(digest))
       throw new BatonError('not-found', 'this replica does not have the artifact');
     yield await Promise.resolve(new Uint8Array(1));
   }
 
-  askToHold(replicaHttp: string, digest: Digest): Promise<void> {
-    const disk = this.#disks.get(replicaHttp);
-    if (disk === undefined || !this.#reachable(replicaHttp))
-      return Promise.reject(new BatonError('disconnected', 'no answer'));
-    disk.artifacts.set(digest, { digest, bytes: 1 });
-    return Promise.resolve();
+  async askToHold(replicaHttp: string, digest: Digest): Promise<void> {
+    if (this.#delay !== undefined) await this.#delay();
+    this.#diskAt(replicaHttp).artifacts.set(digest, { digest, bytes: 1 });
+  }
+
+  async list(replicaHttp: string): Promise<readonly StoredArtifact[]> {
+    const artifacts = [...this.#diskAt(replicaHttp).artifacts.values()];
+    await this.#delay?.();
+    return artifacts;
+  }
+
+  #diskAt(http: string): SimDisk {
+    const disk = this.#disks.get(http);
+    if (disk === undefined || !this.#reachable(http)) throw new BatonError('disconnected', 'no answer');
+    return disk;
   }
 
   askToReplicate(leaderHttp: string, digest: Digest): Promise<void> {

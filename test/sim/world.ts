@@ -28,8 +28,8 @@ import { Scheduler } from './scheduler.ts';
 import { BAD_DISK, NO_SPACE } from './sim-files.ts';
 import type { SimCallStore } from './sim-call-store.ts';
 import { SimNetwork } from './sim-bus.ts';
-import { SimArtifactPeers, SimArtifactStore } from './sim-artifacts.ts';
-import { WitnessedLogStore } from './sim-disk.ts';
+import { delayOf, SimArtifactPeers, SimArtifactStore } from './sim-artifacts.ts';
+import { WitnessedLogStore, type SimDisk } from './sim-disk.ts';
 import { SimFront, SimUpstream, type SimTarget } from './sim-http.ts';
 import { SimSandboxes } from './sim-sandboxes.ts';
 import { Trace } from './trace.ts';
@@ -56,7 +56,10 @@ export class World {
   readonly trace: Trace = new Trace();
   readonly random: Prng;
   readonly network: SimNetwork;
-  readonly replicas: readonly SimReplica[];
+  /** Every replica that there ever was, whether it is a member or not. */
+  readonly replicas: SimReplica[] = [];
+  /** By HTTP address. */
+  readonly #disks = new Map<string, SimDisk>();
   readonly workers: readonly SimWorker[];
   readonly planes: readonly SimDataPlane[];
   readonly sandboxes: SimSandboxes = new SimSandboxes((what) => this.violation(what));
@@ -70,6 +73,7 @@ export class World {
   readonly skews: Map<string, Skew> = new Map();
   readonly #fences = new FenceWitness((what) => this.violation(`FENCE: ${what}`));
   #incarnations = 0;
+  onNewReplica: (replica: SimReplica) => void = () => undefined;
   onDiskLost: (replica: SimReplica) => void = () => undefined;
   /** Hears what a member logs for debugging. */
   onDetail: (id: string, fields: Readonly<Record<string, unknown>>, message: string) => void = () =>
@@ -87,15 +91,24 @@ export class World {
     this.options = options;
     this.random = prng(options.seed);
     this.network = new SimNetwork(this.scheduler, this.random.fork('network'), this.trace, options.delays);
-    this.replicas = ids('r', options.replicas).map((id) => newReplica(id, options.lyingDisks));
-    for (const replica of this.replicas) {
-      replica.disk.onForgotten = () => {
-        replica.shownTerm = 0;
-        this.onDiskLost(replica);
-      };
-    }
+    const founders = ids('r', options.replicas);
+    while (this.replicas.length < founders.length) this.addReplica(founders);
     this.workers = ids('w', options.workers).map(newWorker);
     this.planes = ids(dataPlanePrefix, options.dataPlanes).map(newDataPlane);
+  }
+
+  /** With an empty disk, and not started. @param others the other members in its configuration */
+  addReplica(others: readonly string[]): SimReplica {
+    const id = `r${this.replicas.length + 1}`;
+    const replica = newReplica(id, [...new Set([...others, id])], this.options.lyingDisks);
+    replica.disk.onForgotten = () => {
+      replica.shownTerm = 0;
+      this.onDiskLost(replica);
+    };
+    this.replicas.push(replica);
+    this.#disks.set(http(id), replica.disk);
+    this.onNewReplica(replica);
+    return replica;
   }
 
   get nowMs(): number {
@@ -218,8 +231,7 @@ export class World {
     if (replica.process?.alive === true || replica.disk.drive.full) return;
     const { process, random, nonce } = this.#begin(replica.id);
     const { driftPerMille: _drift, ...timing } = this.options.timing;
-    const members = this.replicas.map(({ id }) => ({ id: replicaId(id), grpc: `${id}:1`, http: http(id) }));
-    const disks = new Map(this.replicas.map(({ id, disk }) => [http(id), disk]));
+    const members = replica.listed.map((id) => ({ id: replicaId(id), grpc: `${id}:1`, http: http(id) }));
     const raftBus = this.network.connect(process, `replica-${replica.id}`);
     const bus = this.network.connect(process, `replica-${replica.id}`);
     const controlPlane = new ControlPlane(
@@ -240,7 +252,7 @@ export class World {
         store: this.#store(replica, process, random.fork('disk')),
         artifacts: new SimArtifactStore(replica.disk),
         vouchers: VOUCHERS,
-        peers: new SimArtifactPeers(disks, (address) => this.#reaches(replica.id, address)),
+        peers: new SimArtifactPeers(this.#disks, (address) => this.#reaches(replica.id, address), this.options.changesMembers ? delayOf(process, random.fork('artifacts')) : undefined),
         cipher: new KeyFileCipher(
           { path: 'secrets.key', read: () => this.keys },
           bytesFor(this.options.seed, nonce),

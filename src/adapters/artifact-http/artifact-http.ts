@@ -9,6 +9,7 @@ import { BatonError, type ErrorCode, type ErrorFields } from '../../lib/errors.t
 import type { HostPort } from '../../lib/host-port.ts';
 import type { Digest } from '../../lib/ids.ts';
 import type { ArtifactPeers } from '../../ports/artifact-peers.ts';
+import type { StoredArtifact } from '../../ports/artifact-store.ts';
 import type { Identity } from '../../tls/identity.ts';
 
 const CONNECT_TIMEOUT_MS = 1_000;
@@ -84,6 +85,12 @@ export function artifactHttp(token: string, identity?: Identity): ArtifactHttp {
       ask(replicaHttp, digest, 'hold', sourceHttp, timeoutMs),
     askToReplicate: (leaderHttp, digest, sourceHttp, timeoutMs) =>
       ask(leaderHttp, digest, 'replicate', sourceHttp, timeoutMs),
+    async list(replicaHttp) {
+      const parts: Uint8Array[] = [];
+      for await (const part of send(replicaHttp, 'list', { agent: fetching, headTimeoutMs: STALL_MS }))
+        parts.push(part);
+      return JSON.parse(Buffer.concat(parts).toString()) as StoredArtifact[];
+    },
     close() {
       asking.destroy();
       fetching.destroy();

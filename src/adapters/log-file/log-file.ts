@@ -188,7 +188,7 @@ export class FileLogStore implements LogStore {
 
   /** One after the other, because they use the same temporary file. */
   setIdentity(identity: StoreIdentity): Promise<void> {
-    const bytes = seal(wire.StoredIdentity.encode(identity).finish());
+    const bytes = seal(wire.StoredIdentity.encode({ founders: [], ...identity }).finish());
     const done = this.#identities.then(() =>
       this.#guard(() => writeDurably(this.#path('identity'), bytes, this.#files)),
     );

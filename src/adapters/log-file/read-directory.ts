@@ -12,6 +12,7 @@ import { clusterId, replicaId } from '../../lib/ids.ts';
 import type { Files } from '../../ports/files.ts';
 import type { HardState, StoredEntry, StoredSnapshot, StoreIdentity } from '../../ports/log-store.ts';
 import * as wire from '../../wire/gen/baton/v1/raft.ts';
+import { memberFrom } from '../../wire/membership-codec.ts';
 import { PAGE_BYTES, scanSegment, unseal, type SegmentScan } from './records.ts';
 
 export const SLOTS = ['hard-0', 'hard-1'] as const;
@@ -124,7 +125,7 @@ export function beyond({ index, term }: StoredSnapshot, log: readonly StoredEntr
 function readIdentity(bytes: Buffer | undefined): StoreIdentity | undefined {
   const content = bytes === undefined ? undefined : unseal(bytes);
   if (content === undefined) return undefined;
-  const { cluster, replica, epoch, incarnationMs, voter, votesAboveTerm } =
+  const { cluster, replica, epoch, incarnationMs, voter, votesAboveTerm, founders } =
     wire.StoredIdentity.decode(content);
   return {
     cluster: clusterId(cluster),
@@ -133,6 +134,7 @@ function readIdentity(bytes: Buffer | undefined): StoreIdentity | undefined {
     incarnationMs,
     voter,
     votesAboveTerm,
+    ...(founders.length > 0 && { founders: founders.map(memberFrom) }),
   };
 }
 

@@ -25,7 +25,8 @@ export const getStatus: Call<'getStatus'> = {
       query: { brief: flag('leave out the functions', false) },
     },
   ],
-  isLocal: ({ pageToken = '' }, backend) => pageToken === '' && backend.leader().kind === 'none',
+  isLocal: ({ pageToken = '' }, backend) =>
+    pageToken === '' && backend.leader().kind === 'none' && !backend.raft().isRemoved,
   async handle(request, context) {
     const { backend } = context;
     const raft = backend.raft();
@@ -54,6 +55,7 @@ export const getStatus: Call<'getStatus'> = {
       term: raft.term,
       commitIndex: raft.commit,
       replicas,
+      removedReplicas: backend.replicas.removed(),
       dataPlanes: leads ? backend.leading().dataPlanes().map(dataPlaneView) : [],
       workers: rows.filter((row) => 'id' in row),
       functions: rows.filter((row) => 'name' in row),
@@ -141,16 +143,19 @@ async function recordAtSuccessor({
 function thisReplica({ backend, options }: CallContext): api.Replica {
   const raft = backend.raft();
   const { self } = backend;
+  const member = backend.members.find(({ id }) => id === self.id);
   return {
     id: self.id,
     pid: options.pid,
-    role: raft.role,
+    role: raft.isRemoved ? 'removed' : raft.role,
     term: raft.term,
     appliedIndex: backend.appliedIndex(),
     commitIndex: raft.commit,
     stateHash: backend.stateHash(),
     leader: raft.leader,
-    voter: raft.voter,
+    voter: raft.voter && !raft.isRemoved && member !== undefined && member.isLearner !== true,
+    learner: member?.isLearner === true,
+    waitsFor: '',
     grpc: self.grpc,
     http: self.http,
     reachable: raft.reachable,
@@ -159,7 +164,16 @@ function thisReplica({ backend, options }: CallContext): api.Replica {
   };
 }
 
+/** A learner's own log may lack its addition or its promotion, so this replica's membership decides. */
 async function replicaAt(member: MemberView, context: CallContext): Promise<api.Replica> {
+  const reported = await reportOf(member, context);
+  const learner = member.isLearner === true;
+  const isPromoted = reported.learner && !context.backend.raft().nonVoters.includes(member.id);
+  const voter = !learner && (reported.voter || isPromoted);
+  return { ...reported, voter, learner, waitsFor: context.backend.replicas.waitsFor(member.id) };
+}
+
+async function reportOf(member: MemberView, context: CallContext): Promise<api.Replica> {
   if (member.id === context.backend.self.id) return thisReplica(context);
   try {
     return await context.callReplica(member, 'getReplica', {});

@@ -13,6 +13,7 @@ import * as keys from './keys.ts';
 import * as logs from './logs.ts';
 import * as metrics from './metrics.ts';
 import * as monitoring from './monitoring.ts';
+import * as replicas from './replicas.ts';
 import * as requests from './requests.ts';
 import * as revisionDiff from './revision-diff.ts';
 import * as routes from './routes.ts';
@@ -24,6 +25,7 @@ import * as workers from './workers.ts';
 /** A call of the proto without a record does not compile here. */
 const CALLS: { readonly [M in Method]: Call<M> } = {
   ...cluster,
+  ...replicas,
   ...functions,
   ...revisionDiff,
   ...invoke,
@@ -46,7 +48,7 @@ const CALLS: { readonly [M in Method]: Call<M> } = {
 
 /** The sections of the reference page and the tags of OpenAPI, in order. */
 export const RESOURCES: Readonly<Record<string, object>> = {
-  Cluster: cluster,
+  Cluster: { ...cluster, ...replicas },
   Functions: { ...functions, ...revisionDiff, ...invoke },
   Routes: routes,
   Secrets: secrets,

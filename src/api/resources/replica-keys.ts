@@ -7,8 +7,11 @@ import type { MemberView, ReplicaKeys } from '../server/backend.ts';
 const ATTEMPTS = 10;
 const RETRY_MS = 200;
 
-export function keysOfReplicas(context: CallContext): Promise<ReplicaKeys[]> {
-  return Promise.all(context.backend.members.map((member) => keysOf(member, context)));
+/** A learner that does not respond is left out: it checks its own key file before it gets a vote. */
+export async function keysOfReplicas(context: CallContext): Promise<ReplicaKeys[]> {
+  const { members } = context.backend;
+  const all = await Promise.all(members.map((member) => keysOf(member, context)));
+  return all.filter(({ isReachable }, i) => isReachable || members[i]?.isLearner !== true);
 }
 
 async function keysOf(

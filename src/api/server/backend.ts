@@ -21,6 +21,7 @@ import type {
 import type { FunctionSecrets, SecretValue } from '../../core/model/secret.ts';
 import type { ApiToken } from '../../core/model/token.ts';
 import type { LogFilter, LogRecord } from '../../core/model/query.ts';
+import type { Address } from '../../core/raft/membership.ts';
 import type { RaftStatus } from '../../core/raft/types.ts';
 import type { StoredArtifact } from '../../ports/artifact-store.ts';
 import type { RequestPage, RequestsQuery } from './requests-backend.ts';
@@ -33,6 +34,25 @@ export interface MemberView {
   readonly id: ReplicaId;
   readonly grpc: string;
   readonly http: string;
+  /** It was added, and has no vote yet. */
+  readonly isLearner?: boolean;
+}
+
+export interface ReplicaChange {
+  /** The replica votes, or its removal is committed. */
+  readonly done: boolean;
+  readonly waitsFor: string;
+}
+
+/** Changes are for the leader only. They are idempotent, and return within a few seconds: repeat them until they are done. */
+export interface ReplicasBackend {
+  list(): readonly MemberView[];
+  removed(): readonly ReplicaId[];
+  /** The progress of a replica's addition or removal; empty if there is none. */
+  waitsFor(id: ReplicaId): string;
+  add(address: Address, by: ApiToken): Promise<ReplicaChange>;
+  /** For the leader itself, it transfers leadership and throws `not-leader`. */
+  remove(id: ReplicaId, by: ApiToken): Promise<ReplicaChange>;
 }
 
 export type PutRequest = Omit<PutFunction, 'kind' | 'deployment' | 'prefix'> & { readonly trial: boolean };
@@ -263,8 +283,10 @@ export interface TriggerBackend {
 
 export interface ControlPlaneBackend {
   readonly cluster: string;
+  /** The present ones, learners included. */
   readonly members: readonly MemberView[];
   readonly self: MemberView;
+  readonly replicas: ReplicasBackend;
   readonly tokens: TokenBackend;
   readonly keys: KeyBackend;
   readonly secrets: SecretsBackend;
@@ -279,7 +301,7 @@ export interface ControlPlaneBackend {
   stateHash(): string;
   /** `self` only once the term's no-op is applied. */
   leader(): LeaderView;
-  /** Applied state may be served: the replica is not stopping and its disk works. */
+  /** Applied state may be served: the replica is neither stopping nor removed, and its disk works. */
   isReady(): boolean;
 
   // Leader only: other replicas throw `not-leader`.
@@ -315,6 +337,7 @@ export interface ControlPlaneBackend {
 
   // Artifacts: on any replica.
   hasArtifact(digest: Digest): boolean;
+  listArtifacts(): readonly StoredArtifact[];
   readArtifact(digest: Digest): AsyncIterable<Uint8Array>;
   /** Resolves once this replica and a majority that includes the leader have stored the artifact. */
   uploadArtifact(content: AsyncIterable<Uint8Array>, expected: Digest | undefined): Promise<StoredArtifact>;

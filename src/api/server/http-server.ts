@@ -247,6 +247,10 @@ export class HttpServer {
       else throw new BatonError('not-found', 'no such action');
       return sendJson(response, 200, {});
     }
+    if (path === '/internal/artifacts/list' && request.method === 'GET') {
+      demandOneOf(authorization, [tokens.replica]);
+      return sendJson(response, 200, this.#backend.listArtifacts());
+    }
     const one = matchPath('/internal/artifacts/{digest}', path);
     if (one === undefined || request.method !== 'GET') throw new BatonError('not-found', 'no such path');
     demandOneOf(authorization, [tokens.replica, tokens.worker]);

@@ -10,7 +10,7 @@ import { BatonError, isBatonError } from '../../lib/errors.ts';
 import type { Clock, Timer } from '../../ports/system.ts';
 import type { CallContext, ServiceOptions } from '../calls/call.ts';
 import { callOf } from '../calls/index.ts';
-import { unauthorized } from '../errors.ts';
+import { removedReplica, unauthorized } from '../errors.ts';
 import type { Method, ReplyOf, RequestOf, StreamMethod, UnaryMethod, UploadMethod } from '../methods.ts';
 import { ReplicaCertificates } from '../resources/certificate-views.ts';
 import { demandRight, type Caller } from '../resources/rights.ts';
@@ -179,6 +179,8 @@ export class ApiService {
     for (;;) {
       const leader = this.#backend.leader();
       if (leader.kind === 'self' && mutates !== true) return runAsLeader();
+      if (leader.kind === 'none' && this.#backend.raft().isRemoved)
+        throw removedReplica(this.#backend.self.id);
       if (leader.kind !== 'self' && forwarded)
         throw new BatonError('not-leader', `replica ${this.#backend.self.id} is not the leader`);
       if (leader.kind !== 'none') {
@@ -227,7 +229,8 @@ export class ApiService {
 
   #noLeader(): BatonError {
     const { reachable, nonVoters } = this.#backend.raft();
-    const missing = this.#backend.members.map(({ id }) => id).filter((id) => !reachable.includes(id));
+    const voters = this.#backend.members.filter(({ isLearner }) => isLearner !== true);
+    const missing = voters.map(({ id }) => id).filter((id) => !reachable.includes(id));
     const why = [
       missing.length > 0 ? `unreachable: ${missing.join(', ')}` : '',
       nonVoters.length > 0 ? `catching up, and not voting yet: ${nonVoters.join(', ')}` : '',

@@ -4,6 +4,7 @@ import { BatonError } from '../../lib/errors.ts';
 import { Context } from '../context.ts';
 import type { Terminal } from '../terminal.ts';
 import { addDrainCommand } from './drain.ts';
+import { addReplicaCommands } from './replica.ts';
 
 const LATER: readonly (readonly [name: string, feature: string])[] = [['quota', 'quotas']];
 
@@ -39,6 +40,8 @@ export function addOperateCommands(program: Command, terminal: Terminal): void {
         () => `${reply.leader} is the leader in term ${reply.term}\n`,
       );
     });
+
+  addReplicaCommands(program, terminal);
 
   for (const [name, feature] of LATER) {
     program

@@ -63,13 +63,14 @@ const isFromLeader = ({ reconstruction }: ClusterStatus): boolean => reconstruct
 
 function leaderProblems({ leader, reconstruction, replicas }: ClusterStatus): readonly Problem[] {
   if (reconstruction === undefined) {
-    const quorum = Math.floor(replicas.length / 2) + 1;
+    const voters = replicas.filter(({ learner }) => !learner).length;
+    const quorum = Math.floor(voters / 2) + 1;
     const text = leader === '' ? 'no leader' : `leader ${leader} is not responding`;
     return [
       {
         tone: 'bad',
         text: `${text}: running sandboxes keep serving, but deployments and cold starts fail`,
-        hint: `an election needs ${quorum} of ${replicas.length} replicas, connected through NATS`,
+        hint: `an election needs ${quorum} of ${voters} replicas, connected through NATS`,
       },
     ];
   }
@@ -98,10 +99,20 @@ function replicaProblems(status: ClusterStatus, local: LocalProcesses | undefine
     ...warning('replica', up.filter(isCutOff), 'not connected to the leader', 'check the connection to NATS'),
     ...warning(
       'replica',
-      up.filter(({ voter }) => !voter),
+      up.filter(({ voter, learner }) => !voter && !learner),
       'rejoining without a vote',
       'a replica votes again once it has caught up',
     ),
+    ...replicas
+      .filter(({ learner }) => learner)
+      .flatMap((one) =>
+        warning(
+          'replica',
+          [one],
+          'added, and has no vote yet',
+          one.waitsFor || 'it votes once it has caught up',
+        ),
+      ),
     ...lagging.flatMap((one) =>
       warning(
         'replica',

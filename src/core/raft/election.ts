@@ -5,7 +5,8 @@
  *        leaves (RaftState ST1);
  *   EL2  while a leader is known and not gone, neither PreVote nor Vote is granted, except to a forced (transfer) request;
  *   EL3  a hint starts an election early and decides nothing: a voter asked with the hint flag probes for itself;
- *   EL4  granted votes are counted by voter id, so a duplicate elects nobody;
+ *   EL4  granted votes are counted by voter id, so a duplicate elects nobody. The candidate's membership decides whose votes count: a
+ *        learner grants one too, since its log may lack its promotion;
  *   EL5  of two competing pre-candidates the one with the older log yields, on a tie the one with the higher id; a pre-candidate that
  *        grants a vote becomes a follower. Split votes would cost an election timeout;
  *   EL6  while the leader is known to be gone, a campaign that failed is repeated after a short grace, not after an election timeout. A
@@ -27,6 +28,7 @@ import type { RaftBody } from './types.ts';
 const PROBE_WAIT_MS = 250;
 
 function mayCampaign(s: RaftState): boolean {
+  if (!s.isElectable || s.isRemoved) return false;
   return s.voter && s.term + 1 > s.votesAboveTerm && s.role !== 'leader' && !s.failed;
 }
 
@@ -35,6 +37,9 @@ export function tickElection(s: RaftState): void {
     if (s.nowMs >= deferred.untilMs) answerDeferred(s, peer);
   }
   if (s.role === 'leader' || s.nowMs < s.electionDeadlineMs) return;
+  // A learner does not campaign. Without a request it would never receive the notice of its removal.
+  if (!s.isElectable && s.voter && !s.isRemoved)
+    for (const { id } of s.otherVoters) s.send(id, { kind: 'rejoin-request', nonce: 0 });
   if (!mayCampaign(s)) return resetElectionTimer(s);
   startPreVote(s, s.leaderGone);
 }
@@ -55,8 +60,8 @@ export function startVote(s: RaftState): void {
 
 function ask(s: RaftState, pre: boolean): void {
   const { lastIndex, lastTerm } = s.log;
-  for (const peer of s.peers.keys()) {
-    s.send(peer, {
+  for (const { id } of s.otherVoters) {
+    s.send(id, {
       kind: 'vote-request',
       pre,
       lastIndex,
@@ -80,10 +85,14 @@ function tally(s: RaftState): void {
   if (granted >= s.quorum) {
     if (s.role === 'pre-candidate') startVote(s);
     else becomeLeader(s);
-  } else if (s.votes.size - granted > s.peers.size + 1 - s.quorum) {
+  } else if (s.votes.size - granted > s.otherVoters.length + 1 - s.quorum) {
     becomeFollower(s, s.term, '');
-  } else if (s.role === 'candidate' && s.campaignHint && s.votes.size - granted > s.peers.size - s.quorum) {
-    // EL6. The leader that is gone does not answer, and without it there is no majority.
+  } else if (
+    s.role === 'candidate' &&
+    s.campaignHint &&
+    s.votes.size - granted > Math.max(0, s.otherVoters.length - s.quorum)
+  ) {
+    // EL6. The leader that is gone does not answer, and without it there is no majority. Of two voters, it has just granted the PreVote.
     yieldCampaign(s);
   }
 }
@@ -167,6 +176,7 @@ export function onVoteReply(
   const expected = s.role === 'pre-candidate' ? s.term + 1 : s.term;
   const fits = reply.pre ? s.role === 'pre-candidate' : s.role === 'candidate';
   if (!fits || reply.asked !== expected) return;
+  if (!s.otherVoters.some(({ id }) => id === from)) return;
   // A refusal from an earlier term only means that the voter knows a leader: it may still grant its vote.
   if (!reply.granted && s.role === 'candidate' && term < s.term) return;
   s.votes.set(from, reply.granted);

@@ -112,12 +112,12 @@ export function sendChunk(s: RaftState, peer: Peer): void {
  */
 function chooseSuccessor(s: RaftState): ReplicaId | '' {
   let best: Peer | undefined;
-  for (const peer of s.peers.values()) {
+  for (const peer of s.otherVoters) {
     if (!peer.voter || s.nowMs - peer.lastHeardMs > s.config.electionTimeoutMs) continue;
     if (best === undefined || peer.match > best.match || (peer.match === best.match && peer.id < best.id))
       best = peer;
   }
-  return best?.id ?? (s.successor === s.id ? '' : s.successor);
+  return best?.id ?? (s.otherVoters.some(({ id }) => id === s.successor) ? s.successor : '');
 }
 
 export function continueTransfer(s: RaftState): void {

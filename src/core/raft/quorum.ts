@@ -3,8 +3,9 @@
  *
  *   QU1  an entry commits when a majority of voters holds it durably and it is of the leader's own term (Raft, figure 8);
  *   QU2  every message of the leader carries a confirmation round; CheckQuorum and ReadIndex count echoes of rounds;
- *   QU3  a replica without a vote counts for nothing here.
+ *   QU3  a learner, or a replica without a vote, counts for nothing here.
  */
+import { announceRemoval } from './changes.ts';
 import type { Peer } from './progress.ts';
 import { serveConfirmedReads } from './reads.ts';
 import { becomeFollower } from './roles.ts';
@@ -19,7 +20,7 @@ const MAX_ROUND_STARTS = 256;
 const QUORUM_PATIENCE = 2;
 
 export function tickLeader(s: RaftState): void {
-  if (s.config.members.length === 1) s.quorumContactMs = s.nowMs;
+  if (s.quorum === 1) s.quorumContactMs = s.nowMs;
   const patienceMs = QUORUM_PATIENCE * s.config.electionTimeoutMs;
   if (s.nowMs - s.quorumContactMs > patienceMs) return becomeFollower(s, s.term, '');
   if (s.transfer !== undefined && s.nowMs >= s.transfer.deadlineMs) s.transfer = undefined;
@@ -43,7 +44,7 @@ export function noteRound(s: RaftState, peer: Peer, round: number): void {
 
 function confirmRounds(s: RaftState): void {
   const acks = [s.round];
-  for (const peer of s.peers.values()) if (peer.voter) acks.push(peer.ackedRound);
+  for (const peer of s.otherVoters) if (peer.voter) acks.push(peer.ackedRound);
   if (acks.length < s.quorum) return;
   const confirmed = acks.sort((a, b) => b - a)[s.quorum - 1] ?? 0;
   if (confirmed <= s.confirmedRound) return;
@@ -61,11 +62,13 @@ function confirmRounds(s: RaftState): void {
 export function maybeCommit(s: RaftState): void {
   if (s.role !== 'leader') return;
   const matches = [s.log.durable];
-  for (const peer of s.peers.values()) if (peer.voter) matches.push(peer.match);
+  for (const peer of s.otherVoters) if (peer.voter) matches.push(peer.match);
   if (matches.length < s.quorum) return;
   const candidate = matches.sort((a, b) => b - a)[s.quorum - 1] ?? 0;
   if (candidate <= s.log.commit || s.log.termAt(candidate) !== s.term) return;
+  const previousCommit = s.log.commit;
   s.log.commitTo(candidate);
+  announceRemoval(s, previousCommit);
   serveConfirmedReads(s);
   // Followers should learn the commit index without waiting for the next heartbeat. A peer that is still owed an append gets it with that.
   for (const peer of s.peers.values()) if (peer.hasBeenSentAll(s.log.lastIndex)) s.wantHeartbeat = true;

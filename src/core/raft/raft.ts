@@ -1,11 +1,12 @@
 /**
- * Raft-lite: Raft with a fixed membership and a small replicated state, for busy machines and a lossy bus
+ * Raft-lite: Raft with a small replicated state, for busy machines and a lossy bus
  * (docs/internals/adr/0005-raft-lite.md). Synchronous and deterministic: inputs change state, takeReady() says what to do.
  */
 import { limits } from '../../lib/limits.ts';
 import type { ReplicaId } from '../../lib/ids.ts';
 import { unreachable } from '../../lib/assert.ts';
-import { orderIncarnation } from '../model/fence.ts';
+import { admit, hasSameFounders, onRemoved } from './admission.ts';
+import { appendChange, obstacleTo } from './changes.ts';
 import {
   countOwnVote,
   onHint,
@@ -16,23 +17,16 @@ import {
   tickElection,
 } from './election.ts';
 import { continueTransfer, flushLeader } from './feeding.ts';
-import type { Peer } from './progress.ts';
+import type { Address, Membership, MembershipChange } from './membership.ts';
 import { maybeCommit, tickLeader } from './quorum.ts';
 import { requestRead } from './reads.ts';
-import {
-  beginRejoin,
-  bridgeEpochs,
-  onArtifacts,
-  onRejoinReply,
-  onRejoinRequest,
-  tickRejoin,
-  onEarlierIncarnation,
-} from './rejoin.ts';
+import { awaitedBy, beginRejoin, onArtifacts, onRejoinReply, onRejoinRequest, tickRejoin } from './rejoin.ts';
 import { acknowledgeDurable, onAppend, onAppendReply } from './replication.ts';
 import { becomeFollower, resetElectionTimer } from './roles.ts';
 import { onChunk, onChunkReply } from './snapshot.ts';
 import { RaftState } from './state.ts';
 import type {
+  ChangeObstacle,
   ProposeResult,
   RaftBoot,
   RaftConfig,
@@ -87,8 +81,7 @@ export class Raft {
   step(message: RaftMessage, nowMs: number): void {
     const s = this.#s;
     s.nowMs = nowMs;
-    const peer = this.#admit(message);
-    if (peer === undefined) return;
+    if (!admit(s, message)) return void s.refused++;
     const { body, from, term } = message;
     if (term > s.term && body.kind !== 'vote-request' && body.kind !== 'rejoin-request') {
       const isFromLeader = body.kind === 'append' || body.kind === 'snapshot';
@@ -113,44 +106,16 @@ export class Raft {
         return term < s.term ? undefined : onChunkReply(s, from, body);
       case 'timeout-now':
         return term < s.term ? undefined : onTimeoutNow(s, from);
+      case 'removed':
+        return onRemoved(s);
       default:
         return unreachable(body, 'message');
     }
   }
 
-  /** Undefined: refused. Identity, membership and epoch must fit, and messages of an older incarnation of a peer are dropped. */
-  #admit(message: RaftMessage): Peer | undefined {
-    const s = this.#s;
-    const { config } = s;
-    const peer = s.peers.get(message.from);
-    const fits =
-      !s.failed &&
-      peer !== undefined &&
-      message.to === config.id &&
-      message.cluster === config.cluster &&
-      message.memberHash === s.memberHash;
-    if (!fits || (message.epoch !== s.epoch && !bridgeEpochs(s, message))) {
-      s.refused++;
-      return undefined;
-    }
-    const order = orderIncarnation(message.incarnation, peer.incarnation);
-    if (order === 'older' || order === 'duplicate') {
-      s.refused++;
-      onEarlierIncarnation(s, message, peer.incarnation);
-      return undefined;
-    }
-    if (order === 'newer') {
-      peer.incarnation = message.incarnation;
-      peer.reset(s.log.lastIndex);
-      // The leader that we followed was restarted: it does not lead any more.
-      if (s.role === 'follower' && s.leader === peer.id && message.body.kind !== 'append') {
-        becomeFollower(s, s.term, '');
-      }
-    }
-    peer.commandVersion = message.commandVersion;
-    peer.voter = message.voter;
-    peer.lastHeardMs = s.nowMs;
-    return peer;
+  /** False: it is from a cluster with other founders, and is refused. */
+  hasSameFounders(message: RaftMessage): boolean {
+    return hasSameFounders(this.#s, message);
   }
 
   #tellStaleLeader(from: ReplicaId): void {
@@ -175,6 +140,29 @@ export class Raft {
     return { ok: true, index, term: s.term };
   }
 
+  /** Undefined: the change can be made now. @param afterRound only peers that have echoed a later round count as live */
+  obstacleTo(change: MembershipChange, afterRound: number): ChangeObstacle | undefined {
+    return obstacleTo(this.#s, change, afterRound);
+  }
+
+  /** @param addresses of all present members. @returns the index of the new entry, or why there is none */
+  changeMembers(
+    change: MembershipChange,
+    afterRound: number,
+    addresses: readonly Address[],
+  ): number | ChangeObstacle {
+    return obstacleTo(this.#s, change, afterRound) ?? appendChange(this.#s, change, addresses);
+  }
+
+  /** @param index of an applied entry */
+  membershipAt(index: number): Membership {
+    return this.#s.membershipAt(index);
+  }
+
+  get membership(): Membership {
+    return this.#s.membership;
+  }
+
   /** The answer is a ReadResult with this ctx. False: not leading, or too many reads wait. */
   readIndex(ctx: number): boolean {
     return !this.#s.failed && requestRead(this.#s, { kind: 'read', ctx });
@@ -183,7 +171,7 @@ export class Raft {
   /** False: not leading, or `to` is not a voter that was heard lately. Gives up after an election timeout. */
   transferLeadership(to: ReplicaId): boolean {
     const s = this.#s;
-    const peer = s.peers.get(to);
+    const peer = s.otherVoters.find(({ id }) => id === to);
     if (s.role !== 'leader' || s.transfer !== undefined || peer === undefined || !peer.voter) return false;
     if (s.nowMs - peer.lastHeardMs > s.config.electionTimeoutMs) return false;
     s.transfer = { to, deadlineMs: s.nowMs + s.config.electionTimeoutMs, sent: false };
@@ -270,7 +258,7 @@ export class Raft {
       s.role === 'leader' &&
       !s.failed &&
       s.log.commit >= s.termStartIndex &&
-      (s.peers.size === 0 || nowMs - s.quorumContactMs < s.config.electionTimeoutMs)
+      (s.quorum === 1 || nowMs - s.quorumContactMs < s.config.electionTimeoutMs)
     );
   }
 
@@ -284,8 +272,12 @@ export class Raft {
   }
 
   #minCommandVersion(): number {
-    const { config, peers } = this.#s;
-    return Math.min(config.commandVersion, ...[...peers.values()].map((peer) => peer.commandVersion));
+    const s = this.#s;
+    // A learner that never started delays no command.
+    const peers = [...s.peers.values()].filter(
+      (peer) => peer.commandVersion > 0 || s.otherVoters.includes(peer),
+    );
+    return Math.min(s.config.commandVersion, ...peers.map((peer) => s.versionOf(peer)));
   }
 
   status(): RaftStatus {
@@ -296,6 +288,11 @@ export class Raft {
       id: s.id,
       role: s.role,
       voter: s.voter,
+      membership: s.membership,
+      committedMembership: s.committedMembership,
+      isRemoved: s.isRemoved,
+      awaited: awaitedBy(s),
+      round: s.round,
       term: s.term,
       leader: s.leader,
       successor: s.successor,
@@ -310,7 +307,7 @@ export class Raft {
       ].sort(),
       nonVoters: [
         ...(s.voter ? [] : [s.id]),
-        ...peers.filter((peer) => !peer.voter).map((peer) => peer.id),
+        ...s.otherVoters.filter((peer) => !peer.voter).map((peer) => peer.id),
       ].sort(),
       minCommandVersion: this.#minCommandVersion(),
       oldestHeardVersion: Math.min(

@@ -1,10 +1,13 @@
 /**
  * A replica that was started on an empty or damaged directory has forgotten how it voted. It regains its vote when
  *
- *   RJ1  every other member told its term, so that no vote it may have given is above what it learned;
+ *   RJ1  every other voter has sent its term, so that no vote it may have given is above what it learned. A learner has given none;
  *   RJ2  the leader gave it a commit index confirmed by a round that began after this rejoin did;
  *   RJ3  it durably holds the log up to that index, and every artifact that its state names;
- *   RJ4  and then it votes only in terms above every one it learned.
+ *   RJ4  and then it votes only in terms above every one it learned;
+ *   RJ5  neither RJ1 nor RJ2 rests on a membership that may still be truncated.
+ *
+ * A new replica catches up in the same way.
  *
  * After `recover --force` the members use a higher epoch, and an empty replica learns it from them. One that
  * holds a log of the old epoch does not: an entry of that log may bear the index and term of another one now.
@@ -61,14 +64,18 @@ export function tickRejoin(s: RaftState): void {
   if (rejoin === undefined) return;
   if (s.nowMs >= rejoin.nextAskMs) {
     rejoin.nextAskMs = s.nowMs + s.config.electionTimeoutMs;
-    for (const peer of s.peers.keys()) s.send(peer, { kind: 'rejoin-request', nonce: rejoin.nonce });
+    // The configuration may list neither the leader nor any other present member.
+    const asked = new Set([...s.peers.keys(), ...(s.leader === '' ? [] : [s.leader])]);
+    for (const peer of asked) s.send(peer, { kind: 'rejoin-request', nonce: rejoin.nonce });
   }
   finishRejoin(s);
 }
 
 export function onRejoinRequest(s: RaftState, from: ReplicaId, nonce: number): void {
   replyTo(s, from, nonce);
-  requestRead(s, { kind: 'rejoin', peer: from, nonce });
+  // RJ5. The request is repeated.
+  if (s.peers.has(from) && s.membership.index <= s.log.commit)
+    requestRead(s, { kind: 'rejoin', peer: from, nonce });
 }
 
 export function onRejoinReply(
@@ -97,9 +104,16 @@ export function onArtifacts(s: RaftState, appliedIndex: number): void {
   finishRejoin(s);
 }
 
+/** RJ1. */
+export function awaitedBy({ rejoin, isElectable, otherVoters }: RaftState): ReplicaId[] {
+  if (rejoin === undefined || !isElectable) return [];
+  return otherVoters.map(({ id }) => id).filter((id) => !rejoin.answered.has(id));
+}
+
 function finishRejoin(s: RaftState): void {
   const { rejoin } = s;
-  if (rejoin === undefined || rejoin.answered.size < s.peers.size || rejoin.confirmedCommit === 0) return;
+  if (rejoin === undefined || awaitedBy(s).length > 0 || rejoin.confirmedCommit === 0) return;
+  if (s.membership.index > s.log.commit) return;
   if (rejoin.artifactsUpTo < rejoin.confirmedCommit) return;
   if (s.log.commit < rejoin.confirmedCommit || s.log.durable < rejoin.confirmedCommit) return;
   s.rejoin = undefined;

@@ -8,7 +8,16 @@
 import type { Incarnation } from '../model/fence.ts';
 import { assert } from '../../lib/assert.ts';
 import type { ReplicaId } from '../../lib/ids.ts';
+import { limits } from '../../lib/limits.ts';
 import { RaftLog } from './log.ts';
+import {
+  foundedBy,
+  majorityOf,
+  MEMBERSHIP_VERSION,
+  MembershipHistory,
+  votersOf,
+  type Membership,
+} from './membership.ts';
 import { Peer } from './progress.ts';
 import type {
   LogEntry,
@@ -53,10 +62,20 @@ export interface Rejoin {
 
 export class RaftState {
   readonly config: RaftConfig;
-  readonly memberHash: number;
-  readonly quorum: number;
-  readonly peers: ReadonlyMap<ReplicaId, Peer>;
   readonly log: RaftLog;
+
+  // These follow from the last membership in the log.
+  membership: Membership;
+  quorum = 1;
+  /** The other members, learners included. */
+  peers: ReadonlyMap<ReplicaId, Peer> = new Map();
+  otherVoters: readonly Peer[] = [];
+  /** This replica is among the voters. */
+  isElectable = false;
+  #history: MembershipHistory;
+  /** Senders that are not members here. */
+  readonly #strangers = new Map<ReplicaId, Peer>();
+  isRemoved = false;
 
   role: RaftRole = 'follower';
   term: number;
@@ -119,16 +138,16 @@ export class RaftState {
 
   constructor(config: RaftConfig, boot: RaftBoot, nowMs: number) {
     const members = config.members;
-    assert([1, 3, 5].includes(members.length), 'one, three or five members');
     assert(
       members.includes(config.id) && new Set(members).size === members.length,
       'distinct members, this one included',
     );
     this.config = config;
-    this.memberHash = hashMembers(members);
-    this.quorum = Math.floor(members.length / 2) + 1;
-    this.peers = new Map(members.filter((id) => id !== config.id).map((id) => [id, new Peer(id)]));
     this.log = new RaftLog(boot.snapshot, boot.entries, boot.hardState.commit);
+    this.#history = this.#historyOf(boot.snapshot);
+    this.membership = this.#history.latest;
+    this.#useMembership();
+    this.#readMemberships(this.log.firstIndex);
     this.term = boot.hardState.term;
     this.vote = boot.hardState.vote;
     this.epoch = config.epoch;
@@ -147,6 +166,61 @@ export class RaftState {
 
   get applied(): number {
     return this.#appliedTo;
+  }
+
+  get committedMembership(): Membership {
+    return this.#history.at(this.log.commit);
+  }
+
+  membershipAt(index: number): Membership {
+    return this.#history.at(index);
+  }
+
+  #historyOf(snapshot: Snapshot | undefined): MembershipHistory {
+    const stored = snapshot && this.config.codec.find(snapshot.data);
+    return new MembershipHistory(stored ?? foundedBy(this.config.members));
+  }
+
+  /** The log was written from `firstIndex` on. */
+  #readMemberships(firstIndex: number): void {
+    const entries = this.log.slice(firstIndex, this.log.lastIndex, Number.POSITIVE_INFINITY);
+    const written = entries.flatMap(({ data }) => this.config.codec.find(data) ?? []);
+    this.#history.replaceFrom(firstIndex, written);
+    if (this.#history.latest !== this.membership) this.#useMembership();
+  }
+
+  #useMembership(): void {
+    this.membership = this.#history.latest;
+    const voters = votersOf(this.membership);
+    const others = this.membership.members.filter(({ id }) => id !== this.id);
+    const peers = others.map(({ id }) => this.peers.get(id) ?? this.#newPeer(id));
+    this.peers = new Map(peers.map((peer) => [peer.id, peer]));
+    this.otherVoters = peers.filter(({ id }) => voters.includes(id));
+    this.isElectable = voters.includes(this.id);
+    this.quorum = majorityOf(voters.length);
+    this.#changed = true;
+  }
+
+  #newPeer(id: ReplicaId): Peer {
+    const peer = this.#strangers.get(id) ?? new Peer(id);
+    this.#strangers.delete(id);
+    peer.reset(this.log.lastIndex);
+    return peer;
+  }
+
+  /** The record of a sender, whether it is a member or not. */
+  contact(id: ReplicaId): Peer {
+    const known = this.peers.get(id) ?? this.#strangers.get(id);
+    if (known !== undefined) return known;
+    if (this.#strangers.size >= 2 * limits.replicas) this.#strangers.clear();
+    const stranger = new Peer(id);
+    this.#strangers.set(id, stranger);
+    return stranger;
+  }
+
+  /** 0: unknown. A replica of an older release cannot follow a log with a membership entry. */
+  versionOf(peer: Peer): number {
+    return peer.commandVersion || (this.membership.index > 0 ? MEMBERSHIP_VERSION : 0);
   }
 
   get isHardDurable(): boolean {
@@ -194,10 +268,13 @@ export class RaftState {
 
   wrote(firstIndex: number): void {
     this.#unstableFrom = this.#unstableFrom === 0 ? firstIndex : Math.min(this.#unstableFrom, firstIndex);
+    this.#readMemberships(firstIndex);
   }
 
   restoreFrom(snapshot: Snapshot): void {
     this.log.restore(snapshot);
+    this.#history = this.#historyOf(snapshot);
+    this.#useMembership();
     this.#unstableFrom = 0;
     this.#snapshotToStore = snapshot;
     this.restore = snapshot;
@@ -208,7 +285,7 @@ export class RaftState {
     const message: RaftMessage = {
       cluster: this.config.cluster,
       epoch: this.epoch,
-      memberHash: this.memberHash,
+      memberHash: this.membership.foundersHash,
       from: this.config.id,
       to,
       term: this.term,
@@ -216,6 +293,7 @@ export class RaftState {
       commandVersion: this.config.commandVersion,
       voter: this.voter,
       body,
+      ...(this.membership.index > 0 && { hasMembership: true }),
     };
     const waits = !this.isHardDurable || this.#identityDirty || body.kind === 'snapshot-reply';
     (waits ? this.#afterPersist : this.#messages).push(message);
@@ -303,13 +381,4 @@ export class RaftState {
     assert(done?.ticket === ticket, 'ST3: the oldest ticket');
     this.log.confirmDurable(done.lastIndex, done.lastTerm);
   }
-}
-
-/** FNV-1a over the sorted ids. */
-export function hashMembers(members: readonly ReplicaId[]): number {
-  let hash = 0x811c9dc5;
-  for (const char of members.toSorted().join(',')) {
-    hash = Math.imul(hash ^ (char.codePointAt(0) ?? 0), 0x01000193);
-  }
-  return hash >>> 0;
 }

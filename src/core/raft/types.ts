@@ -9,12 +9,14 @@
 import type { ReplicaId } from '../../lib/ids.ts';
 import type { Prng } from '../../lib/prng.ts';
 import type { Incarnation } from '../model/fence.ts';
+import type { Membership, MembershipCodec } from './membership.ts';
 
 export interface RaftConfig {
   readonly cluster: string;
   readonly id: ReplicaId;
-  /** 1 (development), 3 or 5, this replica included; fixed. */
+  /** The founders, this replica included. A membership in the log replaces them. */
   readonly members: readonly ReplicaId[];
+  readonly codec: MembershipCodec;
   /** That of the directory. A replica that holds nothing learns a higher one from the members (rejoin.ts). */
   readonly epoch: number;
   readonly incarnation: Incarnation;
@@ -120,6 +122,8 @@ export type RaftBody =
       readonly round: number;
     }
   | { readonly kind: 'timeout-now' }
+  /** The receiver's removal is committed. */
+  | { readonly kind: 'removed' }
   /** A replica without a vote asks everyone for their terms, and the leader for state and a confirmed commit index. */
   | { readonly kind: 'rejoin-request'; readonly nonce: number }
   | {
@@ -134,8 +138,10 @@ export type RaftBody =
 export interface RaftMessage {
   readonly cluster: string;
   readonly epoch: number;
-  /** FNV-1a over the sorted member list. */
+  /** FNV-1a over the sorted ids of the founders. */
   readonly memberHash: number;
+  /** The sender's log has a membership entry. */
+  readonly hasMembership?: true;
   readonly from: ReplicaId;
   readonly to: ReplicaId;
   readonly term: number;
@@ -174,7 +180,7 @@ export interface Ready {
   readonly reads: readonly ReadResult[];
   /** Ask the leader's subject whether anyone subscribes; answer with probeResult. */
   readonly probe: ReplicaId | undefined;
-  /** The role or leader changed since the last Ready. */
+  /** The role, leader or membership changed since the last Ready. */
   readonly changed: boolean;
 }
 
@@ -183,7 +189,17 @@ export type RaftRole = 'follower' | 'pre-candidate' | 'candidate' | 'leader';
 export interface RaftStatus {
   readonly id: ReplicaId;
   readonly role: RaftRole;
+  /** False during a rejoin. A learner needs a promotion as well. */
   readonly voter: boolean;
+  /** The last one in the log. */
+  readonly membership: Membership;
+  readonly committedMembership: Membership;
+  /** This replica has received a notice of its removal. */
+  readonly isRemoved: boolean;
+  /** During a rejoin: the voters that have not responded. */
+  readonly awaited: readonly ReplicaId[];
+  /** Leader only: its last confirmation round. */
+  readonly round: number;
   readonly term: number;
   readonly leader: ReplicaId | '';
   readonly successor: ReplicaId | '';
@@ -195,7 +211,7 @@ export interface RaftStatus {
   readonly quorumContactMs: number;
   /** Members heard from within two election timeouts (self included). */
   readonly reachable: readonly ReplicaId[];
-  /** Members that said they have no vote. */
+  /** Voters that have lost their vote, until their rejoin ends. */
   readonly nonVoters: readonly ReplicaId[];
   /** The lowest command version that every member announced; 0 while one is unknown. */
   readonly minCommandVersion: number;
@@ -211,3 +227,26 @@ export type ProposeResult =
       readonly ok: false;
       readonly reason: 'not-leader' | 'busy' | 'transferring' | 'too-large' | 'not-known-to-all';
     };
+
+/** Why the leader cannot change the membership now. */
+export interface ChangeObstacle {
+  readonly reason:
+    | 'not-leader'
+    /** The term's first entry or another change is not committed, or leadership is being transferred. */
+    | 'pending'
+    | 'was-removed'
+    | 'not-a-member'
+    | 'too-many'
+    | 'is-voter'
+    | 'last-voter'
+    | 'not-known-to-all'
+    /** These three are about the learner. */
+    | 'silent'
+    | 'behind'
+    | 'rejoining'
+    | 'no-majority'
+    /** Only a transfer of leadership is missing. */
+    | 'is-leader';
+  /** The replicas that are too old, or not live. */
+  readonly replicas: readonly ReplicaId[];
+}

@@ -53,6 +53,8 @@ function bodyWords(body: RaftBody): string {
       return `SnapshotReply ${body.index} ${body.installed ? 'installed' : `wants=${body.offset}`} round=${body.round}`;
     case 'timeout-now':
       return 'TimeoutNow';
+    case 'removed':
+      return 'Removed';
     case 'rejoin-request':
       return 'Rejoin';
     case 'rejoin-reply':

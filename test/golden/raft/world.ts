@@ -6,6 +6,7 @@ import { Raft } from '../../../src/core/raft/raft.ts';
 import type { LogEntry, RaftMessage, Ready } from '../../../src/core/raft/types.ts';
 import { replicaId, type ReplicaId } from '../../../src/lib/ids.ts';
 import type { Prng } from '../../../src/lib/prng.ts';
+import { membershipCodec } from '../../../src/wire/membership-codec.ts';
 import { Disk, type Stored } from './disk.ts';
 import { Network } from './network.ts';
 import { Promises } from './promises.ts';
@@ -92,6 +93,7 @@ export class World {
         cluster: 'golden',
         id: replica.id,
         members: replica.members,
+        codec: membershipCodec,
         epoch: replica.disk.synced.epoch,
         incarnation: { ms: replica.incarnation, nonce: replica.incarnation },
         electionTimeoutMs: 300,

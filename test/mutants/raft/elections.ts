@@ -211,8 +211,8 @@ export const elections: readonly Mutant[] = [
     edits: [
       {
         file: STATE,
-        find: 'Math.floor(members.length / 2) + 1',
-        replace: 'Math.max(1, Math.floor(members.length / 2))',
+        find: 'majorityOf(voters.length)',
+        replace: 'Math.max(1, majorityOf(voters.length) - 1)',
       },
     ],
     checks: ['sim', 'golden'],

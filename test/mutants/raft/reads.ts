@@ -98,7 +98,7 @@ export const reads: readonly Mutant[] = [
       },
       {
         file: RAFT,
-        find: '(s.peers.size === 0 || nowMs - s.quorumContactMs < s.config.electionTimeoutMs)',
+        find: '(s.quorum === 1 || nowMs - s.quorumContactMs < s.config.electionTimeoutMs)',
         replace: 'nowMs >= 0',
       },
     ],

@@ -54,7 +54,7 @@ export const rejoin: readonly Mutant[] = [
     edits: [
       {
         file: REJOIN,
-        find: 'rejoin.answered.size < s.peers.size ||',
+        find: 'awaitedBy(s).length > 0 ||',
         replace: 'rejoin.answered.size < 1 ||',
       },
     ],
@@ -83,9 +83,9 @@ export const rejoin: readonly Mutant[] = [
     edits: [
       {
         file: REJOIN,
-        find: '  replyTo(s, from, nonce);\n  requestRead',
+        find: '  replyTo(s, from, nonce);\n  // RJ5',
         replace:
-          "  s.send(from, { kind: 'rejoin-reply', nonce, confirmedCommit: s.log.commit, knownIncarnationMs: 0 });\n  requestRead",
+          "  s.send(from, { kind: 'rejoin-reply', nonce, confirmedCommit: s.log.commit, knownIncarnationMs: 0 });\n  // RJ5",
       },
     ],
     checks: ['golden', 'sim'],

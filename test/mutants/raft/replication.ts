@@ -195,9 +195,9 @@ export const replication: readonly Mutant[] = [
     source: 'own',
     edits: [
       {
-        file: RAFT,
-        find: '      peer.incarnation = message.incarnation;\n      peer.reset(s.log.lastIndex);\n',
-        replace: '      peer.incarnation = message.incarnation;\n',
+        file: 'src/core/raft/admission.ts',
+        find: '    peer.incarnation = message.incarnation;\n    peer.reset(s.log.lastIndex);\n',
+        replace: '    peer.incarnation = message.incarnation;\n',
       },
     ],
     checks: ['sim', 'golden'],

@@ -6,6 +6,7 @@ import { Raft } from '../../../src/core/raft/raft.ts';
 import type { LogEntry, Persist, RaftMessage, Ready } from '../../../src/core/raft/types.ts';
 import { replicaId, type ReplicaId } from '../../../src/lib/ids.ts';
 import { prng, type Prng } from '../../../src/lib/prng.ts';
+import { membershipCodec } from '../../../src/wire/membership-codec.ts';
 import { blankDisk, bootFrom, write, type Disk } from './disk.ts';
 
 export interface Replica {
@@ -74,6 +75,7 @@ export class World {
         cluster: 'c',
         id,
         members: this.members,
+        codec: membershipCodec,
         epoch: 1,
         incarnation: { ms: replica.incarnation, nonce: replica.incarnation * 7 },
         electionTimeoutMs: 300,

@@ -6,6 +6,7 @@ import { Raft } from '../../../src/core/raft/raft.ts';
 import type { RaftMessage } from '../../../src/core/raft/types.ts';
 import { replicaId, type ReplicaId } from '../../../src/lib/ids.ts';
 import { prng, type Prng } from '../../../src/lib/prng.ts';
+import { membershipCodec } from '../../../src/wire/membership-codec.ts';
 import { blankDisk, bootFrom } from './disk.ts';
 
 export interface Pace {
@@ -41,6 +42,7 @@ export class TimedReplicas {
         cluster: 'c',
         id,
         members,
+        codec: membershipCodec,
         epoch: 1,
         incarnation: { ms: 1, nonce: 1 },
         electionTimeoutMs: 500,

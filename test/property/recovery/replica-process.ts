@@ -9,6 +9,7 @@ import type { LogEntry, Persist, RaftMessage, RaftStatus, Ready } from '../../..
 import type { ReplicaId } from '../../../src/lib/ids.ts';
 import type { Prng } from '../../../src/lib/prng.ts';
 import { decodeMetadataCommand, encodeMetadataCommand } from '../../../src/wire/metadata-codec.ts';
+import { membershipCodec } from '../../../src/wire/membership-codec.ts';
 import { bootFrom, write, type Disk } from '../raft/disk.ts';
 import type { LeaderHost, ReplicaMember, World } from './cast.ts';
 import { LeaderProcess } from './leader-process.ts';
@@ -63,6 +64,7 @@ export class ReplicaProcess implements ReplicaMember, LeaderHost {
         incarnation: { ms: incarnationMs, nonce: random.uint32() },
         electionTimeoutMs: ELECTION_TIMEOUT_MS,
         heartbeatMs: 50,
+        codec: membershipCodec,
         successorGraceMs: 30,
         commandVersion: 1,
         random: random.fork('raft'),

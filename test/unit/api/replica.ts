@@ -53,6 +53,7 @@ export async function startReplica(access: Partial<GrpcServerOptions> = {}): Pro
     cluster: 'test',
     self,
     members: [self],
+    replicas: { removed: () => [], waitsFor: () => '' },
     leader: () => ({ kind: 'self' }),
     raft: () => ({
       commit: state.appliedIndex,

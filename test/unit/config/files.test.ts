@@ -82,9 +82,9 @@ describe('a control plane’s file', () => {
     ['a missing key', { ...controlPlane, members: undefined }, 'members: missing'],
     ['a name that is none', { ...controlPlane, cluster: 'Prod!' }, 'cluster: not a valid name'],
     [
-      'an even number of replicas',
-      { ...controlPlane, members: [member(1), member(2)] },
-      'members: 2 replicas',
+      'too many replicas',
+      { ...controlPlane, members: [1, 2, 3, 4, 5, 6, 7, 8].map(member) },
+      'members: 8 replicas',
     ],
     [
       'a replica that is no member',

@@ -47,6 +47,7 @@ const peers: ArtifactPeers = {
     await Promise.resolve();
     await reach(to).artifacts.hold(id, source);
   },
+  list: async (of) => reach(of).artifacts.list(),
   askToReplicate: (to, id, source) => reach(to).artifacts.replicate(id, source),
 };
 
@@ -83,7 +84,6 @@ beforeEach(() => {
     const artifacts = new Artifacts(
       {
         self,
-        members,
         pullTimeoutMs: 1_000,
         keepUnnamedMs: HOUR_MS,
         sweepEveryMs: 10 * MINUTE_MS,
@@ -94,6 +94,8 @@ beforeEach(() => {
         named: () => named,
         isNamed: (digest) => named.has(digest),
         term: () => term,
+        members: () => members,
+        electorates: () => [members.map(({ id }) => id)],
         isCurrent: () => isCurrent,
       },
     );

@@ -1,5 +1,6 @@
 /** What becomes of a replica whose own snapshot cannot be stored. */
 import { beforeEach, expect, it } from 'vitest';
+import { foundedBy } from '../../../src/core/raft/membership.ts';
 import { Compaction } from '../../../src/control-plane/compaction.ts';
 import { TurnLoop } from '../../../src/control-plane/turn-loop.ts';
 import { MetadataState } from '../../../src/core/metadata/metadata-state.ts';
@@ -34,6 +35,7 @@ beforeEach(() => {
     { clock, store: store as unknown as LogStore, logger: quiet },
     loop,
     {
+      membershipAt: () => foundedBy([]),
       onCompacted: ({ index }) => told.push(`compacted ${index}`),
       onFailed: () => told.push('failed'),
     },

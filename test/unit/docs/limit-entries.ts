@@ -446,6 +446,8 @@ export const LIMIT_ENTRIES: Readonly<Record<keyof typeof limits, LimitEntry>> = 
   testCallBytes: [CLUSTER, 'Response body of a test call', 'The body is truncated.'],
   apiMessageBytes: [CLUSTER, 'Size of a gRPC API request message', 'gRPC `RESOURCE_EXHAUSTED`.'],
   pageBytes: [CLUSTER, 'Size of one page of a list', 'The rest is on the next page.'],
+  replicas: [CLUSTER, 'Replicas, including those that have no vote yet', error('conflict')],
+  removedReplicas: [CLUSTER, 'Removed replicas whose ids are refused', 'The oldest id is forgotten.'],
   raftProposals: [CLUSTER, 'Changes waiting to be committed', error('unavailable')],
   drainMoves: [CLUSTER, 'Sandboxes being moved off draining workers at once', 'Further moves wait.'],
   drainReasons: [CLUSTER, 'Reasons listed for a blocked drain', 'Further reasons are omitted.'],

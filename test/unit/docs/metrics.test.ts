@@ -3,6 +3,7 @@ import { Registry } from 'prom-client';
 import { describe, expect, it } from 'vitest';
 import { renderMetrics } from '../../../src/api/server/metrics.ts';
 import { replicaMetrics, type ReplicaFigures } from '../../../src/control-plane/metrics.ts';
+import { foundedBy } from '../../../src/core/raft/membership.ts';
 import { collectProcessMetrics, DataPlaneMetrics } from '../../../src/data-plane/metrics.ts';
 import { tableRows } from './tables.ts';
 
@@ -23,7 +24,7 @@ const inOrder = (rows: readonly Exported[]): readonly Exported[] =>
 const some = new Map([['some', 1]]);
 /** Everything that can be there is there. */
 const FIGURES: ReplicaFigures = {
-  raft: { term: 3, commit: 9, refusedMessages: 0 },
+  raft: { term: 3, commit: 9, refusedMessages: 0, membership: foundedBy([]) },
   appliedIndex: 9,
   functions: 1,
   refusedWork: 0,

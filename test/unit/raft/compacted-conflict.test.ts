@@ -4,6 +4,7 @@ import { Raft } from '../../../src/core/raft/raft.ts';
 import type { LogEntry, RaftBody, RaftMessage, Snapshot } from '../../../src/core/raft/types.ts';
 import { replicaId, type ReplicaId } from '../../../src/lib/ids.ts';
 import { prng } from '../../../src/lib/prng.ts';
+import { membershipCodec } from '../../../src/wire/membership-codec.ts';
 
 const [r1, r2] = [replicaId('r1'), replicaId('r2')];
 const members = [r1, r2, replicaId('r3')];
@@ -26,6 +27,7 @@ function replica(id: ReplicaId, { term, commit, snapshot, entries }: Stored): Ra
       incarnation: { ms: 1, nonce: 1 },
       electionTimeoutMs: 300,
       heartbeatMs: 50,
+      codec: membershipCodec,
       successorGraceMs: 30,
       commandVersion: 1,
       random: prng(id),

@@ -2,6 +2,7 @@
 import { Raft } from '../../../src/core/raft/raft.ts';
 import { replicaId, type ReplicaId } from '../../../src/lib/ids.ts';
 import { prng } from '../../../src/lib/prng.ts';
+import { membershipCodec } from '../../../src/wire/membership-codec.ts';
 
 export const MEMBERS: readonly [ReplicaId, ReplicaId, ReplicaId] = [
   replicaId('r1'),
@@ -33,6 +34,7 @@ export function core({
       cluster: 'c',
       id,
       members: MEMBERS,
+      codec: membershipCodec,
       epoch: 1,
       incarnation,
       electionTimeoutMs: ELECTION_TIMEOUT_MS,

@@ -1,7 +1,7 @@
 /** A snapshot from the leader is like any write: nothing is said on the strength of it before the store has confirmed it. */
 import { describe, expect, it } from 'vitest';
 import type { Raft } from '../../../src/core/raft/raft.ts';
-import { hashMembers } from '../../../src/core/raft/state.ts';
+import { foundedBy } from '../../../src/core/raft/membership.ts';
 import type { RaftBody, RaftMessage, Ready } from '../../../src/core/raft/types.ts';
 import { core, MEMBERS } from './core.ts';
 
@@ -42,7 +42,7 @@ class Follower {
     const message: RaftMessage = {
       cluster: 'c',
       epoch: 1,
-      memberHash: hashMembers(MEMBERS),
+      memberHash: foundedBy(MEMBERS).foundersHash,
       from,
       to: self,
       term: 2,

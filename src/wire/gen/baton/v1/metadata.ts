@@ -7,6 +7,7 @@
 /* eslint-disable */
 import { BinaryReader, BinaryWriter } from "@bufbuild/protobuf/wire";
 import { FunctionRecord, FunctionSpec, Route, RoutingSpec, SandboxSpec, ScalingSpec, Tag } from "./common.ts";
+import { Membership } from "./membership.ts";
 
 export const protobufPackage = "baton.v1";
 
@@ -329,6 +330,7 @@ export interface MetadataCommand {
     | { readonly $case: "restoreSecrets"; readonly value: RestoreSecrets }
     | { readonly $case: "putDataKeys"; readonly value: PutDataKeys }
     | { readonly $case: "editHosts"; readonly value: EditHosts }
+    | { readonly $case: "membership"; readonly value: Membership }
     | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
@@ -411,6 +413,8 @@ export interface RememberedRequest {
 }
 
 export interface MetadataSnapshot {
+  /** Written first, and with the same number as in a command, so that Raft finds it without decoding the rest. */
+  readonly membership?: Membership | undefined;
   readonly index: number;
   readonly specIndex: number;
   /** Only in snapshots of format 1. */
@@ -3671,6 +3675,9 @@ export const MetadataCommand: MessageFns<MetadataCommand> = {
       case "editHosts":
         EditHosts.encode(message.command.value, writer.uint32(2562).fork()).join();
         break;
+      case "membership":
+        Membership.encode(message.command.value, writer.uint32(2402).fork()).join();
+        break;
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -3814,6 +3821,14 @@ export const MetadataCommand: MessageFns<MetadataCommand> = {
             }
 
             message.command = { $case: "editHosts", value: EditHosts.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 300: {
+            if (tag !== 2402) {
+              break;
+            }
+
+            message.command = { $case: "membership", value: Membership.decode(reader, reader.uint32()) };
             continue;
           }
         }
@@ -4696,6 +4711,7 @@ export const RememberedRequest: MessageFns<RememberedRequest> = {
 
 function createBaseMetadataSnapshot(): MetadataSnapshot {
   return {
+    membership: undefined,
     index: 0,
     specIndex: 0,
     functions: [],
@@ -4716,6 +4732,9 @@ function createBaseMetadataSnapshot(): MetadataSnapshot {
 
 export const MetadataSnapshot: MessageFns<MetadataSnapshot> = {
   encode(message: MetadataSnapshot, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.membership !== undefined) {
+      Membership.encode(message.membership, writer.uint32(2402).fork()).join();
+    }
     if (message.index !== 0) {
       writer.uint32(8).uint64(message.index);
     }
@@ -4782,6 +4801,14 @@ export const MetadataSnapshot: MessageFns<MetadataSnapshot> = {
       while (reader.pos < end) {
         const tag = reader.uint32();
         switch (tag >>> 3) {
+          case 300: {
+            if (tag !== 2402) {
+              break;
+            }
+
+            message.membership = Membership.decode(reader, reader.uint32());
+            continue;
+          }
           case 1: {
             if (tag !== 8) {
               break;

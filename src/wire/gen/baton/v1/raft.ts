@@ -7,6 +7,7 @@
 /* eslint-disable */
 import { BinaryReader, BinaryWriter } from "@bufbuild/protobuf/wire";
 import { Incarnation } from "./common.ts";
+import { Member } from "./membership.ts";
 
 export const protobufPackage = "baton.v1";
 
@@ -76,6 +77,11 @@ export interface TimeoutNow {
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
+/** The receiver's removal is committed. */
+export interface Removed {
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
 export interface RejoinRequest {
   readonly nonce: number;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
@@ -109,9 +115,12 @@ export interface RaftMessage {
     | { readonly $case: "timeoutNow"; readonly value: TimeoutNow }
     | { readonly $case: "rejoinRequest"; readonly value: RejoinRequest }
     | { readonly $case: "rejoinReply"; readonly value: RejoinReply }
+    | { readonly $case: "removed"; readonly value: Removed }
     | undefined;
   /** The NATS server that the sender is connected to. */
   readonly natsServer: string;
+  /** The sender's log has a membership entry. */
+  readonly hasMembership: boolean;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -140,6 +149,8 @@ export interface StoredIdentity {
   readonly incarnationMs: number;
   readonly voter: boolean;
   readonly votesAboveTerm: number;
+  /** The members before the first membership entry. */
+  readonly founders: readonly Member[];
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -903,6 +914,57 @@ export const TimeoutNow: MessageFns<TimeoutNow> = {
   },
 };
 
+function createBaseRemoved(): Removed {
+  return { _unknownFields: {} };
+}
+
+export const Removed: MessageFns<Removed> = {
+  encode(message: Removed, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Removed {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRemoved() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
 function createBaseRejoinRequest(): RejoinRequest {
   return { nonce: 0, _unknownFields: {} };
 }
@@ -1062,6 +1124,7 @@ function createBaseRaftMessage(): RaftMessage {
     voter: false,
     body: undefined,
     natsServer: "",
+    hasMembership: false,
     _unknownFields: {},
   };
 }
@@ -1123,9 +1186,15 @@ export const RaftMessage: MessageFns<RaftMessage> = {
       case "rejoinReply":
         RejoinReply.encode(message.body.value, writer.uint32(146).fork()).join();
         break;
+      case "removed":
+        Removed.encode(message.body.value, writer.uint32(2410).fork()).join();
+        break;
     }
     if (message.natsServer !== "") {
       writer.uint32(154).string(message.natsServer);
+    }
+    if (message.hasMembership !== false) {
+      writer.uint32(2400).bool(message.hasMembership);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -1295,12 +1364,28 @@ export const RaftMessage: MessageFns<RaftMessage> = {
             message.body = { $case: "rejoinReply", value: RejoinReply.decode(reader, reader.uint32()) };
             continue;
           }
+          case 301: {
+            if (tag !== 2410) {
+              break;
+            }
+
+            message.body = { $case: "removed", value: Removed.decode(reader, reader.uint32()) };
+            continue;
+          }
           case 19: {
             if (tag !== 154) {
               break;
             }
 
             message.natsServer = reader.string();
+            continue;
+          }
+          case 300: {
+            if (tag !== 2400) {
+              break;
+            }
+
+            message.hasMembership = reader.bool();
             continue;
           }
         }
@@ -1493,7 +1578,16 @@ export const StoredHardState: MessageFns<StoredHardState> = {
 };
 
 function createBaseStoredIdentity(): StoredIdentity {
-  return { cluster: "", replica: "", epoch: 0, incarnationMs: 0, voter: false, votesAboveTerm: 0, _unknownFields: {} };
+  return {
+    cluster: "",
+    replica: "",
+    epoch: 0,
+    incarnationMs: 0,
+    voter: false,
+    votesAboveTerm: 0,
+    founders: [],
+    _unknownFields: {},
+  };
 }
 
 export const StoredIdentity: MessageFns<StoredIdentity> = {
@@ -1515,6 +1609,9 @@ export const StoredIdentity: MessageFns<StoredIdentity> = {
     }
     if (message.votesAboveTerm !== 0) {
       writer.uint32(48).uint64(message.votesAboveTerm);
+    }
+    for (const v of message.founders) {
+      Member.encode(v!, writer.uint32(2402).fork()).join();
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -1586,6 +1683,14 @@ export const StoredIdentity: MessageFns<StoredIdentity> = {
             }
 
             message.votesAboveTerm = longToNumber(reader.uint64());
+            continue;
+          }
+          case 300: {
+            if (tag !== 2402) {
+              break;
+            }
+
+            message.founders.push(Member.decode(reader, reader.uint32()));
             continue;
           }
         }

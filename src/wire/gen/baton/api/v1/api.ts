@@ -60,19 +60,23 @@ export interface GetReplicaRequest {
 export interface Replica {
   readonly id: string;
   readonly pid: number;
-  /** follower, pre-candidate, candidate, leader, or unreachable. */
+  /** follower, pre-candidate, candidate, leader, removed, or unreachable. */
   readonly role: string;
   readonly term: number;
   readonly appliedIndex: number;
   readonly commitIndex: number;
   readonly stateHash: string;
   readonly leader: string;
-  /** False while the replica catches up after starting with an empty or damaged data directory. */
+  /** False for a learner, and while the replica catches up after starting with an empty or damaged data directory. */
   readonly voter: boolean;
   readonly grpc: string;
   readonly http: string;
   /** Members that this replica has had recent contact with, itself included. */
   readonly reachable: readonly string[];
+  /** It was added, and gets its vote once it has caught up. */
+  readonly learner: boolean;
+  /** In the leader's status: the reason why its addition or removal is not complete. */
+  readonly waitsFor: string;
   readonly version: string;
   /** Its certificate that expires first, as last reported. Absent without TLS. */
   readonly certificate?: CertificateExpiry | undefined;
@@ -90,6 +94,28 @@ export interface CertificateExpiry {
   readonly expiresMs: number;
   /** From then on, renewal is overdue: the last 30 days, or the last quarter of a shorter lifetime. */
   readonly warnMs: number;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface AddReplicaRequest {
+  readonly id: string;
+  /** HOST:PORT, as in the configuration key `members`. */
+  readonly grpc: string;
+  readonly http: string;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface RemoveReplicaRequest {
+  readonly id: string;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface ReplicaChange {
+  readonly id: string;
+  /** The replica votes, or its removal is committed. */
+  readonly done: boolean;
+  /** The reason why it is not done yet. */
+  readonly waitsFor: string;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -148,7 +174,11 @@ export interface ClusterStatus {
   /** Up to 20 triggers that have a problem. */
   readonly failingTriggers: readonly TriggerState[];
   /** The certificate that expires first, of the replicas and the live data planes and workers. Absent without TLS. */
-  readonly earliestCertificate?: CertificateExpiry | undefined;
+  readonly earliestCertificate?:
+    | CertificateExpiry
+    | undefined;
+  /** Ids that no new replica may use. */
+  readonly removedReplicas: readonly string[];
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -2297,6 +2327,8 @@ function createBaseReplica(): Replica {
     grpc: "",
     http: "",
     reachable: [],
+    learner: false,
+    waitsFor: "",
     version: "",
     certificate: undefined,
     _unknownFields: {},
@@ -2340,6 +2372,12 @@ export const Replica: MessageFns<Replica> = {
     }
     for (const v of message.reachable) {
       writer.uint32(98).string(v!);
+    }
+    if (message.learner !== false) {
+      writer.uint32(2400).bool(message.learner);
+    }
+    if (message.waitsFor !== "") {
+      writer.uint32(2410).string(message.waitsFor);
     }
     if (message.version !== "") {
       writer.uint32(106).string(message.version);
@@ -2467,6 +2505,22 @@ export const Replica: MessageFns<Replica> = {
             message.reachable.push(reader.string());
             continue;
           }
+          case 300: {
+            if (tag !== 2400) {
+              break;
+            }
+
+            message.learner = reader.bool();
+            continue;
+          }
+          case 301: {
+            if (tag !== 2410) {
+              break;
+            }
+
+            message.waitsFor = reader.string();
+            continue;
+          }
           case 13: {
             if (tag !== 106) {
               break;
@@ -2587,6 +2641,236 @@ export const CertificateExpiry: MessageFns<CertificateExpiry> = {
             }
 
             message.warnMs = reader.double();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseAddReplicaRequest(): AddReplicaRequest {
+  return { id: "", grpc: "", http: "", _unknownFields: {} };
+}
+
+export const AddReplicaRequest: MessageFns<AddReplicaRequest> = {
+  encode(message: AddReplicaRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.id !== "") {
+      writer.uint32(10).string(message.id);
+    }
+    if (message.grpc !== "") {
+      writer.uint32(18).string(message.grpc);
+    }
+    if (message.http !== "") {
+      writer.uint32(26).string(message.http);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): AddReplicaRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseAddReplicaRequest() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.id = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.grpc = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.http = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseRemoveReplicaRequest(): RemoveReplicaRequest {
+  return { id: "", _unknownFields: {} };
+}
+
+export const RemoveReplicaRequest: MessageFns<RemoveReplicaRequest> = {
+  encode(message: RemoveReplicaRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.id !== "") {
+      writer.uint32(10).string(message.id);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RemoveReplicaRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRemoveReplicaRequest() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.id = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseReplicaChange(): ReplicaChange {
+  return { id: "", done: false, waitsFor: "", _unknownFields: {} };
+}
+
+export const ReplicaChange: MessageFns<ReplicaChange> = {
+  encode(message: ReplicaChange, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.id !== "") {
+      writer.uint32(10).string(message.id);
+    }
+    if (message.done !== false) {
+      writer.uint32(16).bool(message.done);
+    }
+    if (message.waitsFor !== "") {
+      writer.uint32(26).string(message.waitsFor);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ReplicaChange {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseReplicaChange() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.id = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.done = reader.bool();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.waitsFor = reader.string();
             continue;
           }
         }
@@ -2892,6 +3176,7 @@ function createBaseClusterStatus(): ClusterStatus {
     nextPageToken: undefined,
     failingTriggers: [],
     earliestCertificate: undefined,
+    removedReplicas: [],
     _unknownFields: {},
   };
 }
@@ -2936,6 +3221,9 @@ export const ClusterStatus: MessageFns<ClusterStatus> = {
     }
     if (message.earliestCertificate !== undefined) {
       CertificateExpiry.encode(message.earliestCertificate, writer.uint32(2890).fork()).join();
+    }
+    for (const v of message.removedReplicas) {
+      writer.uint32(2402).string(v!);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -3063,6 +3351,14 @@ export const ClusterStatus: MessageFns<ClusterStatus> = {
             }
 
             message.earliestCertificate = CertificateExpiry.decode(reader, reader.uint32());
+            continue;
+          }
+          case 300: {
+            if (tag !== 2402) {
+              break;
+            }
+
+            message.removedReplicas.push(reader.string());
             continue;
           }
         }
@@ -20346,6 +20642,25 @@ export const BatonService = {
       Buffer.from(TransferLeadershipReply.encode(value).finish()),
     responseDeserialize: (value: Buffer): TransferLeadershipReply => TransferLeadershipReply.decode(value),
   },
+  /** Both return within a few seconds. Repeat the call until the reply is done: docs/operate/replicas.md. */
+  addReplica: {
+    path: "/baton.api.v1.Baton/AddReplica" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: AddReplicaRequest): Buffer => Buffer.from(AddReplicaRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): AddReplicaRequest => AddReplicaRequest.decode(value),
+    responseSerialize: (value: ReplicaChange): Buffer => Buffer.from(ReplicaChange.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ReplicaChange => ReplicaChange.decode(value),
+  },
+  removeReplica: {
+    path: "/baton.api.v1.Baton/RemoveReplica" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: RemoveReplicaRequest): Buffer => Buffer.from(RemoveReplicaRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): RemoveReplicaRequest => RemoveReplicaRequest.decode(value),
+    responseSerialize: (value: ReplicaChange): Buffer => Buffer.from(ReplicaChange.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ReplicaChange => ReplicaChange.decode(value),
+  },
   /** Lines after a cursor; to follow, repeat the call with the cursors of the reply. */
   getLogs: {
     path: "/baton.api.v1.Baton/GetLogs" as const,
@@ -20654,6 +20969,9 @@ export interface BatonServer extends UntypedServiceImplementation {
    */
   forgetProcesses: handleUnaryCall<ForgetProcessesRequest, ForgetProcessesReply>;
   transferLeadership: handleUnaryCall<TransferLeadershipRequest, TransferLeadershipReply>;
+  /** Both return within a few seconds. Repeat the call until the reply is done: docs/operate/replicas.md. */
+  addReplica: handleUnaryCall<AddReplicaRequest, ReplicaChange>;
+  removeReplica: handleUnaryCall<RemoveReplicaRequest, ReplicaChange>;
   /** Lines after a cursor; to follow, repeat the call with the cursors of the reply. */
   getLogs: handleUnaryCall<GetLogsRequest, GetLogsReply>;
   followLogs: handleServerStreamingCall<GetLogsRequest, GetLogsReply>;
@@ -21285,6 +21603,37 @@ export interface BatonClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: TransferLeadershipReply) => void,
+  ): ClientUnaryCall;
+  /** Both return within a few seconds. Repeat the call until the reply is done: docs/operate/replicas.md. */
+  addReplica(
+    request: AddReplicaRequest,
+    callback: (error: ServiceError | null, response: ReplicaChange) => void,
+  ): ClientUnaryCall;
+  addReplica(
+    request: AddReplicaRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: ReplicaChange) => void,
+  ): ClientUnaryCall;
+  addReplica(
+    request: AddReplicaRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: ReplicaChange) => void,
+  ): ClientUnaryCall;
+  removeReplica(
+    request: RemoveReplicaRequest,
+    callback: (error: ServiceError | null, response: ReplicaChange) => void,
+  ): ClientUnaryCall;
+  removeReplica(
+    request: RemoveReplicaRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: ReplicaChange) => void,
+  ): ClientUnaryCall;
+  removeReplica(
+    request: RemoveReplicaRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: ReplicaChange) => void,
   ): ClientUnaryCall;
   /** Lines after a cursor; to follow, repeat the call with the cursors of the reply. */
   getLogs(

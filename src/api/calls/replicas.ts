@@ -1,0 +1,57 @@
+/** API calls that change the replicas (docs/operate/replicas.md). */
+import { z } from 'zod';
+import { BatonError } from '../../lib/errors.ts';
+import { replicaId } from '../../lib/ids.ts';
+import type { Call } from './call.ts';
+import { jsonBody } from './http-input.ts';
+
+const ADDRESS = /^(?:\[[\da-f:.]+\]|[\w.-]{1,253}):[1-9]\d{0,4}$/i;
+
+function address(text: string, path: string): string {
+  if (ADDRESS.test(text) && URL.canParse(`http://${text}`)) return text;
+  throw new BatonError('invalid-argument', `${path}: not an address`, {
+    fields: { path },
+    hint: 'write HOST:PORT, for example 10.0.0.4:7100',
+  });
+}
+
+export const addReplica: Call<'addReplica'> = {
+  role: 'operate',
+  action: 'add replicas',
+  needsAllNames: true,
+  http: [
+    {
+      route: 'PUT /v1/replicas/{id}',
+      summary: 'Adds a replica, which votes once it has caught up; repeat the call until it is done',
+      body: jsonBody('required', 'send {"grpc": "HOST:PORT", "http": "HOST:PORT"}', () => ({
+        grpc: z.string().describe('HOST:PORT of its gRPC API'),
+        http: z.string().describe('HOST:PORT of its HTTP API'),
+      })),
+    },
+  ],
+  async handle(request, { backend, by }) {
+    const id = replicaId(request.id, 'id');
+    const [grpc, http] = [address(request.grpc, 'grpc'), address(request.http, 'http')];
+    if (grpc === http)
+      throw new BatonError('invalid-argument', 'http: the same address as grpc', {
+        fields: { path: 'http' },
+        hint: 'use the two addresses of its entry under members',
+      });
+    return { id, ...(await backend.replicas.add({ id, grpc, http }, by)) };
+  },
+};
+
+export const removeReplica: Call<'removeReplica'> = {
+  role: 'operate',
+  action: 'remove replicas',
+  needsAllNames: true,
+  http: [
+    { route: 'DELETE /v1/replicas/{id}', summary: 'Removes a replica; repeat the call until it is done' },
+  ],
+  // The caller may know no other replica.
+  isLocal: ({ id }, backend) => id === backend.self.id && backend.raft().isRemoved,
+  async handle({ id }, { backend, by }) {
+    if (backend.raft().isRemoved && id === backend.self.id) return { id, done: true, waitsFor: '' };
+    return { id, ...(await backend.replicas.remove(replicaId(id, 'id'), by)) };
+  },
+};

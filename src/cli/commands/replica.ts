@@ -1,0 +1,78 @@
+/** `baton replica add` and `baton replica remove` repeat their call until the change is complete, also across failovers. */
+import { setTimeout as delay } from 'node:timers/promises';
+import { Option, type Command } from 'commander';
+import type { ApiClient, ReplicaChange } from '../../api/client/client.ts';
+import { BatonError, isBatonError } from '../../lib/errors.ts';
+import { Context } from '../context.ts';
+import { duration } from '../flags.ts';
+import type { Terminal } from '../terminal.ts';
+
+const POLL_MS = 250;
+const DEFAULT_TIMEOUT_MS = 600_000;
+
+interface AddFlags {
+  readonly grpc: string;
+  readonly http: string;
+  readonly timeout: number;
+}
+
+const timeoutOption = (): Option =>
+  new Option('--timeout <time>', 'how long to wait for the change')
+    .argParser(duration('--timeout'))
+    .default(DEFAULT_TIMEOUT_MS, '10m');
+
+export function addReplicaCommands(program: Command, terminal: Terminal): void {
+  const replica = program
+    .command('replica')
+    .description('add and remove replicas of a cluster with static files');
+  replica
+    .command('add')
+    .description('add a replica that runs with an empty data directory, and wait until it votes')
+    .argument('<id>', 'an ID that the cluster has never used')
+    .requiredOption('--grpc <host:port>', 'the address of its gRPC API')
+    .requiredOption('--http <host:port>', 'the address of its HTTP API')
+    .addOption(timeoutOption())
+    .action(async (id: string, { grpc, http, timeout }: AddFlags, command: Command) => {
+      const context = new Context(terminal, command);
+      const hint = `it gets its vote once it has caught up; baton replica remove ${id} cancels that`;
+      await untilDone(context, timeout, hint, (client) => client.call('addReplica', { id, grpc, http }));
+      context.value({ id, voter: true }, () => `replica ${id} added\n`);
+    });
+  replica
+    .command('remove')
+    .description('remove a replica, running or dead; its ID cannot be used again')
+    .argument('<id>', 'replica ID')
+    .addOption(timeoutOption())
+    .action(async (id: string, { timeout }: { readonly timeout: number }, command: Command) => {
+      const context = new Context(terminal, command);
+      const hint = 'the removal may still complete; run the command again';
+      await untilDone(context, timeout, hint, (client) => client.call('removeReplica', { id }));
+      context.value({ id, removed: true }, () => `replica ${id} removed\n`);
+    });
+}
+
+function untilDone(
+  context: Context,
+  timeoutMs: number,
+  hint: string,
+  ask: (client: ApiClient) => Promise<ReplicaChange>,
+): Promise<void> {
+  const deadline = performance.now() + timeoutMs;
+  return context.withClient(async (client) => {
+    let shown = '';
+    for (let change = await ask(client); !change.done;) {
+      const { id, waitsFor } = change;
+      if (performance.now() >= deadline)
+        throw new BatonError('timeout', `replica ${id}: not done after ${timeoutMs / 1_000} s: ${waitsFor}`, {
+          hint,
+        });
+      if (waitsFor !== shown) context.progress(waitsFor);
+      shown = waitsFor;
+      await delay(POLL_MS);
+      change = await ask(client).catch((error: unknown) => {
+        if (!isBatonError(error, 'no-leader')) throw error;
+        return { id, done: false, waitsFor: error.message };
+      });
+    }
+  });
+}

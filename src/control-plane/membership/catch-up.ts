@@ -1,0 +1,74 @@
+/** A replica that started empty: fetches the artifacts that its state names, and logs why it has no vote yet. */
+import { memberOf } from '../../core/raft/membership.ts';
+import type { RaftStatus } from '../../core/raft/types.ts';
+import { explain } from '../../lib/errors.ts';
+import type { Artifacts } from '../artifacts.ts';
+import type { ControlPlanePorts, MemberAddress } from '../config.ts';
+import type { Replica } from '../replica.ts';
+import { addressOf } from './members.ts';
+
+const RETRY_MS = 500;
+/** Most waits are shorter, and need no log line. */
+const FIRST_LOG_MS = 2_000;
+const LOG_EVERY_MS = 60_000;
+
+type Ports = Pick<ControlPlanePorts, 'clock' | 'logger' | 'cipher'>;
+
+/** Ends when the rejoin has ended, or the replica is stopped or removed. Never rejects. */
+export async function catchUp(
+  self: MemberAddress,
+  replica: Replica,
+  artifacts: Artifacts,
+  ports: Ports,
+): Promise<void> {
+  const { clock, logger } = ports;
+  const raft = replica.driver();
+  let last = { reason: '', logAtMs: 0 };
+  while (!replica.isStopped && !raft.status().voter && !raft.status().isRemoved) {
+    const { appliedIndex } = raft.state;
+    const problem = missingKey(replica, ports) ?? (await fetchArtifacts(replica, artifacts));
+    if (problem === undefined) raft.artifactsReady(appliedIndex);
+    const reason = problem ?? reasonOf(self, raft.status());
+    if (reason !== last.reason) last = { reason, logAtMs: clock.now() + FIRST_LOG_MS };
+    if (clock.now() >= last.logAtMs) {
+      logger.warn({}, `this replica has no vote yet: ${reason}`);
+      last.logAtMs = clock.now() + LOG_EVERY_MS;
+    }
+    await new Promise<void>((resolve) => void clock.after(RETRY_MS, resolve));
+  }
+}
+
+/** Undefined: no missing artifact can be on another member. */
+async function fetchArtifacts(replica: Replica, artifacts: Artifacts): Promise<string | undefined> {
+  try {
+    const missing = await artifacts.holdAll(replica.driver().state.artifacts());
+    return missing.length === 0
+      ? undefined
+      : `cannot fetch ${missing.length} artifacts from the other replicas`;
+  } catch (error) {
+    return `cannot fetch artifacts: ${explain(error)}`;
+  }
+}
+
+/** A new voter may lead next, and must then deliver secrets. */
+function missingKey(replica: Replica, { cipher }: Ports): string | undefined {
+  const { membership, id } = replica.driver().status();
+  const key = replica.driver().state.tables.secrets.dataKeys.at(-1)?.wrappedBy;
+  if (key === undefined || cipher === undefined || memberOf(membership, id)?.isLearner !== true)
+    return undefined;
+  try {
+    if (cipher.keyIds().includes(key)) return undefined;
+    return `${cipher.keyFile} lacks key ${key}, which encrypts the secrets; copy the file from another replica`;
+  } catch (error) {
+    return explain(error);
+  }
+}
+
+function reasonOf(self: MemberAddress, { leader, awaited }: RaftStatus): string {
+  const { id, grpc, http } = addressOf(self);
+  if (leader === '')
+    return `no leader has contacted it; if it is new, run baton replica add ${id} --grpc ${grpc} --http ${http}`;
+  return awaited.length > 0
+    ? `no response from ${awaited.join(', ')}; start or remove them`
+    : 'it is copying the log';
+}

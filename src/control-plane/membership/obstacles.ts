@@ -1,0 +1,66 @@
+/** Words for the reasons why a change of the membership waits or is refused. */
+import type { MembershipChange } from '../../core/raft/membership.ts';
+import type { ChangeObstacle } from '../../core/raft/types.ts';
+import { unreachable } from '../../lib/assert.ts';
+import { BatonError } from '../../lib/errors.ts';
+import { limits } from '../../lib/limits.ts';
+
+export const notLeader = (): BatonError => new BatonError('not-leader', 'this replica is not the leader');
+
+/** A text: the change can wait for the obstacle to end. */
+export function describeObstacle(
+  { kind, id }: MembershipChange,
+  { reason, replicas }: ChangeObstacle,
+): string | BatonError {
+  const names = replicas.join(', ');
+  switch (reason) {
+    case 'not-leader':
+    case 'is-leader':
+      return notLeader();
+    case 'pending':
+      return 'the previous change is not committed yet';
+    case 'silent':
+      return `${id} does not respond over NATS: start it with an empty data directory, without bootstrap`;
+    case 'behind':
+      return `${id} is copying the log`;
+    case 'rejoining':
+      return `${id} is copying artifacts, or lacks the key for secrets (see its log)`;
+    case 'was-removed':
+      return new BatonError('conflict', `replica ${id} was removed, and its id cannot be used again`, {
+        hint: 'add the replica under a new id, with an empty data directory',
+      });
+    case 'not-a-member':
+      return new BatonError('not-found', `no replica ${id}`, {
+        hint: 'run baton get replicas to list the replicas',
+      });
+    case 'too-many':
+      return new BatonError('conflict', `the cluster has ${limits.replicas} replicas, which is the limit`, {
+        hint: 'remove one first',
+      });
+    case 'is-voter':
+      return new BatonError('already-exists', `replica ${id} exists, with other addresses`, {
+        hint: 'use a new id; to move a replica, change its addresses under members in the file of every replica',
+      });
+    case 'last-voter':
+      return new BatonError('conflict', `${id} is the only voting replica`, {
+        hint: 'add another replica first',
+      });
+    case 'not-known-to-all':
+      return new BatonError(
+        'unavailable',
+        `replicas that have not reported support for membership changes: ${names}`,
+        {
+          fields: { missing: replicas },
+          hint: 'run the newest version on every replica; start those that are down, or remove them first',
+        },
+      );
+    case 'no-majority':
+      return new BatonError(
+        'conflict',
+        `${kind === 'remove' ? 'removing' : 'promoting'} ${id} would leave no live majority (down or catching up: ${names})`,
+        { fields: { missing: replicas }, hint: 'start those replicas, or remove them first' },
+      );
+    default:
+      return unreachable(reason, 'obstacle');
+  }
+}

@@ -1,0 +1,280 @@
+/**
+ * Adds and removes replicas on the leader. core/raft/changes.ts has the rules; this file waits for them, and copies artifacts first.
+ * A learner is in the log, so every leader continues its promotion. A removal that a failover interrupts must be requested again.
+ */
+import type { MemberView, ReplicaChange, ReplicasBackend } from '../../api/server/backend.ts';
+import { ROOT, type ApiToken } from '../../core/model/token.ts';
+import {
+  memberOf,
+  votersOf,
+  withChange,
+  type Address,
+  type MembershipChange,
+} from '../../core/raft/membership.ts';
+import type { RaftStatus } from '../../core/raft/types.ts';
+import { BatonError, explain } from '../../lib/errors.ts';
+import type { ReplicaId } from '../../lib/ids.ts';
+import type { Artifacts } from '../artifacts.ts';
+import type { ControlPlaneConfig, ControlPlanePorts } from '../config.ts';
+import { transferLeadership } from '../leadership-transfer.ts';
+import type { Replica } from '../replica.ts';
+import { addressOf } from './members.ts';
+import { describeObstacle, notLeader } from './obstacles.ts';
+import { spreadArtifacts } from './spread.ts';
+
+/** How long a call waits for the end of its change before it returns the progress. */
+const REPLY_MS = 2_000;
+const LOOK_EVERY_MS = 100;
+const RETRY_MS = 1_000;
+/** In election timeouts: how long an obstacle may take to end by itself. */
+const PATIENCE = 2;
+
+const EVENTS = {
+  add: ['replica-added', 'added as a learner'],
+  promote: ['replica-promoted', 'caught up, and votes now'],
+  remove: ['replica-removed', 'removed'],
+} as const;
+
+export class ReplicaChanges implements ReplicasBackend {
+  readonly #config: ControlPlaneConfig;
+  readonly #ports: ControlPlanePorts;
+  readonly #replica: Replica;
+  readonly #artifacts: Artifacts;
+  /** Repeated requests join a running change. */
+  readonly #running = new Map<string, Promise<void>>();
+  readonly #progress = new Map<ReplicaId, string>();
+  /** Changes of the voters run one after the other. */
+  #queue: Promise<unknown> = Promise.resolve();
+  /** The voters for which artifacts are being copied. */
+  #planned: readonly ReplicaId[] | undefined;
+  #isPromoting = false;
+
+  constructor(config: ControlPlaneConfig, ports: ControlPlanePorts, replica: Replica, artifacts: Artifacts) {
+    this.#config = config;
+    this.#ports = ports;
+    this.#replica = replica;
+    this.#artifacts = artifacts;
+    replica.onChanged = () => void this.#promoteLearners();
+  }
+
+  list(): readonly MemberView[] {
+    return this.#replica.isReady ? this.#replica.driver().members : this.#config.members;
+  }
+
+  removed(): readonly ReplicaId[] {
+    return this.#status().committedMembership.removed;
+  }
+
+  waitsFor(id: ReplicaId): string {
+    return this.#progress.get(id) ?? '';
+  }
+
+  /** The sets of voters of which an artifact needs a majority now (artifacts.ts, AR4). */
+  electorates(): readonly (readonly ReplicaId[])[] {
+    const { membership, committedMembership } = this.#status();
+    return [votersOf(membership), votersOf(committedMembership), ...(this.#planned ? [this.#planned] : [])];
+  }
+
+  async add(address: Address, by: ApiToken = ROOT): Promise<ReplicaChange> {
+    const { id, grpc, http } = address;
+    const committed = (): boolean | undefined => memberOf(this.#status().committedMembership, id)?.isLearner;
+    const known = [memberOf(this.#status().membership, id), ...this.list().map(addressOf)];
+    const isKnown = known.some((one) => one?.id === id && one.grpc === grpc && one.http === http);
+    if (!isKnown || committed() === undefined) {
+      const waitsFor = await this.#request({ kind: 'add', ...address }, by);
+      if (waitsFor !== undefined) return { done: false, waitsFor };
+    }
+    const { term } = this.#status();
+    await this.#replica.until(REPLY_MS, () => committed() !== true || !this.#leads(term));
+    if (committed() === false) return { done: true, waitsFor: '' };
+    if (!this.#leads(term)) throw notLeader();
+    return { done: false, waitsFor: this.waitsFor(id) || `${id} is catching up` };
+  }
+
+  async remove(id: ReplicaId, by: ApiToken = ROOT): Promise<ReplicaChange> {
+    const waitsFor = this.removed().includes(id)
+      ? undefined
+      : await this.#request({ kind: 'remove', id }, by);
+    return { done: waitsFor === undefined, waitsFor: waitsFor ?? '' };
+  }
+
+  #status(): RaftStatus {
+    return this.#replica.driver().status();
+  }
+
+  #leads(term: number): boolean {
+    const status = this.#status();
+    return !this.#replica.isStopped && status.role === 'leader' && status.term === term;
+  }
+
+  #sleep(ms: number): Promise<void> {
+    return new Promise((resolve) => void this.#ports.clock.after(ms, resolve));
+  }
+
+  /** Undefined: the change is committed. Otherwise it continues, and this is its progress. */
+  async #request(change: MembershipChange, by: ApiToken): Promise<string | undefined> {
+    const key = JSON.stringify(change);
+    const running =
+      this.#running.get(key) ?? this.#carryOut(change, by).finally(() => this.#running.delete(key));
+    this.#running.set(key, running);
+    // Longer than the wait for an obstacle, so that the first call gets a refusal.
+    const waitMs = REPLY_MS + PATIENCE * this.#config.electionTimeoutMs;
+    const isDone = await Promise.race([running.then(() => true), this.#sleep(waitMs)]);
+    return isDone === true ? undefined : this.waitsFor(change.id) || 'another change is in progress';
+  }
+
+  /** Resolves when the change is committed. @throws BatonError with the refusal, or `not-leader` */
+  async #carryOut(change: MembershipChange, by: ApiToken): Promise<void> {
+    const { term, membership } = this.#status();
+    // A learner counts for no majority, so its change needs no artifacts and waits for no other's.
+    const isOfLearner = (): boolean => memberOf(this.#status().membership, change.id)?.isLearner === true;
+    if (change.kind === 'add') return this.#commit(change, term, by, () => true);
+    if (change.kind === 'remove' && memberOf(membership, change.id)?.isLearner === true) {
+      await this.#commit(change, term, by, isOfLearner);
+      if (this.removed().includes(change.id)) return undefined;
+    }
+    const turn = this.#queue.then(() => this.#changeVoters(change, term, by));
+    this.#queue = turn.catch(() => undefined);
+    return turn;
+  }
+
+  async #changeVoters(change: MembershipChange, term: number, by: ApiToken): Promise<void> {
+    try {
+      if (!(await this.#untilPossible(change, term, this.#status().round, () => undefined))) return;
+      if (change.id === this.#config.replica) return await this.#handOver();
+      this.#planned = votersOf(withChange(this.#status().membership, change));
+      await this.#spread(change, term, this.#planned);
+      await this.#commit(change, term, by, () => true);
+    } finally {
+      this.#planned = undefined;
+      if (change.kind === 'remove') this.#progress.delete(change.id);
+    }
+  }
+
+  /** The caller repeats its request at the next leader, also after a transfer that timed out. */
+  async #handOver(): Promise<never> {
+    const until = this.#replica.until.bind(this.#replica);
+    await transferLeadership(this.#replica.driver(), '', until).catch(() => undefined);
+    throw notLeader();
+  }
+
+  async #spread(change: MembershipChange, term: number, after: readonly ReplicaId[]): Promise<void> {
+    const { membership, reachable, nonVoters } = this.#status();
+    const before = votersOf(membership);
+    const isLive = (id: ReplicaId): boolean => reachable.includes(id) && !nonVoters.includes(id);
+    const problem = await spreadArtifacts({
+      self: this.#config.replica,
+      live: this.list().filter(({ id }) => isLive(id) && (before.includes(id) || after.includes(id))),
+      before,
+      after,
+      artifacts: this.#artifacts,
+      peers: this.#ports.peers,
+      isWanted: () => this.#leads(term) && memberOf(this.#status().membership, change.id) !== undefined,
+      onProgress: (line) => this.#progress.set(change.id, line),
+    });
+    if (!this.#leads(term)) throw notLeader();
+    if (problem === undefined) return;
+    if (change.kind === 'remove' && problem.silent.length > 0)
+      throw describeObstacle(change, { reason: 'no-majority', replicas: problem.silent });
+    throw new BatonError('unavailable', problem.text, { hint: "check the replicas' logs, then try again" });
+  }
+
+  /** @param isStillValid false: nothing is appended */
+  async #commit(
+    change: MembershipChange,
+    term: number,
+    by: ApiToken,
+    isStillValid: () => boolean,
+  ): Promise<void> {
+    const raft = this.#replica.driver();
+    const { round } = this.#status();
+    let index = 0;
+    await this.#untilPossible(change, term, round, () => {
+      if (change.kind === 'add') this.#demandFreeAddresses(change);
+      const result = isStillValid() ? raft.changeMembers(change, round) : 0;
+      if (typeof result === 'number') index = result;
+    });
+    if (index === 0) return;
+    this.#progress.set(change.id, 'waiting for a majority to store the change');
+    const isOver = (): boolean => !this.#leads(term) || this.#status().commit >= index;
+    // A leader that cannot commit steps down.
+    while (!isOver()) await this.#replica.until(RETRY_MS, isOver);
+    this.#progress.delete(change.id);
+    if (!this.#leads(term)) throw notLeader();
+    const [kind, text] = EVENTS[change.kind];
+    const message = `${text}; voters: ${votersOf(this.#status().committedMembership).join(', ')}`;
+    const token = change.kind === 'promote' ? undefined : by.name;
+    this.#replica.events.add(term, { kind, subject: change.id, function: '', message, token });
+  }
+
+  #demandFreeAddresses({ id, grpc, http }: Address): void {
+    for (const other of this.list().map(addressOf)) {
+      const taken = [grpc, http].find((address) => address === other.grpc || address === other.http);
+      if (other.id !== id && taken !== undefined)
+        throw new BatonError('conflict', `${taken} is an address of replica ${other.id}`, {
+          hint: `use another address, or remove ${other.id} first`,
+        });
+    }
+  }
+
+  /**
+   * Calls `act` in the same turn in which the core has no obstacle. Only replicas that respond after `round` count as live.
+   * @returns false if the change is committed already
+   */
+  async #untilPossible(
+    change: MembershipChange,
+    term: number,
+    round: number,
+    act: () => void,
+  ): Promise<boolean> {
+    const { clock } = this.#ports;
+    const deadline = clock.now() + PATIENCE * this.#config.electionTimeoutMs;
+    for (;;) {
+      if (!this.#leads(term)) throw notLeader();
+      const obstacle = this.#replica.driver().obstacleTo(change, round);
+      if (obstacle === undefined || obstacle.reason === 'is-leader') {
+        act();
+        return true;
+      }
+      if (obstacle.reason === 'was-removed' && change.kind !== 'add') return false;
+      const words = describeObstacle(change, obstacle);
+      const mayEnd = typeof words === 'string' || obstacle.replicas.length > 0;
+      const isLate = clock.now() >= deadline && obstacle.reason !== 'pending';
+      if (!mayEnd || isLate) throw typeof words === 'string' ? new BatonError('unavailable', words) : words;
+      await this.#sleep(this.#config.tickMs);
+    }
+  }
+
+  /** Runs while this replica leads and has learners. */
+  async #promoteLearners(): Promise<void> {
+    if (this.#isPromoting) return;
+    this.#isPromoting = true;
+    const learners = (): readonly MemberView[] =>
+      this.#leads(this.#status().term) ? this.list().filter(({ isLearner }) => isLearner === true) : [];
+    const seen = new Set<ReplicaId>();
+    while (learners().length > 0) {
+      for (const { id } of learners()) {
+        seen.add(id);
+        await this.#tryPromotion(id);
+      }
+      await this.#sleep(LOOK_EVERY_MS);
+    }
+    for (const id of seen) this.#progress.delete(id);
+    this.#isPromoting = false;
+  }
+
+  async #tryPromotion(id: ReplicaId): Promise<void> {
+    const change = { kind: 'promote', id } as const;
+    const obstacle = this.#replica.driver().obstacleTo(change, 0);
+    if (obstacle !== undefined) {
+      const words = describeObstacle(change, obstacle);
+      return void this.#progress.set(id, typeof words === 'string' ? words : words.message);
+    }
+    try {
+      await this.#carryOut(change, ROOT);
+    } catch (error) {
+      this.#progress.set(id, explain(error));
+      await this.#sleep(RETRY_MS);
+    }
+  }
+}

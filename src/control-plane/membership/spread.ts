@@ -1,0 +1,101 @@
+/**
+ * Copies artifacts before the voters change, so that every acknowledged one is on a majority of the new voters too. That includes uploads
+ * that no function names yet, and those that the leader lacks: a majority of the present voters lists them all.
+ */
+import type { MemberView } from '../../api/server/backend.ts';
+import { majorityOf } from '../../core/raft/membership.ts';
+import { explain } from '../../lib/errors.ts';
+import type { Digest, ReplicaId } from '../../lib/ids.ts';
+import type { ArtifactPeers } from '../../ports/artifact-peers.ts';
+import { transferMs, type Artifacts } from '../artifacts.ts';
+
+const COPY_TIMEOUT_MS = 30_000;
+
+export interface Spread {
+  readonly self: ReplicaId;
+  /** The members that Raft has contact with and that have not lost their disk, this one included. */
+  readonly live: readonly MemberView[];
+  readonly before: readonly ReplicaId[];
+  readonly after: readonly ReplicaId[];
+  readonly artifacts: Pick<Artifacts, 'list' | 'hold'>;
+  readonly peers: ArtifactPeers;
+  readonly isWanted: () => boolean;
+  readonly onProgress: (line: string) => void;
+}
+
+/** Sizes by digest. */
+type Holdings = Map<MemberView, Map<Digest, number>>;
+
+export interface SpreadProblem {
+  /** The new voters that do not respond, if that is the problem. */
+  readonly silent: readonly ReplicaId[];
+  readonly text: string;
+}
+
+/** Undefined: a majority of the new voters holds every artifact, and so does a promoted learner. */
+export async function spreadArtifacts(spread: Spread): Promise<SpreadProblem | undefined> {
+  const { before, after } = spread;
+  const errors: string[] = [];
+  const holdings = await listAll(spread, errors);
+  const isMajority = (voters: readonly ReplicaId[], members: readonly MemberView[]): boolean =>
+    members.filter(({ id }) => voters.includes(id)).length >= majorityOf(voters.length);
+  const isEnough = (members: readonly MemberView[]): boolean =>
+    isMajority(after, members) &&
+    after.every((id) => before.includes(id) || members.some((one) => one.id === id));
+  const listed = [...holdings.keys()];
+  if (!isMajority(before, listed) || !isEnough(listed)) {
+    const silent = isEnough(listed) ? [] : after.filter((id) => !listed.some((one) => one.id === id));
+    return { silent, text: errors[0] ?? 'too few replicas respond' };
+  }
+  const all = new Map([...holdings.values()].flatMap((held) => [...held]));
+  const targets = listed.filter(({ id }) => after.includes(id));
+  await Promise.all(targets.map((target) => fill(spread, holdings, all, target, errors)));
+  for (const digest of all.keys())
+    if (!isEnough(holdersOf(holdings, digest)))
+      return { silent: [], text: errors.at(-1) ?? 'copying artifacts' };
+  return undefined;
+}
+
+function holdersOf(holdings: Holdings, digest: Digest): MemberView[] {
+  return [...holdings].filter(([, held]) => held.has(digest)).map(([member]) => member);
+}
+
+async function listAll({ self, live, artifacts, peers }: Spread, errors: string[]): Promise<Holdings> {
+  const holdings: Holdings = new Map();
+  const listOne = async (member: MemberView): Promise<void> => {
+    try {
+      const list = member.id === self ? artifacts.list() : await peers.list(member.http);
+      holdings.set(member, new Map(list.map(({ digest, bytes }) => [digest, bytes])));
+    } catch (error) {
+      errors.push(`cannot list the artifacts of ${member.id}: ${explain(error)}`);
+    }
+  };
+  await Promise.all(live.map(listOne));
+  return holdings;
+}
+
+/** Ends at the first artifact that no holder can provide. */
+async function fill(
+  spread: Spread,
+  holdings: Holdings,
+  all: ReadonlyMap<Digest, number>,
+  target: MemberView,
+  errors: string[],
+): Promise<void> {
+  const held = holdings.get(target) ?? new Map<Digest, number>();
+  for (const [digest, bytes] of all) {
+    if (held.has(digest)) continue;
+    spread.onProgress(`copying artifacts to ${target.id}: ${held.size} of ${all.size}`);
+    for (const { http } of holdersOf(holdings, digest)) {
+      if (held.has(digest) || !spread.isWanted()) break;
+      try {
+        if (target.id === spread.self) await spread.artifacts.hold(digest, http);
+        else await spread.peers.askToHold(target.http, digest, http, COPY_TIMEOUT_MS + transferMs(bytes));
+        held.set(digest, bytes);
+      } catch (error) {
+        errors.push(`cannot copy artifact ${digest} to ${target.id}: ${explain(error)}`);
+      }
+    }
+    if (!held.has(digest)) return;
+  }
+}

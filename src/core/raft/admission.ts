@@ -1,0 +1,65 @@
+/**
+ * Decides which messages a replica processes.
+ *
+ *   AD1  sender and receiver have the same founders: the majorities of another list are not ours. The list of a replica that started empty
+ *        is only a guess, and is not compared once the membership has changed;
+ *   AD2  a sender need not be a member here, since this log may lack its addition (thesis 4.1);
+ *   AD3  a replica whose removal is committed has no effect, whatever its term (thesis 4.2.3). It receives a notice, and stops;
+ *   AD4  messages of another epoch or of an earlier incarnation are dropped.
+ */
+import { orderIncarnation } from '../model/fence.ts';
+import type { Peer } from './progress.ts';
+import { bridgeEpochs, onEarlierIncarnation } from './rejoin.ts';
+import { becomeFollower } from './roles.ts';
+import type { RaftState } from './state.ts';
+import type { RaftMessage } from './types.ts';
+
+/** False: refused. */
+export function admit(s: RaftState, message: RaftMessage): boolean {
+  const isOurs = message.to === s.id && message.from !== s.id && message.cluster === s.config.cluster;
+  if (s.failed || s.isRemoved || !isOurs || !hasSameFounders(s, message)) return false;
+  const isRemoved = s.committedMembership.removed.includes(message.from);
+  if (!isRemoved && !s.peers.has(message.from) && message.hasMembership !== true) return false;
+  if (message.epoch !== s.epoch && !bridgeEpochs(s, message)) return false;
+  if (isRemoved) {
+    if (message.body.kind !== 'removed') s.send(message.from, { kind: 'removed' });
+    return false;
+  }
+  return admitIncarnation(s, s.contact(message.from), message);
+}
+
+/** AD1. */
+export function hasSameFounders({ membership, voter }: RaftState, message: RaftMessage): boolean {
+  if (message.memberHash === membership.foundersHash) return true;
+  if (message.hasMembership === true) return membership.index === 0 && !voter;
+  return membership.index > 0 && !message.voter;
+}
+
+function admitIncarnation(s: RaftState, peer: Peer, message: RaftMessage): boolean {
+  const order = orderIncarnation(message.incarnation, peer.incarnation);
+  if (order === 'older' || order === 'duplicate') {
+    onEarlierIncarnation(s, message, peer.incarnation);
+    return false;
+  }
+  if (order === 'newer') {
+    peer.incarnation = message.incarnation;
+    peer.reset(s.log.lastIndex);
+    // The leader that we followed was restarted: it does not lead any more.
+    if (s.role === 'follower' && s.leader === peer.id && message.body.kind !== 'append') {
+      becomeFollower(s, s.term, '');
+    }
+  }
+  peer.commandVersion = message.commandVersion;
+  peer.voter = message.voter;
+  peer.lastHeardMs = s.nowMs;
+  return true;
+}
+
+/** AD3. It is not stored: after a restart, the first request gets the same notice. */
+export function onRemoved(s: RaftState): void {
+  becomeFollower(s, s.term, '');
+  s.isRemoved = true;
+  s.rejoin = undefined;
+  s.deferredVotes.clear();
+  s.roleChanged();
+}
