@@ -43,7 +43,6 @@ import { Cordons } from './cordons.ts';
 import { EarlierEvents } from './earlier-events.ts';
 import { functionSeries } from './function-series.ts';
 import { Hosts } from './hosts/hosts.ts';
-import { fixedMembers } from './hosts/members.ts';
 import { Keys } from './keys.ts';
 import { transferLeadership } from './leadership-transfer.ts';
 import { catchUp } from './membership/catch-up.ts';
@@ -129,8 +128,8 @@ export class ControlPlane implements ControlPlaneBackend {
       flush: () => replica.loop.bulk(() => undefined),
       until: (timeoutMs, condition) => replica.until(timeoutMs, condition),
     });
-    const { clock, logger, hostCrypto } = ports;
-    const [cluster, replicas, queue] = [config.cluster, fixedMembers(config.members), ports.queueServers];
+    const { clock, logger, queueServers: queue, hostCrypto } = ports;
+    const { cluster, replicas } = this;
     this.hosts = new Hosts(
       { cluster, self, replica, replicas, cordons: this.#cordons, queue, clock, logger },
       hostCrypto,

@@ -302,7 +302,6 @@ export const limits = {
 
   /** Each replica forwards at most 1,024 calls to the leader at once, and an agent keeps one open. */
   hosts: 1_000,
-  replicaHosts: 7,
   removedHosts: 1_000,
   initialHostNumber: 1_000_000,
   joinTokens: 1_000,

@@ -16,7 +16,10 @@ export interface SeedLine {
 
 async function runSeed(seed: number, length: Length): Promise<SeedLine> {
   const drawn = drawOptions(seed, length);
-  const { violations } = await simulate(seed, values['as-drawn'] || drawn.changesMembers ? drawn : roughen(drawn));
+  const { violations } = await simulate(
+    seed,
+    values['as-drawn'] || drawn.changesMembers ? drawn : roughen(drawn),
+  );
   // A fault that strikes nobody is no bug of the cluster.
   const violation = violations.find((text) => !text.includes('vacuous'));
   return { seed, violation, broken: /the run ended: (Reference|Syntax)Error:/.test(violation ?? '') };

@@ -46,7 +46,9 @@ export class LogOracle {
     disk.onDurable = (batch, before) => {
       this.#appendsOnly(replica, batch, before);
       if (disk.log.commit < before.commit)
-        this.#world.violation(`${id}: stored commit index goes from ${before.commit} back to ${disk.log.commit}`);
+        this.#world.violation(
+          `${id}: stored commit index goes from ${before.commit} back to ${disk.log.commit}`,
+        );
       this.#onDurable(replica, batch);
     };
     // Also what a process wrote and was killed before it could call it durable.
@@ -157,7 +159,9 @@ export class LogOracle {
   onCommitShown(id: string, commit: number, term: number | undefined, inTerm: number): void {
     if (commit <= this.#shownCommit) return;
     const byTerm = this.#holders.get(commit);
-    const holders = [...(byTerm ?? [])].filter(([known]) => term === undefined || known === term).map(([, ids]) => ids);
+    const holders = [...(byTerm ?? [])]
+      .filter(([known]) => term === undefined || known === term)
+      .map(([, ids]) => ids);
     const most = Math.max(0, ...holders.map(({ size }) => size));
     const isOnMajority = (voters: readonly string[]): boolean =>
       holders.some((ids) => 2 * voters.filter((voter) => ids.has(voter)).length > voters.length);

@@ -15,7 +15,8 @@ export class Nemesis {
   /** With more than a minority without a vote there is no quorum, by design: one at a time. True: the disk is lost next. */
   mayLoseDisk: (replica: Replica) => boolean = () =>
     this.#world.replicas.every(
-      ({ process, controlPlane }) => process?.alive === true && controlPlane?.isReady() === true && controlPlane.raft().voter,
+      ({ process, controlPlane }) =>
+        process?.alive === true && controlPlane?.isReady() === true && controlPlane.raft().voter,
     );
   #random: Prng = prng(0);
 

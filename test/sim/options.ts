@@ -117,7 +117,14 @@ export const isLength = (text: string): text is Length => ['quick', 'long', 'mem
 function drawMembershipOptions(seed: number): SimOptions {
   const quick = drawOptions(seed);
   const random = prng(`membership/${seed}`);
-  const always: FaultKind[] = ['crash-leader', 'crash-leader', 'partition', 'partition', 'lost-disk', 'lost-disk'];
+  const always: FaultKind[] = [
+    'crash-leader',
+    'crash-leader',
+    'partition',
+    'partition',
+    'lost-disk',
+    'lost-disk',
+  ];
   const kinds = [...always, ...OF_REPLICAS.filter(() => random.below(3) === 0)];
   const faultyMs = 10_000;
   return {

@@ -78,7 +78,8 @@ function readRow(line: string): (Row & Ran) | undefined {
 
 function sumByKey(counts: readonly Readonly<Record<string, number>>[]): Record<string, number> {
   const sums: Record<string, number> = {};
-  for (const [key, count] of counts.flatMap((some) => Object.entries(some))) sums[key] = (sums[key] ?? 0) + count;
+  for (const [key, count] of counts.flatMap((some) => Object.entries(some)))
+    sums[key] = (sums[key] ?? 0) + count;
   return sums;
 }
 

@@ -48,7 +48,8 @@ export class SimArtifactStore implements ArtifactStore {
 
 /** The duration of a transfer, so that the membership can change during one. */
 export function delayOf({ clock }: SimProcess, random: Prng): () => Promise<void> {
-  return () => new Promise((resolve) => void clock.after(random.below(8) === 0 ? 300 * random.float() : 1, resolve));
+  return () =>
+    new Promise((resolve) => void clock.after(random.below(8) === 0 ? 300 * random.float() : 1, resolve));
 }
 
 /** HTTP between replicas, as far as artifacts need it. */
@@ -57,7 +58,11 @@ export class SimArtifactPeers implements ArtifactPeers {
   readonly #reachable: (http: string) => boolean;
   readonly #delay: (() => Promise<void>) | undefined;
 
-  constructor(disks: ReadonlyMap<string, SimDisk>, reachable: (http: string) => boolean, delay?: () => Promise<void>) {
+  constructor(
+    disks: ReadonlyMap<string, SimDisk>,
+    reachable: (http: string) => boolean,
+    delay?: () => Promise<void>,
+  ) {
     this.#delay = delay;
     this.#disks = disks;
     this.#reachable = reachable;

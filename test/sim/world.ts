@@ -252,7 +252,11 @@ export class World {
         store: this.#store(replica, process, random.fork('disk')),
         artifacts: new SimArtifactStore(replica.disk),
         vouchers: VOUCHERS,
-        peers: new SimArtifactPeers(this.#disks, (address) => this.#reaches(replica.id, address), this.options.changesMembers ? delayOf(process, random.fork('artifacts')) : undefined),
+        peers: new SimArtifactPeers(
+          this.#disks,
+          (address) => this.#reaches(replica.id, address),
+          this.options.changesMembers ? delayOf(process, random.fork('artifacts')) : undefined,
+        ),
         cipher: new KeyFileCipher(
           { path: 'secrets.key', read: () => this.keys },
           bytesFor(this.options.seed, nonce),

@@ -1,4 +1,5 @@
 /** The state about hosts that one leader holds: the agents' reports and open calls. It also commits the edits of the table, one at a time. */
+import type { ReplicasBackend } from '../../api/server/backend.ts';
 import { Agents } from '../../core/hosts/agents.ts';
 import type { Decision, Facts } from '../../core/hosts/facts.ts';
 import { configVersionOf } from '../../core/hosts/layout.ts';
@@ -15,7 +16,6 @@ import type { Cordons } from '../cordons.ts';
 import type { Leadership } from '../leadership.ts';
 import { refusal } from '../refusals.ts';
 import type { Replica } from '../replica.ts';
-import type { ReplicasBackend } from './members.ts';
 import type { Vault } from './vault.ts';
 
 export interface HostsParts {

@@ -164,14 +164,10 @@ function demandRoom(hosts: readonly Host[], { isReplica }: Applicant): void {
     throw new BatonError('no-capacity', `the cluster has ${limits.hosts} hosts, which is the limit`, {
       hint: 'first remove one with baton host remove',
     });
-  if (isReplica && hosts.filter((host) => host.isReplica).length >= limits.replicaHosts)
-    throw new BatonError(
-      'no-capacity',
-      `the cluster has ${limits.replicaHosts} replicas, which is the limit`,
-      {
-        hint: 'join without --replica, or first remove a replica host',
-      },
-    );
+  if (isReplica && hosts.filter((host) => host.isReplica).length >= limits.replicas)
+    throw new BatonError('no-capacity', `the cluster has ${limits.replicas} replicas, which is the limit`, {
+      hint: 'join without --replica, or first remove a replica host',
+    });
 }
 
 /** @param passwordsOf creates the NATS passwords of a new host */

@@ -13,25 +13,40 @@ const mutant = (id: string, title: string, source: string, ...edits: readonly Ed
 });
 
 export const membership: readonly Mutant[] = [
-  mutant('change-before-own-commit', 'a leader changes the membership before the first commit of its term', 'raft-dev, 2015', {
-    file: CHANGES,
-    find: "  if (s.log.commit < s.termStartIndex) return because('pending');\n",
-    replace: '',
-  }),
-  mutant('two-changes-at-once', 'a leader appends a change while the previous one is not committed', 'thesis 4.1', {
-    file: CHANGES,
-    find: "  if (s.membership.index > s.log.commit) return because('pending');\n",
-    replace: '',
-  }),
+  mutant(
+    'change-before-own-commit',
+    'a leader changes the membership before the first commit of its term',
+    'raft-dev, 2015',
+    {
+      file: CHANGES,
+      find: "  if (s.log.commit < s.termStartIndex) return because('pending');\n",
+      replace: '',
+    },
+  ),
+  mutant(
+    'two-changes-at-once',
+    'a leader appends a change while the previous one is not committed',
+    'thesis 4.1',
+    {
+      file: CHANGES,
+      find: "  if (s.membership.index > s.log.commit) return because('pending');\n",
+      replace: '',
+    },
+  ),
   mutant(
     'removed-replica-disrupts',
     'members process the vote requests of a removed replica, and adopt the term that it asks for',
     'thesis 4.2.3',
-    { file: 'src/core/raft/admission.ts', find: '  if (isRemoved) {', replace: "  if (isRemoved && message.body.kind !== 'vote-request') {" },
+    {
+      file: 'src/core/raft/admission.ts',
+      find: '  if (isRemoved) {',
+      replace: "  if (isRemoved && message.body.kind !== 'vote-request') {",
+    },
     {
       file: 'src/core/raft/election.ts',
       find: '  if (s.leader === from && (term > s.term',
-      replace: "  if (!s.peers.has(from) && term >= s.term) becomeFollower(s, term + 1, '');\n  if (s.leader === from && (term > s.term",
+      replace:
+        "  if (!s.peers.has(from) && term >= s.term) becomeFollower(s, term + 1, '');\n  if (s.leader === from && (term > s.term",
     },
   ),
   mutant('learner-counts', 'the acknowledgement of a learner counts for a commit', 'own', {

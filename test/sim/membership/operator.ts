@@ -115,7 +115,8 @@ export class Operator {
       if (controlPlane === undefined || process === undefined) continue;
       const lost = new Promise<undefined>((resolve) => process.onExit(() => resolve(undefined)));
       try {
-        if ((await Promise.race([ask(controlPlane), lost, this.#sleep(ATTEMPT_MS)]))?.done === true) return true;
+        if ((await Promise.race([ask(controlPlane), lost, this.#sleep(ATTEMPT_MS)]))?.done === true)
+          return true;
       } catch (error) {
         if (isBatonError(error, 'not-leader')) continue;
         this.#world.tell(`${text}: ${explain(error)}`);
@@ -130,7 +131,10 @@ export class Operator {
   #elected(): SimReplica | undefined {
     return this.#world.replicas.find(
       ({ process, controlPlane }) =>
-        process?.alive === true && !process.paused && controlPlane?.isReady() === true && controlPlane.raft().role === 'leader',
+        process?.alive === true &&
+        !process.paused &&
+        controlPlane?.isReady() === true &&
+        controlPlane.raft().role === 'leader',
     );
   }
 
@@ -138,13 +142,16 @@ export class Operator {
   mayLose(replica: SimReplica): boolean {
     const { replicas } = this.#world;
     const status = this.#world.leader()?.controlPlane?.raft();
-    if (status === undefined || status.membership.index > status.commit || this.dead.has(replica.id)) return false;
+    if (status === undefined || status.membership.index > status.commit || this.dead.has(replica.id))
+      return false;
     if (replicas.some(({ disk }) => disk.log.term > status.term)) return false;
     const isImpaired = (one: SimReplica): boolean =>
       one.disk.isRotten ||
       (this.#hasLostDisk.has(one) && one.disk.log.identity?.voter !== true) ||
       (this.dead.has(one.id) && one.process !== undefined);
-    return !this.members.some(isImpaired) && votersOf(status.membership).length >= (this.#removals > 0 ? 4 : 3);
+    return (
+      !this.members.some(isImpaired) && votersOf(status.membership).length >= (this.#removals > 0 ? 4 : 3)
+    );
   }
 
   losesDisk(replica: SimReplica): void {

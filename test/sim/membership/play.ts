@@ -108,7 +108,8 @@ function disagreement(world: World, { members }: Operator): string | undefined {
   for (const { id, controlPlane } of members) {
     if (controlPlane?.isReady() !== true || !controlPlane.raft().voter) return `${id} has no vote`;
     if (controlPlane.stateHash() !== leader.stateHash()) return `${id} has another state`;
-    if (JSON.stringify(controlPlane.members) !== JSON.stringify(leader.members)) return `${id} has other members`;
+    if (JSON.stringify(controlPlane.members) !== JSON.stringify(leader.members))
+      return `${id} has other members`;
   }
   return undefined;
 }

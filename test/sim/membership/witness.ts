@@ -7,7 +7,8 @@ import type { SimReplica } from '../members.ts';
 import type { World } from '../world.ts';
 
 const idsOf = ({ members }: Membership): string[] => members.map(({ id }) => id);
-const without = (ids: readonly string[], others: readonly string[]): string[] => ids.filter((id) => !others.includes(id));
+const without = (ids: readonly string[], others: readonly string[]): string[] =>
+  ids.filter((id) => !others.includes(id));
 
 export class MembershipWitness {
   readonly counts: Record<string, number> = {};
@@ -56,14 +57,19 @@ export class MembershipWitness {
     if (membership.index === 0) return;
     const text = JSON.stringify(membership);
     const known = this.#byIndex.get(membership.index);
-    if (known !== undefined && known !== text) this.#violation(`${id} has another membership at ${membership.index}`);
+    if (known !== undefined && known !== text)
+      this.#violation(`${id} has another membership at ${membership.index}`);
     this.#byIndex.set(membership.index, text);
     if (membership.index <= before.index) return;
     this.committed = membership;
-    const [added, removed] = [without(idsOf(membership), idsOf(before)), without(idsOf(before), idsOf(membership))];
+    const [added, removed] = [
+      without(idsOf(membership), idsOf(before)),
+      without(idsOf(before), idsOf(membership)),
+    ];
     const promoted = without(votersOf(membership), votersOf(before));
     this.#world.tell(`members ${idsOf(membership).join(' ')}, voters ${votersOf(membership).join(' ')}`);
-    if (added.length + removed.length + promoted.length > 1) this.#violation(`${membership.index} changes two replicas`);
+    if (added.length + removed.length + promoted.length > 1)
+      this.#violation(`${membership.index} changes two replicas`);
     if (before.removed.some((gone) => added.includes(gone))) this.#violation(`${added.join()} is back`);
     this.count('added', added.length);
     this.count('promoted', promoted.length);
@@ -84,8 +90,12 @@ export class MembershipWitness {
   #demandMajority(digest: Digest): void {
     if (this.committed === undefined || this.#excused.has(digest)) return;
     const voters: readonly string[] = votersOf(this.committed);
-    const holders = this.#world.replicas.filter(({ id, disk }) => voters.includes(id) && disk.artifacts.has(digest));
+    const holders = this.#world.replicas.filter(
+      ({ id, disk }) => voters.includes(id) && disk.artifacts.has(digest),
+    );
     if (2 * holders.length <= voters.length)
-      this.#world.violation(`artifact safety: ${holders.length} of ${voters.join(' ')} hold an acknowledged artifact`);
+      this.#world.violation(
+        `artifact safety: ${holders.length} of ${voters.join(' ')} hold an acknowledged artifact`,
+      );
   }
 }

@@ -473,7 +473,6 @@ export const LIMIT_ENTRIES: Readonly<Record<keyof typeof limits, LimitEntry>> = 
   commandBytes: [INTERNAL, 'Size of one Raft log entry', 'The limits on functions keep entries smaller.'],
   raftAppendBytes: [INTERNAL, 'Size of one Raft append', 'The rest goes into the next append.'],
   hosts: [CLUSTER, 'Hosts of `baton host`', NO_CAPACITY],
-  replicaHosts: [CLUSTER, 'Hosts with a replica', NO_CAPACITY],
   removedHosts: [CLUSTER, 'Removed hosts that are remembered', 'The oldest are refused as unknown hosts.'],
   initialHostNumber: [CLUSTER, 'Number of an adopted host', INVALID],
   joinTokens: [CLUSTER, 'Join tokens', 'Spent ones are dropped; if all are valid, `no-capacity`.'],
