@@ -192,7 +192,7 @@ function membershipOf(groups: ReadonlyMap<string, MetaGroup>, names: Names): Omi
 function streamViewOf({ config, cluster }: StreamInfo, names: Names): StreamView {
   const desired = cluster?.desired;
   return {
-    hasLeader: Boolean(cluster?.leader),
+    leader: cluster?.leader || undefined,
     copies: config.num_replicas,
     holders: names.of(cluster),
     move: desired && { to: names.of(desired), status: desired.status?.description ?? 'starting' },

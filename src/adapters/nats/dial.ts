@@ -61,7 +61,8 @@ export async function dial(server: string, login: Login): Promise<NatsConnection
     if (identity === undefined) throw error;
     const name = datedName(identity.certificate);
     if (alert !== undefined) throw new KeyRefusedError(`${name} is refused by the server: ${alert}`);
-    if (!/ECONNRESET|EPIPE|closed/i.test(explain(error))) throw error;
+    // The probe has just succeeded. The client reports a connection that ends without an error as refused.
+    if (!/ECONNRESET|EPIPE|closed|connection refused$/i.test(explain(error))) throw error;
     throw new KeyRefusedError(
       `the server closes the connection after the TLS handshake: the key of ${name} may be revoked, or missing from pinned_certs`,
     );

@@ -1,7 +1,8 @@
 /**
  * The next step that brings JetStream's servers, and the copies of the queue's stream, to the wanted servers. A new server joins by itself.
  *
- *   QM1  a server is removed only after the stream has left it. JetStream drops a copy only once the remaining ones have caught up;
+ *   QM1  a live server is removed only after the stream has left it. JetStream drops a copy only once the remaining ones have caught up.
+ *        A dead one is removed at once if another server leads the stream: an evacuation would wait for its consumers for ever;
  *   QM2  a server is removed only if a majority of the remaining ones is up;
  *   QM3  the number of copies is lowered only when all are on wanted servers, because JetStream chooses which ones to drop;
  *   QM4  a group without a majority is forced only if exactly half of it is up, and the other half is unwanted. Every majority included a
@@ -21,7 +22,7 @@ export interface QueueView {
 }
 
 export interface StreamView {
-  readonly hasLeader: boolean;
+  readonly leader: string | undefined;
   /** As configured. */
   readonly copies: number;
   readonly holders: readonly string[];
@@ -59,7 +60,7 @@ export function nextQueueStep(view: QueueView, wanted: readonly string[], maxCop
   const [leaving] = [...without(unwanted, up), ...unwanted];
   if (leaving !== undefined && staying.length > 0) return removal(leaving, view, stream, wanted);
   if (stream !== undefined && staying.length > 0) {
-    if (!stream.hasLeader) return wait("the queue's stream has no leader");
+    if (stream.leader === undefined) return wait("the queue's stream has no leader");
     const target = Math.min(maxCopies, staying.length);
     const copies = Math.min(target, Math.max(stream.copies, within(staying, up).length));
     if (stream.move !== undefined) return wait(`the queue's stream is being copied: ${stream.move.status}`);
@@ -82,11 +83,12 @@ function removal(
   // QM2
   if (successor === undefined || 2 * within(remaining, up).length <= remaining.length)
     return wait(`without ${server}, JetStream has no majority; down: ${without(remaining, up).join(', ')}`);
-  if (stream !== undefined && !stream.hasLeader) {
+  if (stream !== undefined && stream.leader === undefined) {
     const isLost = stream.holders.includes(server) && hasLostUnwantedHalf(stream.holders, up, wanted);
     return isLost ? { kind: 'remove', server } : wait("the queue's stream has no leader");
   }
   // QM1
+  if (!up.includes(server) && stream?.leader !== server) return { kind: 'remove', server };
   if (stream?.move?.to.includes(server)) return { kind: 'evacuate', server };
   if (stream?.move !== undefined && (stream.move.to.length === 0 || stream.holders.includes(server)))
     return wait(`the queue's stream is leaving ${server}: ${stream.move.status}`);
