@@ -27,6 +27,7 @@ export { withoutUnknown } from '../resources/plain.ts';
 export { demandSecretSizes } from '../resources/secret-sizes.ts';
 export { changedKeys } from '../resources/spec-changes.ts';
 export { SHORT_KEYS } from '../resources/keys.ts';
+export { parseLifetime } from '../resources/token.ts';
 export { canonicalDocument } from '../resources/written.ts';
 export { EVENT_KINDS } from '../../core/leader/event-kinds.ts';
 export { ROLES } from '../../core/model/token.ts';

@@ -1,7 +1,6 @@
 /** `baton token create|list|revoke`: who may do what (docs/operate/tokens.md). */
 import { Option, type Command } from 'commander';
-import { ROLES, type Token } from '../../api/client/client.ts';
-import { parseLifetime } from '../../api/resources/token.ts';
+import { parseLifetime, ROLES, type Token } from '../../api/client/client.ts';
 import { Context } from '../context.ts';
 import { duration, usage } from '../flags.ts';
 import { ageText, type Column } from '../output.ts';
