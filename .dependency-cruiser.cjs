@@ -109,7 +109,12 @@ module.exports = {
       from: { path: '^src/', pathNot: [cli] },
       to: { path: cluster },
     },
-    rule('cluster-spawns', cluster, [lib, tls, config], 'it runs processes and imports none of their code'),
+    rule(
+      'cluster-spawns',
+      cluster,
+      [lib, tls, config, `${api}client/`],
+      'it runs processes and imports none of their code',
+    ),
     rule(
       'chaos-is-an-outsider',
       '^chaos/',

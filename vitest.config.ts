@@ -27,7 +27,7 @@ const FAILOVER = e2e('leader-kill');
 const SHARED = e2e('async', 'grpc', 'habits', 'metrics', 'routes', 'shop');
 /** These assert a duration, count on a stable leader under load, or inspect the whole host. */
 const EXCLUSIVE = [
-  ...e2e('draining', 'first-call', 'hanging', 'hosts', 'isolation', 'partitions', 'updates'),
+  ...e2e('draining', 'first-call', 'hanging', 'host-commands', 'hosts', 'isolation', 'partitions', 'updates'),
   'test/integration/drivers/programs.test.ts',
   'test/integration/jail/doctor.test.ts',
   'test/integration/nats-moves.test.ts',

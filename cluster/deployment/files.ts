@@ -11,14 +11,15 @@ import { joinHostPort } from '../../src/lib/host-port.ts';
 import { filesIn, type TlsFiles } from '../../src/tls/files.ts';
 import { renderNatsConf, type NatsUser } from '../nats/render.ts';
 import {
-  PORTS,
-  SANDBOX_PORTS,
-  TLS_DIR,
-  type Place,
-  type ReplicaPlace,
-  type Site,
-  type Unit,
-} from './site.ts';
+  controlPlaneFile,
+  dataPlaneFile,
+  rotated,
+  workerFile,
+  type BusUser,
+  type ProcessSite,
+  type Tokens,
+} from './process-files.ts';
+import { PORTS, TLS_DIR, type Place, type ReplicaPlace, type Site, type Unit } from './site.ts';
 
 export interface SiteFiles {
   /** By NATS server. */
@@ -31,7 +32,7 @@ export interface SiteFiles {
   readonly apiToken: string;
 }
 
-const randomSecret = (): string => randomBytes(24).toString('hex');
+export const randomSecret = (): string => randomBytes(24).toString('hex');
 
 export function siteFiles(site: Site, secret: () => string = randomSecret): SiteFiles {
   const maker = new Maker(site, secret);
@@ -50,12 +51,7 @@ export function siteFiles(site: Site, secret: () => string = randomSecret): Site
 }
 
 class Maker {
-  readonly tokens: {
-    readonly api: string;
-    readonly replica: string;
-    readonly worker: string;
-    readonly dataPlane: string;
-  };
+  readonly tokens: Tokens;
   readonly #site: Site;
   readonly #passwords = new Map<string, string>();
   readonly #system: string;
@@ -118,73 +114,29 @@ class Maker {
   }
 
   /** The nearest server first; the others in an order that spreads processes without a server on their host. */
-  #nats(user: string, index: number, near: string | undefined): object {
-    const { replicas } = this.#site;
-    const own = index % replicas.length;
-    const hosts = [...replicas.slice(own), ...replicas.slice(0, own)].map(({ nats }) => nats.host);
+  #bus(user: string, index: number, near?: string): BusUser {
+    const hosts = rotated(this.#site.replicas, index).map(({ nats }) => nats.host);
     if (near !== undefined) hosts[0] = near;
-    return {
-      servers: hosts.map((host) => `nats://${joinHostPort(host, PORTS.nats)}`),
-      user,
-      password: this.#password(user),
-    };
+    return { hosts, password: this.#password(user) };
+  }
+
+  get #processSite(): ProcessSite {
+    const tls = (unit: Unit): TlsFiles | undefined => this.#tls(unit);
+    return { ...this.#site, tls, listenHost: this.#everywhere, tokens: this.tokens };
   }
 
   controlPlane(place: ReplicaPlace): object {
-    const { cluster, replicas } = this.#site;
-    return {
-      cluster,
-      replica: place.id,
-      dataDir: this.#site.stateDir('control-plane'),
-      tls: this.#tls('control-plane'),
-      members: replicas.map(({ id, host }) => ({
-        id,
-        grpc: joinHostPort(host, PORTS.grpc),
-        http: joinHostPort(host, PORTS.http),
-      })),
-      nats: {
-        ...this.#nats(`replica-${place.id}`, replicas.indexOf(place), place.nats.near),
-        system: { user: 'system', password: this.#system },
-      },
-      grpc: { host: this.#everywhere, port: PORTS.grpc },
-      http: { host: this.#everywhere, port: PORTS.http },
-      tokens: this.tokens,
-    };
+    const { replicas } = this.#site;
+    const bus = this.#bus(`replica-${place.id}`, replicas.indexOf(place), place.nats.near);
+    return controlPlaneFile(this.#processSite, place, { ...bus, systemPassword: this.#system }, replicas);
   }
 
   dataPlane(place: Place, index: number): object {
-    const tls = this.#tls('data-plane');
-    return {
-      cluster: this.#site.cluster,
-      dataPlane: place.id,
-      stateDir: this.#site.stateDir('data-plane'),
-      tls,
-      nats: this.#nats(`data-plane-${place.id}`, index, undefined),
-      caller: { host: this.#everywhere, port: PORTS.caller, tls: tls && { cert: tls.cert, key: tls.key } },
-      peer: { host: this.#everywhere, port: PORTS.peer },
-      admin: { host: this.#everywhere, port: PORTS.admin },
-      advertiseHost: place.host,
-      tokens: { dataPlane: this.tokens.dataPlane },
-    };
+    return dataPlaneFile(this.#processSite, place, this.#bus(`data-plane-${place.id}`, index));
   }
 
   worker(place: Place, index: number): object {
-    const tls = this.#tls('worker');
-    return {
-      cluster: this.#site.cluster,
-      worker: place.id,
-      stateDir: this.#site.stateDir('worker'),
-      tls,
-      nats: this.#nats(`worker-${place.id}`, index, undefined),
-      host: place.host,
-      ports: SANDBOX_PORTS,
-      entryPort: tls && PORTS.entry,
-      admin: { host: this.#everywhere, port: PORTS.workerAdmin },
-      callerUrl: `${tls ? 'tls' : 'http'}://${this.#site.caller(place)}`,
-      capacity: this.#site.capacity,
-      isolation: this.#site.isolation,
-      tokens: { worker: this.tokens.worker },
-    };
+    return workerFile(this.#processSite, place, this.#bus(`worker-${place.id}`, index));
   }
 }
 

@@ -34,13 +34,14 @@ const DOWNLOAD_TIMEOUT_MS = 120_000;
 
 type Step = (tool: Tool, host: Host, progress: Progress) => Promise<Provisioned | string>;
 
-/** @throws BatonError `unavailable` in one line that says what to install */
+/** @param stricter replaces the tool's own values @throws BatonError `unavailable` in one line that says what to install */
 export async function provision(
   name: ToolName,
   progress: Progress,
   host: Host = thisMachine(),
+  stricter: Partial<Pick<Tool, 'minimum' | 'apt'>> = {},
 ): Promise<Provisioned> {
-  const tool = tools[name];
+  const tool = { ...tools[name], ...stricter };
   const explicit = host.env[tool.variable];
   if (explicit !== undefined && explicit !== '') return fromEnvironment(tool, host, explicit);
   const reasons: string[] = [];

@@ -96,6 +96,11 @@ Examples:
       await runWorker(flags.config, flags.label ?? []);
     });
   program
+    .command('sweep', { hidden: true })
+    .description('remove the processes and cgroups that a killed worker has left')
+    .argument('<directory>', 'the worker’s stateDir')
+    .action(async (directory: string) => (await import('./processes/sweep.ts')).sweep(directory));
+  program
     .command('bootstrap')
     .description('initialize the data directory of a replica in a new cluster')
     .requiredOption('--replica <id>', 'replica ID; must match the configuration file')

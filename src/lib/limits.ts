@@ -322,6 +322,11 @@ export const limits = {
   agentReportChars: 100,
   /** In one line of progress. */
   namedHosts: 3,
+  initTokenUses: 10,
+  hostClockSkewMs: 60_000,
+  hostWaitMs: 300_000,
+  hostHealthMs: 90_000,
+  hostLogBytes: 67_108_864,
 
   logLineBytes: 16_384,
   logBytesPerSandbox: 262_144,

@@ -12,6 +12,7 @@ import { duration, usage, wholeNumber } from '../flags.ts';
 import { ageText, type Column } from '../output.ts';
 import { counted } from '../quantities.ts';
 import type { Terminal } from '../terminal.ts';
+import { addLocalHostCommands } from './host-local.ts';
 
 const POLL_MS = 250;
 const CALL_TIMEOUT_MS = 5_000;
@@ -46,6 +47,7 @@ export function addHostCommands(program: Command, terminal: Terminal): void {
   const host = program
     .command('host')
     .description('create a cluster of hosts, and add, remove and upgrade them');
+  addLocalHostCommands(host, terminal);
   host
     .command('token')
     .description('create a join token, and print the command that uses it')

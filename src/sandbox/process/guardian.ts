@@ -179,7 +179,7 @@ export class Guardian {
   }
 }
 
-function killOne(pid: number): void {
+export function killOne(pid: number): void {
   try {
     process.kill(pid, 'SIGKILL');
   } catch {

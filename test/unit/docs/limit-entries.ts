@@ -487,6 +487,27 @@ export const LIMIT_ENTRIES: Readonly<Record<keyof typeof limits, LimitEntry>> = 
     'The client needs the new `ca.crt`.',
   ],
   distributedSecretsKeys: [CLUSTER, 'Keys for secrets that a new replica host receives', OLDEST_DROPPED],
+  initTokenUses: [
+    CLUSTER,
+    'Hosts that each join token of `baton host init` admits',
+    'Run `baton host token`.',
+  ],
+  hostClockSkewMs: [
+    CLUSTER,
+    'Difference between the clocks of a joining host and the cluster',
+    'The join is refused.',
+  ],
+  hostWaitMs: [
+    CLUSTER,
+    'Wait of `baton host init`, `join`, `leave` or `upgrade` without progress',
+    'The command fails, and can be repeated.',
+  ],
+  hostHealthMs: [
+    CLUSTER,
+    'Time for a process to become healthy in `baton host upgrade`',
+    'The upgrade is rolled back.',
+  ],
+  hostLogBytes: [CLUSTER, 'Log of a process on a host without systemd', 'It is moved to `log.1`.'],
   hostRestartMs: [
     CLUSTER,
     'Duration of an interrupted `baton host upgrade`',

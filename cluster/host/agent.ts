@@ -1,0 +1,270 @@
+/**
+ * The agent of a host. One loop polls the cluster, and another puts the last reply into effect.
+ *
+ *   HA1  a reply is on disk before it is applied, so the host starts again without any replica;
+ *   HA2  a version is reported as applied only after NATS has loaded it;
+ *   HA3  a replica host signs its own certificates when the cluster has not renewed them in time;
+ *   HA4  a mistake in settings.yaml never stops renewals: the last valid settings stay.
+ */
+import { randomUUID } from 'node:crypto';
+import { EventEmitter, once } from 'node:events';
+import { setTimeout as delay } from 'node:timers/promises';
+import type { SyncHostReply, SyncHostRequest } from '../../src/api/client/client.ts';
+import { explain, isBatonError } from '../../src/lib/errors.ts';
+import { certifyHost } from '../../src/tls/host-certificates.ts';
+import { tendLoneServer, type LoneServerOptions } from '../nats/lone-server.ts';
+import { packageRoot } from '../package-root.ts';
+import { Applier } from './applier.ts';
+import { ClusterLink, refusalOf } from './cluster-link.ts';
+import { natsConfOf, type Documents } from './documents.ts';
+import { completeFounding } from './founding.ts';
+import { publicKeysOf } from './keys.ts';
+import { hostCommand, type HostPaths } from './paths.ts';
+import {
+  acceptedSettingsFile,
+  receivedFile,
+  statusFile,
+  type AgentStatus,
+  type HostRecord,
+  type Received,
+} from './record.ts';
+import { natsServerIn } from './release.ts';
+import type { Services } from './services.ts';
+import { checkSettings } from './settings.ts';
+
+/** Together they are below the 5 s after which a new leader counts a host as dead, so a silent replica does not cause that. */
+const WAIT_MS = 3_000;
+const REPLY_MS = 1_500;
+const RETRY_MS = 100;
+/** After this long a failure is reported, and repeated more slowly. Elections and starts are shorter. */
+const LASTING_MS = 5_000;
+const SLOW_RETRY_MS = 1_000;
+
+export interface AgentOptions {
+  readonly paths: HostPaths;
+  readonly record: HostRecord;
+  readonly services: Services;
+  readonly version: string;
+  readonly logger: LoneServerOptions['logger'];
+  readonly signal: AbortSignal;
+}
+
+export class Agent {
+  readonly #options: AgentOptions;
+  readonly #applier: Applier;
+  readonly #link: ClusterLink;
+  readonly #settings: Documents;
+  /** `received`: there is something to apply. `applied`: there is something to report. */
+  readonly #events = new EventEmitter();
+  #received: Received;
+  #applied: Received | undefined;
+  #status: AgentStatus;
+  #tending: Promise<void> | undefined;
+
+  constructor(options: AgentOptions) {
+    const { paths, record, services } = options;
+    this.#options = options;
+    this.#applier = new Applier(paths, record, services);
+    this.#received = receivedFile.read(paths) ?? {};
+    this.#link = new ClusterLink(record, () => this.#received);
+    this.#settings = this.#validSettings();
+    const state = statusFile.read(paths)?.state === 'removed' ? 'removed' : '';
+    this.#status = {
+      run: randomUUID(),
+      release: packageRoot(),
+      isApplied: false,
+      state,
+      waitsFor: '',
+      problem: '',
+    };
+  }
+
+  /** Until the signal aborts, or the host is removed. */
+  async run(): Promise<void> {
+    const { paths, logger, signal, version } = this.#options;
+    this.#report({});
+    logger.info({ version }, 'agent is up');
+    const work = async (): Promise<void> => {
+      await this.#signIfLate();
+      await Promise.all([this.#applyLoop(), this.#syncLoop()]);
+      logger.warn(
+        {},
+        `this host was removed from its cluster; run ${hostCommand(paths, 'leave')} to delete its files`,
+      );
+      await this.#applier.stopAll();
+    };
+    try {
+      await Promise.race([work(), once(signal, 'abort')]);
+    } catch (error) {
+      if (!signal.aborted) throw error;
+    } finally {
+      this.#link.close();
+    }
+    if (signal.aborted) await this.#tending;
+  }
+
+  get #isRemoved(): boolean {
+    return this.#status.state === 'removed';
+  }
+
+  /** HA4 */
+  #validSettings(): Documents {
+    const { paths, record, logger } = this.#options;
+    try {
+      return checkSettings(paths, record).settings;
+    } catch (error) {
+      logger.warn(fieldsOf(error), 'keeping the previous settings');
+      return acceptedSettingsFile.read(paths) ?? {};
+    }
+  }
+
+  async #applyLoop(): Promise<void> {
+    const { logger, signal } = this.#options;
+    const failures = this.#failures('cannot apply the configuration');
+    while (!this.#isRemoved) {
+      const received = this.#received;
+      const { config, certificates } = received;
+      if (received === this.#applied || config === undefined || certificates === undefined) {
+        await once(this.#events, 'received', { signal });
+        continue;
+      }
+      try {
+        await this.#applier.apply({ config, certificates, settings: this.#settings }, signal);
+      } catch (error) {
+        await failures.after(error);
+        continue;
+      }
+      failures.end();
+      this.#applied = received;
+      this.#tendNats();
+      const certificatesUntil = new Date(certificates.expiresMs).toISOString();
+      logger.info({ version: config.version, run: config.run, certificatesUntil }, 'configuration applied');
+      this.#report({ isApplied: received === this.#received });
+      this.#events.emit('applied');
+    }
+  }
+
+  #tendNats(): void {
+    const { paths, record, logger, signal } = this.#options;
+    const conf = (): ReturnType<typeof natsConfOf> => {
+      const config = this.#applied?.config;
+      if (config?.replica === undefined) throw new Error('this host has no NATS server');
+      return natsConfOf(paths, record, config, config.replica);
+    };
+    if (record.isReplica && this.#applied?.config?.run.includes('nats') === true)
+      this.#tending ??= tendLoneServer({ conf, natsServer: natsServerIn(paths.current), logger, signal });
+  }
+
+  async #syncLoop(): Promise<void> {
+    const { paths, record, signal } = this.#options;
+    const failures = this.#failures('cannot reach the cluster');
+    while (!this.#isRemoved) {
+      signal.throwIfAborted();
+      try {
+        await this.#signIfLate();
+        await completeFounding(paths, record);
+        const reply = await this.#poll();
+        if (reply === undefined) continue;
+        failures.end();
+        this.#accept(reply);
+        // This replica has no leader, but another may have.
+        if (reply.host?.live === false) {
+          this.#link.moveOn();
+          await delay(RETRY_MS, undefined, { signal });
+        }
+      } catch (error) {
+        this.#link.moveOn();
+        if (refusalOf(error) === 'removed') this.#report({ state: 'removed', waitsFor: '' });
+        else await failures.after(error);
+      }
+    }
+    this.#events.emit('received');
+  }
+
+  /** Undefined: a configuration was applied meanwhile, which the next call reports at once. */
+  async #poll(): Promise<SyncHostReply | undefined> {
+    const { config, certificates } = this.#received;
+    const request: SyncHostRequest = {
+      hostSecret: this.#options.record.secret,
+      knownVersion: config?.version ?? '',
+      appliedVersion: this.#applied?.config?.version ?? '',
+      programVersion: this.#options.version,
+      certificateExpiresMs: certificates?.expiresMs ?? 0,
+      certificateIssuer: certificates?.issuer ?? '',
+      waitMs: this.#status.state === '' ? 0 : WAIT_MS,
+    };
+    const ended = new AbortController();
+    const applied = once(this.#events, 'applied', { signal: ended.signal }).then(() => undefined);
+    try {
+      return await Promise.race([applied, this.#link.client.call('syncHost', request, WAIT_MS + REPLY_MS)]);
+    } finally {
+      ended.abort();
+    }
+  }
+
+  #accept({ config, certificates, host }: SyncHostReply): void {
+    if (config !== undefined || certificates !== undefined)
+      this.#receive({
+        config: config ?? this.#received.config,
+        certificates: certificates ?? this.#received.certificates,
+      });
+    if (host !== undefined) this.#report({ state: host.state, waitsFor: host.waitsFor });
+  }
+
+  /** HA1 */
+  #receive(received: Received): void {
+    this.#received = receivedFile.write(this.#options.paths, received);
+    this.#report({ isApplied: false });
+    this.#events.emit('received');
+  }
+
+  /** HA3. The cluster renews them after a third of their lifetime. */
+  async #signIfLate(): Promise<void> {
+    const { paths, record, logger } = this.#options;
+    const { config, certificates } = this.#received;
+    const issuer = config?.replica?.issuer;
+    if (config === undefined || issuer === undefined) return;
+    if (Date.now() < (certificates?.expiresMs ?? 0) - issuer.lifetimeMs / 2) return;
+    const signed = await certifyHost(issuer, { ...config, publicKeys: publicKeysOf(paths, record) });
+    logger.info({}, 'no replica has renewed the certificates; signed them on this host');
+    this.#receive({ config, certificates: signed });
+  }
+
+  #report(change: Partial<AgentStatus>): void {
+    this.#status = { ...this.#status, ...change };
+    try {
+      statusFile.write(this.#options.paths, this.#status);
+    } catch {
+      // The disk is full, for example. The failure to write the next configuration is logged.
+    }
+  }
+
+  /** Logs a failure that lasts, once for each cause. */
+  #failures(line: string): { after(error: unknown): Promise<void>; end(): void } {
+    const { logger, signal } = this.#options;
+    let sinceMs: number | undefined;
+    let logged = '';
+    return {
+      after: (error) => {
+        signal.throwIfAborted();
+        sinceMs ??= performance.now();
+        const isLasting = performance.now() - sinceMs > LASTING_MS;
+        const problem = `${line}: ${explain(error)}`;
+        if (isLasting && problem !== logged) {
+          logger.warn(fieldsOf(error), `${line}; retrying`);
+          this.#report({ problem: (logged = problem) });
+        }
+        return delay(isLasting ? SLOW_RETRY_MS : RETRY_MS, undefined, { signal });
+      },
+      end: () => {
+        if (logged !== '') logger.info({}, `resolved: ${line}`);
+        if (logged !== '' && this.#status.problem === logged) this.#report({ problem: '' });
+        [sinceMs, logged] = [undefined, ''];
+      },
+    };
+  }
+}
+
+function fieldsOf(error: unknown): Record<string, unknown> {
+  return { error: explain(error), ...(isBatonError(error) && { log: error.fields['log'] }) };
+}

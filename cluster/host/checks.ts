@@ -1,0 +1,147 @@
+/** The checks of `init` and `join`. They change nothing. */
+import { randomUUID } from 'node:crypto';
+import { lookup } from 'node:dns/promises';
+import { once } from 'node:events';
+import { existsSync } from 'node:fs';
+import type { IncomingMessage } from 'node:http';
+import { get } from 'node:https';
+import { connect, createServer, isIPv6 } from 'node:net';
+import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
+import { CLUSTER_FILE } from '../../src/config/cluster.ts';
+import { isLoopback } from '../../src/config/common.ts';
+import { BatonError } from '../../src/lib/errors.ts';
+import { joinHostPort } from '../../src/lib/host-port.ts';
+import { limits } from '../../src/lib/limits.ts';
+import { PORTS } from '../deployment/site.ts';
+import { isPortFree } from '../local/ports.ts';
+import { packageRoot } from '../package-root.ts';
+import { isAtLeast } from '../provision/provision.ts';
+import type { Surroundings } from './machine.ts';
+import { manifestOf } from './package-copy.ts';
+import { filesOfHost, UNITS, type HostPaths } from './paths.ts';
+import type { HostRecord } from './record.ts';
+import { releasesOf } from './release.ts';
+import { unitName } from './systemd.ts';
+
+const CONNECT_MS = 10_000;
+/** It exists if systemd is the init system (sd_booted(3)). */
+const SYSTEMD_RUNS = '/run/systemd/system';
+
+const refusal = (message: string, hint: string, path?: string): BatonError =>
+  new BatonError(path === undefined ? 'unavailable' : 'invalid-argument', message, {
+    hint,
+    fields: { path },
+  });
+
+export function demandSystem(
+  { machine, paths }: Surroundings,
+  { usesSystemd, isolation }: Pick<HostRecord, 'usesSystemd' | 'isolation'>,
+  nodeVersion: string = process.versions.node,
+): void {
+  if (machine.platform !== 'linux')
+    throw refusal(`a host needs Linux, and this is ${machine.platform}`, 'use baton up for a local cluster');
+  const { engines } = manifestOf(packageRoot());
+  const [major = 0, minor = 0] = engines?.node?.match(/\d+/g)?.map(Number) ?? [];
+  if (!isAtLeast(nodeVersion, [major, minor]))
+    throw refusal(`Node ${nodeVersion} is too old`, `install Node ${major}.${minor} or later`);
+  if (usesSystemd && paths.dir !== undefined)
+    throw refusal('--dir: systemd’s units have fixed paths', 'add --no-systemd, or omit --dir', '--dir');
+  if (!machine.isRoot && (paths.dir === undefined || isolation === 'jail'))
+    throw refusal(
+      'setting up a host needs root',
+      'run it with sudo; without root, use --no-systemd --dir DIR --isolation none',
+    );
+  if (usesSystemd && !machine.isExecutable(SYSTEMD_RUNS))
+    throw refusal(
+      'systemd is not running on this machine',
+      'add --no-systemd to run the host in the foreground',
+    );
+}
+
+/** Nothing is overwritten that `baton host` has not made. */
+export function demandUnused(paths: HostPaths): void {
+  if (paths.dir !== undefined && existsSync(join(paths.dir, CLUSTER_FILE)))
+    throw refusal(`--dir: ${paths.dir} has a local cluster`, 'use another directory', '--dir');
+  const units = UNITS.map((unit) => join(paths.units, unitName(unit)));
+  const found = [...filesOfHost(paths), ...units, paths.current, releasesOf(paths)].find((path) =>
+    existsSync(path),
+  );
+  if (found !== undefined)
+    throw new BatonError('already-exists', `${found} exists, and baton host has not created it`, {
+      hint: 'adopt a cluster with static files as docs/operate/hosts.md describes, or remove its files first',
+    });
+}
+
+/** @returns the address for the host's listeners: a loopback address itself, and otherwise all of this machine's */
+export async function listenHostFor(address: string): Promise<string> {
+  const found = await lookup(address, { all: true }).catch(() => {
+    throw refusal(
+      `--address: ${address} does not resolve`,
+      'use a DNS name or IP address of this host',
+      '--address',
+    );
+  });
+  if (isLoopback(address)) return address;
+  return found.some((one) => isIPv6(one.address)) && (await isPortFree('::', 0)) ? '::' : '0.0.0.0';
+}
+
+export async function demandFreePorts(listenHost: string, ports: readonly number[]): Promise<void> {
+  const free = await Promise.all(ports.map((port) => isPortFree(listenHost, port)));
+  const taken = ports.filter((_port, i) => free[i] !== true);
+  if (taken.length === 0) return;
+  const fix = taken.includes(PORTS.nats)
+    ? '; for a packaged NATS, run systemctl disable --now nats-server'
+    : '';
+  const which = taken.length === 1 ? `port ${taken.join()} is` : `ports ${taken.join(', ')} are`;
+  throw refusal(`${which} in use on ${listenHost}`, `stop the program that ss -ltnp lists there${fix}`);
+}
+
+/** The address is one of this machine's, or a connection to it arrives here, as through NAT. */
+export async function demandOwnAddress(address: string, listenHost: string): Promise<void> {
+  const found = await lookup(address, { all: true });
+  for (const one of found) if (await isPortFree(one.address, 0)) return;
+  const nonce = randomUUID();
+  const server = createServer((socket) => socket.on('error', () => undefined).end(nonce));
+  await once(server.listen(PORTS.peer, listenHost), 'listening');
+  const socket = connect({ host: address, port: PORTS.peer, signal: AbortSignal.timeout(CONNECT_MS) });
+  const reply = await text(socket).catch(() => '');
+  server.close();
+  if (reply !== nonce)
+    throw refusal(
+      `--address: ${address} is not an address of this host, and its port ${PORTS.peer} does not lead here`,
+      'use a name or address at which all hosts, this one too, reach this host',
+      '--address',
+    );
+}
+
+/**
+ * Reads the cluster's clock from the Date header of a replica's health check. The certificate is not verified: a wrong clock would make that
+ * fail with a misleading error, and nothing secret is sent.
+ * @returns this host's address on that connection
+ */
+export async function demandSameClock(
+  host: string,
+  signal: AbortSignal,
+  port: number = PORTS.http,
+): Promise<string> {
+  const options = { host, port, path: '/healthz', rejectUnauthorized: false, agent: false };
+  const request = get({ ...options, signal: AbortSignal.any([signal, AbortSignal.timeout(CONNECT_MS)]) });
+  const [response] = (await once(request, 'response').catch((cause: unknown) => {
+    signal.throwIfAborted();
+    const { code = '' } = cause as NodeJS.ErrnoException;
+    throw refusal(
+      `cannot connect to ${joinHostPort(host, port)} (${code === 'ABORT_ERR' ? 'no response' : code})`,
+      `name a running replica host, and open its ports ${[PORTS.nats, PORTS.grpc, PORTS.http].join(', ')} to this host`,
+    );
+  })) as [IncomingMessage];
+  const { localAddress = '' } = response.socket;
+  request.on('error', () => undefined).destroy();
+  const aheadMs = Date.now() - Date.parse(response.headers.date ?? '');
+  if (Math.abs(aheadMs) > limits.hostClockSkewMs)
+    throw refusal(
+      `this host’s clock is ${Math.round(Math.abs(aheadMs) / 1_000)} s ${aheadMs > 0 ? 'ahead of' : 'behind'} that of ${host}`,
+      'synchronize both clocks, for example with timedatectl set-ntp true',
+    );
+  return localAddress;
+}

@@ -1,0 +1,114 @@
+/** A host's calls to its cluster. They carry the host secret, and show no certificate, so they also work after the host's have expired. */
+import { setTimeout as delay } from 'node:timers/promises';
+import { ApiClient, type HostProgress } from '../../src/api/client/client.ts';
+import { BatonError, isBatonError } from '../../src/lib/errors.ts';
+import { joinHostPort } from '../../src/lib/host-port.ts';
+import { Trust } from '../../src/tls/trust.ts';
+import { rotated } from '../deployment/process-files.ts';
+import { PORTS } from '../deployment/site.ts';
+import { replicaHosts } from './documents.ts';
+import type { Surroundings } from './machine.ts';
+import type { HostRecord, Received } from './record.ts';
+
+const CALL_TIMEOUT_MS = 15_000;
+const POLL_MS = 100;
+
+export const grpcAt = (host: string): string => joinHostPort(host, PORTS.grpc);
+
+export function clientFor(hosts: readonly string[], authorities: string): ApiClient {
+  const identity = new Trust(authorities);
+  return new ApiClient({
+    servers: hosts.map(grpcAt),
+    token: undefined,
+    identity,
+    timeoutMs: CALL_TIMEOUT_MS,
+  });
+}
+
+/** Follows the replicas and the authorities of the cluster's last reply. */
+export class ClusterLink {
+  readonly #record: HostRecord;
+  readonly #received: () => Received | undefined;
+  #open: { readonly key: string; readonly client: ApiClient } | undefined;
+  #turn = 0;
+
+  constructor(record: HostRecord, received: () => Received | undefined) {
+    this.#record = record;
+    this.#received = received;
+  }
+
+  get client(): ApiClient {
+    const config = this.#received()?.config;
+    const hosts = config === undefined ? this.#record.replicas : replicaHosts(config, this.#record);
+    const authorities = config?.authorities ?? this.#record.authority;
+    const key = [...hosts, authorities].join();
+    if (this.#open?.key === key) return this.#open.client;
+    this.close();
+    this.#open = { key, client: clientFor(rotated(hosts, this.#turn), authorities) };
+    return this.#open.client;
+  }
+
+  /** The next call begins at another replica, on a new connection. */
+  moveOn(): void {
+    this.#turn++;
+    this.close();
+  }
+
+  close(): void {
+    this.#open?.client.close();
+    this.#open = undefined;
+  }
+}
+
+/** The reason why the cluster has refused a token or the host secret; undefined: another error. */
+export function refusalOf(error: unknown): string | undefined {
+  const reason = isBatonError(error, 'unauthorized') ? error.fields['reason'] : undefined;
+  return typeof reason === 'string' ? reason : undefined;
+}
+
+const PASSING = [
+  'no-leader',
+  'not-leader',
+  'no-quorum',
+  'outcome-unknown',
+  'not-synced',
+  'unavailable',
+  'timeout',
+  'disconnected',
+] as const;
+
+export const mayPass = (error: unknown): boolean => PASSING.some((code) => isBatonError(error, code));
+
+export interface Patience {
+  /** For a cluster that does not respond. */
+  readonly silenceMs: number;
+  /** For one condition. */
+  readonly stepMs: number;
+}
+
+/** Repeats a call until its reply has `done`, and reports each condition that it waits for. */
+export async function untilDone(
+  { progress, signal }: Pick<Surroundings, 'progress' | 'signal'>,
+  link: ClusterLink,
+  { silenceMs, stepMs }: Patience,
+  call: (client: ApiClient) => Promise<HostProgress>,
+): Promise<void> {
+  let shown = { line: '', sinceMs: performance.now() };
+  for (let repliedMs = performance.now(); ; await delay(POLL_MS, undefined, { signal })) {
+    let reply: HostProgress;
+    try {
+      reply = await call(link.client);
+    } catch (error) {
+      if (!mayPass(error) || performance.now() - repliedMs > silenceMs) throw error;
+      link.moveOn();
+      continue;
+    }
+    if (reply.done) return;
+    repliedMs = performance.now();
+    if (reply.waitsFor !== shown.line) {
+      shown = { line: reply.waitsFor, sinceMs: repliedMs };
+      if (reply.waitsFor !== '') progress(`waiting for ${reply.waitsFor} …`);
+    } else if (repliedMs - shown.sinceMs > stepMs)
+      throw new BatonError('timeout', `waited ${stepMs / 1_000} s for ${reply.waitsFor}`);
+  }
+}

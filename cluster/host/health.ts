@@ -1,0 +1,139 @@
+/** Waits until a host's processes serve, and explains why they do not. */
+import { setTimeout as delay } from 'node:timers/promises';
+import { readDocument } from '../../src/config/parse.ts';
+import { BatonError } from '../../src/lib/errors.ts';
+import { joinHostPort } from '../../src/lib/host-port.ts';
+import { limits } from '../../src/lib/limits.ts';
+import { filesIn } from '../../src/tls/files.ts';
+import { Identity } from '../../src/tls/identity.ts';
+import { PORTS, type Unit } from '../deployment/site.ts';
+import { getText } from '../local/get.ts';
+import { untilJetStreamLeads } from '../nats/lone-server.ts';
+import { natsConfOf, nearHost } from './documents.ts';
+import type { Surroundings } from './machine.ts';
+import { servicesOf } from './manager.ts';
+import { natsPid } from './nats-reload.ts';
+import { configFile, tlsDirectory, unitsOf, type HostPaths } from './paths.ts';
+import { demandNotRemoved, receivedFile, statusFile, type AgentStatus, type HostRecord } from './record.ts';
+import type { Service } from './services.ts';
+
+const POLL_MS = 100;
+const ASK_MS = 3_000;
+/** Shorter waits print nothing. Also the interval at which exits are counted. */
+const QUIET_MS = 1_000;
+const REMIND_MS = 15_000;
+const MAX_EXITS = 3;
+
+interface Obstacle {
+  /** Its log may explain it. */
+  readonly service: Service;
+  /** Follows "waiting for". */
+  readonly line: string;
+}
+
+type Check = () => Promise<Obstacle | undefined> | Obstacle | undefined;
+
+const nameOf = (service: Service): string => (service === 'host' ? 'the agent' : service);
+
+async function isReady(paths: HostPaths, record: HostRecord, unit: Unit): Promise<boolean> {
+  if (unit === 'nats') return natsPid(paths) !== undefined && hasQueue(paths, record);
+  const isReplica = unit === 'control-plane';
+  const { admin } = readDocument(configFile(paths, unit)) as { admin?: { host: string; port: number } };
+  const host = admin === undefined || admin.host === record.listenHost ? nearHost(record) : admin.host;
+  const url = `${isReplica ? 'https' : 'http'}://${joinHostPort(host, admin?.port ?? PORTS.http)}/readyz`;
+  const identity = isReplica ? new Identity(filesIn(tlsDirectory(paths, unit))) : undefined;
+  return (await getText(url, { identity, timeoutMs: ASK_MS })) !== undefined;
+}
+
+/** With several servers, the leader watches the queue. */
+async function hasQueue(paths: HostPaths, record: HostRecord): Promise<boolean> {
+  const config = receivedFile.read(paths)?.config;
+  if (config?.replica?.routes.length !== 0) return true;
+  return untilJetStreamLeads(
+    natsConfOf(paths, record, config, config.replica),
+    AbortSignal.timeout(ASK_MS),
+  ).then(
+    () => true,
+    () => false,
+  );
+}
+
+function readiness(paths: HostPaths, record: HostRecord, unit: Unit): Check {
+  return async () =>
+    (await isReady(paths, record, unit)) ? undefined : { service: unit, line: `${unit} to become ready` };
+}
+
+function agentCheck(paths: HostPaths, isMet: (status: AgentStatus) => boolean): Check {
+  return () => {
+    const status = statusFile.read(paths);
+    if (status !== undefined && status.isApplied && isMet(status)) return undefined;
+    const problem = status?.problem ? `the agent (${status.problem})` : undefined;
+    return { service: 'host', line: problem ?? (status?.waitsFor || 'the processes to start') };
+  };
+}
+
+/** Until the cluster counts this host as active, and all its processes are ready. @param staleRun an agent whose status does not count */
+export function untilServing(at: Surroundings, record: HostRecord, staleRun?: string): Promise<void> {
+  const isActive = ({ run, state }: AgentStatus): boolean =>
+    run !== staleRun && (state === 'active' || state === 'restarting');
+  const ready = unitsOf(record.isReplica).map((unit) => readiness(at.paths, record, unit));
+  return until(at, record, [agentCheck(at.paths, isActive), ...ready], limits.hostWaitMs);
+}
+
+/** Restarts one process. The agent is healthy once it has applied its configuration. */
+export async function restartUntilHealthy(
+  at: Surroundings,
+  record: HostRecord,
+  service: Service,
+): Promise<void> {
+  const { paths } = at;
+  const staleRun = statusFile.read(paths)?.run;
+  at.progress(`restarting ${nameOf(service)} …`);
+  await servicesOf(at, record).restart(service);
+  const check =
+    service === 'host' ? agentCheck(paths, ({ run }) => run !== staleRun) : readiness(paths, record, service);
+  await until(at, record, [check], limits.hostHealthMs, [service]);
+}
+
+/** @param patienceMs for one obstacle @throws BatonError `unavailable` with the last lines of the process that fails */
+async function until(
+  at: Surroundings,
+  record: HostRecord,
+  checks: readonly Check[],
+  patienceMs: number,
+  watched: readonly Service[] = ['host', ...unitsOf(record.isReplica)],
+): Promise<void> {
+  const services = servicesOf(at, record);
+  const failure = async (service: Service, message: string): Promise<BatonError> =>
+    new BatonError('unavailable', `${message}; the last lines of ${nameOf(service)} follow`, {
+      fields: { log: (await services.lastLines(service)) || '(none)' },
+    });
+  const countExits = (): Promise<number[]> => Promise.all(watched.map((service) => services.exits(service)));
+  const before = await countExits();
+  let countedMs = performance.now();
+  let current = { line: '', sinceMs: 0, showMs: 0 };
+  for (let next = 0; next < checks.length;) {
+    demandNotRemoved(at.paths, record);
+    const obstacle = await checks[next]?.();
+    if (obstacle === undefined) {
+      next++;
+      continue;
+    }
+    const nowMs = performance.now();
+    if (obstacle.line !== current.line)
+      current = { line: obstacle.line, sinceMs: nowMs, showMs: nowMs + QUIET_MS };
+    if (nowMs > current.showMs) {
+      at.progress(`waiting for ${obstacle.line} …`);
+      current.showMs = nowMs + REMIND_MS;
+    }
+    if (nowMs - current.sinceMs > patienceMs)
+      throw await failure(obstacle.service, `waited ${patienceMs / 1_000} s for ${obstacle.line}`);
+    if (nowMs - countedMs > QUIET_MS) {
+      const exits = await countExits();
+      const failing = watched.find((_service, i) => (exits[i] ?? 0) - (before[i] ?? 0) >= MAX_EXITS);
+      if (failing !== undefined) throw await failure(failing, `${nameOf(failing)} keeps exiting`);
+      countedMs = performance.now();
+    }
+    await delay(POLL_MS, undefined, { signal: at.signal });
+  }
+}

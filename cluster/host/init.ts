@@ -1,0 +1,120 @@
+/** `baton host init`: a complete cluster on one host. */
+import { randomInt } from 'node:crypto';
+import type { ApiClient } from '../../src/api/client/client.ts';
+import { newSecret } from '../../src/api/client/credentials.ts';
+import { assert } from '../../src/lib/assert.ts';
+import { limits } from '../../src/lib/limits.ts';
+import { certifyHost } from '../../src/tls/host-certificates.ts';
+import { demandOwnAddress, demandUnused } from './checks.ts';
+import type { Documents } from './documents.ts';
+import { remove } from './files.ts';
+import { foundingConfig, newFounding, rootClient } from './founding.ts';
+import { publicKeysOf } from './keys.ts';
+import { run, type Surroundings } from './machine.ts';
+import { configFile, stateDirectory, type HostPaths } from './paths.ts';
+import {
+  foundingFile,
+  receivedFile,
+  recordFile,
+  updateRecord,
+  withHostLock,
+  type HostRecord,
+} from './record.ts';
+import { batonIn } from './release.ts';
+import { alreadySetUp, setUp } from './setup.ts';
+import { writeHostFiles } from './write-files.ts';
+
+const OPERATOR = 'operator';
+const DEFAULT_LIFETIME_MS = 90 * 86_400_000;
+
+export interface InitOptions extends Pick<HostRecord, 'address' | 'usesSystemd' | 'isolation'> {
+  readonly name: string | undefined;
+  readonly certificateLifetimeMs: number | undefined;
+}
+
+export async function initHost(at: Surroundings, options: InitOptions): Promise<HostRecord> {
+  const { paths } = at;
+  const { address, usesSystemd, isolation, name, certificateLifetimeMs } = options;
+  const record = await setUp(at, { origin: 'init', isReplica: true, usesSystemd, isolation }, address, {
+    locate: (before) => {
+      if (before === undefined) demandUnused(paths);
+      return Promise.resolve({ address, replicas: [address], authority: '' });
+    },
+    check: async ({ listenHost }, demandPorts) => {
+      await demandPorts();
+      await demandOwnAddress(address, listenHost);
+    },
+    enrol: (prepared, settings) => found(at, prepared, options, settings),
+  });
+  const config = receivedFile.read(paths)?.config;
+  if (name !== undefined && name !== config?.cluster)
+    throw alreadySetUp(paths, `for the cluster ${config?.cluster}`);
+  if (certificateLifetimeMs !== undefined && certificateLifetimeMs !== config?.replica?.issuer?.lifetimeMs)
+    throw alreadySetUp(paths, 'with another --certificate-lifetime');
+  return record;
+}
+
+/** No process has run yet (HU3), so an interrupted attempt starts anew. */
+async function found(
+  at: Surroundings,
+  record: HostRecord,
+  options: InitOptions,
+  settings: Documents,
+): Promise<void> {
+  const { machine, paths } = at;
+  const cluster = options.name ?? `baton-${randomInt(36 ** 5, 36 ** 6).toString(36)}`;
+  const founding = await newFounding(
+    paths,
+    record,
+    cluster,
+    options.certificateLifetimeMs ?? DEFAULT_LIFETIME_MS,
+  );
+  const config = foundingConfig(founding, cluster, record.address);
+  const issuer = config.replica?.issuer;
+  assert(issuer !== undefined, 'the first host has the authority');
+  const certificates = await certifyHost(issuer, { ...config, publicKeys: publicKeysOf(paths, record) });
+  foundingFile.write(paths, founding);
+  receivedFile.write(paths, { config, certificates });
+  await writeHostFiles(paths, record, { config, certificates, settings });
+  const data = stateDirectory(paths, 'control-plane');
+  remove(data);
+  const flags = ['--replica', `r${config.number}`, '--config', configFile(paths, 'control-plane')];
+  await run(machine, [batonIn(paths.current), 'bootstrap', ...flags]);
+  const { account } = record;
+  if (account !== undefined) await run(machine, ['chown', '-R', `${account.uid}:${account.gid}`, data]);
+}
+
+export interface Invitations {
+  readonly fingerprint: string;
+  readonly workerToken: string;
+  readonly replicaToken: string;
+  readonly operatorToken: string;
+}
+
+/** The tokens that `init` prints. The join tokens are new each time. */
+export async function invitationsOf(paths: HostPaths, record: HostRecord): Promise<Invitations> {
+  const client = rootClient(paths, record);
+  const joinToken = async (replica: boolean): Promise<string> =>
+    (await client.call('createJoinToken', { replica, lifetimeMs: 0, uses: limits.initTokenUses })).token;
+  try {
+    return {
+      fingerprint: (await client.call('listHosts', {})).authority?.fingerprint ?? '',
+      workerToken: await joinToken(false),
+      replicaToken: await joinToken(true),
+      operatorToken: await withHostLock(paths, () => operatorToken(paths, client)),
+    };
+  } finally {
+    client.close();
+  }
+}
+
+/** A revoked token does not come back: it is replaced. */
+async function operatorToken(paths: HostPaths, client: ApiClient): Promise<string> {
+  const stored = recordFile.read(paths)?.operatorToken;
+  const { rows } = await client.call('listTokens', {});
+  if (stored !== undefined && rows.some(({ name }) => name === OPERATOR)) return stored;
+  const token = newSecret();
+  updateRecord(paths, { operatorToken: token });
+  await client.mutate('createToken', { name: OPERATOR, role: 'operate', prefix: '', token });
+  return token;
+}

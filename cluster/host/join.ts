@@ -1,0 +1,66 @@
+/** `baton host join`: adds this host to a cluster. */
+import { fetchAuthority } from '../../src/api/client/authority.ts';
+import type { JoinHostReply } from '../../src/api/client/client.ts';
+import { parseJoinToken } from '../../src/api/client/credentials.ts';
+import { isLoopback } from '../../src/config/common.ts';
+import { BatonError } from '../../src/lib/errors.ts';
+import { fingerprintOf } from '../../src/tls/certificate.ts';
+import { certificatesIn } from '../../src/tls/files.ts';
+import { demandSameClock, demandUnused } from './checks.ts';
+import { clientFor, grpcAt } from './cluster-link.ts';
+import { publicKeysOf } from './keys.ts';
+import type { Surroundings } from './machine.ts';
+import { receivedFile, updateRecord, type HostRecord } from './record.ts';
+import { alreadySetUp, setUp } from './setup.ts';
+
+export interface JoinOptions extends Pick<HostRecord, 'usesSystemd' | 'isolation' | 'isReplica'> {
+  /** The address of a replica host. */
+  readonly server: string;
+  readonly token: string;
+  /** Undefined: this host's address on its connection to the server. */
+  readonly address: string | undefined;
+}
+
+export async function joinHost(at: Surroundings, options: JoinOptions): Promise<HostRecord> {
+  const { paths, signal } = at;
+  const { server, token, usesSystemd, isolation, isReplica } = options;
+  const { fingerprint } = parseJoinToken(token);
+  const request = async (record: HostRecord, dryRun: boolean): Promise<JoinHostReply> => {
+    const client = clientFor([server], record.authority);
+    const publicKeys = dryRun ? undefined : publicKeysOf(paths, record);
+    const fields = { token, hostSecret: record.secret, address: record.address, replica: isReplica };
+    return client.call('joinHost', { ...fields, publicKeys, dryRun }).finally(() => client.close());
+  };
+  const record = await setUp(at, { origin: 'join', usesSystemd, isolation, isReplica }, options.address, {
+    locate: async (before) => {
+      if (before === undefined) demandUnused(paths);
+      const local = await demandSameClock(server, signal);
+      const { pem } = await fetchAuthority(grpcAt(server), fingerprint);
+      const address = options.address ?? before?.address ?? local;
+      demandReachable(address, server);
+      return { address, replicas: [server], authority: pem };
+    },
+    check: async (planned, demandPorts) => {
+      await request(planned, true);
+      await demandPorts();
+    },
+    enrol: async (prepared) => {
+      const { cluster, replicas } = await request(prepared, false);
+      updateRecord(paths, { replicas: [...new Set([server, ...replicas])] });
+      at.progress(`joining the cluster ${cluster} as ${prepared.address} …`);
+    },
+  });
+  const config = receivedFile.read(paths)?.config;
+  const trusted = certificatesIn(record.authority + (config?.authorities ?? '')).map(fingerprintOf);
+  if (!trusted.includes(fingerprint))
+    throw alreadySetUp(paths, `for another cluster${config === undefined ? '' : `, ${config.cluster}`}`);
+  return record;
+}
+
+function demandReachable(address: string, server: string): void {
+  if (isLoopback(address) === isLoopback(server)) return;
+  throw new BatonError('invalid-argument', `--address: ${address} and ${server} cannot reach each other`, {
+    fields: { path: '--address' },
+    hint: 'use loopback addresses for all hosts, on one machine, or for none',
+  });
+}

@@ -1,0 +1,81 @@
+/** `baton host leave`: takes this host out of its cluster, and deletes its files. */
+import { existsSync } from 'node:fs';
+import { BatonError, explain, isBatonError } from '../../src/lib/errors.ts';
+import { limits } from '../../src/lib/limits.ts';
+import { ClusterLink, refusalOf, untilDone } from './cluster-link.ts';
+import { erase, removeEmptyDirectories } from './erase.ts';
+import type { Surroundings } from './machine.ts';
+import { hostCommand } from './paths.ts';
+import {
+  foundingFile,
+  receivedFile,
+  recordFile,
+  statusFile,
+  withHostLock,
+  type HostRecord,
+} from './record.ts';
+
+/** An election takes far less. */
+const SILENCE_MS = 10_000;
+const FORCED_STEP_MS = 30_000;
+
+export interface Left {
+  /** Undefined: this machine was not a host. */
+  readonly address: string | undefined;
+  /** The operator's own files. */
+  readonly kept: readonly string[];
+}
+
+export async function leaveHost(at: Surroundings, isForced: boolean): Promise<Left> {
+  const { paths } = at;
+  const record = recordFile.read(paths);
+  if (record === undefined) {
+    if (existsSync(paths.agent)) await withHostLock(paths, () => Promise.resolve());
+    if (existsSync(paths.agent)) removeEmptyDirectories(paths);
+    return { address: undefined, kept: [] };
+  }
+  return withHostLock(paths, async () => {
+    if (mayBeMember(at, record)) await release(at, record, isForced);
+    at.progress('stopping the processes and deleting the files …');
+    return { address: record.address, kept: await erase(at) };
+  });
+}
+
+/** A cluster whose `init` never finished has no data, and no token for another host. */
+function mayBeMember({ paths }: Surroundings, { stage, origin }: HostRecord): boolean {
+  if (stage === 'leaving' || statusFile.read(paths)?.state === 'removed') return false;
+  return origin === 'join' || (stage === 'member' && foundingFile.read(paths) === undefined);
+}
+
+async function release(at: Surroundings, record: HostRecord, force: boolean): Promise<void> {
+  const { paths, progress } = at;
+  const link = new ClusterLink(record, () => receivedFile.read(paths));
+  const patience = { silenceMs: SILENCE_MS, stepMs: force ? FORCED_STEP_MS : limits.hostWaitMs };
+  progress(`removing ${record.address} from its cluster …`);
+  try {
+    await untilDone(at, link, patience, (client) =>
+      client.call('changeHost', { hostSecret: record.secret, action: 'leave', force }),
+    );
+  } catch (cause) {
+    at.signal.throwIfAborted();
+    if (refusalOf(cause) !== undefined) return;
+    if (!force) throw refused(at, record, cause);
+    const fix = isBatonError(cause, 'conflict')
+      ? ''
+      : `; if the cluster lives on, run baton host remove ${record.address}`;
+    progress(`warning: leaving without the cluster’s consent: ${explain(cause)}${fix}`);
+  } finally {
+    link.close();
+  }
+}
+
+function refused({ paths }: Surroundings, { isReplica }: HostRecord, cause: unknown): BatonError {
+  const isLast = isReplica && (receivedFile.read(paths)?.config?.replicas.length ?? 0) <= 1;
+  const loss = isLast
+    ? 'deletes the cluster, with all its functions, secrets and queued calls'
+    : 'deletes this host’s data anyway';
+  return new BatonError('conflict', 'this host cannot leave', {
+    cause,
+    hint: `${hostCommand(paths, 'leave --force')} ${loss}`,
+  });
+}

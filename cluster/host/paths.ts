@@ -1,0 +1,93 @@
+/** The places of a host's files. Releases of different versions share them, so they never change. */
+import { join, resolve } from 'node:path';
+import { DEFAULT_KEY_FILE } from '../../src/config/key-file.ts';
+import type { Unit } from '../deployment/site.ts';
+
+export interface HostPaths {
+  /** The value of `--dir`, absolute; undefined: the system's directories. */
+  readonly dir: string | undefined;
+  /** The files that the processes read, and the operator's settings. */
+  readonly config: string;
+  /** A directory for each process, and the agent's. */
+  readonly state: string;
+  /** Only root may read it. */
+  readonly agent: string;
+  readonly installation: string;
+  /** A link to the release in use. */
+  readonly current: string;
+  readonly units: string;
+  /** The `baton` on everybody's PATH; undefined with `--dir`. */
+  readonly command: string | undefined;
+}
+
+/** @param root for tests */
+export function systemPaths(root = '/'): HostPaths {
+  return {
+    ...pathsOf(join(root, 'etc/baton'), join(root, 'var/lib/baton'), join(root, 'opt/baton')),
+    dir: undefined,
+    units: join(root, 'etc/systemd/system'),
+    command: join(root, 'usr/local/bin/baton'),
+  };
+}
+
+export function hostPaths(given: string | undefined): HostPaths {
+  if (given === undefined) return systemPaths();
+  const dir = resolve(given);
+  return {
+    ...pathsOf(join(dir, 'etc'), join(dir, 'state'), join(dir, 'opt')),
+    dir,
+    units: join(dir, 'units'),
+    command: undefined,
+  };
+}
+
+function pathsOf(
+  config: string,
+  state: string,
+  installation: string,
+): Omit<HostPaths, 'dir' | 'units' | 'command'> {
+  return { config, state, installation, agent: join(state, 'host'), current: join(installation, 'current') };
+}
+
+/** In the order in which they start. */
+export const UNITS: readonly Unit[] = ['nats', 'control-plane', 'data-plane', 'worker'];
+/** The data plane's last requests need the worker's sandboxes, and all need NATS. */
+export const STOP_ORDER: readonly Unit[] = ['data-plane', 'worker', 'control-plane', 'nats'];
+
+export const unitsOf = (isReplica: boolean): readonly Unit[] =>
+  isReplica ? UNITS : ['data-plane', 'worker'];
+
+export const configFile = ({ config }: HostPaths, unit: Unit): string =>
+  join(config, unit === 'nats' ? 'nats.conf' : `${unit}.yaml`);
+
+export const tlsDirectory = ({ config }: HostPaths, unit: Unit): string => join(config, 'tls', unit);
+
+export const stateDirectory = ({ state }: HostPaths, unit: Unit): string => join(state, unit);
+
+export const settingsFile = ({ config }: HostPaths): string => join(config, 'settings.yaml');
+export const contextFile = ({ config }: HostPaths): string => join(config, 'context.yaml');
+export const peersFile = ({ config }: HostPaths): string => join(config, 'tls/peers');
+export const secretsKeyFile = ({ config }: HostPaths): string => join(config, DEFAULT_KEY_FILE);
+export const clusterKeyFile = ({ config }: HostPaths): string => join(config, 'keys/cluster.key');
+
+/** Has the log and the pid of each process, without systemd. */
+export const logsDirectory = ({ state }: HostPaths): string => join(state, 'processes');
+
+/** The agent's files outside its own directory, and the processes' state. */
+export function filesOfHost(paths: HostPaths): string[] {
+  return [
+    ...UNITS.flatMap((unit) =>
+      [configFile, tlsDirectory, stateDirectory].map((pathOf) => pathOf(paths, unit)),
+    ),
+    ...[contextFile, peersFile, secretsKeyFile, clusterKeyFile, logsDirectory].map((pathOf) => pathOf(paths)),
+    `${contextFile(paths)}.lock`,
+  ];
+}
+
+/** One word for a shell. */
+export const shellWord = (word: string): string =>
+  /^[\w./:@%+=-]+$/.test(word) ? word : `'${word.replaceAll("'", String.raw`'\''`)}'`;
+
+/** For hints: a `baton host` command for this host. */
+export const hostCommand = ({ dir }: HostPaths, words: string): string =>
+  `baton host ${words}${dir === undefined ? '' : ` --dir ${shellWord(dir)}`}`;

@@ -1,0 +1,119 @@
+/**
+ * The steps that `init` and `join` share. Each can be repeated after an interruption.
+ *
+ *   HU1  nothing is changed, and no token is used, before all checks have passed. Only packages for jails are installed earlier;
+ *   HU2  the host secret and the keys are on disk before the cluster receives them, so a repeated request is the same request;
+ *   HU3  no process runs before the record's stage is `member`.
+ */
+import { existsSync, mkdirSync } from 'node:fs';
+import { newHostSecret } from '../../src/api/client/credentials.ts';
+import { BatonError } from '../../src/lib/errors.ts';
+import { demandFreePorts, demandSystem, listenHostFor } from './checks.ts';
+import { refusalOf } from './cluster-link.ts';
+import type { Documents } from './documents.ts';
+import { erase } from './erase.ts';
+import { makePrivateDirectory, writePrivate } from './files.ts';
+import { ensureKeys } from './keys.ts';
+import type { Surroundings } from './machine.ts';
+import { hostCommand, settingsFile, type HostPaths } from './paths.ts';
+import { demandNotRemoved, recordFile, updateRecord, withHostLock, type HostRecord } from './record.ts';
+import { installSelf, linkCommands } from './release.ts';
+import { checkSettings, SETTINGS_TEMPLATE } from './settings.ts';
+import { demandJails, ensureAccount } from './system-packages.ts';
+
+export type HostKind = Pick<HostRecord, 'origin' | 'usesSystemd' | 'isolation' | 'isReplica'>;
+
+/** The way in which a host becomes a member. */
+export interface Enrolment {
+  /** Runs first. @param before of an interrupted attempt */
+  locate(before: HostRecord | undefined): Promise<Pick<HostRecord, 'address' | 'replicas' | 'authority'>>;
+  /** Its own checks, after the address has resolved. @param demandPorts refuses ports that are in use */
+  check(record: HostRecord, demandPorts: () => Promise<void>): Promise<void>;
+  /** Runs when the release and the keys are in place. Afterwards the agent has all that it needs. */
+  enrol(record: HostRecord, settings: Documents): Promise<void>;
+}
+
+/** @param address undefined: any @returns at once on a host that is set up */
+export async function setUp(
+  at: Surroundings,
+  kind: HostKind,
+  address: string | undefined,
+  enrolment: Enrolment,
+): Promise<HostRecord> {
+  const { paths } = at;
+  demandSystem(at, kind);
+  const before = recordFile.read(paths);
+  if (before !== undefined) demandSame(paths, before, { ...kind, address: address ?? before.address });
+  if (before?.stage === 'member') return before;
+  const place = await enrolment.locate(before);
+  const listenHost = await listenHostFor(place.address);
+  const record: HostRecord = {
+    stage: 'preparing',
+    secret: newHostSecret(),
+    ...before,
+    ...kind,
+    ...place,
+    listenHost,
+  };
+  const { settings, ports } = checkSettings(paths, record);
+  await enrolment.check(record, () => demandFreePorts(listenHost, ports));
+  if (kind.isolation === 'jail') await demandJails(at, settings.worker ?? {});
+  else at.progress('warning: without jails, functions can read this host’s credentials');
+  at.signal.throwIfAborted();
+  return withHostLock(paths, async () => {
+    const now = recordFile.read(paths);
+    if (now?.secret !== before?.secret || now?.stage !== before?.stage)
+      throw new BatonError('conflict', 'another command has just changed this host', {
+        hint: 'repeat this one',
+      });
+    let mayBeMember = before?.origin === 'join';
+    try {
+      const prepared = await prepare(at, recordFile.write(paths, record));
+      at.signal.throwIfAborted();
+      mayBeMember = kind.origin === 'join';
+      await enrolment.enrol(prepared, settings);
+    } catch (error) {
+      if (!mayBeMember || refusalOf(error) !== undefined) await erase(at);
+      throw error;
+    }
+    return updateRecord(paths, { stage: 'member' });
+  });
+}
+
+async function prepare(at: Surroundings, { usesSystemd, isReplica }: HostRecord): Promise<HostRecord> {
+  const { paths } = at;
+  await installSelf(at, isReplica);
+  linkCommands(at);
+  if (usesSystemd) await ensureAccount(at);
+  const record = updateRecord(paths, {});
+  const gid = record.account?.gid;
+  if (gid === undefined) mkdirSync(paths.config, { recursive: true });
+  else makePrivateDirectory(paths.config, gid);
+  if (!existsSync(settingsFile(paths))) writePrivate(settingsFile(paths), SETTINGS_TEMPLATE);
+  ensureKeys(paths, record);
+  return record;
+}
+
+function demandSame(
+  paths: HostPaths,
+  record: HostRecord,
+  wanted: HostKind & { readonly address: string },
+): void {
+  demandNotRemoved(paths, record);
+  const differences = {
+    origin: `by baton host ${record.origin}`,
+    address: `with the address ${record.address}`,
+    isReplica: `${record.isReplica ? 'with' : 'without'} --replica`,
+    usesSystemd: `${record.usesSystemd ? 'without' : 'with'} --no-systemd`,
+    isolation: `with --isolation ${record.isolation}`,
+  };
+  for (const [key, how] of Object.entries(differences) as [keyof typeof differences, string][])
+    if (record[key] !== wanted[key]) throw alreadySetUp(paths, how);
+}
+
+/** @param how follows "set up" */
+export function alreadySetUp(paths: HostPaths, how: string): BatonError {
+  return new BatonError('already-exists', `this host was already set up ${how}`, {
+    hint: `repeat that command unchanged, or run ${hostCommand(paths, 'leave')} first`,
+  });
+}

@@ -1,0 +1,219 @@
+/**
+ * Takes systemd's place with `--no-systemd`: runs the agent and the other processes, restarts them, and keeps their logs. It stays the same
+ * process across upgrades, so its commands and its socket's protocol must work with later releases.
+ *
+ *   FG1  no process outlives the supervisor, however that ends.
+ */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { copyFileSync, rmSync, statSync, truncateSync } from 'node:fs';
+import { createServer, type Socket } from 'node:net';
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { explain } from '../../src/lib/errors.ts';
+import { limits } from '../../src/lib/limits.ts';
+import {
+  isAlive,
+  startDetached,
+  stopProcess,
+  type Command,
+  type StartedProcess,
+} from '../local/processes.ts';
+import { makePrivateDirectory } from './files.ts';
+import { configFile, logsDirectory, STOP_ORDER, type HostPaths } from './paths.ts';
+import type { Service } from './services.ts';
+import { serviceDirectory, socketPath, type SupervisorReply } from './supervised.ts';
+
+/** As in deploy/systemd. */
+const RESTART_MS = 1_000;
+const STOP_GRACE_MS = 30_000;
+const NODE_OPTIONS = '--max-semi-space-size=32';
+const LOG_CHECK_MS = 60_000;
+const ALL: readonly Service[] = ['host', ...STOP_ORDER];
+
+/** FG1: each line lists the process groups. The end of the input means that the supervisor is gone. */
+const GUARDIAN = `trap '' INT TERM HUP QUIT PIPE
+while read -r line; do groups=$line; done
+for group in $groups; do kill -s KILL -- "-$group"; done`;
+
+interface Child {
+  isWanted: boolean;
+  process: StartedProcess | undefined;
+  exits: number;
+  /** The operations on one service run one after the other. */
+  last: Promise<unknown>;
+}
+
+export class Supervisor {
+  /** Resolves when the agent and all others were stopped on request. */
+  readonly idle: Promise<void>;
+  readonly #paths: HostPaths;
+  readonly #log: (line: string) => void;
+  readonly #services = new Map<Service, Child>(
+    ALL.map((name) => [name, { isWanted: false, process: undefined, exits: 0, last: Promise.resolve() }]),
+  );
+  readonly #server = createServer((socket) => this.#serve(socket));
+  readonly #guardian = spawn('/bin/sh', ['-c', GUARDIAN], {
+    stdio: ['pipe', 'ignore', 'ignore'],
+    detached: true,
+    cwd: '/',
+  });
+  readonly #rotation = setInterval(() => this.#rotateLogs(), LOG_CHECK_MS);
+  readonly #stopping = new WeakSet<StartedProcess>();
+  #onIdle: () => void = () => undefined;
+  #isClosing = false;
+
+  constructor(paths: HostPaths, log: (line: string) => void) {
+    this.#paths = paths;
+    this.#log = log;
+    this.idle = new Promise((resolve) => (this.#onIdle = resolve));
+    this.#guardian.stdin.on('error', () => undefined);
+    process.on('SIGCHLD', this.#onChildExit);
+  }
+
+  /** Starts the agent, which starts the others. The caller has the host's lock, and has found no other supervisor. */
+  async open(): Promise<void> {
+    makePrivateDirectory(logsDirectory(this.#paths));
+    // They exist only if an earlier supervisor was killed together with its guardian.
+    for (const name of ALL) await stopProcess(serviceDirectory(this.#paths, name), STOP_GRACE_MS);
+    const socket = socketPath(this.#paths);
+    rmSync(socket.path, { force: true });
+    await once(this.#server.listen(socket.path), 'listening');
+    this.#server.once('close', socket.close);
+    await this.#operate('start', 'host');
+  }
+
+  async close(): Promise<void> {
+    this.#isClosing = true;
+    for (const name of ALL) await this.#operate('stop', name);
+    process.off('SIGCHLD', this.#onChildExit);
+    clearInterval(this.#rotation);
+    this.#server.close();
+    this.#guardian.stdin.end();
+  }
+
+  /** A request is one line, `OPERATION SERVICE`. The reply is one JSON object. */
+  #serve(socket: Socket): void {
+    socket.on('error', () => undefined).unref();
+    const lines = createInterface({ input: socket }).on('error', () => undefined);
+    lines.once('line', (line) => {
+      const [operation = '', name] = line.split(' ');
+      const reply = (fields: SupervisorReply): void => void socket.end(JSON.stringify(fields));
+      this.#operate(operation, name as Service).then(
+        (exits) => reply({ pid: process.pid, exits }),
+        (error: unknown) => reply({ pid: process.pid, exits: 0, error: explain(error) }),
+      );
+    });
+  }
+
+  /** @returns the number of the service's exits */
+  async #operate(operation: string, name: Service): Promise<number> {
+    const service = this.#services.get(name);
+    if (service === undefined) throw new Error(`no service ${name}`);
+    if (operation === 'status') return service.exits;
+    const done = service.last.then(() => this.#change(operation, name, service));
+    service.last = done.catch(() => undefined);
+    await done;
+    return service.exits;
+  }
+
+  async #change(operation: string, name: Service, service: Child): Promise<void> {
+    switch (operation) {
+      case 'start':
+        return this.#start(name, service);
+      case 'revive':
+        return service.isWanted ? this.#start(name, service) : undefined;
+      case 'stop':
+        service.isWanted = false;
+        await this.#stop(name, service);
+        if ([...this.#services.values()].every((one) => !one.isWanted && !one.process)) this.#onIdle();
+        return undefined;
+      case 'restart':
+        await this.#stop(name, service);
+        return this.#start(name, service);
+      case 'reload':
+        if (service.process !== undefined) process.kill(service.process.pid, 'SIGHUP');
+        return undefined;
+      default:
+        throw new Error(`no operation ${operation}`);
+    }
+  }
+
+  #start(name: Service, service: Child): void {
+    if (this.#isClosing) throw new Error('the host is stopping');
+    service.isWanted = true;
+    if (service.process !== undefined) return;
+    try {
+      service.process = startDetached(serviceDirectory(this.#paths, name), commandOf(this.#paths, name));
+      this.#updateGuardian();
+    } catch (error) {
+      this.#reviveLater(name, service, explain(error));
+    }
+  }
+
+  async #stop(name: Service, service: Child): Promise<void> {
+    const started = service.process;
+    if (started === undefined) return;
+    this.#stopping.add(started);
+    await stopProcess(serviceDirectory(this.#paths, name), STOP_GRACE_MS);
+    this.#forget(service, started);
+  }
+
+  readonly #onChildExit = (): void => {
+    for (const [name, service] of this.#services) {
+      const started = service.process;
+      if (started === undefined || this.#stopping.has(started) || isAlive(started)) continue;
+      this.#forget(service, started);
+      this.#reviveLater(name, service, `see ${join(serviceDirectory(this.#paths, name), 'log')}`);
+    }
+  };
+
+  #reviveLater(name: Service, service: Child, detail: string): void {
+    service.exits++;
+    this.#log(`${name === 'host' ? 'the agent' : name} exited and is restarted: ${detail}`);
+    setTimeout(() => void this.#operate('revive', name).catch(() => undefined), RESTART_MS).unref();
+  }
+
+  /** Kills the rest of its process group, as systemd's KillMode=mixed does. */
+  #forget(service: Child, { pid }: StartedProcess): void {
+    try {
+      process.kill(-pid, 'SIGKILL');
+    } catch {
+      // The group is empty.
+    }
+    service.process = undefined;
+    this.#updateGuardian();
+  }
+
+  #updateGuardian(): void {
+    const groups = [...this.#services.values()].flatMap((service) => service.process?.pid ?? []);
+    this.#guardian.stdin.write(`${groups.join(' ')}\n`);
+  }
+
+  /** The processes keep their files open for appending, so a log is copied and truncated. */
+  #rotateLogs(): void {
+    for (const name of ALL) {
+      const log = join(serviceDirectory(this.#paths, name), 'log');
+      if ((statSync(log, { throwIfNoEntry: false })?.size ?? 0) < limits.hostLogBytes) continue;
+      try {
+        copyFileSync(log, `${log}.1`);
+        truncateSync(log);
+      } catch (error) {
+        this.#log(`cannot rotate ${log}: ${explain(error)}`);
+      }
+    }
+  }
+}
+
+function commandOf(paths: HostPaths, name: Service): Command {
+  const { current, dir } = paths;
+  const baton = join(current, 'bin/baton');
+  if (name === 'host') {
+    const env = { TMPDIR: serviceDirectory(paths, name) };
+    return { file: baton, args: ['host', 'agent', ...(dir ? ['--dir', dir] : [])], env };
+  }
+  const config = ['--config', configFile(paths, name)];
+  if (name !== 'nats') return { file: baton, args: [name, ...config], env: { NODE_OPTIONS } };
+  const path = `PATH=${join(current, 'bin')}:${process.env['PATH'] ?? '/usr/bin:/bin'}`;
+  return { file: '/usr/bin/env', args: [path, '/bin/sh', join(current, 'deploy/run-nats.sh'), ...config] };
+}

@@ -1,0 +1,105 @@
+/** A host's processes as the units of deploy/systemd, with the paths of the installation. */
+import { existsSync, mkdirSync, readFileSync } from 'node:fs';
+import { basename, dirname, join } from 'node:path';
+import { packageRoot } from '../package-root.ts';
+import type { Host } from '../provision/host.ts';
+import { remove, removeIfEmpty, textOf, writeIfChanged } from './files.ts';
+import { attempt, LAST_LINES, run } from './machine.ts';
+import { STOP_ORDER, unitsOf, type HostPaths } from './paths.ts';
+import type { HostRecord } from './record.ts';
+import type { Service, Services } from './services.ts';
+
+const HEADER = '# Written by baton host, which replaces it. Use systemctl edit for changes.\n';
+const WITHOUT_JAILS = 'baton-worker.service.d/without-jails.conf';
+/** systemd's own (systemd.exec(5)). */
+const SYSTEM_PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
+
+export const unitName = (service: Service): string => `baton-${service}.service`;
+
+export class Systemd implements Services {
+  readonly #machine: Host;
+  readonly #paths: HostPaths;
+  readonly #record: Pick<HostRecord, 'isReplica' | 'isolation'>;
+
+  constructor(machine: Host, paths: HostPaths, record: Pick<HostRecord, 'isReplica' | 'isolation'>) {
+    this.#machine = machine;
+    this.#paths = paths;
+    this.#record = record;
+  }
+
+  async install(): Promise<void> {
+    const { isReplica, isolation } = this.#record;
+    const names = (['host', ...unitsOf(isReplica)] as const).map(unitName);
+    for (const name of isolation === 'none' ? [...names, WITHOUT_JAILS] : names) {
+      const path = join(this.#paths.units, name);
+      mkdirSync(dirname(path), { recursive: true });
+      writeIfChanged(path, this.#unitText(name), 0o644);
+    }
+    // Also without a change: an earlier attempt may have ended here.
+    await this.#systemctl('daemon-reload');
+  }
+
+  #unitText(name: string): string {
+    const { current } = this.#paths;
+    const source = name === unitName('host') ? join('host', name) : basename(name);
+    const template = readFileSync(join(packageRoot(), 'deploy/systemd', source), 'utf8');
+    if (name === WITHOUT_JAILS) return HEADER + template.replace(/^#.*\n/, '');
+    return (
+      HEADER +
+      template
+        .replaceAll('/opt/baton/', () => `${current}/`)
+        .replaceAll('/usr/local/bin/baton', () => `${current}/bin/baton`)
+        .replace('[Service]\n', () => `[Service]\nEnvironment=PATH=${current}/bin:${SYSTEM_PATH}\n`)
+    );
+  }
+
+  async uninstall(): Promise<void> {
+    const { units } = this.#paths;
+    const isOurs = (name: string): boolean => textOf(join(units, name))?.startsWith(HEADER) === true;
+    const services = (['host', ...STOP_ORDER] as const).filter((service) => isOurs(unitName(service)));
+    for (const service of services) await this.stop(service);
+    const names = services.map(unitName);
+    for (const name of [...names, WITHOUT_JAILS].filter(isOurs)) remove(join(units, name));
+    removeIfEmpty(dirname(join(units, WITHOUT_JAILS)));
+    await this.#systemctl('daemon-reload');
+    // It fails for units that have not failed, which systemd has already forgotten.
+    if (names.length > 0) await attempt(this.#machine, ['systemctl', 'reset-failed', ...names]);
+  }
+
+  async start(services: readonly Service[]): Promise<void> {
+    if (services.length > 0) await this.#systemctl('enable', '--now', ...services.map(unitName));
+  }
+
+  async stop(service: Service): Promise<void> {
+    if (existsSync(join(this.#paths.units, unitName(service))))
+      await this.#systemctl('disable', '--now', unitName(service));
+  }
+
+  async restart(service: Service): Promise<void> {
+    await this.#systemctl('restart', unitName(service));
+  }
+
+  async reloadNats(): Promise<void> {
+    await this.#systemctl('reload', unitName('nats'));
+  }
+
+  async exits(service: Service): Promise<number> {
+    const { output } = await attempt(this.#machine, [
+      'systemctl',
+      'show',
+      '-p',
+      'NRestarts',
+      unitName(service),
+    ]);
+    return Number(/^NRestarts=(\d+)$/m.exec(output)?.[1] ?? 0);
+  }
+
+  async lastLines(service: Service): Promise<string> {
+    const flags = ['--no-pager', '--output=cat', `--lines=${LAST_LINES}`, `--unit=${unitName(service)}`];
+    return (await attempt(this.#machine, ['journalctl', ...flags])).output.trim();
+  }
+
+  #systemctl(...args: readonly string[]): Promise<string> {
+    return run(this.#machine, ['systemctl', ...args]);
+  }
+}

@@ -1,0 +1,4 @@
+/** The texts that a host makes or checks before it calls the cluster. */
+export { hostAddress } from '../resources/host-identity.ts';
+export { newHostSecret, parseJoinToken } from '../resources/join-token.ts';
+export { newSecret } from '../resources/token-secret.ts';

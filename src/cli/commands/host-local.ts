@@ -1,0 +1,270 @@
+/** The `baton host` commands that work on this machine: init, join, leave, upgrade, reload and run (docs/operate/hosts.md). */
+import { Option, type Command } from 'commander';
+import { Agent } from '../../../cluster/host/agent.ts';
+import { initHost, invitationsOf, type Invitations } from '../../../cluster/host/init.ts';
+import { joinHost } from '../../../cluster/host/join.ts';
+import { leaveHost } from '../../../cluster/host/leave.ts';
+import type { Surroundings } from '../../../cluster/host/machine.ts';
+import { servicesOf } from '../../../cluster/host/manager.ts';
+import { configFile, hostPaths } from '../../../cluster/host/paths.ts';
+import { memberRecord, receivedFile, recordFile, type HostRecord } from '../../../cluster/host/record.ts';
+import { bringInNats } from '../../../cluster/host/release.ts';
+import { reloadHost, runHost } from '../../../cluster/host/run.ts';
+import { checkSettings } from '../../../cluster/host/settings.ts';
+import { upgradeHost } from '../../../cluster/host/upgrade.ts';
+import { PORTS } from '../../../cluster/deployment/site.ts';
+import { packageRoot } from '../../../cluster/package-root.ts';
+import { thisMachine } from '../../../cluster/provision/host.ts';
+import { hostAddress } from '../../api/client/credentials.ts';
+import { readDocument } from '../../config/parse.ts';
+import { BatonError } from '../../lib/errors.ts';
+import { joinHostPort } from '../../lib/host-port.ts';
+import { isLabel } from '../../lib/ids.ts';
+import { limits } from '../../lib/limits.ts';
+import { Context } from '../context.ts';
+import { duration, usage } from '../flags.ts';
+import { ageText } from '../output.ts';
+import type { Terminal } from '../terminal.ts';
+
+interface SetupFlags {
+  readonly address?: string;
+  readonly systemd: boolean;
+  readonly isolation: HostRecord['isolation'];
+}
+
+interface InitFlags extends SetupFlags {
+  readonly address: string;
+  readonly name?: string;
+  readonly certificateLifetime?: number;
+}
+
+interface JoinFlags extends SetupFlags {
+  readonly replica?: boolean;
+}
+
+interface ForceFlag {
+  readonly force?: boolean;
+}
+
+type Work = (at: Surroundings, context: Context) => Promise<void>;
+
+const withSetupFlags = (command: Command): Command =>
+  command
+    .option('--no-systemd', 'run in the foreground; with --dir, all files are below that directory')
+    .addOption(
+      new Option('--isolation <mode>', 'whether functions run in jails')
+        .choices(['jail', 'none'])
+        .default('jail'),
+    );
+
+export function addLocalHostCommands(host: Command, terminal: Terminal): void {
+  withSetupFlags(
+    host
+      .command('init')
+      .description('create a cluster on this host, and print the commands to join it')
+      .requiredOption('--address <address>', 'DNS name or IP address at which other hosts reach this one')
+      .option('--name <name>', 'name of the cluster (default: a random one)')
+      .option(
+        '--certificate-lifetime <time>',
+        'lifetime of the certificates, which renew themselves (default: 90d)',
+        (text) => Math.round(duration('--certificate-lifetime')(text) / 1_000) * 1_000,
+      ),
+  ).action((flags: InitFlags, command: Command) =>
+    onThisHost(terminal, command, (at, context) => init(at, context, flags)),
+  );
+  withSetupFlags(
+    host
+      .command('join')
+      .description('add this host to a cluster, with the join token in --token')
+      .argument('<server>', 'address of a replica host')
+      .option('--replica', 'also run a replica and a NATS server')
+      .option(
+        '--address <address>',
+        'at which other hosts reach this one (default: its address towards the server)',
+      ),
+  ).action((server: string, flags: JoinFlags, command: Command) =>
+    onThisHost(terminal, command, (at, context) => join(at, context, server, flags)),
+  );
+  addMemberCommands(host, terminal);
+  addInternalCommands(host, terminal);
+}
+
+function addMemberCommands(host: Command, terminal: Terminal): void {
+  host
+    .command('upgrade')
+    .description('drain this host, and restart its processes with another package')
+    .argument('<package>', 'a tarball from npm pack, or the directory of an installed baton')
+    .option('--force', 'skip the drain')
+    .action((given: string, { force }: ForceFlag, command: Command) =>
+      onThisHost(terminal, command, async (at, context) => {
+        const done = await upgradeHost(at, given, force === true);
+        context.value(done, () => `upgraded ${done.address} from ${done.from} to ${done.to}\n`);
+      }),
+    );
+  host
+    .command('reload')
+    .description('apply this host’s settings.yaml, and restart the processes whose settings have changed')
+    .action((_flags: object, command: Command) =>
+      onThisHost(terminal, command, async (at, context) => {
+        await reloadHost(at);
+        context.value(summaryOf(at), () => 'the settings are in effect\n');
+      }),
+    );
+  host
+    .command('run')
+    .description('start a stopped host again; in the foreground if it was set up with --no-systemd')
+    .action((_flags: object, command: Command) =>
+      onThisHost(terminal, command, (at, context) =>
+        runHost(at, memberRecord(at.paths), { isPatient: true, onServing: () => printServing(at, context) }),
+      ),
+    );
+  host
+    .command('leave')
+    .description('take this host out of its cluster, and delete baton’s data, files and units on it')
+    .option('--force', 'skip the drain; also leave as the last replica, or if the cluster does not respond')
+    .action(({ force }: ForceFlag, command: Command) =>
+      onThisHost(terminal, command, async (at, context) => {
+        const left = await leaveHost(at, force === true);
+        const kept = left.kept.length === 0 ? '' : `; your own files remain: ${left.kept.join(', ')}`;
+        context.value(left, () =>
+          left.address === undefined
+            ? 'nothing to remove: this is not a host of a cluster\n'
+            : `${left.address} has left, and its data is deleted${kept}\n`,
+        );
+      }),
+    );
+}
+
+/** Other releases call these. */
+function addInternalCommands(host: Command, terminal: Terminal): void {
+  host
+    .command('agent', { hidden: true })
+    .description('keep this host’s files and processes as the cluster wants them')
+    .action((_flags: object, command: Command) =>
+      onThisHost(terminal, command, async (at) => {
+        const { paths, signal } = at;
+        const found = recordFile.read(paths);
+        // On a removed host the agent completes stopping the processes.
+        const record = found?.stage === 'member' ? found : memberRecord(paths);
+        const log = (level: string) => (fields: object, msg: string) =>
+          terminal.out(
+            `${JSON.stringify({ level, time: new Date(), component: 'agent', ...fields, msg })}\n`,
+          );
+        const logger = { info: log('info'), warn: log('warn') };
+        const version = host.parent?.version() ?? '';
+        await new Agent({ paths, record, services: servicesOf(at, record), version, logger, signal }).run();
+        // A call to a silent replica cannot be canceled.
+        process.exit(0);
+      }),
+    );
+  host
+    .command('check-release', { hidden: true })
+    .description('check the settings with this release, and give it its NATS server')
+    .action((_flags: object, command: Command) =>
+      onThisHost(terminal, command, async (at) => {
+        const record = memberRecord(at.paths);
+        checkSettings(at.paths, record);
+        if (record.isReplica) await bringInNats(at, packageRoot());
+      }),
+    );
+}
+
+/** The first Ctrl-C ends the work in good order, and a second one at once. */
+async function onThisHost(terminal: Terminal, command: Command, work: Work): Promise<void> {
+  const context = new Context(terminal, command);
+  const { dir, server } = command.optsWithGlobals<{ dir?: string; server?: unknown }>();
+  if (server !== undefined) throw usage('--server', 'this command works on this machine only', 'remove it');
+  if (dir === '') throw usage('--dir', 'is empty', 'name the host’s directory, or omit the flag');
+  // The processes of other users must be able to read the installation.
+  process.umask(0o022);
+  const stopping = new AbortController();
+  process.on('SIGINT', () => (stopping.signal.aborted ? process.exit(130) : stopping.abort()));
+  for (const name of ['SIGTERM', 'SIGHUP'] as const) process.on(name, () => stopping.abort());
+  const { signal } = stopping;
+  const machines = { machine: thisMachine(signal), steadyMachine: thisMachine() };
+  try {
+    await work({ ...machines, signal, paths: hostPaths(dir), progress: context.progress }, context);
+  } catch (error) {
+    if (!signal.aborted || error instanceof BatonError) throw error;
+    throw new BatonError('canceled', 'interrupted', { hint: 'repeat the command to continue' });
+  }
+}
+
+async function init(at: Surroundings, context: Context, flags: InitFlags): Promise<void> {
+  const { name, certificateLifetime: certificateLifetimeMs, systemd: usesSystemd, isolation } = flags;
+  if (name !== undefined && !isLabel(name))
+    throw usage('--name', 'not a valid name', 'use 1 to 63 characters from a-z, 0-9 and "-"');
+  const { minCertificateMs: least, maxCertificateMs: most } = limits;
+  if (certificateLifetimeMs !== undefined && (certificateLifetimeMs < least || certificateLifetimeMs > most))
+    throw usage(
+      '--certificate-lifetime',
+      'out of range',
+      `use a time from ${ageText(least)} to ${ageText(most)}`,
+    );
+  const address = hostAddress(flags.address, '--address');
+  const record = await initHost(at, { address, name, certificateLifetimeMs, usesSystemd, isolation });
+  const onServing = async (): Promise<void> => {
+    const invitations = await invitationsOf(at.paths, record);
+    const summary = summaryOf(at);
+    context.value(
+      { ...summary, ...invitations },
+      () => servingText(summary) + invitationText(address, invitations),
+    );
+  };
+  await runHost(at, record, { isPatient: false, onServing });
+}
+
+async function join(at: Surroundings, context: Context, server: string, flags: JoinFlags): Promise<void> {
+  const { token } = context;
+  if (token === undefined)
+    throw usage('--token', 'missing', 'run baton host token on a replica host, and copy the whole command');
+  // Other users can read a command line, and this process may run for long.
+  process.title = 'baton host join';
+  const record = await joinHost(at, {
+    server: hostAddress(server.replace(new RegExp(`(?<=^[^:]*|\\]):${PORTS.grpc}$`), ''), 'SERVER'),
+    token: token.trim(),
+    address: flags.address === undefined ? undefined : hostAddress(flags.address, '--address'),
+    isReplica: flags.replica === true,
+    usesSystemd: flags.systemd,
+    isolation: flags.isolation,
+  });
+  await runHost(at, record, { isPatient: false, onServing: () => printServing(at, context) });
+}
+
+interface Summary {
+  readonly cluster: string;
+  readonly address: string;
+  readonly processes: readonly string[];
+  /** For callers of functions. */
+  readonly url: string;
+}
+
+function summaryOf({ paths }: Surroundings): Summary {
+  const { cluster = '', address = '', number = 0, replica } = receivedFile.read(paths)?.config ?? {};
+  const processes = [...(replica ? ['n', 'r'] : []), 'dp', 'w'].map((prefix) => prefix + number);
+  const { caller } = readDocument(configFile(paths, 'data-plane')) as { caller: { port: number } };
+  return { cluster, address, processes, url: `https://${joinHostPort(address, caller.port)}` };
+}
+
+const servingText = ({ cluster, address, processes, url }: Summary): string =>
+  `${address} runs ${processes.join(', ')} in the cluster ${cluster}, and serves functions at ${url}\n`;
+
+function printServing(at: Surroundings, context: Context): void {
+  const summary = summaryOf(at);
+  context.value(summary, () => servingText(summary));
+}
+
+function invitationText(address: string, tokens: Invitations): string {
+  return `
+To add a worker host, run there:
+  baton host join ${address} --token ${tokens.workerToken}
+
+To add a replica host (three survive the loss of one), run there:
+  baton host join ${address} --replica --token ${tokens.replicaToken}
+
+Each token admits ${limits.initTokenUses} hosts within an hour; baton host token prints a new one.
+
+To use the cluster from another machine, run there:
+  baton login ${address} --token ${tokens.operatorToken} --fingerprint ${tokens.fingerprint}
+`;
+}

@@ -1,0 +1,53 @@
+import { chmodSync, readdirSync, statSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { join } from 'node:path';
+import { expect, it } from 'vitest';
+import {
+  copyDependencies,
+  copyOwnFiles,
+  planDependencies,
+  resolver,
+  type DependencyPlan,
+  type Manifest,
+} from '../../../cluster/host/package-copy.ts';
+import { root } from '../provision/machine.ts';
+import { put } from './fixtures.ts';
+
+/** Its module exports its version, followed by those of its dependencies. */
+function installed(path: string, version: string, manifest: Manifest = {}): string {
+  const directory = join(root, 'npx/node_modules', path);
+  const loads = Object.keys(manifest.dependencies ?? {}).map((name) => `, require('${name}')`);
+  put(join(directory, 'package.json'), JSON.stringify({ version, files: ['index.js'], ...manifest }));
+  put(join(directory, 'index.js'), `module.exports = ['${version}'${loads.join('')}];`);
+  return directory;
+}
+
+it('a copy loads the same versions as a package whose dependencies are hoisted, and has nothing else', () => {
+  const source = installed('baton', 'baton', {
+    dependencies: { a: '*', shared: '*' },
+    optionalDependencies: { darwin: '*' },
+  });
+  installed('baton/node_modules/shared', 'shared 1');
+  installed('a', 'a', { dependencies: { shared: '*' } });
+  installed('shared', 'shared 2');
+  installed('unrelated', 'unrelated');
+  put(join(source, 'notes.txt'), '');
+  chmodSync(join(source, '../a/index.js'), 0o600);
+
+  const copy = join(root, 'copy');
+  copyOwnFiles(source, copy);
+  copyDependencies(planDependencies(source, resolver()) as DependencyPlan, copy);
+
+  expect(createRequire(import.meta.url)(copy)).toEqual(['baton', ['a', ['shared 2']], ['shared 1']]);
+  expect(readdirSync(copy)).toEqual(['index.js', 'node_modules', 'package.json']);
+  expect(readdirSync(join(copy, 'node_modules'))).toEqual(['a', 'shared']);
+  const modes = [copy, join(source, '../..')].map(
+    (top) => statSync(join(top, 'node_modules/a/index.js')).mode & 0o777,
+  );
+  expect(modes).toEqual([0o644, 0o600]);
+});
+
+it('a missing dependency is named', () => {
+  const source = installed('baton', 'baton', { dependencies: { absent: '*' } });
+  expect(planDependencies(source, resolver())).toBe('absent');
+});

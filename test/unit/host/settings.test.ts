@@ -1,0 +1,45 @@
+import { expect, it } from 'vitest';
+import { settingsFile } from '../../../cluster/host/paths.ts';
+import { checkSettings, SETTINGS_TEMPLATE, type CheckedSettings } from '../../../cluster/host/settings.ts';
+import { put, RECORD, surroundings } from './fixtures.ts';
+
+function checked(text: string, isReplica = true): CheckedSettings {
+  const { paths } = surroundings();
+  put(settingsFile(paths), text);
+  return checkSettings(paths, { ...RECORD, isReplica });
+}
+
+it('the template sets nothing', () => {
+  expect(checked(SETTINGS_TEMPLATE)).toEqual({
+    settings: {},
+    ports: [4222, 6222, 7100, 7200, 8080, 8081, 7400, 7401, 7300],
+  });
+});
+
+it('a file with a byte order mark, CRLF and an empty section can move the port for callers', () => {
+  const { ports } = checked('\uFEFFworker:\r\ndata-plane:\r\n  caller: { port: 9090 }\r\n', false);
+  expect(ports).toEqual([9090, 8081, 7400, 7401, 7300]);
+});
+
+it('keys are added beside those of the agent', () => {
+  const settings = { 'control-plane': { queue: { maxMiB: 128 } }, worker: { capacity: { sandboxes: 3 } } };
+  expect(checked(JSON.stringify(settings)).settings).toEqual(settings);
+});
+
+it.each([
+  ['workers: {}', 'workers: unknown key'],
+  ['worker: 3', 'worker: not a map of keys'],
+  ['worker: { capacity: { sandboxes: 0 } }', 'worker.capacity.sandboxes: too small'],
+  ['worker: { isolation: none }', 'worker.isolation: baton host sets this key'],
+  ['data-plane: { nats: { user: x } }', 'data-plane.nats.user: baton host sets this key'],
+  ['data-plane: { tls: null }', 'data-plane.tls: not a map of keys'],
+  ['control-plane: { secretsKeyFile: /k }', 'control-plane.secretsKeyFile: baton host sets this key'],
+])('%s is refused by name', (text, message) => {
+  expect(() => checked(text)).toThrow(`settings.yaml: ${message}`);
+});
+
+it('a certificate for callers must exist', () => {
+  expect(() => checked('data-plane: { caller: { tls: { cert: a.crt, key: a.key } } }')).toThrow(
+    /cannot read .*a\.crt/,
+  );
+});
