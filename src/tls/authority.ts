@@ -104,6 +104,25 @@ export async function successorOf(old: Issued, fromMs: number): Promise<Issued &
   return { cross: pemOf(cross), ...successor };
 }
 
+interface Signer {
+  readonly name: x509.Name;
+  readonly key: webcrypto.CryptoKey;
+  readonly identifier: x509.Extension;
+}
+
+/** A cache: parsing an authority takes about as long as signing. */
+let lastSigner: { readonly authority: Issued; readonly signer: Signer } | undefined;
+
+async function signerOf(authority: Issued): Promise<Signer> {
+  if (lastSigner?.authority.cert === authority.cert && lastSigner.authority.key === authority.key)
+    return lastSigner.signer;
+  const { subjectName, publicKey } = new x509.X509Certificate(authority.cert);
+  const identifier = await x509.AuthorityKeyIdentifierExtension.create(publicKey);
+  const signer = { name: subjectName, key: await signingKeyOf(authority), identifier };
+  lastSigner = { authority, signer };
+  return signer;
+}
+
 /** A certificate for a key that its holder has made. @param publicKey PEM */
 export async function certify(
   authority: Issued,
@@ -111,7 +130,7 @@ export async function certify(
   publicKey: string,
   validity: Validity,
 ): Promise<string> {
-  const issuer = new x509.X509Certificate(authority.cert);
+  const signer = await signerOf(authority);
   const key = new x509.PublicKey(publicKey);
   const { clientAuth, serverAuth } = x509.ExtendedKeyUsage;
   const names = hosts.map((value): x509.JsonGeneralName => ({
@@ -120,18 +139,18 @@ export async function certify(
   }));
   const certificate = await x509.X509CertificateGenerator.create({
     subject: [{ OU: [role] }, { CN: [id] }],
-    issuer: issuer.subjectName,
+    issuer: signer.name,
     ...dates(validity),
     signingAlgorithm: ALGORITHM,
     publicKey: key,
-    signingKey: await signingKeyOf(authority),
+    signingKey: signer.key,
     extensions: [
       new x509.BasicConstraintsExtension(false, undefined, true),
       new x509.KeyUsagesExtension(x509.KeyUsageFlags.digitalSignature, true),
       new x509.ExtendedKeyUsageExtension(names.length === 0 ? [clientAuth] : [clientAuth, serverAuth]),
       ...(names.length === 0 ? [] : [new x509.SubjectAlternativeNameExtension(names)]),
       await x509.SubjectKeyIdentifierExtension.create(key),
-      await x509.AuthorityKeyIdentifierExtension.create(issuer.publicKey),
+      signer.identifier,
     ],
   });
   return pemOf(certificate);

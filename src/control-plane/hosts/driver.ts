@@ -5,8 +5,16 @@ import {
   isReplacementDue,
   nextPhase,
 } from '../../core/hosts/authority.ts';
+import type { Facts } from '../../core/hosts/facts.ts';
 import { isRestarting } from '../../core/hosts/restart.ts';
-import { laggardsOf, nextStep, queueServersOf, type Laggards, type Wait } from '../../core/hosts/steps.ts';
+import {
+  laggardsOf,
+  nextStep,
+  queueServersOf,
+  type Laggards,
+  type Step,
+  type Wait,
+} from '../../core/hosts/steps.ts';
 import {
   dataPlaneOf,
   replicaOf,
@@ -56,7 +64,7 @@ export class HostsDriver {
     const term = this.#term;
     const { table } = term;
     if (table.cluster === undefined) return false;
-    term.endChangedPolls();
+    term.polls.endChanged(table);
     term.leader.forget(table.listRemoved().flatMap(processesOf));
     this.#moveQueue();
     const hosts = table.list();
@@ -67,25 +75,28 @@ export class HostsDriver {
         this.#attempt(`restart ${host.number}`, () => endRestart(term, host));
     if (changing.length > 0) {
       const laggards = laggardsOf(facts);
-      for (const host of changing) await this.#advance(host, laggards);
+      for (const host of changing) await this.#advance(facts, host, laggards);
     }
     await this.#advanceAuthority(clusterOf(term.table));
     if (changing.length === 0) this.#dropAttempts();
     return changing.length > 0 || table.cluster.authorities.phase !== 'stable';
   }
 
-  #advance(host: Host, laggards: Laggards): Promise<void> {
+  /** `facts` and `laggards` are from the start of the tick, so a row that has changed since waits for the next one. */
+  async #advance(facts: Facts, host: Host, laggards: Laggards): Promise<void> {
     const term = this.#term;
-    return term.edit(ROOT, () => {
-      // `laggards` is older than a row that has changed since.
-      if (term.table.get(host.number) !== host) return undefined;
-      const step = nextStep(term.facts(), host, laggards);
-      if (step === undefined || 'edit' in step) return step;
-      const { action, waitsFor } = step;
-      const result = action && this.#attempt(`${action} ${host.number}`, () => this.#act(action, host));
-      term.waits.set(host.number, result ? `${waitsFor}: ${result}` : waitsFor);
-      return undefined;
-    });
+    const stepBy = (present: Facts): Step | undefined =>
+      term.table.get(host.number) === host ? nextStep(present, host, laggards) : undefined;
+    const step = stepBy(facts);
+    if (step === undefined) return;
+    if ('edit' in step)
+      return term.edit(ROOT, () => {
+        const checked = stepBy(host.isReplica ? term.facts() : facts);
+        return checked !== undefined && 'edit' in checked ? checked : undefined;
+      });
+    const { action, waitsFor } = step;
+    const result = action && this.#attempt(`${action} ${host.number}`, () => this.#act(action, host));
+    term.waits.set(host.number, result ? `${waitsFor}: ${result}` : waitsFor);
   }
 
   async #act(action: NonNullable<Wait['action']>, host: Host): Promise<string> {
@@ -95,7 +106,9 @@ export class HostsDriver {
     if (action === 'remove-replica') return (await replicas.remove(id, ROOT)).waitsFor;
     // All hosts use the same ports.
     const at = (own: string): string => joinHostPort(host.address, hostAndPort(own).port);
-    return (await replicas.add({ id, grpc: at(self.grpc), http: at(self.http) }, ROOT)).waitsFor;
+    const { waitsFor } = await replicas.add({ id, grpc: at(self.grpc), http: at(self.http) }, ROOT);
+    // The advice on starting a replica is for clusters without agents.
+    return waitsFor.replace(/: start it .*/, '');
   }
 
   /** Starts the action unless it runs or has just ended. @returns the result of its last attempt */

@@ -1,4 +1,4 @@
-/** Builds the configuration and the certificates of a host. A host without a replica receives only the secrets of its own two processes. */
+/** Builds the configuration of a host. A host without a replica receives only the secrets of its own two processes. */
 import { layoutOf, unitsOf, type Layout } from '../../core/hosts/layout.ts';
 import type { HostsView } from '../../core/metadata/host-table.ts';
 import type { Host, HostsCluster } from '../../core/model/host.ts';
@@ -50,20 +50,5 @@ export class HostConfigs {
       issuer: this.#vault.issuer(cluster),
     };
     return { replica, ...config };
-  }
-
-  certificatesOf(cluster: HostsCluster, host: Host, wallMs: number): Promise<api.HostCertificates> {
-    const { address, number, keys } = host;
-    const publicKeys = {
-      nats: keys.nats?.pem ?? '',
-      controlPlane: keys.controlPlane?.pem ?? '',
-      dataPlane: keys.dataPlane.pem,
-      worker: keys.worker.pem,
-    };
-    return this.#vault.crypto.certifyHost(
-      this.#vault.issuer(cluster),
-      { address, number, publicKeys },
-      wallMs,
-    );
   }
 }

@@ -56,7 +56,7 @@ export class Hosts implements HostsBackend {
 
   stop(): void {
     this.#timer?.cancel();
-    this.#leading?.term.stop();
+    this.#leading?.term.polls.endAll();
   }
 
   async #tick(): Promise<void> {
@@ -66,7 +66,7 @@ export class Hosts implements HostsBackend {
     let isBusy = false;
     try {
       if (replica.leads()) isBusy = await this.#lead().driver.tick();
-      else this.#leading?.term.stop();
+      else this.#leading?.term.polls.endAll();
       this.#lastProblem = '';
     } catch (error) {
       const problem = explain(error);
@@ -96,7 +96,7 @@ export class Hosts implements HostsBackend {
     const { vault } = this.#demandManaged();
     const leadership = this.#parts.replica.leading();
     if (this.#leading?.term.leadership === leadership) return this.#leading;
-    this.#leading?.term.stop();
+    this.#leading?.term.polls.endAll();
     const term = new HostsTerm(this.#parts, vault, leadership);
     return (this.#leading = { term, driver: new HostsDriver(term) });
   }

@@ -9,6 +9,7 @@ import { BatonError } from '../../lib/errors.ts';
 import { limits } from '../../lib/limits.ts';
 import type * as api from '../../wire/gen/baton/api/v1/api.ts';
 import { HostConfigs } from './host-config.ts';
+import { Signer } from './signer.ts';
 import { clusterOf, type HostsParts, type HostsTerm } from './term.ts';
 import type { Vault } from './vault.ts';
 import { hostView } from './views.ts';
@@ -37,10 +38,12 @@ function reportOf(request: api.SyncHostRequest): AgentReport {
 export class HostSync {
   readonly #parts: HostsParts;
   readonly #configs: HostConfigs;
+  readonly #signer: Signer;
 
   constructor(parts: HostsParts, vault: Vault) {
     this.#parts = parts;
     this.#configs = new HostConfigs(parts.cluster, vault);
+    this.#signer = new Signer(vault, parts.clock);
   }
 
   get #table(): HostsView {
@@ -60,16 +63,17 @@ export class HostSync {
     const host = this.#hostOf(secretHash, term);
     const due = this.#dueOf(host, request);
     const longestMs = term !== undefined && host.state === 'active' ? limits.hostSyncMs : SHORT_WAIT_MS;
-    const waitMs =
-      due.version === undefined ? Math.min(request.waitMs, longestMs, due.renewalMs - clock.wall()) : 0;
+    const waitMs = Math.min(request.waitMs, longestMs, due.renewalMs - clock.wall());
+    const isChanged = due.version !== undefined;
     if (term === undefined) {
-      if (waitMs > 0) await new Promise<void>((resolve) => void clock.after(waitMs, resolve));
-    } else {
-      const ended = term.agents.called(host.number, reportOf(request), clock.now());
-      await term.poll(host, waitMs);
-      ended(clock.now());
+      if (!isChanged && waitMs > 0) await new Promise<void>((resolve) => void clock.after(waitMs, resolve));
+      return this.#reply(this.#hostOf(secretHash, term), request, term);
     }
-    return this.#reply(this.#hostOf(secretHash, term), request, term);
+    const ended = term.agents.called(host.number, reportOf(request), clock.now());
+    const isWanted = await term.polls.wait(this.#table, host, isChanged, waitMs);
+    ended(clock.now());
+    const present = this.#hostOf(secretHash, term);
+    return isWanted ? this.#reply(present, request, term) : { host: hostView(present, clock.wall(), term) };
   }
 
   #hostOf(secretHash: string, term: HostsTerm | undefined): Host {
@@ -103,10 +107,12 @@ export class HostSync {
     const cluster = clusterOf(table);
     const wallMs = this.#parts.clock.wall();
     const { version, renewalMs: dueMs } = this.#dueOf(host, request);
-    return {
-      host: hostView(host, wallMs, term),
-      config: version === undefined ? undefined : this.#configs.configOf(table, cluster, host, version),
-      certificates: dueMs <= wallMs ? await this.#configs.certificatesOf(cluster, host, wallMs) : undefined,
-    };
+    const view = hostView(host, wallMs, term);
+    const config = version === undefined ? undefined : this.#configs.configOf(table, cluster, host, version);
+    const certificates = dueMs <= wallMs ? await this.#signer.certificatesOf(cluster, host) : undefined;
+    // The configuration waits for them, so that its applied version covers both.
+    if (dueMs <= wallMs && certificates === undefined) return { host: view };
+    if (config !== undefined) term?.polls.sent(host.number);
+    return { host: view, config, certificates };
   }
 }

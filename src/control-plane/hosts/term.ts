@@ -2,11 +2,10 @@
 import type { ReplicasBackend } from '../../api/server/backend.ts';
 import { Agents } from '../../core/hosts/agents.ts';
 import type { Decision, Facts } from '../../core/hosts/facts.ts';
-import { configVersionOf } from '../../core/hosts/layout.ts';
 import { queueServersOf } from '../../core/hosts/steps.ts';
 import type { Leader } from '../../core/leader/leader.ts';
 import type { HostsView } from '../../core/metadata/host-table.ts';
-import { workerOf, type Host, type HostsCluster } from '../../core/model/host.ts';
+import { workerOf, type HostsCluster } from '../../core/model/host.ts';
 import type { ApiToken } from '../../core/model/token.ts';
 import { BatonError } from '../../lib/errors.ts';
 import type { QueueServers } from '../../ports/queue-servers.ts';
@@ -16,6 +15,7 @@ import type { Cordons } from '../cordons.ts';
 import type { Leadership } from '../leadership.ts';
 import { refusal } from '../refusals.ts';
 import type { Replica } from '../replica.ts';
+import { Polls } from './polls.ts';
 import type { Vault } from './vault.ts';
 
 export interface HostsParts {
@@ -41,12 +41,11 @@ export class HostsTerm {
   readonly vault: Vault;
   readonly leadership: Leadership;
   readonly agents: Agents;
+  readonly polls: Polls;
   /** By host: the condition for the next step of its join or removal. */
   readonly waits: Map<number, string> = new Map();
   /** The last result of moving the queue, and the servers that it is for. */
   queue: { readonly servers: string; readonly waitsFor: string | undefined } | undefined;
-  /** By host: its open call, and the version of the configuration when the call arrived. */
-  readonly #polls = new Map<number, { readonly version: number; readonly end: () => void }>();
   #edits: Promise<unknown> = Promise.resolve();
   #proposals = 0;
 
@@ -55,6 +54,7 @@ export class HostsTerm {
     this.vault = vault;
     this.leadership = leadership;
     this.agents = new Agents(leadership.fence.epoch, parts.clock.now());
+    this.polls = new Polls(parts.clock);
   }
 
   get table(): HostsView {
@@ -107,40 +107,17 @@ export class HostsTerm {
     const outcome = await replica.commit({ kind: 'edit-hosts', requestId, version, edit: decision.edit }, by);
     if (outcome.kind === 'generation-mismatch') return this.#commit(by, decide);
     if (outcome.kind !== 'done') throw refusal(outcome, 'hosts');
-    for (const number of decision.edit.removed ?? []) this.agents.forget(number);
+    for (const number of decision.edit.removed ?? []) {
+      this.agents.forget(number);
+      this.polls.forget(number);
+      this.waits.delete(number);
+    }
     for (const { number } of decision.edit.hosts ?? []) this.waits.delete(number);
     if (decision.event !== undefined) {
       const { kind, subject, message } = decision.event;
       replica.events.add(term, { kind, subject, function: '', message, token: by.name });
       this.parts.logger.info({ kind, subject }, message);
     }
-    this.endChangedPolls();
-  }
-
-  /** Resolves when the host's configuration changes, the time is up, or the same agent calls again. */
-  poll(host: Host, waitMs: number): Promise<void> {
-    this.#polls.get(host.number)?.end();
-    if (waitMs <= 0) return Promise.resolve();
-    return new Promise((resolve) => {
-      const end = (): void => {
-        timer.cancel();
-        this.#polls.delete(host.number);
-        resolve();
-      };
-      const timer = this.parts.clock.after(waitMs, end);
-      this.#polls.set(host.number, { version: configVersionOf(this.table, host), end });
-    });
-  }
-
-  endChangedPolls(): void {
-    const { table } = this;
-    for (const [number, { version, end }] of this.#polls) {
-      const host = table.get(number);
-      if (host === undefined || configVersionOf(table, host) > version) end();
-    }
-  }
-
-  stop(): void {
-    for (const { end } of this.#polls.values()) end();
+    this.polls.endChanged(this.table);
   }
 }

@@ -58,6 +58,10 @@ export class HostTable implements ReplicatedTable<EditHosts, Snapshot> {
     return this.#header.cluster;
   }
 
+  get size(): number {
+    return this.#rows.size;
+  }
+
   /** In the order of their joins. */
   list(): readonly Host[] {
     return [...this.#rows.values()];

@@ -1,0 +1,58 @@
+/**
+ * Signs the certificates of hosts, one host at a time. All hosts ask at once when the authority changes, and signing for all of them
+ * together would stop the replica for seconds.
+ */
+import type { Host, HostsCluster } from '../../core/model/host.ts';
+import type { HostCertificates } from '../../ports/host-crypto.ts';
+import type { Clock, Timer } from '../../ports/system.ts';
+import type { Vault } from './vault.ts';
+
+/** Below the time in which an agent expects a reply. */
+const REPLY_MS = 1_000;
+/** Certificates that no call has fetched are dropped after this time. */
+const KEEP_MS = 10_000;
+
+export class Signer {
+  readonly #vault: Vault;
+  readonly #clock: Clock;
+  /** By issuer and host. */
+  readonly #ordered = new Map<string, Promise<HostCertificates>>();
+  #last: Promise<unknown> = Promise.resolve();
+
+  constructor(vault: Vault, clock: Clock) {
+    this.#vault = vault;
+    this.#clock = clock;
+  }
+
+  /** Undefined: they are not ready yet, and a later call gets them. */
+  async certificatesOf(cluster: HostsCluster, host: Host): Promise<HostCertificates | undefined> {
+    const key = `${cluster.authorities.issuer.fingerprint} ${host.number}`;
+    let timer: Timer | undefined;
+    const late = new Promise<undefined>(
+      (resolve) => (timer = this.#clock.after(REPLY_MS, () => resolve(undefined))),
+    );
+    const signed = this.#ordered.get(key) ?? this.#order(key, cluster, host);
+    const certificates = await Promise.race([signed, late]).finally(() => timer?.cancel());
+    if (certificates !== undefined) this.#ordered.delete(key);
+    return certificates;
+  }
+
+  #order(key: string, cluster: HostsCluster, { address, number, keys }: Host): Promise<HostCertificates> {
+    const vault = this.#vault;
+    const publicKeys = {
+      nats: keys.nats?.pem ?? '',
+      controlPlane: keys.controlPlane?.pem ?? '',
+      dataPlane: keys.dataPlane.pem,
+      worker: keys.worker.pem,
+    };
+    const signed = this.#last.then(() =>
+      vault.crypto.certifyHost(vault.issuer(cluster), { address, number, publicKeys }, this.#clock.wall()),
+    );
+    const drop = (): void => {
+      if (this.#ordered.get(key) === signed) this.#ordered.delete(key);
+    };
+    this.#last = signed.then(() => this.#clock.after(KEEP_MS, drop), drop);
+    this.#ordered.set(key, signed);
+    return signed;
+  }
+}
