@@ -14,15 +14,17 @@ ssh-keygen -q -t ed25519 -N '' -f /root/.ssh/id_ed25519
 cp /root/.ssh/id_ed25519.pub /root/.ssh/authorized_keys
 echo "* $(cat /etc/ssh/ssh_host_ed25519_key.pub)" >/root/.ssh/known_hosts`;
 
-/** The commands of the manual, by the heading above them. */
-export const MANUAL: ReadonlyMap<string, string> = new Map(
-  readFileSync(join(CHECKOUT, 'docs/operate/hosts.md'), 'utf8')
-    .split(/^##+ /m)
-    .flatMap((section) => {
-      const blocks = section.match(/(?<=^```sh\n).*?(?=^```)/gms);
-      return blocks === null ? [] : [[section.slice(0, section.indexOf('\n')), blocks.join('')] as const];
-    }),
-);
+/** The commands of a page in docs/operate, by the heading above them. */
+export function manualOf(page: string): ReadonlyMap<string, string> {
+  return new Map(
+    readFileSync(join(CHECKOUT, 'docs/operate', page), 'utf8')
+      .split(/^##+ /m)
+      .flatMap((section) => {
+        const blocks = section.match(/(?<=^```sh\n).*?(?=^```)/gms);
+        return blocks === null ? [] : [[section.slice(0, section.indexOf('\n')), blocks.join('')] as const];
+      }),
+  );
+}
 
 export const newServer = async (): Promise<Layers> =>
   extended(await nodeImage('node:24-bookworm-slim'), SERVER);

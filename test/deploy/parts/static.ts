@@ -1,7 +1,7 @@
 /** Runs every command of docs/operate/hosts.md as it stands there, on three hosts with systemd, and breaks things in between. */
 import assert from 'node:assert/strict';
 import { PORTS } from '../../../cluster/deployment/site.ts';
-import { Host, MANUAL, newServer, operatorsMachine } from '../hosts.ts';
+import { Host, manualOf, newServer, operatorsMachine } from '../hosts.ts';
 import { deployAndCall, deployImage, list, showsCertificate, untilWhole } from '../operator.ts';
 import { extended, rootOn } from '../roots.ts';
 import { eventually, sh, step, type Shell } from '../steps.ts';
@@ -14,6 +14,7 @@ const LISTENERS = [
   ['worker', PORTS.entry],
 ] as const;
 
+const MANUAL = manualOf('hosts.md');
 const unread = new Set(MANUAL.keys());
 function manual(heading: string): string {
   unread.delete(heading);
