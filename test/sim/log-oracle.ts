@@ -35,6 +35,7 @@ export class LogOracle {
   readonly #holders = new Map<number, Map<number, Set<string>>>();
   #shownCommit = 0;
   #maxCommit = 0;
+  onWrite: (replica: SimReplica) => void = () => undefined;
 
   constructor(world: World) {
     this.#world = world;
@@ -50,6 +51,7 @@ export class LogOracle {
           `${id}: stored commit index goes from ${before.commit} back to ${disk.log.commit}`,
         );
       this.#onDurable(replica, batch);
+      this.onWrite(replica);
     };
     // Also what a process wrote and was killed before it could call it durable.
     disk.onFound = (entries) => {

@@ -29,6 +29,7 @@ export class Oracles {
   /** By process: the index whose state was looked at last. */
   readonly #applied = new WeakMap<SimProcess, number>();
   #maxTerm = 0;
+  onWrite: (replica: SimReplica) => void = () => undefined;
   onRaft: (sender: SimReplica, message: RaftMessage) => void = () => undefined;
 
   constructor(world: World) {
@@ -38,6 +39,7 @@ export class Oracles {
     this.#messages = new MessageOracle(world, this.#log);
     this.#fences = new FenceWitness((what) => world.violation(`FENCE: ${what}`));
     world.onNewReplica = (replica) => this.#log.watch(replica);
+    this.#log.onWrite = (replica) => this.onWrite(replica);
     world.onDiskLost = (replica) => this.#log.forget(replica);
     world.network.onMessage = (from, subject, payload) => this.#onMessage(from, subject, payload);
   }

@@ -30,7 +30,7 @@ export const elections: readonly Mutant[] = [
     edits: [
       {
         file: ELECTION,
-        find: "s.role === 'candidate' && s.campaignHint && ",
+        find: "s.role === 'candidate' &&\n    s.campaignHint &&",
         replace: "s.role === 'candidate' && !s.campaignHint && ",
       },
     ],

@@ -45,6 +45,7 @@ export class Operator {
   }
 
   get members(): SimReplica[] {
+    this.#witness.observeAll();
     const members = this.#witness.committed?.members ?? this.#world.replicas;
     return this.#world.replicas.filter((replica) => members.some(({ id }) => id === replica.id));
   }

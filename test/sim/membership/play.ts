@@ -30,6 +30,7 @@ export async function playMembership(
   const witness = new MembershipWitness(world);
   const operator = new Operator(world, witness);
   oracles.onRaft = (sender, message) => witness.onRaft(sender, message);
+  oracles.onWrite = (replica) => witness.observe(replica);
   nemesis.mayLoseDisk = (replica) => {
     const may = operator.mayLose(replica);
     if (may) operator.losesDisk(replica);

@@ -31,9 +31,19 @@ export class MembershipWitness {
     this.counts[kind] = (this.counts[kind] ?? 0) + by;
   }
 
+  /** A single voter commits without a message, so this is also called for each write, and before each check. */
+  observe({ id, process, controlPlane }: SimReplica): void {
+    if (process?.alive !== true || controlPlane?.isReady() !== true) return;
+    const { committedMembership, commit } = controlPlane.raft();
+    this.#onCommitted(id, committedMembership, commit);
+  }
+
+  observeAll(): void {
+    for (const replica of this.#world.replicas) this.observe(replica);
+  }
+
   onRaft(sender: SimReplica, { term, body }: RaftMessage): void {
-    const status = sender.controlPlane?.raft();
-    if (status !== undefined) this.#onCommitted(sender.id, status.committedMembership, status.commit);
+    this.observe(sender);
     if (body.kind !== 'append') return;
     for (const { index, data } of body.entries.filter((entry) => entry.term === term)) {
       const isChange = membershipCodec.find(data) !== undefined;
@@ -78,6 +88,7 @@ export class MembershipWitness {
   }
 
   acknowledged(digest: Digest): void {
+    this.observeAll();
     this.#acknowledged.add(digest);
     this.count('uploads');
     this.#demandMajority(digest);
