@@ -40,7 +40,7 @@ export class Observer {
     this.#stage = stage;
     this.#chronicle = chronicle;
     this.workers = new Map(stage.ids('worker').map((id) => [id, new WorkerRecord()]));
-    const spoken = stage.members.filter(({ kind }) => kind !== 'nats');
+    const spoken = stage.roster.everyone.filter(({ kind }) => kind !== 'nats');
     this.#logs = new Map(spoken.map(({ id }) => [id, new ProcessLog(stage.logPath(id))]));
     this.#unseen = new Set(spoken.map(({ kind }) => kind));
   }

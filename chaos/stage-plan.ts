@@ -10,6 +10,8 @@ export interface StagePlan extends TopologyOptions {
   readonly callerIdleMs: number;
   /** Connections that go through toxiproxy. */
   readonly proxied: readonly Proxied[];
+  /** Replicas that have addresses, users and proxies, but take no part until they are enlisted. */
+  readonly spareReplicas: number;
 }
 
 export const stageDefaults: StagePlan = {
@@ -17,4 +19,5 @@ export const stageDefaults: StagePlan = {
   leaseMs: 3_000,
   callerIdleMs: 30_000,
   proxied: [],
+  spareReplicas: 0,
 };

@@ -8,14 +8,8 @@ import { join } from 'node:path';
 import { ApiClient, type Replica as ReplicaStatus } from '../src/api/client/client.ts';
 import type { LocalCluster } from '../src/config/cluster.ts';
 import { BatonError, isBatonError } from '../src/lib/errors.ts';
-import { createCluster } from '../cluster/local/local-cluster.ts';
-import {
-  memberOf,
-  membersOf,
-  prepareMember,
-  type Member,
-  type MemberKind,
-} from '../cluster/local/members.ts';
+import { createCluster } from '../cluster/local/create.ts';
+import { memberOf, prepareMember, type Member, type MemberKind } from '../cluster/local/members.ts';
 import { logTail, processOf, startDetached, type Command } from '../cluster/local/processes.ts';
 import { acceptsConnections, getJson, missingToServe } from '../cluster/local/readiness.ts';
 import { batonProgram } from '../cluster/package-root.ts';
@@ -24,6 +18,7 @@ import { killAll } from './kill-all.ts';
 import { Network } from './network/network.ts';
 import { Toxiproxy } from './network/toxiproxy.ts';
 import { isStopped } from './proc.ts';
+import { addSpares, Roster, type StageReplica } from './roster.ts';
 import type { StagePlan } from './stage-plan.ts';
 import { until } from './until.ts';
 import type { Ending } from './verifiers/excuses.ts';
@@ -38,14 +33,6 @@ const SANDBOX_IDLE_MS = 3_000;
 /** A line that marks a new start in a process' own log. */
 export const LAUNCHED = 'launched';
 
-export interface StageReplica {
-  readonly id: string;
-  readonly directory: string;
-  /** Raft's log and the artifacts. */
-  readonly dataDirectory: string;
-  readonly client: ApiClient;
-}
-
 export interface StageDataPlane {
   readonly id: string;
   readonly url: string;
@@ -57,8 +44,7 @@ export type Wrap = (command: Command) => Command;
 
 export class Stage {
   readonly directory: string;
-  readonly members: readonly Member[];
-  readonly replicas: readonly StageReplica[];
+  readonly roster: Roster;
   readonly dataPlanes: readonly StageDataPlane[];
   /** A client of the API, through any replica that answers. */
   readonly api: ApiClient;
@@ -89,23 +75,22 @@ export class Stage {
     this.#natsServer = natsServer;
     this.#network = network;
     this.signal = signal;
-    this.members = membersOf(directory, cluster);
-    const client = (servers: readonly string[], timeoutMs: number): ApiClient =>
-      new ApiClient({ servers, token: tokens.api, timeoutMs });
-    this.replicas = cluster.replicas.map(({ id, grpc }) => {
-      const home = join(directory, id);
-      const dataDirectory = join(home, 'data');
-      return { id, directory: home, dataDirectory, client: client([`${host}:${grpc}`], STATUS_TIMEOUT_MS) };
-    });
+    this.roster = new Roster(directory, cluster, plan.spareReplicas, STATUS_TIMEOUT_MS);
     this.dataPlanes = cluster.dataPlanes.map(({ id, caller, peer }) => ({
       id,
       url: `http://${host}:${caller}`,
       peerUrl: `http://${host}:${peer}`,
     }));
-    this.api = client(
-      cluster.replicas.map(({ grpc }) => `${host}:${grpc}`),
-      START_TIMEOUT_MS,
-    );
+    const servers = cluster.replicas.map(({ grpc }) => `${host}:${grpc}`);
+    this.api = new ApiClient({ servers, token: tokens.api, timeoutMs: START_TIMEOUT_MS });
+  }
+
+  get members(): readonly Member[] {
+    return this.roster.members;
+  }
+
+  get replicas(): readonly StageReplica[] {
+    return this.roster.replicas;
   }
 
   /** Resolves when requests can be served. */
@@ -116,7 +101,8 @@ export class Stage {
     progress: (line: string) => void,
   ): Promise<Stage> {
     const nats = await provision('nats-server', progress);
-    const cluster = await createCluster(directory, plan, nats.path, progress);
+    const first = await createCluster(directory, plan, nats.path, progress);
+    const cluster = await addSpares(directory, first, plan.spareReplicas);
     const { proxied } = plan;
     const network =
       proxied.length === 0
@@ -240,7 +226,11 @@ export class Stage {
   launch(id: string, wrap: Wrap = (command) => command): void {
     const member = this.#member(id);
     const seen = this.#network?.seenBy(id) ?? this.#cluster;
-    const prepared = prepareMember(member, seen, this.#natsServer);
+    const prepared = prepareMember(
+      member,
+      member.kind === 'nats' ? seen : this.roster.narrow(seen),
+      this.#natsServer,
+    );
     const program = this.#programs.get(id) ?? batonProgram();
     const args = prepared.args.map((argument) => (argument === batonProgram() ? program : argument));
     const command = { ...prepared, args };
@@ -373,7 +363,7 @@ export class Stage {
     try {
       await until('every process is ready', START_TIMEOUT_MS, this.signal, async () => {
         for (const { id } of this.members) if (!this.#away.has(id)) this.#running(id);
-        missing = await missingToServe(this.#cluster);
+        missing = await missingToServe(this.roster.narrow(this.#cluster));
         return missing.length === 0;
       });
     } catch (error) {
@@ -418,7 +408,7 @@ export class Stage {
 
   /** Ends every process. @returns command lines of processes of this directory that are left; there should be none */
   static async close(directory: string, stage: Stage | undefined): Promise<string[]> {
-    for (const { client } of stage?.replicas ?? []) client.close();
+    stage?.roster.close();
     stage?.api.close();
     if (stage !== undefined) await stage.#network?.close();
     await Toxiproxy.stop(directory);

@@ -2,7 +2,8 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { clientIdentity } from '../../cluster/local/certificates.ts';
-import { createCluster, down } from '../../cluster/local/local-cluster.ts';
+import { createCluster } from '../../cluster/local/create.ts';
+import { down } from '../../cluster/local/local-cluster.ts';
 import { memberOf, membersOf, prepareMember, type Member } from '../../cluster/local/members.ts';
 import { logTail, processOf, startDetached } from '../../cluster/local/processes.ts';
 import { acceptsConnections, getJson, missingToServe } from '../../cluster/local/readiness.ts';

@@ -1,6 +1,7 @@
 /** A cluster with real sandboxes for a trace: one replica, one data plane, and one worker with jails and a memory limit. */
 import { readFileSync, writeFileSync } from 'node:fs';
-import { openCluster, stop } from '../../cluster/local/local-cluster.ts';
+import { stop } from '../../cluster/local/local-cluster.ts';
+import { openCluster } from '../../cluster/local/topology.ts';
 import { memberOf, prepareMember } from '../../cluster/local/members.ts';
 import { startDetached } from '../../cluster/local/processes.ts';
 import { ApiClient } from '../../src/api/client/client.ts';

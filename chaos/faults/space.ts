@@ -7,7 +7,8 @@ import { execFileSync, spawn, type ChildProcess } from 'node:child_process';
 import { closeSync, cpSync, openSync, readdirSync, renameSync, rmSync, statSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { BatonError, explain, isBatonError } from '../../src/lib/errors.ts';
-import type { StageReplica, Wrap } from '../stage.ts';
+import type { StageReplica } from '../roster.ts';
+import type { Wrap } from '../stage.ts';
 import { until } from '../until.ts';
 
 export interface Space {

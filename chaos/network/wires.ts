@@ -57,7 +57,9 @@ export function wiresOf(cluster: LocalCluster): Wire[] {
     nats.flatMap(({ id, routePort }) => (id === from ? [] : [wire('route', from, id, routePort)])),
   );
   const api = replicas.flatMap(({ id: from }) =>
-    replicas.flatMap(({ id, grpc }) => (id === from ? [] : [wire('grpc', from, id, grpc)])),
+    replicas.flatMap(({ id, grpc }) =>
+      hosts.get(id) === hosts.get(from) ? [] : [wire('grpc', from, id, grpc)],
+    ),
   );
   const ports = new Map(nats.map(({ id, port }) => [id, port]));
   const clients = [...replicas, ...dataPlanes, ...workers].map(({ id }) => {

@@ -14,6 +14,7 @@ import { pausedSandboxes } from './paused-sandboxes.ts';
 import { sandboxLink } from './sandbox-link.ts';
 import { slowLink } from './slow-link.ts';
 import { workerPartitionHeal } from './worker-partition-heal.ts';
+import { membership } from './membership.ts';
 import { metadata } from './metadata.ts';
 import { natsKill } from './nats-kill.ts';
 import { natsPause } from './nats-pause.ts';
@@ -32,6 +33,7 @@ import { slowCallers } from './slow-callers.ts';
 
 export const scenarios: readonly Scenario[] = [
   metadata,
+  membership,
   recovery,
   blackout,
   inflight,

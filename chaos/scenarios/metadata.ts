@@ -115,17 +115,9 @@ interface Played {
   readonly changesBefore: number;
 }
 
-/** Latencies of operations, because there are no requests. */
-function enterOperations({ chronicle, clients: { history } }: Played): void {
-  const sinceMs = chronicle.now() - history.now();
-  for (const [, operations] of history.entries())
-    for (const { callMs, returnMs } of operations)
-      if (Number.isFinite(returnMs)) chronicle.ended(sinceMs + returnMs, true, returnMs - callMs);
-}
-
 async function judge(world: ScenarioWorld, played: Played): Promise<ScenarioResult> {
   const { chronicle, observer, nemesis, clients, misconduct, due, changesBefore } = played;
-  enterOperations(played);
+  clients.enterLatencies(chronicle);
   const { wrong, verdicts: registry } = await clients.judge(`seed ${world.options.seed}`, (line) =>
     world.progress(line),
   );

@@ -45,7 +45,9 @@ export class RegistryClients {
     const history = new History();
     const workload = await MetadataWorkload.prepare({
       history,
-      replicas: stage.replicas,
+      get replicas() {
+        return stage.replicas;
+      },
       signal: stage.signal,
       leader: () => chronicle.leader.id,
       isUp: (id) => observer.up.has(id),
@@ -105,6 +107,14 @@ export class RegistryClients {
         pictures: new Map(violations.map(({ name, svg }) => [name, svg])),
       },
     };
+  }
+
+  /** For a scenario without requests: the timeline shows the latencies of operations instead. */
+  enterLatencies(chronicle: Chronicle): void {
+    const sinceMs = chronicle.now() - this.history.now();
+    for (const [, operations] of this.history.entries())
+      for (const { callMs, returnMs } of operations)
+        if (Number.isFinite(returnMs)) chronicle.ended(sinceMs + returnMs, true, returnMs - callMs);
   }
 
   /** As they appear in a run's JSON; milliseconds are those of answered operations, retries included. */

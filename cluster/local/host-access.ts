@@ -105,7 +105,7 @@ export function workerKeysOf(cluster: LocalCluster, access: HostAccess): object 
 }
 
 /** Not the workers' `ports`: jails listen in networks of their own, and MongoDB's 27017 lies in that range. */
-function ownPorts(
+export function ownPorts(
   { nats, replicas, dataPlanes }: LocalCluster,
   { entryPorts, adminPorts }: HostAccess,
 ): readonly number[] {

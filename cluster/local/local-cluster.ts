@@ -1,52 +1,33 @@
 /** `baton up`, `down`, `start` and `stop`: a cluster of real processes in one directory of this machine. */
-import { execFile } from 'node:child_process';
-import { existsSync, rmSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { setTimeout as delay } from 'node:timers/promises';
-import { promisify } from 'node:util';
 import { loadLocalCluster, urlOf, type LocalCluster } from '../../src/config/cluster.ts';
 import { BatonError, explain } from '../../src/lib/errors.ts';
 import { thisMachine } from '../provision/host.ts';
 import { provision, type Progress } from '../provision/provision.ts';
 import { certificatesOf, clientIdentity, renewCertificates } from './certificates.ts';
-import { changedHostAccess, writeHostAccess } from './host-access.ts';
+import { createCluster } from './create.ts';
 import { isolationNotes } from './isolation.ts';
-import { whileLocked } from './lock.ts';
 import {
-  bootstrapCommand,
-  hasOutdatedQueue,
-  memberOf,
-  membersOf,
-  prepareMember,
-  type Member,
-} from './members.ts';
-import { isPortFree } from './ports.ts';
-import { logTail, processOf, startDetached, stopProcess, wasStarted } from './processes.ts';
+  demandAlive,
+  GRACE_MS,
+  NEVER,
+  SERVE_TIMEOUT_MS,
+  startMembers,
+  stopMembers,
+  untilAccepting,
+  untilServing,
+  type Launch,
+} from './launch.ts';
+import { whileLocked } from './lock.ts';
+import { hasOutdatedQueue, memberOf, membersOf, type Member } from './members.ts';
+import { processOf, stopProcess } from './processes.ts';
 import { addSources, loadQueueFile } from './queue-file.ts';
-import { acceptsConnections, missingToServe, reportedWorkers } from './readiness.ts';
+import { reportedWorkers } from './readiness.ts';
 import { reconfigure } from './reconfigure.ts';
-import { hasCluster, hideFromGit, makeTopology, writeTopology, type TopologyOptions } from './topology.ts';
-
-export const SERVE_TIMEOUT_MS = 30_000;
-const POLL_MS = 50;
-const STOPPED_POLL_MS = 250;
-const GRACE_MS = 12_000;
-/** The leader's clock advances in ticks, so it may understate the age of a report by this much. */
-export const REPORT_SLACK_MS = 250;
-const LOG_LINES = 5;
-const NEVER = new AbortController().signal;
-
-/** The work of one command that starts processes. */
-interface Launch {
-  readonly progress: Progress;
-  readonly signal: AbortSignal;
-  /** Processes that this command has started so far. */
-  readonly started: Member[];
-  /** When it stopped the workers to restart them. Earlier reports describe their previous settings. */
-  restartedMs?: number;
-  /** If it changed the settings: their restoration, and the workers that ran with them. */
-  previous?: { readonly restore: () => void; readonly workers: readonly Member[] };
-}
+import { isResizePending } from './resize/plan.ts';
+import { beginResize, finishResize, membersToStart } from './resize/resize.ts';
+import { supervisorDirectory } from './supervisor.ts';
+import { hasCluster, openCluster, type TopologyOptions } from './topology.ts';
 
 export interface ClusterView {
   readonly dir: string;
@@ -56,12 +37,6 @@ export interface ClusterView {
   readonly replicas: readonly { id: string; pid: number; grpc: string; http: string; dir: string }[];
   readonly dataPlanes: readonly { id: string; pid: number; url: string; dir: string }[];
   readonly workers: readonly { id: string; pid: number; dir: string }[];
-}
-
-/** @throws BatonError `not-found` that says how to start one */
-export function openCluster(directory: string): LocalCluster {
-  if (hasCluster(directory)) return loadLocalCluster(directory);
-  throw new BatonError('not-found', `no cluster in ${directory}`, { hint: `start one: baton up` });
 }
 
 /** Pids are 0 for processes that do not run. */
@@ -101,7 +76,8 @@ export function isRunning(directory: string): boolean {
 /**
  * Creates the cluster if there is none, starts processes that do not run, and resolves once requests can be served. If it is interrupted or
  * a process does not start, it stops the processes that it started, and no others. It also restores the previous settings and their workers.
- * @param options of a new cluster. An existing one takes `isolation`, `hostPorts` and `hostNetworks`, if they are set
+ * A resize is not undone: the next call finishes it.
+ * @param options of a new cluster. An existing one takes `resize`, `isolation`, `hostPorts` and `hostNetworks`, if they are set
  * @param keep processes stay running even if the cluster does not become ready
  * @throws BatonError `canceled` with the signal
  */
@@ -116,22 +92,17 @@ export async function up(
   let isStarted = false;
   try {
     const { path: natsServer } = await provision('nats-server', progress, thisMachine(signal));
-    const cluster = await whileLocked(directory, async () => {
+    await whileLocked(directory, async () => {
       signal.throwIfAborted();
-      // A mistake in the file must not stop any process.
-      loadQueueFile(directory);
-      const restore = hasCluster(directory) ? await reconfigure(directory, options, progress) : undefined;
-      if (restore !== undefined) await stopWorkers(directory, launch, restore);
-      const cluster = hasCluster(directory)
-        ? loadLocalCluster(directory)
-        : await createCluster(directory, options, natsServer, progress);
-      if (options.sources !== undefined) addSources(directory, options.sources);
-      await stopOutdated(membersOf(directory, cluster), launch);
-      await renew(directory, cluster, progress);
-      await startMembers(membersOf(directory, cluster), cluster, natsServer, launch);
-      return cluster;
+      const wasRunning = isRunning(directory);
+      const isResizing = await startAll(directory, options, natsServer, launch);
+      isStarted = true;
+      if (!isResizing) return;
+      // The majority of a running cluster may come to depend on the replicas that this command starts, so they stay in any case.
+      if (wasRunning) launch.isKept = true;
+      await finishResize(directory, natsServer, launch);
     });
-    isStarted = true;
+    const cluster = loadLocalCluster(directory);
     await untilServing(directory, cluster, launch);
     const workers = await reportedWorkers(cluster, clientIdentity(directory, cluster));
     for (const note of isolationNotes(workers)) progress(note);
@@ -139,15 +110,44 @@ export async function up(
       progress('--host-ports applies only to jails; with --isolation none, functions reach every port');
     return viewOf(directory, cluster);
   } catch (error) {
-    const isKept = keep && isStarted && !signal.aborted;
+    const isKept = launch.isKept ?? (keep && isStarted && !signal.aborted);
     if (!isKept) await takeBack(launch);
     await revert(directory, launch, isKept).catch((cause: unknown) =>
       progress(`could not restore the previous settings: ${explain(cause)}`),
     );
     // After an interruption any error is reported as one: a Ctrl-C ends children too.
-    if (signal.aborted) throw new BatonError('canceled', 'interrupted before the cluster was ready');
+    if (signal.aborted)
+      throw new BatonError(
+        'canceled',
+        'interrupted before the cluster was ready',
+        isResizePending(directory) ? { hint: 'baton up finishes the resize' } : {},
+      );
     throw error;
   }
+}
+
+/** Applies the options to the files, and starts the processes that do not run. @returns whether a resize remains to be done */
+async function startAll(
+  directory: string,
+  options: TopologyOptions,
+  natsServer: string,
+  launch: Launch,
+): Promise<boolean> {
+  const { progress } = launch;
+  // A mistake in the file must not stop any process.
+  loadQueueFile(directory);
+  const exists = hasCluster(directory);
+  const restore = exists ? await reconfigure(directory, options, progress) : undefined;
+  const isResizing = exists && (await beginResize(directory, options.resize ?? {}, progress));
+  if (restore !== undefined) await stopWorkers(directory, launch, restore);
+  const cluster = exists
+    ? loadLocalCluster(directory)
+    : await createCluster(directory, options, natsServer, progress);
+  if (options.sources !== undefined) addSources(directory, options.sources);
+  await stopOutdated(membersOf(directory, cluster), launch);
+  await renew(directory, cluster, progress);
+  await startMembers(await membersToStart(directory, cluster), cluster, natsServer, launch);
+  return isResizing;
 }
 
 /** NATS cannot enable JetStream by a reload, and baton's processes read their files once. */
@@ -210,134 +210,6 @@ async function takeBack({ started, progress }: Launch): Promise<void> {
   );
 }
 
-/** Creates the files and starts nothing. cluster.json comes last, so that an incomplete bootstrap is repeated. */
-export async function createCluster(
-  directory: string,
-  options: TopologyOptions,
-  natsServer: string,
-  progress: Progress,
-): Promise<LocalCluster> {
-  const cluster = await makeTopology(options);
-  const closed = { hostPorts: [], hostNetworks: [], entryPorts: {}, adminPorts: {} };
-  const access = await changedHostAccess(closed, cluster, options);
-  progress(`creating cluster ${cluster.cluster} in ${directory} …`);
-  const replicas = membersOf(directory, cluster).filter(({ kind }) => kind === 'replica');
-  const left = replicas.find((member) => existsSync(join(member.directory, 'data')));
-  if (left !== undefined) {
-    throw new BatonError(
-      'already-exists',
-      `${directory} has no cluster.json, but ${left.directory} holds data`,
-      {
-        fields: { path: '--dir' },
-        hint: 'remove the directory, or choose another',
-      },
-    );
-  }
-  hideFromGit(directory);
-  await renewCertificates(directory, cluster);
-  const run = promisify(execFile);
-  const bootstraps = replicas.map(async (member) => {
-    const { file, args } = bootstrapCommand(member, cluster, natsServer);
-    await run(file, [...args]);
-  });
-  try {
-    await Promise.all(bootstraps);
-  } catch (error) {
-    await Promise.allSettled(bootstraps);
-    // The directory is new; left behind, it would look like the rest of a cluster.
-    for (const { directory } of replicas) rmSync(join(directory, 'data'), { recursive: true, force: true });
-    throw error;
-  }
-  writeHostAccess(directory, access);
-  writeTopology(directory, cluster);
-  return cluster;
-}
-
-/** Members that do not run. */
-async function startMembers(
-  all: readonly Member[],
-  cluster: LocalCluster,
-  natsServer: string,
-  { progress, signal, started }: Launch,
-): Promise<void> {
-  const members = all.filter((member) => processOf(member.directory) === undefined);
-  for (const member of members) await demandFreePorts(member, cluster);
-  const start = (member: Member): void => {
-    // A supervisor may have started it meanwhile.
-    if (processOf(member.directory) !== undefined) return;
-    startDetached(member.directory, prepareMember(member, cluster, natsServer));
-    started.push(member);
-  };
-  const servers = members.filter(({ kind }) => kind === 'nats');
-  const others = members.filter(({ kind }) => kind !== 'nats');
-  signal.throwIfAborted();
-  if (members.length > 0) progress(`starting ${members.map(({ id }) => id).join(', ')} …`);
-  for (const member of servers) start(member);
-  for (const member of servers) await untilAccepting(member, cluster, signal);
-  signal.throwIfAborted();
-  for (const member of others) start(member);
-}
-
-async function demandFreePorts(member: Member, cluster: LocalCluster): Promise<void> {
-  for (const port of member.ports) {
-    if (await isPortFree(cluster.host, port)) continue;
-    throw new BatonError('io', `${member.id}: port ${port} is in use by another process`, {
-      fields: { port },
-      hint: 'stop that process, or create a new cluster in another directory',
-    });
-  }
-}
-
-async function untilAccepting(member: Member, cluster: LocalCluster, signal: AbortSignal): Promise<void> {
-  const deadline = performance.now() + SERVE_TIMEOUT_MS;
-  const [port = 0] = member.ports;
-  while (!(await acceptsConnections(cluster.host, port))) {
-    signal.throwIfAborted();
-    demandAlive(member);
-    if (performance.now() > deadline)
-      throw new BatonError('timeout', `${member.id} is not listening on ${port}`);
-    await delay(POLL_MS);
-  }
-}
-
-export function demandAlive(member: Member): void {
-  if (processOf(member.directory) !== undefined) return;
-  throw new BatonError('unavailable', `${member.id} exited during startup`, {
-    hint: `its log is ${join(member.directory, 'log')}`,
-    fields: { log: logTail(member.directory, LOG_LINES) },
-  });
-}
-
-async function untilServing(
-  directory: string,
-  cluster: LocalCluster,
-  { progress, signal, restartedMs }: Launch,
-): Promise<void> {
-  const deadline = performance.now() + SERVE_TIMEOUT_MS;
-  const identity = clientIdentity(directory, cluster);
-  let told = 0;
-  for (;;) {
-    const sinceMs = performance.now() - (restartedMs ?? 0) - REPORT_SLACK_MS;
-    const reported = restartedMs === undefined ? [] : await reportedWorkers(cluster, identity);
-    const stale = reported.filter(({ heardMsAgo = 0 }) => heardMsAgo >= sinceMs).map(({ id }) => id);
-    const missing = [...new Set([...(await missingToServe(cluster, identity)), ...stale])];
-    signal.throwIfAborted();
-    if (missing.length === 0) return;
-    for (const member of membersOf(directory, cluster)) demandAlive(member);
-    if (performance.now() > deadline) {
-      throw new BatonError('timeout', `the cluster is not ready after ${SERVE_TIMEOUT_MS / 1_000} s`, {
-        fields: { missing },
-        hint: `waiting for ${missing.join(', ')}; logs are in ${directory}/*/log`,
-      });
-    }
-    if (performance.now() - told > 3_000) {
-      if (told > 0) progress(`waiting for ${missing.join(', ')} …`);
-      told = performance.now();
-    }
-    await delay(POLL_MS);
-  }
-}
-
 /** Starts single processes; resolves when they run, which may be before they serve. */
 export async function start(
   directory: string,
@@ -367,58 +239,4 @@ export async function down(directory: string): Promise<string[]> {
   const cluster = openCluster(directory);
   await stopProcess(supervisorDirectory(directory), GRACE_MS);
   return stopMembers(membersOf(directory, cluster));
-}
-
-async function stopMembers(members: readonly Member[]): Promise<string[]> {
-  const stopped: string[] = [];
-  for (const kind of ['data-plane', 'worker', 'replica', 'nats'] as const) {
-    const group = members.filter((member) => member.kind === kind);
-    const results = await Promise.all(group.map(({ directory }) => stopProcess(directory, GRACE_MS)));
-    stopped.push(...group.filter((_, i) => results[i]).map(({ id }) => id));
-  }
-  return stopped;
-}
-
-/** @returns true once all processes were stopped on purpose; false with the signal */
-export async function untilStopped(directory: string, signal: AbortSignal): Promise<boolean> {
-  const members = membersOf(directory, openCluster(directory));
-  while (!signal.aborted) {
-    if (members.every((member) => !wasStarted(member.directory) && processOf(member.directory) === undefined))
-      return true;
-    await delay(STOPPED_POLL_MS, undefined, { signal }).catch(() => undefined);
-  }
-  return false;
-}
-
-export const supervisorDirectory = (directory: string): string => join(resolve(directory), 'supervisor');
-
-/** `supervise` as a process of its own, once. @param self argv that runs the command line */
-export function startSupervisor(directory: string, self: readonly string[]): void {
-  const own = supervisorDirectory(directory);
-  if (processOf(own) !== undefined) return;
-  const [file = process.execPath, ...args] = self;
-  startDetached(own, { file, args: [...args, 'supervise', '--dir', directory] });
-}
-
-/** Restarts processes that end, with growing pauses, until it is told to stop. */
-export async function supervise(directory: string, signal: AbortSignal, progress: Progress): Promise<void> {
-  const cluster = openCluster(directory);
-  const { path } = await provision('nats-server', progress);
-  const pauses = new Map<string, { untilMs: number; pauseMs: number }>();
-  while (!signal.aborted) {
-    for (const member of membersOf(directory, cluster)) {
-      // A process that was stopped on purpose has no pid file.
-      if (!wasStarted(member.directory) || processOf(member.directory) !== undefined) continue;
-      const now = performance.now();
-      const last = pauses.get(member.id);
-      if (last !== undefined && now < last.untilMs) continue;
-      const isCalm = last === undefined || now - last.untilMs > 30_000;
-      const pauseMs = isCalm ? 250 : Math.min(10_000, last.pauseMs * 2);
-      pauses.set(member.id, { untilMs: now + pauseMs, pauseMs });
-      progress(`${member.id} is down; restarting it`);
-      // `baton up` may have changed the settings since.
-      startDetached(member.directory, prepareMember(member, openCluster(directory), path));
-    }
-    await delay(100, undefined, { signal }).catch(() => undefined);
-  }
 }

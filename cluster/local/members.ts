@@ -1,5 +1,5 @@
 /** The processes of a local cluster, with their directories and configurations. */
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { NODE_FLAGS, type LocalCluster } from '../../src/config/cluster.ts';
@@ -30,7 +30,7 @@ export interface Member {
   readonly ports: readonly number[];
 }
 
-const CONFIG_FILE = 'config.json';
+export const CONFIG_FILE = 'config.json';
 const NATS_FILE = 'nats.conf';
 
 /** All replicas read this file. */
@@ -65,14 +65,24 @@ export function memberOf(root: string, cluster: LocalCluster, id: string): Membe
   });
 }
 
+/** A running process that reads the file gets the old or the new text. @returns its path */
+export function writeMemberFile({ directory }: Member, name: string, text: string): string {
+  const path = join(directory, name);
+  const temporary = `${path}.${process.pid}.tmp`;
+  writeFileSync(temporary, text, { mode: 0o600 });
+  renameSync(temporary, path);
+  return path;
+}
+
+/** The data plane to which a worker relays the calls of its functions. */
+export function callerUrlOf({ host, tls, dataPlanes }: LocalCluster, index: number): string {
+  return `${tls ? 'tls' : 'http'}://${host}:${dataPlanes[index % dataPlanes.length]?.caller}`;
+}
+
 /** Writes the process' files, because its directory may have been lost, and returns how to start it. */
 export function prepareMember(member: Member, cluster: LocalCluster, natsServer: string): Command {
   mkdirSync(member.directory, { recursive: true });
-  const write = (name: string, text: string): string => {
-    const path = join(member.directory, name);
-    writeFileSync(path, text, { mode: 0o600 });
-    return path;
-  };
+  const write = (name: string, text: string): string => writeMemberFile(member, name, text);
   const tls = cluster.tls && filesIn(certificatesOf(dirname(member.directory), member.id));
   if (member.kind === 'nats') {
     return {
@@ -220,7 +230,7 @@ function configOf(member: Member, cluster: LocalCluster, tls: TlsFiles | undefin
             listenHost: host,
             entryPort: access.entryPorts[member.id] ?? 0,
           }),
-        callerUrl: `${tls ? 'tls' : 'http'}://${host}:${cluster.dataPlanes[index % cluster.dataPlanes.length]?.caller}`,
+        callerUrl: callerUrlOf(cluster, index),
         admin: adminPort && { host, port: adminPort },
         fleet: self?.fleet,
         tokens: { worker: tokens.worker },

@@ -38,6 +38,8 @@ interface Worker {
 
 interface Status {
   readonly leader: string;
+  /** `baton replica remove` leaves them in cluster.json. */
+  readonly removedReplicas?: readonly string[];
   readonly dataPlanes: readonly { readonly id: string; readonly live: boolean; readonly url: string }[];
   readonly workers: readonly { readonly id: string; readonly state: string; readonly driver: string }[];
 }
@@ -68,14 +70,15 @@ export function acceptsConnections(host: string, port: number): Promise<boolean>
 /** What requests still have to wait for; empty: they can be served. */
 export async function missingToServe(cluster: LocalCluster, identity?: Identity): Promise<string[]> {
   const { tokens } = cluster;
-  const missing: string[] = [];
+  const unready: string[] = [];
   let status: Status | undefined;
   for (const { id, http } of cluster.replicas) {
     const base = urlOf(cluster, http);
-    if ((await getJson(`${base}/readyz`, tokens.api, identity)) === undefined) missing.push(id);
+    if ((await getJson(`${base}/readyz`, tokens.api, identity)) === undefined) unready.push(id);
     else if (status === undefined || status.leader === '')
       status = (await getJson(`${base}/v1/status`, tokens.api, identity)) as Status | undefined;
   }
+  const missing = unready.filter((id) => status?.removedReplicas?.includes(id) !== true);
   const leads = status !== undefined && status.leader !== '';
   if (!leads) missing.push('a leader');
   for (const { id } of cluster.dataPlanes) {

@@ -31,8 +31,8 @@ export async function reconfigure(
   if (isSameCluster && isSameAccess) return undefined;
   return () => {
     writeHostAccess(directory, accessBefore);
-    // A data plane that has moved keeps its new port.
-    writeTopology(directory, { ...cluster, isolation: before.isolation });
+    // A data plane that has moved keeps its new port, and a removed process stays removed.
+    writeTopology(directory, { ...loadLocalCluster(directory), isolation: before.isolation });
   };
 }
 

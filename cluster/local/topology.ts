@@ -1,8 +1,8 @@
-/** The processes of a new local cluster: decided once and kept in cluster.json. */
+/** The processes of a new local cluster: they are kept in cluster.json. */
 import { randomBytes, randomInt } from 'node:crypto';
 import { chmodSync, existsSync, mkdirSync, readdirSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { CLUSTER_FILE, type LocalCluster } from '../../src/config/cluster.ts';
+import { CLUSTER_FILE, loadLocalCluster, type LocalCluster } from '../../src/config/cluster.ts';
 import type { Sources } from '../../src/config/sources.ts';
 import type { Isolation } from '../../src/config/worker.ts';
 import { BatonError } from '../../src/lib/errors.ts';
@@ -12,7 +12,16 @@ import { LOCK_FILE } from './lock.ts';
 import { canTakeUsualPort, freePorts, USUAL_PORT } from './ports.ts';
 import { QUEUE_FILE } from './queue-file.ts';
 
+/** Undefined keys stay as they are. */
+export interface Size {
+  readonly replicas?: number | undefined;
+  readonly dataPlanes?: number | undefined;
+  readonly workers?: number | undefined;
+}
+
 export interface TopologyOptions extends HostAccessChange {
+  /** For an existing cluster, which ignores the counts below. */
+  readonly resize?: Size;
   readonly replicas: number;
   readonly dataPlanes: number;
   readonly workers: number;
@@ -46,7 +55,7 @@ export const topologyDefaults: TopologyOptions = {
 };
 
 const HOST = '127.0.0.1';
-const PROGRAM_PORTS = { from: 20_000, to: 29_999 };
+export const PROGRAM_PORTS: { readonly from: number; readonly to: number } = { from: 20_000, to: 29_999 };
 
 /** @throws BatonError `invalid-argument` that names the flag */
 export function checkTopology(options: TopologyOptions): void {
@@ -73,7 +82,7 @@ function within(value: number, low: number, high: number): boolean {
 
 const ids = (prefix: string, count: number): string[] =>
   Array.from({ length: count }, (_, i) => `${prefix}${i + 1}`);
-const secret = (): string => randomBytes(24).toString('hex');
+export const secret = (): string => randomBytes(24).toString('hex');
 
 export async function makeTopology(options: TopologyOptions): Promise<LocalCluster> {
   checkTopology(options);
@@ -136,4 +145,10 @@ export function writeTopology(directory: string, cluster: LocalCluster): void {
   writeFileSync(`${path}.tmp`, `${JSON.stringify(cluster, null, 2)}\n`, { mode: 0o600 });
   chmodSync(`${path}.tmp`, 0o600);
   renameSync(`${path}.tmp`, path);
+}
+
+/** @throws BatonError `not-found` with a hint how to start one */
+export function openCluster(directory: string): LocalCluster {
+  if (hasCluster(directory)) return loadLocalCluster(directory);
+  throw new BatonError('not-found', `no cluster in ${directory}`, { hint: `start one: baton up` });
 }

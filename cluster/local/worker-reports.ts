@@ -5,9 +5,10 @@ import { fleetIds } from '../../src/config/worker.ts';
 import { BatonError } from '../../src/lib/errors.ts';
 import type { Progress } from '../provision/provision.ts';
 import { clientIdentity } from './certificates.ts';
-import { demandAlive, openCluster, REPORT_SLACK_MS, SERVE_TIMEOUT_MS } from './local-cluster.ts';
+import { demandAlive, REPORT_SLACK_MS, SERVE_TIMEOUT_MS } from './launch.ts';
 import { memberOf } from './members.ts';
 import { leaderWorkers } from './readiness.ts';
+import { openCluster } from './topology.ts';
 
 const POLL_MS = 50;
 const QUIET_MS = 3_000;

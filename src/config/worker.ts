@@ -206,3 +206,6 @@ function parseLabel(text: string): readonly [name: string, value: string] {
     hint: 'write --label NAME=VALUE, for example --label disk=ssd',
   });
 }
+
+/** A worker logs this once it has applied a change of `callerUrl` or `hostPorts` in its file. */
+export const WORKER_RELOADED = 'callerUrl and hostPorts reloaded';

@@ -1,10 +1,11 @@
 /** A real cluster for tests: processes, command line, HTTP. */
 import { execFile } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { Agent, request } from 'node:http';
+import { freePorts } from '../../cluster/local/ports.ts';
 import { batonProgram, packageRoot } from '../../cluster/package-root.ts';
 import { packageFunction } from '../../src/packaging/package-function.ts';
 import type { ClusterView } from '../../cluster/local/local-cluster.ts';
@@ -177,3 +178,14 @@ function hash(text: string): number {
 export const VERSIONED = `export default { fetch(request, env) {
   return Response.json({ version: env.VERSION ?? '', path: new URL(request.url).pathname });
 } };`;
+
+/** For the cluster.json of a fixture, whose ports may be in use. */
+export async function moveToFreePorts(path: string): Promise<void> {
+  const text = readFileSync(path, 'utf8');
+  const own = /"(port|routePort|grpc|http|caller|peer)": \d+/g;
+  const ports = await freePorts('127.0.0.1', text.match(own)?.length ?? 0);
+  writeFileSync(
+    path,
+    text.replace(own, (_, key: string) => `"${key}": ${ports.shift()}`),
+  );
+}

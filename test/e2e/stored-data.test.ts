@@ -1,11 +1,10 @@
 /** Data that earlier releases wrote, opened by this one: fixtures/format-1 (f1505d3) and fixtures/format-2 (8021aab). */
-import { cpSync, readFileSync, writeFileSync } from 'node:fs';
+import { cpSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
-import { freePorts } from '../../cluster/local/ports.ts';
 import { packageRoot } from '../../cluster/package-root.ts';
 import { BACKUP, CLUSTER, reported } from '../fixtures/format-2/written.ts';
-import { http, TestCluster, until, type Answer } from './harness.ts';
+import { http, moveToFreePorts, TestCluster, until, type Answer } from './harness.ts';
 
 interface StoredFunction {
   readonly name: string;
@@ -116,15 +115,4 @@ async function expectFormat2(target: TestCluster): Promise<void> {
   const file = join(target.dir, 'backup');
   await target.json('backup', file);
   expect(readFileSync(file)).toEqual(readFileSync(BACKUP));
-}
-
-/** Those that it was written with may be another's. */
-async function moveToFreePorts(path: string): Promise<void> {
-  const text = readFileSync(path, 'utf8');
-  const own = /"(port|routePort|grpc|http|caller|peer)": \d+/g;
-  const ports = await freePorts('127.0.0.1', text.match(own)?.length ?? 0);
-  writeFileSync(
-    path,
-    text.replace(own, (_, key: string) => `"${key}": ${ports.shift()}`),
-  );
 }

@@ -61,7 +61,7 @@ export async function runControlPlane(path: string): Promise<void> {
     identity,
     facts: processFacts({
       identity,
-      nats: identity && watchServerCertificates(() => nats.servers, identity),
+      nats: identity && watchServerCertificates(lists.bus, identity),
     }),
     logger,
     ports: {

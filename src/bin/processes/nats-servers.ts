@@ -1,4 +1,4 @@
-/** Follows `nats.servers` and `queue.servers` in the configuration file of a process. All other keys need a restart. */
+/** Follows `nats.servers` and `queue.servers` in the configuration file of a process. Most other keys need a restart. */
 import { readFile } from 'node:fs/promises';
 import type { LinkOptions } from '../../adapters/nats/link.ts';
 import { explain } from '../../lib/errors.ts';
@@ -16,12 +16,16 @@ interface ProcessFile {
 
 export type ServerLists = Readonly<Record<'bus' | 'queue', Pick<LinkOptions, 'servers' | 'onServers'>>>;
 
-/** @param first the file as the process has loaded it */
-export function followServers(
+/**
+ * @param first the file as the process has loaded it
+ * @param onFile receives each new version of the file
+ */
+export function followServers<File extends ProcessFile>(
   path: string,
-  first: ProcessFile,
-  load: (path: string) => ProcessFile,
+  first: File,
+  load: (path: string) => File,
   logger: Logger,
+  onFile?: (file: File) => void,
 ): ServerLists {
   const bus = new ServerList('nats.servers', first.nats.servers, logger);
   const queue = new ServerList('queue.servers', first.queue?.servers ?? [], logger);
@@ -33,6 +37,7 @@ export function followServers(
     seen = text;
     try {
       const file = load(path);
+      onFile?.(file);
       bus.set(file.nats.servers);
       if (hasOwnQueue !== (file.queue?.servers !== undefined))
         logger.warn({ file: path }, 'adding or removing the key queue.servers needs a restart');

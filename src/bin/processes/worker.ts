@@ -38,6 +38,7 @@ import { beginProcess } from './lifecycle.ts';
 import { followServers } from './nats-servers.ts';
 import { identityOf } from './tls.ts';
 import { listenAdmin } from './worker-admin.ts';
+import { WorkerReload } from './worker-reload.ts';
 
 /** @param labels `NAME=VALUE`; they override labels of the same name in the file */
 export async function runWorker(path: string, labels: readonly string[]): Promise<void> {
@@ -48,14 +49,16 @@ export async function runWorker(path: string, labels: readonly string[]): Promis
   });
   const identity = identityOf(file, { sandboxes: file.host && (file.listenHost ?? '0.0.0.0') }, logger);
   const artifacts = artifactHttp(file.tokens.worker, identity);
-  const lists = followServers(path, file, loadWorkerFile, logger);
+  const reload = new WorkerReload(file, logger);
+  const lists = followServers(path, file, loadWorkerFile, logger, (next) => reload.onFile(next));
   const bus = natsBus(
     { ...file.nats, ...lists.bus, identity, name: file.worker, system: undefined },
     systemClock,
     logger,
   );
   const loopback = file.fleet === undefined ? undefined : await LoopbackServer.listen();
-  const selves = loopback === undefined ? [await aloneIn(file, identity, logger)] : fleetOf(file, loopback);
+  const selves =
+    loopback === undefined ? [await aloneIn(file, identity, logger, reload)] : fleetOf(file, loopback);
   const own = loopback === undefined ? bus : sharedBus(bus, systemClock, isUrgent);
   const images = new ImageStore({ directory: join(file.stateDir, 'images'), source: artifacts, logger });
   const opener = secretOpener();
@@ -96,6 +99,7 @@ export async function runWorker(path: string, labels: readonly string[]): Promis
   );
   if (file.admin !== undefined) await listenAdmin(file.admin, workers, facts);
   await Promise.all(workers.map((worker) => worker.start()));
+  reload.start();
   logger.info({ workers: workers.length, driver: file.runtime, admin: file.admin?.port }, 'worker is up');
   await untilStopped(async () => {
     await Promise.all(workers.map((worker) => worker.stop()));
@@ -121,12 +125,19 @@ interface Self {
   readonly output?: OutputFile;
 }
 
-async function aloneIn(file: WorkerFile, identity: Identity | undefined, logger: Logger): Promise<Self> {
+async function aloneIn(
+  file: WorkerFile,
+  identity: Identity | undefined,
+  logger: Logger,
+  reload: WorkerReload,
+): Promise<Self> {
   const { worker: id, stateDir: directory } = file;
   return {
     id,
     directory,
-    driver: await (identity === undefined ? driverOf(file, logger) : driverWithTls(file, identity, logger)),
+    driver: await (identity === undefined
+      ? driverOf(file, logger, reload)
+      : driverWithTls(file, identity, logger, reload)),
     state: workerStateFile(join(directory, 'worker.state')),
     output: outputFile(directory),
   };
@@ -155,19 +166,30 @@ function simulated(file: WorkerFile, server: SimulatedServer): SandboxDriver {
 }
 
 /** Sandboxes listen and call on this host only; the worker speaks TLS for them. */
-async function driverWithTls(file: WorkerFile, identity: Identity, logger: Logger): Promise<SandboxDriver> {
+async function driverWithTls(
+  file: WorkerFile,
+  identity: Identity,
+  logger: Logger,
+  reload: WorkerReload,
+): Promise<SandboxDriver> {
   const { host, listenHost, entryPort: port } = file;
   const local = { ...file, host: undefined, listenHost: undefined };
-  if (host === undefined) return driverOf(local, logger, identity);
+  if (host === undefined) return driverOf(local, logger, reload, identity);
   const entry = new Entry({ identity, host, listenHost, port });
   await entry.listen();
   const hostPorts = withoutOwnPorts(file.hostPorts, [entry.port]);
-  return behindEntry(await driverOf({ ...local, hostPorts }, logger, identity), entry);
+  return behindEntry(await driverOf({ ...local, hostPorts }, logger, reload, identity), entry);
 }
 
-async function driverOf(file: WorkerFile, logger: Logger, identity?: Identity): Promise<SandboxDriver> {
+async function driverOf(
+  file: WorkerFile,
+  logger: Logger,
+  reload: WorkerReload,
+  identity?: Identity,
+): Promise<SandboxDriver> {
   switch (file.runtime) {
     case 'process': {
+      reload.relay = callRelayFor(file, identity);
       const options = {
         directory: file.stateDir,
         stemCells: file.stemCells,
@@ -175,7 +197,7 @@ async function driverOf(file: WorkerFile, logger: Logger, identity?: Identity): 
         ports: file.ports,
         host: file.host,
         listenHost: file.listenHost,
-        relay: callRelayFor(file, identity),
+        relay: reload.relay,
         clock: systemClock,
         random: systemRandom(),
         logger,
@@ -184,7 +206,15 @@ async function driverOf(file: WorkerFile, logger: Logger, identity?: Identity): 
       const { runtime, isolation } = await jailsFor(file, logger);
       return runtime === undefined
         ? processDriver({ ...options, isolation })
-        : jailDriver({ ...options, runtime, isolation, hostPorts, hostNetworks, sandboxNetwork });
+        : jailDriver({
+            ...options,
+            runtime,
+            isolation,
+            hostPorts,
+            hostNetworks,
+            sandboxNetwork,
+            onClosePorts: (close) => void (reload.closePorts = close),
+          });
     }
     case 'simulated':
       return simulated(file, simulatedHttpServer());

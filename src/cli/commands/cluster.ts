@@ -1,17 +1,8 @@
 /** Commands for local clusters: up, down, start, stop and supervise. */
 import { resolve } from 'node:path';
 import type { Command } from 'commander';
-import {
-  down,
-  isRunning,
-  start,
-  startSupervisor,
-  stop,
-  supervise,
-  untilStopped,
-  up,
-  type ClusterView,
-} from '../../../cluster/local/local-cluster.ts';
+import { down, isRunning, start, stop, up, type ClusterView } from '../../../cluster/local/local-cluster.ts';
+import { startSupervisor, supervise, untilStopped } from '../../../cluster/local/supervisor.ts';
 import {
   checkTopology,
   hasCluster,
@@ -49,7 +40,7 @@ interface UpFlags {
 export function addClusterCommands(program: Command, terminal: Terminal, self: readonly string[]): void {
   program
     .command('up')
-    .description('start a local cluster, or restart its stopped processes')
+    .description('start or resize a local cluster, or restart its stopped processes')
     .option('--detach', 'return once the cluster is ready; baton down stops it')
     .option('--supervise', 'restart processes that exit')
     .option('--tls', 'create a private certificate authority and use TLS for all connections')
@@ -86,7 +77,7 @@ export function addClusterCommands(program: Command, terminal: Terminal, self: r
     )
     .addHelpText(
       'after',
-      '\nOn an existing cluster, --isolation, --host-ports and --host-networks restart the workers with the new setting.\n\nExamples:\n  baton up --detach\n  baton up --detach --host-ports 5432,6379\n  baton up --dir /tmp/c --workers 4 --runtime simulated --start-ms 50\n',
+      '\nOn an existing cluster, --replicas, --data-planes and --workers add or remove processes while the others keep running. --isolation, --host-ports and --host-networks restart the workers with the new setting.\n\nExamples:\n  baton up --detach\n  baton up --detach --replicas 5 --workers 4\n  baton up --detach --host-ports 5432,6379\n  baton up --dir /tmp/c --workers 4 --runtime simulated --start-ms 50\n',
     )
     .action(async (flags: UpFlags, command: Command) => runUp(new Context(terminal, command), flags, self));
 
@@ -164,6 +155,7 @@ function topologyOf(flags: UpFlags, isNew: boolean): TopologyOptions {
     replicas: flags.replicas ?? topologyDefaults.replicas,
     dataPlanes: flags.dataPlanes ?? topologyDefaults.dataPlanes,
     workers: flags.workers ?? topologyDefaults.workers,
+    resize: { replicas: flags.replicas, dataPlanes: flags.dataPlanes, workers: flags.workers },
     fleet: topologyDefaults.fleet,
     nats: flags.nats ?? topologyDefaults.nats,
     startMs: flags.startMs ?? topologyDefaults.startMs,
@@ -237,12 +229,9 @@ async function stayUp(
   return isDown;
 }
 
-/** An existing cluster keeps its topology: flags that differ from it are an error. */
+/** These settings of an existing cluster cannot change: flags that differ from them are an error. */
 function demandSameTopology(flags: UpFlags, cluster: LocalCluster): void {
   const given: readonly (readonly [flag: string, wanted: unknown, is: unknown])[] = [
-    ['--replicas', flags.replicas, cluster.replicas.length],
-    ['--data-planes', flags.dataPlanes, cluster.dataPlanes.length],
-    ['--workers', flags.workers, cluster.workers.length],
     ['--nats', flags.nats, cluster.nats.length],
     ['--runtime', flags.runtime, cluster.runtime],
     ['--tls', flags.tls && 'TLS', cluster.tls ? 'TLS' : 'no TLS'],
@@ -253,7 +242,7 @@ function demandSameTopology(flags: UpFlags, cluster: LocalCluster): void {
     if (wanted === undefined || wanted === is) continue;
     throw usage(
       flag,
-      `this cluster has ${String(is)}`,
+      `this cluster has ${String(is)}, which cannot be changed`,
       'omit the flag, or create another cluster with --dir',
     );
   }

@@ -8,6 +8,7 @@ import { quoted, type Keeper } from './keeper.ts';
 import { INTERFACE } from './network-addresses.ts';
 import { FIND_UPLINKS, HOST_FORWARDS, startForwarding } from './network-forwarding.ts';
 import { Ipv6Services } from './network-ipv6-services.ts';
+import { rangesWithout } from './network-localhost.ts';
 import type { Refusal } from './network-refusals.ts';
 import { RelayQuota } from './network-relay.ts';
 import { names, rulesOf, type RulesOptions } from './network-rules.ts';
@@ -63,6 +64,11 @@ export class Firewall {
       });
     }
     this.#schedule();
+  }
+
+  /** Opens all host ports except these, for running sandboxes too. */
+  setClosedPorts(ports: readonly number[]): Promise<void> {
+    return this.#replace('set', 'host_ports', rangesWithout(ports));
   }
 
   /** Those of the last minute. */

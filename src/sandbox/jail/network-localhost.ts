@@ -59,7 +59,7 @@ export function portSet(name: string, ports: HostPorts): string {
   return `set ${name} { type inet_service; flags interval; ${listed} }`;
 }
 
-function rangesWithout(ports: readonly number[]): readonly string[] {
+export function rangesWithout(ports: readonly number[]): readonly string[] {
   const bounds = [0, ...ports.toSorted((a, b) => a - b), 65_536];
   return bounds.slice(1).flatMap((bound, i) => {
     const [from, to] = [(bounds[i] ?? 0) + 1, bound - 1];

@@ -47,6 +47,8 @@ export interface SandboxNetwork {
 export interface NetworkSettings {
   /** Undefined: none. */
   readonly hostPorts?: HostPorts | undefined;
+  /** Takes the function with which the worker closes further host ports while it runs. */
+  readonly onClosePorts?: (close: (ports: readonly number[]) => Promise<void>) => void;
   readonly hostNetworks?: readonly string[] | undefined;
   /** Undefined: a range that the host does not route. */
   readonly sandboxNetwork?: string | undefined;
@@ -96,6 +98,16 @@ export class SandboxNetworks {
   constructor(options: SandboxNetworksOptions) {
     this.#options = options;
     this.#listenHost = options.host === undefined ? undefined : (options.listenHost ?? '0.0.0.0');
+    options.onClosePorts?.((ports) => this.#closePorts(ports));
+  }
+
+  /** Only for a worker that opens all ports with exceptions. */
+  async #closePorts(ports: readonly number[]): Promise<void> {
+    const { hostPorts } = this;
+    if ('only' in hostPorts) return;
+    const except = [...new Set([...hostPorts.except, ...ports])].toSorted((a, b) => a - b);
+    await this.#firewall?.setClosedPorts(except);
+    this.#plan = { ...this.#prepared, hostPorts: { except } };
   }
 
   /** For /etc/resolv.conf in sandboxes. */

@@ -65,7 +65,7 @@ export class CallRelay {
   /** `callerUrl`, if functions can also call it themselves, as outsiders. */
   readonly directUrl: string | undefined;
   readonly #options: CallRelayOptions;
-  readonly #address: SandboxAddress;
+  #address: SandboxAddress;
   /** Of `callerUrl`, as it was written. */
   readonly #path: string;
   /** A load balancer may route by it. Undefined: the caller's `Host` is kept, so that redirects lead back to the relay. */
@@ -79,16 +79,20 @@ export class CallRelay {
   readonly #connections = new Map<string, number>();
 
   constructor(options: CallRelayOptions) {
-    const { protocol, hostname, host, port } = new URL(options.callerUrl);
-    const isPlain = protocol === 'http:';
+    const { protocol, hostname, host } = new URL(options.callerUrl);
     const isNamed = isIP(withoutBrackets(hostname)) === 0 && hostname !== 'localhost';
     this.directUrl = protocol === 'tls:' ? undefined : options.callerUrl;
     this.#options = options;
-    this.#address = `${isPlain ? 'tcp' : 'tls'}:${hostname}:${port || (isPlain ? 80 : 443)}`;
+    this.#address = addressOf(options.callerUrl);
     this.#path = options.callerUrl.replace(/^\w+:\/\/[^/]*/, '');
     this.#virtualHost = isNamed && protocol !== 'tls:' ? host : undefined;
     this.#tls = protocol === 'tls:' ? options.identity : PUBLIC_TLS;
     this.#upstream = new SocketUpstream({ identity: this.#tls });
+  }
+
+  /** Sends further calls to another port of the same host. Calls in flight finish at the previous one. */
+  moveTo(callerUrl: string): void {
+    this.#address = addressOf(callerUrl);
   }
 
   /** @param identify returns the function at a remote address (CR1). Other connections are reset */
@@ -181,6 +185,12 @@ export class CallRelay {
     const { status, headers, body } = refusalOf({ message, answer: NO_DATA_PLANE }, 'worker');
     request.respond(status, headers, body);
   }
+}
+
+function addressOf(callerUrl: string): SandboxAddress {
+  const { protocol, hostname, port } = new URL(callerUrl);
+  const isPlain = protocol === 'http:';
+  return `${isPlain ? 'tcp' : 'tls'}:${hostname}:${port || (isPlain ? 80 : 443)}`;
 }
 
 /** CR2 */

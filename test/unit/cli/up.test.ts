@@ -8,6 +8,7 @@ import { processOf, startDetached, stopProcess } from '../../../cluster/local/pr
 import { makeTopology, topologyDefaults, writeTopology } from '../../../cluster/local/topology.ts';
 import { run } from '../../../src/cli/program.ts';
 import { BatonError } from '../../../src/lib/errors.ts';
+import { supervisorDirectory } from '../../../cluster/local/supervisor.ts';
 
 vi.mock(import('../../../cluster/local/local-cluster.ts'), async (original) => ({
   ...(await original()),
@@ -53,7 +54,7 @@ async function upAs(self: readonly string[], ...flags: string[]): Promise<void> 
 
 it('has one supervisor, however often it is asked for', async () => {
   vi.mocked(local.up).mockResolvedValue(serving);
-  const supervisor = (): number | undefined => processOf(local.supervisorDirectory(folder))?.pid;
+  const supervisor = (): number | undefined => processOf(supervisorDirectory(folder))?.pid;
   await up('--detach', '--supervise');
   const first = supervisor();
   expect(first).toBeDefined();

@@ -1,0 +1,132 @@
+/** Starts and stops processes of a local cluster, and waits until they serve. */
+import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
+import type { LocalCluster } from '../../src/config/cluster.ts';
+import { BatonError } from '../../src/lib/errors.ts';
+import type { Progress } from '../provision/provision.ts';
+import { clientIdentity } from './certificates.ts';
+import { membersOf, prepareMember, type Member } from './members.ts';
+import { isPortFree } from './ports.ts';
+import { logTail, processOf, startDetached, stopProcess } from './processes.ts';
+import { acceptsConnections, missingToServe, reportedWorkers } from './readiness.ts';
+
+export const SERVE_TIMEOUT_MS = 30_000;
+const POLL_MS = 50;
+export const GRACE_MS = 12_000;
+/** The leader's clock advances in ticks, so it may understate the age of a report by this much. */
+export const REPORT_SLACK_MS = 250;
+const LOG_LINES = 5;
+export const NEVER: AbortSignal = new AbortController().signal;
+
+/** The work of one command that starts processes. */
+export interface Launch {
+  readonly progress: Progress;
+  readonly signal: AbortSignal;
+  /** Processes that this command has started so far. */
+  readonly started: Member[];
+  /** Set: they keep running after a failure or an interruption. */
+  isKept?: true;
+  /** When it stopped the workers to restart them. Earlier reports describe their previous settings. */
+  restartedMs?: number;
+  /** If it changed the settings: their restoration, and the workers that ran with them. */
+  previous?: { readonly restore: () => void; readonly workers: readonly Member[] } | undefined;
+}
+
+/** Members that do not run. */
+export async function startMembers(
+  all: readonly Member[],
+  cluster: LocalCluster,
+  natsServer: string,
+  { progress, signal, started }: Launch,
+): Promise<void> {
+  const members = all.filter((member) => processOf(member.directory) === undefined);
+  for (const member of members) await demandFreePorts(member, cluster);
+  const start = (member: Member): void => {
+    // A supervisor may have started it meanwhile.
+    if (processOf(member.directory) !== undefined) return;
+    startDetached(member.directory, prepareMember(member, cluster, natsServer));
+    started.push(member);
+  };
+  const servers = members.filter(({ kind }) => kind === 'nats');
+  const others = members.filter(({ kind }) => kind !== 'nats');
+  signal.throwIfAborted();
+  if (members.length > 0) progress(`starting ${members.map(({ id }) => id).join(', ')} …`);
+  for (const member of servers) start(member);
+  for (const member of servers) await untilAccepting(member, cluster, signal);
+  signal.throwIfAborted();
+  for (const member of others) start(member);
+}
+
+async function demandFreePorts(member: Member, cluster: LocalCluster): Promise<void> {
+  for (const port of member.ports) {
+    if (await isPortFree(cluster.host, port)) continue;
+    throw new BatonError('io', `${member.id}: port ${port} is in use by another process`, {
+      fields: { port },
+      hint: 'stop that process, or create a new cluster in another directory',
+    });
+  }
+}
+
+export async function untilAccepting(
+  member: Member,
+  cluster: LocalCluster,
+  signal: AbortSignal,
+): Promise<void> {
+  const deadline = performance.now() + SERVE_TIMEOUT_MS;
+  const [port = 0] = member.ports;
+  while (!(await acceptsConnections(cluster.host, port))) {
+    signal.throwIfAborted();
+    demandAlive(member);
+    if (performance.now() > deadline)
+      throw new BatonError('timeout', `${member.id} is not listening on ${port}`);
+    await delay(POLL_MS);
+  }
+}
+
+export function demandAlive(member: Member): void {
+  if (processOf(member.directory) !== undefined) return;
+  throw new BatonError('unavailable', `${member.id} exited during startup`, {
+    hint: `its log is ${join(member.directory, 'log')}`,
+    fields: { log: logTail(member.directory, LOG_LINES) },
+  });
+}
+
+export async function untilServing(
+  directory: string,
+  cluster: LocalCluster,
+  { progress, signal, restartedMs }: Launch,
+): Promise<void> {
+  const deadline = performance.now() + SERVE_TIMEOUT_MS;
+  const identity = clientIdentity(directory, cluster);
+  let told = 0;
+  for (;;) {
+    const sinceMs = performance.now() - (restartedMs ?? 0) - REPORT_SLACK_MS;
+    const reported = restartedMs === undefined ? [] : await reportedWorkers(cluster, identity);
+    const stale = reported.filter(({ heardMsAgo = 0 }) => heardMsAgo >= sinceMs).map(({ id }) => id);
+    const missing = [...new Set([...(await missingToServe(cluster, identity)), ...stale])];
+    signal.throwIfAborted();
+    if (missing.length === 0) return;
+    for (const member of membersOf(directory, cluster)) demandAlive(member);
+    if (performance.now() > deadline) {
+      throw new BatonError('timeout', `the cluster is not ready after ${SERVE_TIMEOUT_MS / 1_000} s`, {
+        fields: { missing },
+        hint: `waiting for ${missing.join(', ')}; logs are in ${directory}/*/log`,
+      });
+    }
+    if (performance.now() - told > 3_000) {
+      if (told > 0) progress(`waiting for ${missing.join(', ')} …`);
+      told = performance.now();
+    }
+    await delay(POLL_MS);
+  }
+}
+
+export async function stopMembers(members: readonly Member[]): Promise<string[]> {
+  const stopped: string[] = [];
+  for (const kind of ['data-plane', 'worker', 'replica', 'nats'] as const) {
+    const group = members.filter((member) => member.kind === kind);
+    const results = await Promise.all(group.map(({ directory }) => stopProcess(directory, GRACE_MS)));
+    stopped.push(...group.filter((_, i) => results[i]).map(({ id }) => id));
+  }
+  return stopped;
+}

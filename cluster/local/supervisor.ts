@@ -1,0 +1,78 @@
+/** Watches the processes of a local cluster: waits for their end, or restarts them. */
+import { statSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
+import { CLUSTER_FILE, type LocalCluster } from '../../src/config/cluster.ts';
+import { provision, type Progress } from '../provision/provision.ts';
+import { membersOf, prepareMember } from './members.ts';
+import { processOf, startDetached, wasStarted } from './processes.ts';
+import { openCluster } from './topology.ts';
+
+const STOPPED_POLL_MS = 250;
+
+/** Another `baton up` may resize the cluster or change its settings. The last readable cluster.json counts. */
+function following(directory: string): () => LocalCluster {
+  const stamp = (): string => {
+    const stat = statSync(join(directory, CLUSTER_FILE), { throwIfNoEntry: false });
+    return `${stat?.ino} ${stat?.mtimeMs} ${stat?.size}`;
+  };
+  let seen = stamp();
+  let cluster = openCluster(directory);
+  return () => {
+    const now = stamp();
+    try {
+      if (now !== seen) cluster = openCluster(directory);
+    } catch {
+      // It is being edited by hand, or the directory was deleted.
+    }
+    seen = now;
+    return cluster;
+  };
+}
+
+/** @returns true once all processes were stopped on purpose; false with the signal */
+export async function untilStopped(directory: string, signal: AbortSignal): Promise<boolean> {
+  const current = following(directory);
+  while (!signal.aborted) {
+    if (
+      membersOf(directory, current()).every(
+        (member) => !wasStarted(member.directory) && processOf(member.directory) === undefined,
+      )
+    )
+      return true;
+    await delay(STOPPED_POLL_MS, undefined, { signal }).catch(() => undefined);
+  }
+  return false;
+}
+
+export const supervisorDirectory = (directory: string): string => join(resolve(directory), 'supervisor');
+
+/** `supervise` as a process of its own, once. @param self argv that runs the command line */
+export function startSupervisor(directory: string, self: readonly string[]): void {
+  const own = supervisorDirectory(directory);
+  if (processOf(own) !== undefined) return;
+  const [file = process.execPath, ...args] = self;
+  startDetached(own, { file, args: [...args, 'supervise', '--dir', directory] });
+}
+
+/** Restarts processes that end, with growing pauses, until the signal. */
+export async function supervise(directory: string, signal: AbortSignal, progress: Progress): Promise<void> {
+  const current = following(directory);
+  const { path } = await provision('nats-server', progress);
+  const pauses = new Map<string, { untilMs: number; pauseMs: number }>();
+  while (!signal.aborted) {
+    for (const member of membersOf(directory, current())) {
+      // A process that was stopped on purpose has no pid file.
+      if (!wasStarted(member.directory) || processOf(member.directory) !== undefined) continue;
+      const now = performance.now();
+      const last = pauses.get(member.id);
+      if (last !== undefined && now < last.untilMs) continue;
+      const isCalm = last === undefined || now - last.untilMs > 30_000;
+      const pauseMs = isCalm ? 250 : Math.min(10_000, last.pauseMs * 2);
+      pauses.set(member.id, { untilMs: now + pauseMs, pauseMs });
+      progress(`${member.id} is down; restarting it`);
+      startDetached(member.directory, prepareMember(member, current(), path));
+    }
+    await delay(100, undefined, { signal }).catch(() => undefined);
+  }
+}
