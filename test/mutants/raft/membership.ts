@@ -16,7 +16,7 @@ export const membership: readonly Mutant[] = [
   mutant(
     'change-before-own-commit',
     'a leader changes the membership before the first commit of its term',
-    'raft-dev, 2015',
+    'raft-dev 2015',
     {
       file: CHANGES,
       find: "  if (s.log.commit < s.termStartIndex) return because('pending');\n",
