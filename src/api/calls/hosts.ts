@@ -6,7 +6,7 @@ import { parseInitialHosts } from '../resources/initial-hosts.ts';
 import { invalidField } from '../resources/invalid.ts';
 import { hashOfHostSecret } from '../resources/join-token.ts';
 import { forbidden } from '../resources/rights.ts';
-import type { HostAction } from '../server/hosts-backend.ts';
+import type { HostAction } from '../server/backend.ts';
 import type { Call } from './call.ts';
 
 const DEFAULT_TOKEN_MS = 3_600_000;

@@ -2,7 +2,7 @@
 import { keyHashesOf } from '../../core/model/host.ts';
 import { limits } from '../../lib/limits.ts';
 import type * as api from '../../wire/gen/baton/api/v1/api.ts';
-import type { InitialHost, InitialHosts } from '../server/hosts-backend.ts';
+import type { InitialHost, InitialHosts } from '../server/backend.ts';
 import { authorityText, certificateName, hostAddress, hostKeys } from './host-identity.ts';
 import { invalidField } from './invalid.ts';
 import { hashOfHostSecret } from './join-token.ts';

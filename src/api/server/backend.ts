@@ -26,9 +26,9 @@ import type { RaftStatus } from '../../core/raft/types.ts';
 import type { StoredArtifact } from '../../ports/artifact-store.ts';
 import type { RequestPage, RequestsQuery } from './requests-backend.ts';
 import type { CallsBackend } from './calls-backend.ts';
-import type { HostsBackend } from './hosts-backend.ts';
+import type { HostAction, HostsBackend, InitialHost, InitialHosts } from './hosts-backend.ts';
 
-export type { RequestPage };
+export type { HostAction, InitialHost, InitialHosts, RequestPage };
 
 export interface MemberView {
   readonly id: ReplicaId;
