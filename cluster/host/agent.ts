@@ -60,6 +60,8 @@ export class Agent {
   #applied: Received | undefined;
   #status: AgentStatus;
   #tending: Promise<void> | undefined;
+  /** Closes the connection to this host's NATS server, whose stop would wait for it. */
+  readonly #retiring = new AbortController();
 
   constructor(options: AgentOptions) {
     const { paths, record, services } = options;
@@ -91,6 +93,7 @@ export class Agent {
         {},
         `this host was removed from its cluster; run ${hostCommand(paths, 'leave')} to delete its files`,
       );
+      this.#retiring.abort();
       await this.#applier.stopAll();
     };
     try {
@@ -128,6 +131,7 @@ export class Agent {
         await once(this.#events, 'received', { signal });
         continue;
       }
+      if (this.#tending !== undefined && !config.run.includes('nats')) this.#retiring.abort();
       try {
         await this.#applier.apply({ config, certificates, settings: this.#settings }, signal);
       } catch (error) {
@@ -145,14 +149,15 @@ export class Agent {
   }
 
   #tendNats(): void {
-    const { paths, record, logger, signal } = this.#options;
+    const { paths, record, logger } = this.#options;
     const conf = (): ReturnType<typeof natsConfOf> => {
       const config = this.#applied?.config;
       if (config?.replica === undefined) throw new Error('this host has no NATS server');
       return natsConfOf(paths, record, config, config.replica);
     };
-    if (record.isReplica && this.#applied?.config?.run.includes('nats') === true)
-      this.#tending ??= tendLoneServer({ conf, natsServer: natsServerIn(paths.current), logger, signal });
+    if (this.#tending !== undefined || this.#applied?.config?.run.includes('nats') !== true) return;
+    const signal = AbortSignal.any([this.#options.signal, this.#retiring.signal]);
+    this.#tending = tendLoneServer({ conf, natsServer: natsServerIn(paths.current), logger, signal });
   }
 
   async #syncLoop(): Promise<void> {

@@ -63,19 +63,21 @@ async function release(at: Surroundings, record: HostRecord, force: boolean): Pr
     const fix = isBatonError(cause, 'conflict')
       ? ''
       : `; if the cluster lives on, run baton host remove ${record.address}`;
-    progress(`warning: leaving without the cluster’s consent: ${explain(cause)}${fix}`);
+    progress(`warning: leaving anyway: ${reasonOf(cause)}${fix}`);
   } finally {
     link.close();
   }
 }
+
+/** Without the details of gRPC. */
+const reasonOf = (error: unknown): string => (isBatonError(error) ? error.message : explain(error));
 
 function refused({ paths }: Surroundings, { isReplica }: HostRecord, cause: unknown): BatonError {
   const isLast = isReplica && (receivedFile.read(paths)?.config?.replicas.length ?? 0) <= 1;
   const loss = isLast
     ? 'deletes the cluster, with all its functions, secrets and queued calls'
     : 'deletes this host’s data anyway';
-  return new BatonError('conflict', 'this host cannot leave', {
-    cause,
+  return new BatonError('conflict', `this host cannot leave: ${reasonOf(cause)}`, {
     hint: `${hostCommand(paths, 'leave --force')} ${loss}`,
   });
 }

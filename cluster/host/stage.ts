@@ -34,8 +34,8 @@ export async function stageRelease(at: Surroundings, given: string, isReplica: b
   remove(work);
   mkdirSync(work, { mode: 0o700 });
   try {
-    at.progress(`installing ${given} …`);
-    if (!stat.isDirectory()) await unpack(given, work);
+    if (!stat.isDirectory()) await withProgress(at.progress, `unpacking ${given}`, () => unpack(given, work));
+    at.progress(`installing it in ${paths.installation} …`);
     const source = stat.isDirectory() ? realpathSync(given) : work;
     demandBaton(source, given);
     const release = await writeRelease(at, source, await dependenciesOf(at, source, work));

@@ -1,4 +1,4 @@
-/** The life of hosts after their join: crashes, restarts, settings and upgrades. */
+/** The life of hosts after their join: crashes, restarts, settings, upgrades and leaving. */
 import { existsSync, readFileSync, realpathSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
@@ -120,3 +120,15 @@ it(
     await assertServes();
   },
 );
+
+it('members leave by themselves, and the last host with --force', { timeout: LONG_MS }, async () => {
+  const replica = hosts.add();
+  await replica.join(first, founded.replicaToken, '--replica');
+  await replica.json('host', 'leave');
+  expect(await worker.json('host', 'leave')).toMatchObject({ kept: [settingsFile(worker.paths)] });
+  expect(await first.json('host', 'list')).toMatchObject({ rows: [{ address: first.address }] });
+  await assertServes();
+  await first.json('host', 'leave', '--force');
+  expect(await Promise.all([replica.exited, worker.exited, first.exited])).toEqual([0, 0, 0]);
+  expect([replica.dir, first.dir].filter((dir) => existsSync(dir))).toEqual([]);
+});
