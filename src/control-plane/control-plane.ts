@@ -100,7 +100,7 @@ export class ControlPlane implements ControlPlaneBackend {
         named: () => replica.driver().state.artifacts(),
         isNamed: (digest) => replica.driver().state.names(digest),
         term: () => replica.driver().status().term,
-        members: () => this.members,
+        members: () => this.replicas.holders(),
         electorates: () => this.replicas.electorates(),
         isCurrent: () => {
           const { voter, leader } = replica.driver().status();

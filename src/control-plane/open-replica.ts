@@ -3,12 +3,11 @@ import { BatonError } from '../lib/errors.ts';
 import type { ReplicaId } from '../lib/ids.ts';
 import type { Incarnation } from '../core/model/fence.ts';
 import { Raft } from '../core/raft/raft.ts';
-import type { Member } from '../core/raft/membership.ts';
 import type { OpenedStore, StoreIdentity } from '../ports/log-store.ts';
 import { membershipCodec } from '../wire/membership-codec.ts';
 import { COMMAND_VERSION } from '../wire/metadata-codec.ts';
 import type { ControlPlaneConfig, ControlPlanePorts } from './config.ts';
-import { foundersIn } from './membership/members.ts';
+import { ReplicaIdentity } from './replica-identity.ts';
 
 const SUCCESSOR_GRACE_MS = 30;
 
@@ -19,7 +18,7 @@ const SUCCESSOR_GRACE_MS = 30;
 export async function openReplica(
   config: ControlPlaneConfig,
   ports: ControlPlanePorts,
-): Promise<{ readonly identity: StoreIdentity; readonly raft: Raft }> {
+): Promise<{ readonly identity: ReplicaIdentity; readonly raft: Raft }> {
   const { store, clock, logger } = ports;
   const opened = await openStore(config, ports);
   demandOurs(opened.identity, config);
@@ -29,15 +28,14 @@ export async function openReplica(
     ms: Math.max(opened.identity.incarnationMs + 1, Math.floor(clock.wall())),
     nonce: ports.nonce,
   };
-  const founders = foundersOf(opened, config);
-  const identity: StoreIdentity = { ...opened.identity, incarnationMs: incarnation.ms, founders };
-  await store.setIdentity(identity);
+  const identity = new ReplicaIdentity(store, opened, config);
+  await identity.update({ incarnationMs: incarnation.ms });
   const { hardState, snapshot, entries } = opened;
   const raft = new Raft(
     {
       cluster: config.cluster,
       id: config.replica,
-      members: founders.map(({ id }) => id),
+      members: identity.founders.map(({ id }) => id),
       codec: membershipCodec,
       epoch: identity.epoch,
       incarnation,
@@ -51,8 +49,8 @@ export async function openReplica(
       hardState: { term: hardState.term, vote: hardState.vote as ReplicaId | '', commit: hardState.commit },
       snapshot,
       entries,
-      voter: identity.voter,
-      votesAboveTerm: identity.votesAboveTerm,
+      voter: opened.identity.voter,
+      votesAboveTerm: opened.identity.votesAboveTerm,
     },
     clock.now(),
   );
@@ -71,15 +69,6 @@ export async function openReplica(
 }
 
 type Ready = Extract<OpenedStore, { kind: 'ready' }>;
-
-/** A voter with entries has proven its list: a majority had the same. Until then the configuration may correct it. */
-function foundersOf({ identity, snapshot, entries }: Ready, config: ControlPlaneConfig): readonly Member[] {
-  const listed = foundersIn(config);
-  const isProven = identity.voter && (snapshot !== undefined || entries.length > 0);
-  const stored = identity.founders ?? [];
-  if (!isProven || !stored.some(({ id }) => id === config.replica)) return listed;
-  return stored.map((founder) => listed.find(({ id }) => id === founder.id) ?? founder);
-}
 
 async function openStore({ cluster, replica }: ControlPlaneConfig, ports: ControlPlanePorts): Promise<Ready> {
   const { store, logger } = ports;

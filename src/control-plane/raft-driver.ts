@@ -25,7 +25,6 @@ import type {
 } from '../core/raft/types.ts';
 import type { ReplicaId } from '../lib/ids.ts';
 import type { BusSubscription } from '../ports/bus.ts';
-import type { StoreIdentity } from '../ports/log-store.ts';
 import {
   commandVersionOf,
   versionOfKeys,
@@ -46,6 +45,7 @@ import { openReplica } from './open-replica.ts';
 import { refusal } from './proposal-errors.ts';
 import { RaftWaiters } from './raft-waiters.ts';
 import { RaftWarnings } from './raft-warnings.ts';
+import type { ReplicaIdentity } from './replica-identity.ts';
 import type { TurnLoop } from './turn-loop.ts';
 
 const NO_PAYLOAD: Uint8Array = new Uint8Array(0);
@@ -71,7 +71,7 @@ export class RaftDriver {
   readonly #raft: Raft;
   readonly #detector: LeaderDetector;
   readonly #compaction: Compaction;
-  #identity: StoreIdentity;
+  readonly #identity: ReplicaIdentity;
   #state = new MetadataState();
   #lastAppliedTerm = 0;
   readonly #waiters = new RaftWaiters();
@@ -86,7 +86,6 @@ export class RaftDriver {
   /** RD1: tickets whose write is running, oldest first. */
   readonly #tickets: { readonly ticket: number; readonly after: readonly RaftMessage[]; done: boolean }[] =
     [];
-  #identityChain: Promise<void> = Promise.resolve();
   #subscription: BusSubscription | undefined;
   readonly #alarm: Alarm;
   #tickedMs = 0;
@@ -99,13 +98,13 @@ export class RaftDriver {
     loop: TurnLoop,
     drops: DropCounter,
     events: RaftEvents,
-    identity: StoreIdentity,
+    identity: ReplicaIdentity,
     raft: Raft,
   ) {
     this.#config = config;
     this.#ports = ports;
     this.#subjects = subjects;
-    this.#members = new Members(config, identity.founders ?? []);
+    this.#members = new Members(config, identity.founders);
     this.#warnings = new RaftWarnings(raft, ports.logger);
     this.#loop = loop;
     this.#drops = drops;
@@ -116,7 +115,7 @@ export class RaftDriver {
     this.#compaction = new Compaction(config, ports, loop, {
       membershipAt: (index) => raft.membershipAt(index),
       onCompacted: (snapshot, keepFrom) => loop.raft(() => raft.compacted(snapshot, keepFrom)),
-      onFailed: (error) => loop.raft(() => this.#storageFailed(error)),
+      onFailed: (error) => this.#storageFailed(error),
     });
     this.#detector = new LeaderDetector(config, ports, subjects, (leader, source) => {
       events.onHint(source);
@@ -194,6 +193,7 @@ export class RaftDriver {
     for (const id of this.#servers.keys()) if (!this.#peers.has(id)) this.#servers.delete(id);
     this.#detector.follow(status.role === 'follower' ? status.leader : '');
     if (status.role !== 'leader') this.#waiters.failProposals();
+    if (status.leader !== '') this.#identity.confirmFounders().catch((error) => this.#storageFailed(error));
     this.#warnings.changed(status);
     this.#events.onChanged(status);
   }
@@ -208,12 +208,7 @@ export class RaftDriver {
     const entry = { ticket: persist.ticket, after, done: false };
     this.#tickets.push(entry);
     const batch = { hardState: persist.hardState, entries: persist.entries, snapshot: persist.snapshot };
-    if (persist.identity !== undefined) {
-      this.#identity = { ...this.#identity, ...persist.identity };
-      const identity = this.#identity;
-      this.#identityChain = this.#identityChain.then(() => this.#ports.store.setIdentity(identity));
-    }
-    const identityDone = persist.identity === undefined ? undefined : this.#identityChain;
+    const identityDone = persist.identity && this.#identity.update(persist.identity);
     const saved = this.#ports.store.save(batch);
     Promise.all([saved, identityDone]).then(
       () => {
@@ -221,7 +216,7 @@ export class RaftDriver {
         this.#loop.raft(() => this.#confirmTickets());
         return undefined;
       },
-      (error: unknown) => this.#loop.raft(() => this.#storageFailed(error)),
+      (error: unknown) => this.#storageFailed(error),
     );
   }
 
@@ -237,8 +232,10 @@ export class RaftDriver {
   }
 
   #storageFailed(error: unknown): void {
-    this.#raft.storageFailed();
-    this.#fatal(new BatonError('io', 'disk write failed; stopping this replica', { cause: error }));
+    this.#loop.raft(() => {
+      this.#raft.storageFailed();
+      this.#fatal(new BatonError('io', 'disk write failed; stopping this replica', { cause: error }));
+    });
   }
 
   #fatal(error: Error): void {
@@ -398,7 +395,7 @@ export class RaftDriver {
     this.#subscription?.unsubscribe();
     this.#detector.stop();
     this.#waiters.stop();
-    await this.#identityChain.catch(() => undefined);
+    await this.#identity.settled();
     await this.#ports.store.close();
   }
 }

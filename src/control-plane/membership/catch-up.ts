@@ -26,7 +26,10 @@ export async function catchUp(
   let last = { reason: '', logAtMs: 0 };
   while (!replica.isStopped && !raft.status().voter && !raft.status().isRemoved) {
     const { appliedIndex } = raft.state;
-    const problem = missingKey(replica, ports) ?? (await fetchArtifacts(replica, artifacts));
+    const problem =
+      wrongAddress(self, raft.status()) ??
+      missingKey(replica, ports) ??
+      (await fetchArtifacts(replica, artifacts));
     if (problem === undefined) raft.artifactsReady(appliedIndex);
     const reason = problem ?? reasonOf(self, raft.status());
     if (reason !== last.reason) last = { reason, logAtMs: clock.now() + FIRST_LOG_MS };
@@ -50,6 +53,18 @@ async function fetchArtifacts(replica: Replica, artifacts: Artifacts): Promise<s
   }
 }
 
+/** Replicas accept only a member's address as the source of an artifact, so every upload would fail while this one leads. */
+function wrongAddress(self: MemberAddress, { membership }: RaftStatus): string | undefined {
+  const added = memberOf(membership, self.id);
+  if (added?.isLearner !== true || added.http === addressOf(self).http) return undefined;
+  return `it was added with --http ${added.http}, which is not its address under members; run ${addCommand(self)}`;
+}
+
+function addCommand(self: MemberAddress): string {
+  const { id, grpc, http } = addressOf(self);
+  return `baton replica add ${id} --grpc ${grpc} --http ${http}`;
+}
+
 /** A new voter may lead next, and must then deliver secrets. */
 function missingKey(replica: Replica, { cipher }: Ports): string | undefined {
   const { membership, id } = replica.driver().status();
@@ -65,9 +80,7 @@ function missingKey(replica: Replica, { cipher }: Ports): string | undefined {
 }
 
 function reasonOf(self: MemberAddress, { leader, awaited }: RaftStatus): string {
-  const { id, grpc, http } = addressOf(self);
-  if (leader === '')
-    return `no leader has contacted it; if it is new, run baton replica add ${id} --grpc ${grpc} --http ${http}`;
+  if (leader === '') return `no leader has contacted it; if it is new, run ${addCommand(self)}`;
   return awaited.length > 0
     ? `no response from ${awaited.join(', ')}; start or remove them`
     : 'it is copying the log';

@@ -24,7 +24,7 @@ export function describeObstacle(
     case 'behind':
       return `${id} is copying the log`;
     case 'rejoining':
-      return `${id} is copying artifacts, or lacks the key for secrets (see its log)`;
+      return `${id} is copying artifacts, lacks the key for secrets, or has another address (see its log)`;
     case 'was-removed':
       return new BatonError('conflict', `replica ${id} was removed, and its id cannot be used again`, {
         hint: 'add the replica under a new id, with an empty data directory',

@@ -47,6 +47,8 @@ export class ReplicaChanges implements ReplicasBackend {
   #queue: Promise<unknown> = Promise.resolve();
   /** The voters for which artifacts are being copied. */
   #planned: readonly ReplicaId[] | undefined;
+  /** The members before the running change of the voters. */
+  #before: readonly MemberView[] = [];
   #isPromoting = false;
 
   constructor(config: ControlPlaneConfig, ports: ControlPlanePorts, replica: Replica, artifacts: Artifacts) {
@@ -69,6 +71,12 @@ export class ReplicaChanges implements ReplicasBackend {
     return this.#progress.get(id) ?? '';
   }
 
+  /** The members of all electorates, and the learners. A voter is needed until its removal is committed. */
+  holders(): readonly MemberView[] {
+    const members = this.list();
+    return [...members, ...this.#before.filter(({ id }) => !members.some((one) => one.id === id))];
+  }
+
   /** The sets of voters of which an artifact needs a majority now (artifacts.ts, AR4). */
   electorates(): readonly (readonly ReplicaId[])[] {
     const { membership, committedMembership } = this.#status();
@@ -78,7 +86,9 @@ export class ReplicaChanges implements ReplicasBackend {
   async add(address: Address, by: ApiToken = ROOT): Promise<ReplicaChange> {
     const { id, grpc, http } = address;
     const committed = (): boolean | undefined => memberOf(this.#status().committedMembership, id)?.isLearner;
-    const known = [memberOf(this.#status().membership, id), ...this.list().map(addressOf)];
+    const logged = memberOf(this.#status().membership, id);
+    // A voter may have moved. A learner needs the right addresses in the log (catch-up.ts).
+    const known = logged?.isLearner === true ? [logged] : [logged, ...this.list().map(addressOf)];
     const isKnown = known.some((one) => one?.id === id && one.grpc === grpc && one.http === http);
     if (!isKnown || committed() === undefined) {
       const waitsFor = await this.#request({ kind: 'add', ...address }, by);
@@ -142,11 +152,17 @@ export class ReplicaChanges implements ReplicasBackend {
     try {
       if (!(await this.#untilPossible(change, term, this.#status().round, () => undefined))) return;
       if (change.id === this.#config.replica) return await this.#handOver();
-      this.#planned = votersOf(withChange(this.#status().membership, change));
-      await this.#spread(change, term, this.#planned);
+      this.#before = this.list();
+      const after = votersOf(withChange(this.#status().membership, change));
+      // Uploads depend on the new voters only in the second pass, so a learner that fails the first one fails no upload.
+      for (const planned of [undefined, after]) {
+        this.#planned = planned;
+        await this.#spread(change, term, after);
+      }
       await this.#commit(change, term, by, () => true);
     } finally {
       this.#planned = undefined;
+      this.#before = [];
       if (change.kind === 'remove') this.#progress.delete(change.id);
     }
   }

@@ -9,7 +9,6 @@
  *   CH5  it never removes itself: its successor does. A removed replica does not receive the entry, so it votes as long as it may be needed.
  */
 import { assert } from '../../lib/assert.ts';
-import type { ReplicaId } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
 import {
   majorityOf,
@@ -127,9 +126,8 @@ export function appendChange(s: RaftState, change: MembershipChange, addresses: 
 
 /** CH5: a removed replica gets no entry, so it needs a message. If that is lost, its next request is answered with another. */
 export function announceRemoval(s: RaftState, previousCommit: number): void {
-  const { index, members } = s.membership;
+  const { index, removed } = s.membership;
   if (index <= previousCommit || index > s.log.commit) return;
-  const isGone = (id: ReplicaId): boolean => !members.some((member) => member.id === id);
   for (const { id } of s.membershipAt(previousCommit).members)
-    if (isGone(id)) s.send(id, { kind: 'removed' });
+    if (removed.includes(id)) s.send(id, { kind: 'removed' });
 }

@@ -1,7 +1,7 @@
 /**
  * The mutable state that the parts of the core share, and its output buffers. Only this folder touches it.
  *
- *   ST1  a message leaves only when the term and vote it speaks for are durable: `send` decides where it goes;
+ *   ST1  a message leaves only when the term, vote and identity in it are durable: `send` decides where it goes;
  *   ST2  term never falls, and the vote changes only with the term or from none;
  *   ST3  tickets become durable in order.
  */
@@ -356,7 +356,7 @@ export class RaftState {
       return undefined;
     }
     const ticket = ++this.#ticket;
-    if (this.#hardDirty) this.#hardTicket = ticket;
+    if (this.#hardDirty || this.#identityDirty) this.#hardTicket = ticket;
     const identity = this.#identityDirty
       ? {
           epoch: this.epoch,

@@ -65,8 +65,8 @@ export const storage: readonly Mutant[] = [
     edits: [
       {
         file: DRIVER,
-        find: '    await this.#identityChain.catch(() => undefined);\n',
-        replace: `    await this.#identityChain.catch(() => undefined);
+        find: '    await this.#identity.settled();\n',
+        replace: `    await this.#identity.settled();
     const { term, commit } = this.#raft.status();
     await this.#ports.store
       .save({ hardState: { term, vote: '', commit }, entries: [], snapshot: undefined })

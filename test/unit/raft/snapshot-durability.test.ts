@@ -102,3 +102,15 @@ describe('a snapshot that is being written', () => {
     expect(follower.status.voter).toBe(true);
   });
 });
+
+it('a regained vote is not announced before it is stored: a leader may promote the replica, and then needs it', () => {
+  const follower = new Follower(false);
+  follower.hear({ kind: 'rejoin-reply', nonce: 1, confirmedCommit: 0, knownIncarnationMs: 0 }, other);
+  follower.hear({ kind: 'rejoin-reply', nonce: 1, confirmedCommit: 9, knownIncarnationMs: 0 });
+  const ticket = follower.hear(chunk)?.persist?.ticket ?? 0;
+  follower.artifactsReady(9);
+  expect(follower.persisted(ticket)?.persist?.identity?.voter).toBe(true);
+  const meanwhile = follower.hear(heartbeat);
+  expect(meanwhile?.messages).toEqual([]);
+  expect(meanwhile?.afterPersist.map(({ voter }) => voter)).toEqual([true]);
+});
