@@ -93,6 +93,8 @@ export interface DataPlanePorts {
   readonly jwt?: JwtPort;
   /** Keeps the key sets of JWT issuers over a restart. */
   readonly keySetFile?: TableFile;
+  /** The keys in `tls.peers`, of which one must have signed a voucher. */
+  readonly peers?: Pick<ReadonlySet<string>, 'has'> | undefined;
   /** Without it, asynchronous calls are refused. */
   readonly callStore?: CallStore | undefined;
   /** Undefined: tracing is off. */

@@ -6,7 +6,7 @@
  *   TL3  a server completes every handshake, so that it can tell a client why it is refused. It must ask `refusalOf` before it serves;
  *   TL4  a client's certificate is checked once, in the handshake. The connection outlives the certificate, but not its key's line in `tls.peers`.
  */
-import { constants, type X509Certificate } from 'node:crypto';
+import { constants, createPrivateKey, type KeyObject, type X509Certificate } from 'node:crypto';
 import type { Socket } from 'node:net';
 import {
   connect,
@@ -111,6 +111,16 @@ export class Identity implements ClientTls {
   /** The authorities, as PEM. Only certificates: clients receive this text, and the file may also hold a private key. */
   get authorities(): string {
     return this.#loaded.authorities;
+  }
+
+  /** Undefined without `tls.peers`. */
+  get peers(): Pick<Peers, 'has'> | undefined {
+    return this.#peers;
+  }
+
+  /** Its private key, if the cluster admits processes by their keys. */
+  get peerKey(): KeyObject | undefined {
+    return this.#peers && createPrivateKey(this.#loaded.pem.key);
   }
 
   /** @param server made with SERVER_OPTIONS */

@@ -43,6 +43,10 @@ export class Peers {
     if (logger !== undefined) setInterval(() => this.#poll(), POLL_MS).unref();
   }
 
+  has(key: string): boolean {
+    return this.#keys.has(key);
+  }
+
   /** @returns whether the key is listed. If so, the socket is closed when the key is removed. */
   admit(key: string, socket: Socket): boolean {
     // A new host connects as soon as its key is in the file.

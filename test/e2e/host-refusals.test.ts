@@ -1,6 +1,9 @@
 /** Join tokens and credentials that a real cluster refuses. */
-import { cpSync } from 'node:fs';
+import { once } from 'node:events';
+import { cpSync, writeFileSync } from 'node:fs';
+import { get } from 'node:https';
 import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { configFile, tlsDirectory } from '../../cluster/host/paths.ts';
 import { recordFile } from '../../cluster/host/record.ts';
@@ -9,9 +12,12 @@ import { dial, type Login } from '../../src/adapters/nats/dial.ts';
 import { ApiClient } from '../../src/api/client/client.ts';
 import { newJoinToken } from '../../src/api/resources/join-token.ts';
 import { loadDataPlaneFile } from '../../src/config/data-plane.ts';
+import { loadWorkerFile } from '../../src/config/worker.ts';
+import { VOUCHER_HEADER } from '../../src/lib/voucher-header.ts';
 import { filesIn } from '../../src/tls/files.ts';
 import { Identity } from '../../src/tls/identity.ts';
 import { Trust } from '../../src/tls/trust.ts';
+import { VoucherSigner } from '../../src/wire/voucher.ts';
 import { TestHosts, type Founded } from '../setup/hosts.ts';
 
 const hosts = new TestHosts();
@@ -46,10 +52,34 @@ it.each<[string, () => string | Promise<string>, string[], RegExp]>([
   expect(stderr).toMatch(line);
 });
 
+it('a join without a token names the flag', async () => {
+  const { stderr } = await stranger.baton('host', 'join', first.address, ...stranger.setupFlags);
+  expect(stderr).toMatch(/--token: missing.*baton host token/);
+});
+
 describe('a removed host', () => {
   const certs = join(hosts.dir, 'copied');
   let identity: Identity;
   let login: Login;
+  const vouchers = { own: '', bare: '', borrowed: '' };
+
+  async function callInternal(voucher: string): Promise<string> {
+    const options = { headers: { [VOUCHER_HEADER]: voucher }, ca: identity.authorities, agent: false };
+    const [response] = await once(get(`${founded.url}/function/inner`, options), 'response');
+    const body = await text(response);
+    if (response.statusCode !== 200) throw new Error(`${response.statusCode} ${body.trim()}`);
+    return body;
+  }
+
+  async function signVouchers(): Promise<void> {
+    const { cluster, tokens, tls } = loadWorkerFile(configFile(member.paths, 'worker'));
+    const sign = (by?: Identity): string =>
+      new VoucherSigner(cluster, tokens.worker, by).sign('function', 'shop', '', Date.now());
+    const { voucher } = await withClient(identity, (client) => client.call('createVoucher', {}));
+    vouchers.own = sign(tls && new Identity(tls));
+    vouchers.bare = sign();
+    vouchers.borrowed = [vouchers.bare, ...voucher.split(' ').slice(-2)].join(' ');
+  }
 
   async function withClient<T>(tls: Identity | Trust, work: (client: ApiClient) => Promise<T>): Promise<T> {
     const client = new ApiClient({
@@ -62,6 +92,7 @@ describe('a removed host', () => {
   }
 
   const uses = {
+    'voucher for internal functions': (): Promise<unknown> => callInternal(vouchers.own),
     'host secret': (): Promise<unknown> =>
       withClient(new Trust(identity.authorities), (client) =>
         client.call('syncHost', {
@@ -85,16 +116,27 @@ describe('a removed host', () => {
     identity = new Identity(filesIn(certs));
     const { user, password } = loadDataPlaneFile(configFile(member.paths, 'data-plane')).nats;
     login = { user, password, identity, name: 'test' };
+    const inner = join(hosts.dir, 'inner.mjs');
+    writeFileSync(inner, 'export default (_request, _env, ctx) => new Response(ctx.caller.kind);');
+    await first.json('deploy', inner, '--access', 'internal');
+    await signVouchers();
     for (const use of Object.values(uses)) await use();
     await first.json('host', 'remove', member.address);
   });
 
   it.each<[keyof typeof uses, RegExp]>([
+    ['voucher for internal functions', /^404 .*unknown-function/],
     ['host secret', /^host \S+ was removed from the cluster$/],
     ['certificate at the API', /^[^\n]*"dp2"[^\n]*tls\.peers[^\n]*$/],
     ['certificate and password on the bus', /^[^\n]+$/],
   ])('is refused with its %s', async (credential, line) => {
     await expect(uses[credential]()).rejects.toThrow(line);
+  });
+
+  it('cannot sign a voucher with the workers’ token alone, while the cluster’s own stay valid', async () => {
+    await expect(callInternal(vouchers.bare)).rejects.toThrow(/^404 .*unknown-function/);
+    await expect(callInternal(vouchers.borrowed)).rejects.toThrow(/^404 .*unknown-function/);
+    expect((await first.baton('invoke', 'inner')).stdout).toContain('token');
   });
 
   it('is refused in one line when it joins again with its files', async () => {

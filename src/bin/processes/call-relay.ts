@@ -12,6 +12,11 @@ export function callRelayFor(
   if (callerUrl === undefined) return undefined;
   let signer: VoucherSigner | undefined;
   const vouch = (name: string): string =>
-    (signer ??= new VoucherSigner(cluster, tokens.worker)).sign('function', name, '', systemClock.wall());
+    (signer ??= new VoucherSigner(cluster, tokens.worker, identity)).sign(
+      'function',
+      name,
+      '',
+      systemClock.wall(),
+    );
   return new CallRelay({ callerUrl, identity, clock: systemClock, vouch });
 }

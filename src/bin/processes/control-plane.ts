@@ -144,7 +144,7 @@ export async function serveReplica(
   },
 ): Promise<ServedReplica> {
   const { file, identity, facts = processFacts(), logger, ports } = parts;
-  const vouchers = new VoucherSigner(config.cluster, file.tokens.worker);
+  const vouchers = new VoucherSigner(config.cluster, file.tokens.worker, identity);
   const controlPlane = new ControlPlane(config, { vouchers, ...ports });
   const forwarder = new Forwarder(file.tokens, identity);
   const { version } = facts;

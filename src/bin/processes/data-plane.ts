@@ -103,6 +103,7 @@ export async function runDataPlane(path: string): Promise<void> {
       upstream: new SocketUpstream({ idleMs: file.sandboxIdleMs, identity }),
       tableFile: new FileTable(join(file.stateDir, 'tables')),
       jwt: joseJwt,
+      peers: identity?.peers,
       tracer: otelTracer(tracingOf(file.tracing, process.env), file.dataPlane, logger),
       keySetFile: new FileTable(join(file.stateDir, 'key-sets')),
       facts: processFacts({ identity, callers: () => certificates?.all ?? [] }),

@@ -32,7 +32,7 @@ export class HostConfigs {
       number: host.number,
       run: unitsOf(host),
       authorities: issuer.cert + (other?.cert ?? ''),
-      peers: host.isReplica ? layout.clientKeys : layout.callerKeys,
+      peers: layout.clientKeys,
       replicas: layout.servingReplicas.map(placeOf),
       passwords: this.#vault.passwords(host),
       tokens: host.isReplica ? tokens : { ...tokens, api: '', replica: '' },

@@ -10,8 +10,6 @@ export interface Layout {
   readonly servingReplicas: readonly Host[];
   /** The keys of replicas, data planes and workers. */
   readonly clientKeys: readonly string[];
-  /** Without those of workers, which call only replicas and NATS with their certificate. */
-  readonly callerKeys: readonly string[];
   readonly routeKeys: readonly string[];
 }
 
@@ -19,15 +17,13 @@ export interface Layout {
 export function layoutOf(table: HostsView): Layout {
   const admitted = table.list().filter(({ state }) => state !== 'queued');
   const natsHosts = admitted.filter(({ isReplica }) => isReplica);
-  const callerKeys = admitted.flatMap(({ keys }) =>
-    [keys.controlPlane?.hash ?? [], keys.dataPlane.hash].flat(),
-  );
   return {
     admitted,
     natsHosts,
     servingReplicas: admitted.filter(isServingReplica),
-    clientKeys: [...callerKeys, ...admitted.map(({ keys }) => keys.worker.hash)],
-    callerKeys,
+    clientKeys: admitted.flatMap(({ keys }) =>
+      [keys.controlPlane, keys.dataPlane, keys.worker].flatMap((key) => key?.hash ?? []),
+    ),
     routeKeys: natsHosts.flatMap(({ keys }) => keys.nats?.hash ?? []),
   };
 }

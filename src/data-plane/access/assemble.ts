@@ -24,7 +24,7 @@ const NO_ISSUERS: JwtPort = {
 
 export function assembleAccess(
   { id, isTrustedProxy }: DataPlaneConfig,
-  { clock, logger, jwt = NO_ISSUERS, keySetFile }: DataPlanePorts,
+  { clock, logger, jwt = NO_ISSUERS, keySetFile, peers }: DataPlanePorts,
   { specs, link, metrics }: { specs: SpecReplica; link: LeaderLink; metrics: DataPlaneMetrics },
 ): Access {
   const keySets = new KeySets({
@@ -41,7 +41,7 @@ export function assembleAccess(
     limitOf: (uid) => specs.get(uid)?.settings?.rateLimit,
     send: (usage) => link.tell('report', encodeRateUsage(usage)),
   });
-  const vouchers = new Vouchers(clock, logger);
+  const vouchers = new Vouchers(clock, logger, peers);
   const gate = new Gate({ specs, vouchers, jwt: new JwtCheck(clock, jwt, keySets), rateLimits, metrics });
   return { gate, keySets, rateLimits };
 }

@@ -3,16 +3,25 @@ import { RecentMap } from '../../core/access/recent-map.ts';
 import { limits } from '../../lib/limits.ts';
 import type { Clock, Logger } from '../../ports/system.ts';
 import { readVoucher, type Voucher } from '../../wire/voucher.ts';
+import type { DataPlanePorts } from '../config.ts';
 import { throttledWarning, type Warning } from '../warnings.ts';
 
 export class Vouchers {
   readonly #clock: Clock;
+  readonly #peers: DataPlanePorts['peers'];
   readonly #logExpired: Warning;
+  readonly #logUnlisted: Warning;
   #publicKey: string | undefined;
   #verified = new RecentMap<string, Voucher>(limits.rememberedTokens);
 
-  constructor(clock: Clock, logger: Logger) {
+  constructor(clock: Clock, logger: Logger, peers: DataPlanePorts['peers']) {
     this.#clock = clock;
+    this.#peers = peers;
+    this.#logUnlisted = throttledWarning(
+      clock,
+      logger,
+      'refused a voucher that no key in tls.peers has signed',
+    );
     this.#logExpired = throttledWarning(
       clock,
       logger,
@@ -31,8 +40,10 @@ export class Vouchers {
       if (voucher === undefined) return undefined;
       this.#verified.set(text, voucher);
     }
-    if (voucher.expiresMs > this.#clock.wall()) return voucher;
-    this.#logExpired({ caller: voucher.caller });
+    const { caller, signer = '', expiresMs } = voucher;
+    if (this.#peers?.has(signer) === false) this.#logUnlisted({ caller });
+    else if (expiresMs <= this.#clock.wall()) this.#logExpired({ caller });
+    else return voucher;
     return undefined;
   }
 }
