@@ -50,7 +50,9 @@ function mayBeMember({ paths }: Surroundings, { stage, origin }: HostRecord): bo
 async function release(at: Surroundings, record: HostRecord, force: boolean): Promise<void> {
   const { paths, progress } = at;
   const link = new ClusterLink(record, () => receivedFile.read(paths));
-  const patience = { silenceMs: SILENCE_MS, stepMs: force ? FORCED_STEP_MS : limits.hostWaitMs };
+  // A replica that is deleted before its removal has ended may take the majority with it.
+  const stepMs = force && !record.isReplica ? FORCED_STEP_MS : limits.hostWaitMs;
+  const patience = { silenceMs: SILENCE_MS, stepMs };
   progress(`removing ${record.address} from its cluster …`);
   try {
     await untilDone(at, link, patience, (client) =>
@@ -72,8 +74,9 @@ async function release(at: Surroundings, record: HostRecord, force: boolean): Pr
 /** Without the details of gRPC. */
 const reasonOf = (error: unknown): string => (isBatonError(error) ? error.message : explain(error));
 
-function refused({ paths }: Surroundings, { isReplica }: HostRecord, cause: unknown): BatonError {
-  const isLast = isReplica && (receivedFile.read(paths)?.config?.replicas.length ?? 0) <= 1;
+function refused({ paths }: Surroundings, { address }: HostRecord, cause: unknown): BatonError {
+  const replicas = receivedFile.read(paths)?.config?.replicas ?? [];
+  const isLast = replicas.length === 1 && replicas[0]?.address === address;
   const loss = isLast
     ? 'deletes the cluster, with all its functions, secrets and queued calls'
     : 'deletes this host’s data anyway';

@@ -75,10 +75,15 @@ export class Context {
     return givenDirectory(this.#flags) === undefined && this.directory !== DEFAULT_DIRECTORY;
   }
 
+  /** The token of the flag or the variable. It selects no cluster. */
+  get givenToken(): string | undefined {
+    return this.#flags.token ?? variable('BATON_TOKEN');
+  }
+
   /** The token of the flag or the variable, or else the selected cluster's own. */
   get token(): string | undefined {
     const target = this.#target;
-    if (target.kind === 'context') return this.#flags.token ?? variable('BATON_TOKEN') ?? target.saved.token;
+    if (target.kind === 'context') return this.givenToken ?? target.saved.token;
     return this.#flags.token ?? process.env['BATON_TOKEN'] ?? this.localCluster()?.tokens.api;
   }
 
@@ -114,8 +119,9 @@ export class Context {
   /** Undefined: the cluster has no TLS. */
   identity(): ClientTls | undefined {
     const [target, certs] = [this.#target, this.#certs];
+    // An empty value, as from an unset variable in a script, must not send a context's token without TLS.
+    if (target.kind === 'context') return tlsOf(certs ? { certs } : target.saved);
     if (certs !== undefined) return certs === '' ? undefined : tlsOf({ certs });
-    if (target.kind === 'context') return tlsOf(target.saved);
     if (target.kind === 'servers') return tlsOf(contextForTls(this.#flags, target.servers) ?? {});
     return clientIdentity(this.directory, loadLocalCluster(this.directory));
   }

@@ -215,7 +215,7 @@ async function init(at: Surroundings, context: Context, flags: InitFlags): Promi
 }
 
 async function join(at: Surroundings, context: Context, server: string, flags: JoinFlags): Promise<void> {
-  const { token } = context;
+  const token = context.givenToken;
   if (token === undefined)
     throw usage('--token', 'missing', 'run baton host token on a replica host, and copy the whole command');
   // Other users can read a command line, and this process may run for long.

@@ -136,6 +136,11 @@ describe('baton login', () => {
     expect(saved().contexts).toHaveLength(1);
   });
 
+  it('keeps TLS for its token if --certs is empty', async () => {
+    await login(await serve(await ours.files(R1)), '--fingerprint', FINGERPRINT);
+    expect((await baton('token', 'list', '--certs', '')).code).toBe(0);
+  });
+
   it('saves nothing if the token is refused', async () => {
     const { grpc } = await serve(await ours.files(R1));
     vi.stubEnv('BATON_TOKEN', newSecret());
