@@ -319,6 +319,7 @@ export const limits = {
   hostSyncMs: 10_000,
   agentSilenceMs: 5_000,
   agentReconnectMs: 30_000,
+  agentApplyMs: 60_000,
   agentReportChars: 100,
   /** In one line of progress. */
   namedHosts: 3,

@@ -1,7 +1,14 @@
 /** The NATS servers that hold the queue, in a cluster whose hosts change (docs/operate/queue.md). */
 
-/** `waitsFor` is a line for the user, such as "n4 has not joined JetStream yet". */
-export type QueueProgress = { readonly isDone: true } | { readonly isDone: false; readonly waitsFor: string };
+export type QueueProgress =
+  | { readonly isDone: true }
+  | {
+      readonly isDone: false;
+      /** A line for the user, such as "n4 has not joined JetStream yet". */
+      readonly waitsFor: string;
+      /** All unwanted servers have left JetStream, and may stop. */
+      readonly isEvacuated?: boolean;
+    };
 
 export interface QueueServers {
   /**

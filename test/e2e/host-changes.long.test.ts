@@ -1,4 +1,5 @@
 /** The changes that the leader drives, on three replica hosts and a worker host. */
+import { generateKeyPairSync } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
@@ -6,6 +7,7 @@ import { clientFor } from '../../cluster/host/cluster-link.ts';
 import { secretsKeyFile, tlsDirectory } from '../../cluster/host/paths.ts';
 import { recordFile } from '../../cluster/host/record.ts';
 import type { ClusterStatus, HostProgress, ListHostsReply } from '../../src/api/client/client.ts';
+import { newHostSecret } from '../../src/api/client/credentials.ts';
 import { readKeyFile } from '../../src/config/key-file.ts';
 import { fingerprintOf } from '../../src/tls/certificate.ts';
 import { certificatesIn } from '../../src/tls/files.ts';
@@ -35,6 +37,35 @@ async function change(host: TestHost, action: string): Promise<HostProgress> {
     return reply.done && reply;
   };
   return until(action, ask, STEP_MS).finally(() => client.close());
+}
+
+const newKey = (): string =>
+  generateKeyPairSync('ec', { namedCurve: 'P-256' })
+    .publicKey.export({ type: 'spki', format: 'pem' })
+    .toString();
+
+/** As a replica host that dies just before it starts its processes. */
+async function abandonJoin({ address }: TestHost): Promise<void> {
+  const { token } = await a.json<{ token: string }>('host', 'token', '--replica');
+  const client = clientFor([a.address], authoritiesOf(a));
+  const hostSecret = newHostSecret();
+  const publicKeys = { nats: newKey(), controlPlane: newKey(), dataPlane: newKey(), worker: newKey() };
+  const report = { knownVersion: '', appliedVersion: '', programVersion: '', certificateIssuer: '' };
+  const isStarting = async (): Promise<boolean> => {
+    const reply = await client.call('syncHost', {
+      hostSecret,
+      certificateExpiresMs: 0,
+      waitMs: 0,
+      ...report,
+    });
+    return reply.host?.state === 'starting';
+  };
+  try {
+    await client.call('joinHost', { token, hostSecret, address, replica: true, publicKeys, dryRun: false });
+    await until('its turn to start', isStarting, STEP_MS);
+  } finally {
+    client.close();
+  }
 }
 
 beforeAll(async () => {
@@ -85,7 +116,7 @@ it('a restart drains the host, excludes others, and restores the cordon', { time
 });
 
 it(
-  'a dead replica host blocks restarts and other removals until it is removed',
+  'a dead replica host blocks restarts and other removals until it is removed, also beside an abandoned join',
   { timeout: STEP_MS },
   async () => {
     const replica = await idOf(c, 'r');
@@ -97,8 +128,11 @@ it(
     expect((await a.baton('host', 'remove', b.address)).stderr).toContain(
       'no majority of the replicas would be live',
     );
+    const abandoned = hosts.add();
+    await abandonJoin(abandoned);
     const { code, stderr } = await a.baton('host', 'remove', c.address);
     expect([code, stderr]).toEqual([0, expect.stringContaining('baton host rotate-authority')]);
+    await a.json('host', 'remove', abandoned.address);
   },
 );
 

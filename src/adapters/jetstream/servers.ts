@@ -70,9 +70,11 @@ export class JetStreamServers implements QueueServers {
       const stream = ledGroupOf(groups)
         ? await this.#info().then((info) => info && streamViewOf(info, names), explain)
         : undefined;
-      const step = nextQueueStep({ stream, ...membershipOf(groups, names) }, wanted, this.#maxCopies);
+      const view = { stream, ...membershipOf(groups, names) };
+      const step = nextQueueStep(view, wanted, this.#maxCopies);
       if (step.kind === 'done') return { isDone: true };
-      if (step.kind === 'wait') return { isDone: false, waitsFor: step.reason };
+      const isEvacuated = view.leader !== undefined && view.members.every((one) => wanted.includes(one));
+      if (step.kind === 'wait') return { isDone: false, waitsFor: step.reason, isEvacuated };
       const waitsFor = await this.#take(step, connection, names);
       this.#logger.info({ wanted }, waitsFor);
       return { isDone: false, waitsFor };

@@ -136,10 +136,9 @@ export class HostsDriver {
     if (queue === undefined) return;
     const wanted = queueServersOf(term.table);
     const servers = wanted.join();
-    const isDone = term.queue?.servers === servers && term.queue.waitsFor === undefined;
+    const isDone = term.queue?.servers === servers && term.queue.progress.isDone;
     const step = async (): Promise<undefined> => {
-      const progress = await queue.step(wanted);
-      term.queue = { servers, waitsFor: progress.isDone ? undefined : `the queue: ${progress.waitsFor}` };
+      term.queue = { servers, progress: await queue.step(wanted) };
     };
     this.#attempt('queue', step, isDone ? QUEUE_AT_REST_MS : REPEAT_MS);
   }
@@ -180,7 +179,7 @@ export class HostsDriver {
   revocationWaitsFor(host: RemovedHost): string | undefined {
     const term = this.#term;
     const nowMs = term.parts.clock.now();
-    const laggards = laggardsOf(term.facts())(host.version);
+    const laggards = laggardsOf(term.facts(), 'all')(host.version);
     if (laggards !== undefined) return laggards;
     for (const number of this.#revokedMs.keys())
       if (term.table.removed(number) === undefined) this.#revokedMs.delete(number);

@@ -69,7 +69,12 @@ export class HostSync {
       if (!isChanged && waitMs > 0) await new Promise<void>((resolve) => void clock.after(waitMs, resolve));
       return this.#reply(this.#hostOf(secretHash, term), request, term);
     }
-    const ended = term.agents.called(host.number, reportOf(request), clock.now());
+    const ended = term.agents.called(
+      host.number,
+      reportOf(request),
+      configVersionOf(this.#table, host),
+      clock.now(),
+    );
     const isWanted = await term.polls.wait(this.#table, host, isChanged, waitMs);
     ended(clock.now());
     const present = this.#hostOf(secretHash, term);

@@ -8,7 +8,7 @@ import type { HostsView } from '../../core/metadata/host-table.ts';
 import { workerOf, type HostsCluster } from '../../core/model/host.ts';
 import type { ApiToken } from '../../core/model/token.ts';
 import { BatonError } from '../../lib/errors.ts';
-import type { QueueServers } from '../../ports/queue-servers.ts';
+import type { QueueProgress, QueueServers } from '../../ports/queue-servers.ts';
 import type { Clock, Logger } from '../../ports/system.ts';
 import type { MemberAddress } from '../config.ts';
 import type { Cordons } from '../cordons.ts';
@@ -45,7 +45,7 @@ export class HostsTerm {
   /** By host: the condition for the next step of its join or removal. */
   readonly waits: Map<number, string> = new Map();
   /** The last result of moving the queue, and the servers that it is for. */
-  queue: { readonly servers: string; readonly waitsFor: string | undefined } | undefined;
+  queue: { readonly servers: string; readonly progress: QueueProgress } | undefined;
   #edits: Promise<unknown> = Promise.resolve();
   #proposals = 0;
 
@@ -78,15 +78,21 @@ export class HostsTerm {
         isVoter: !isLearner,
         isReachable: reachable.includes(id),
       })),
-      queueWaitsFor: this.#queueWaitsFor(),
+      ...this.#queueFacts(),
       agentOf: (host) => this.agents.factsOf(host.number, leader.isWorkerAlive(workerOf(host)), nowMs),
       drainOf: (host) => leader.drainOf(workerOf(host)),
     };
   }
 
-  #queueWaitsFor(): string | undefined {
-    if (this.parts.queue === undefined) return undefined;
-    return this.queue?.servers === queueServersOf(this.table).join() ? this.queue.waitsFor : 'the queue';
+  #queueFacts(): Pick<Facts, 'queueWaitsFor' | 'isQueueEvacuated'> {
+    const isCurrent = this.queue?.servers === queueServersOf(this.table).join();
+    const progress = isCurrent ? this.queue?.progress : undefined;
+    if (this.parts.queue === undefined || progress?.isDone === true)
+      return { queueWaitsFor: undefined, isQueueEvacuated: true };
+    return {
+      queueWaitsFor: progress === undefined ? 'the queue' : `the queue: ${progress.waitsFor}`,
+      isQueueEvacuated: progress?.isEvacuated === true,
+    };
   }
 
   /** @param decide runs after all earlier edits were applied, and again if one that had timed out was applied first */

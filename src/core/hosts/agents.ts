@@ -27,6 +27,8 @@ export function compareVersions(a: string, b: string): number {
 interface Agent {
   report: AgentReport;
   applied: number;
+  /** The oldest configuration that it has not applied, and when it first called without it. */
+  owed?: { readonly version: number; readonly sinceMs: number } | undefined;
   openCalls: number;
   lastMs: number;
 }
@@ -41,13 +43,15 @@ export class Agents {
     this.#sinceMs = nowMs;
   }
 
-  /** @returns the function to call when the agent's call ends */
-  called(number: number, report: AgentReport, nowMs: number): (nowMs: number) => void {
-    const agent = this.#agents.get(number) ?? { report, applied: 0, openCalls: 0, lastMs: nowMs };
+  /** @param wanted the version of its configuration @returns the function to call when the agent's call ends */
+  called(number: number, report: AgentReport, wanted: number, nowMs: number): (nowMs: number) => void {
+    const agent: Agent = this.#agents.get(number) ?? { report, applied: 0, openCalls: 0, lastMs: nowMs };
     const { epoch, version } = parseVersion(report.appliedVersion);
     this.#agents.set(number, agent);
     agent.report = report;
     agent.applied = epoch === this.#epoch ? version : 0;
+    if (agent.applied >= (agent.owed?.version ?? 0))
+      agent.owed = agent.applied < wanted ? { version: wanted, sinceMs: nowMs } : undefined;
     agent.openCalls++;
     return (endedMs) => {
       agent.openCalls--;
@@ -73,6 +77,7 @@ export class Agents {
     const patienceMs = isWorkerAlive ? limits.agentReconnectMs : limits.agentSilenceMs;
     return {
       isAwaited: this.#silentMs(number, nowMs) < patienceMs,
+      isStalled: nowMs - (agent?.owed?.sinceMs ?? nowMs) >= limits.agentApplyMs,
       applied: agent?.applied ?? 0,
       issuer: agent?.report.certificateIssuer ?? '',
     };

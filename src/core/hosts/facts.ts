@@ -9,6 +9,8 @@ import type { Host, HostsEdit } from '../model/host.ts';
 export interface AgentFacts {
   /** Changes wait for it: it is live, or may only be reconnecting. */
   readonly isAwaited: boolean;
+  /** It has failed to apply a configuration for a long time, for example on a full disk. */
+  readonly isStalled: boolean;
   /** A version of the table; 0: unknown. */
   readonly applied: number;
   /** The fingerprint of the authority that issued its certificates. */
@@ -28,6 +30,8 @@ export interface Facts {
   readonly members: readonly MemberFacts[];
   /** Undefined: the queue is on exactly the servers of `queueServersOf`. */
   readonly queueWaitsFor: string | undefined;
+  /** No other server has a part in the queue. */
+  readonly isQueueEvacuated: boolean;
   readonly agentOf: (host: Host) => AgentFacts;
   /** Undefined: the leader knows no such worker. */
   readonly drainOf: (host: Host) => DrainRow | undefined;

@@ -4,7 +4,8 @@
  *   HS1  a host starts no process before all live hosts accept its keys;
  *   HS2  replica hosts join one at a time. A removal does not wait for a join, which may never end;
  *   HS3  a NATS server keeps its routes until the queue has left it, and a replica runs until it is no member;
- *   HS4  after its drain, a host cannot hold up its own removal.
+ *   HS4  after its drain, a host cannot hold up its own removal;
+ *   HS5  a worker host whose agent is stalled holds up no change of another host.
  */
 import { unreachable } from '../../lib/assert.ts';
 import { BatonError } from '../../lib/errors.ts';
@@ -38,19 +39,25 @@ export type Laggards = (version: number) => string | undefined;
 /** Hosts in other states run nothing yet, or are about to stop (HS4). */
 const AWAITED_STATES: ReadonlySet<HostState> = new Set(['starting', 'active', 'draining']);
 
-/** Reads the hosts once, however many changes are in progress. */
-export function laggardsOf(facts: Facts): Laggards {
+/**
+ * Reads the hosts once, however many changes are in progress.
+ * @param among `all` is without the exception of HS5: a revocation is not complete while a live host accepts the keys
+ */
+export function laggardsOf(facts: Facts, among: 'needed' | 'all' = 'needed'): Laggards {
   const { table } = facts;
   const behind = table
     .list()
     .filter((host) => AWAITED_STATES.has(host.state) && host.secretHash !== '')
     .map((host) => ({ host, agent: facts.agentOf(host) }))
     .filter(({ agent }) => agent.isAwaited && agent.applied < table.sharedVersion)
+    .filter(({ host, agent }) => among === 'all' || host.isReplica || !agent.isStalled)
     .sort((a, b) => a.agent.applied - b.agent.applied);
   return (version) => {
     const first = behind.slice(0, limits.namedHosts).filter(({ agent }) => agent.applied < version);
     if (first.length === 0) return undefined;
-    return `${addressesOf(first.map(({ host }) => host))} to apply the change`;
+    const stalled = first.find(({ agent }) => agent.isStalled)?.host.address;
+    const fix = stalled === undefined ? '' : `; see the log of the agent on ${stalled}, or remove that host`;
+    return `${addressesOf(first.map(({ host }) => host))} to apply the change${fix}`;
   };
 }
 
@@ -114,7 +121,7 @@ export function nextStep(facts: Facts, host: Host, laggards: Laggards): Step | u
     case 'retiring':
       return (
         others ??
-        waitFor(facts.queueWaitsFor) ??
+        evacuationWait(facts) ??
         (member === undefined
           ? stopped(facts, host, 'retired')
           : { waitsFor: `the removal of replica ${member.id}`, action: 'remove-replica' })
@@ -128,6 +135,12 @@ export function nextStep(facts: Facts, host: Host, laggards: Laggards): Step | u
 
 const waitFor = (waitsFor: string | undefined): Wait | undefined =>
   waitsFor === undefined ? undefined : { waitsFor };
+
+/** HS2: the queue is not complete before a joining server has its copy. */
+function evacuationWait({ table, queueWaitsFor, isQueueEvacuated }: Facts): Wait | undefined {
+  const isJoining = table.list().some(({ state }) => state === 'starting');
+  return isJoining && isQueueEvacuated ? undefined : waitFor(queueWaitsFor);
+}
 
 /** HS4 */
 function stopWait({ agentOf, wallMs }: Facts, host: Host, processes: string): Wait | undefined {

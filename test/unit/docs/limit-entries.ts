@@ -514,6 +514,11 @@ export const LIMIT_ENTRIES: Readonly<Record<keyof typeof limits, LimitEntry>> = 
     'Other hosts may restart, and the drain of its worker ends.',
   ],
   hostStopMs: [CLUSTER, 'Wait for a removed host to stop its processes', 'The removal continues.'],
+  agentApplyMs: [
+    CLUSTER,
+    'Wait for a worker host to apply a change of hosts',
+    'Joins and removals continue without it.',
+  ],
   hostSyncMs: [INTERNAL, 'Wait of one call of an agent', 'The agent calls again.'],
   agentSilenceMs: [INTERNAL, 'Time between two calls of an agent', 'It counts as down.'],
   agentReconnectMs: [

@@ -10,7 +10,7 @@ import {
 } from '../../../src/core/hosts/authority.ts';
 import { configVersionOf, layoutOf, unitsOf } from '../../../src/core/hosts/layout.ts';
 import { demandSafeRestart } from '../../../src/core/hosts/restart.ts';
-import { decideRemoval, queueServersOf } from '../../../src/core/hosts/steps.ts';
+import { decideRemoval, laggardsOf, queueServersOf } from '../../../src/core/hosts/steps.ts';
 import { replicaId } from '../../../src/lib/ids.ts';
 import { limits } from '../../../src/lib/limits.ts';
 import { authority, DAY, keysOf, NOW, refusalOf, World } from './world.ts';
@@ -37,6 +37,17 @@ describe('a join', () => {
     expect(world.advance('x').state).toBe('active');
     expect(unitsOf(world.host('x'))).toEqual(['data-plane', 'worker']);
     expect(configVersionOf(world.table, world.host('a'))).toBe(before);
+  });
+
+  it('continues without a stalled worker host, but not without a stalled replica host', () => {
+    const world = new World(1, 1);
+    join(world, 'x', false);
+    for (const address of ['a', 'b'])
+      world.agents.set(address, { ...world.facts.agentOf(world.host(address)), isStalled: true });
+    expect(world.advance('x').waitsFor).toMatch(/^a to apply the change; see the log of the agent on a/);
+    world.apply('a', 'x');
+    expect(world.advance('x').state).toBe('active');
+    expect(laggardsOf(world.facts, 'all')(world.table.sharedVersion)).toMatch(/^b to apply the change/);
   });
 
   it('of a replica goes through routes, start, membership and queue', () => {
@@ -100,6 +111,23 @@ describe('a removal', () => {
     expect(world.advance('c').state).toBe('removed');
     const { routeKeys, clientKeys } = layoutOf(world.table);
     expect([...routeKeys, ...clientKeys].filter((key) => key.startsWith('c-'))).toEqual([]);
+  });
+
+  it('does not wait for the NATS server of an abandoned join', () => {
+    const world = new World(3);
+    join(world, 'x', true);
+    world.advance('x');
+    world.kill('x');
+    world.apply();
+    expect(world.advance('x').state).toBe('starting');
+    world.kill('c');
+    remove(world, 'c');
+    world.advance('c');
+    world.apply();
+    world.queueWaitsFor = 'the queue';
+    expect(world.advance('c')).toEqual({ state: 'retiring', waitsFor: 'the queue' });
+    world.isQueueEvacuated = true;
+    expect(world.advance('c').action).toBe('remove-replica');
   });
 
   it('does not wait for a dead host', () => {
@@ -217,7 +245,7 @@ describe('an agent', () => {
 
   it('is live during a call and shortly after it, and awaited longer while its worker is alive', () => {
     const agents = new Agents(2, 0);
-    const ended = agents.called(1, report, 0);
+    const ended = agents.called(1, report, 7, 0);
     expect(agents.isLive(1, 60_000)).toBe(true);
     ended(60_000);
     const laterMs = 60_000 + limits.agentSilenceMs;
@@ -228,6 +256,18 @@ describe('an agent', () => {
     ]);
   });
 
+  it('is stalled while it calls without applying a configuration, however many follow', () => {
+    const agents = new Agents(2, 0);
+    const isStalled = (): boolean => agents.factsOf(1, true, limits.agentApplyMs).isStalled;
+    agents.called(1, report, 7, 0);
+    expect(isStalled()).toBe(false);
+    agents.called(1, report, 8, 0);
+    agents.called(1, report, 9, 1_000);
+    expect(isStalled()).toBe(true);
+    agents.called(1, { ...report, appliedVersion: '2.8' }, 9, 2_000);
+    expect(isStalled()).toBe(false);
+  });
+
   it('is awaited by a new leader before its first call', () => {
     expect(new Agents(2, 1_000).factsOf(1, false, 1_001)).toMatchObject({ isAwaited: true, applied: 0 });
   });
@@ -236,7 +276,7 @@ describe('an agent', () => {
     expect(compareVersions(versionText(3, 1), versionText(2, 7))).toBeGreaterThan(0);
     expect(compareVersions(versionText(2, 9), versionText(2, 10))).toBeLessThan(0);
     const agents = new Agents(3, 0);
-    agents.called(1, report, 0);
+    agents.called(1, report, 7, 0);
     expect(agents.factsOf(1, true, 0).applied).toBe(0);
   });
 });

@@ -53,6 +53,7 @@ export class World {
   readonly drains: Map<string, Partial<DrainRow>> = new Map();
   members: MemberFacts[];
   queueWaitsFor: string | undefined;
+  isQueueEvacuated = false;
   wallMs: number = NOW;
 
   constructor(replicas: number, workers = 0) {
@@ -85,13 +86,15 @@ export class World {
   }
 
   get facts(): Facts {
-    const { table, wallMs, members, queueWaitsFor } = this;
+    const { table, wallMs, members, queueWaitsFor, isQueueEvacuated } = this;
     return {
       table,
       wallMs,
       members,
       queueWaitsFor,
-      agentOf: ({ address }) => this.agents.get(address) ?? { isAwaited: true, applied: 0, issuer: '' },
+      isQueueEvacuated,
+      agentOf: ({ address }) =>
+        this.agents.get(address) ?? { isAwaited: true, isStalled: false, applied: 0, issuer: '' },
       drainOf: (host) => {
         const idle = {
           worker: workerOf(host),
@@ -132,7 +135,7 @@ export class World {
     const live = this.table.list().filter((host) => this.facts.agentOf(host).isAwaited);
     const issuer = this.cluster.authorities.issuer.fingerprint;
     for (const address of addresses.length > 0 ? addresses : live.map((host) => host.address))
-      this.agents.set(address, { isAwaited: true, applied: this.table.version, issuer });
+      this.agents.set(address, { isAwaited: true, isStalled: false, applied: this.table.version, issuer });
   }
 
   kill(address: string): void {
