@@ -10,8 +10,10 @@ import {
   type DependencyPlan,
   type Manifest,
 } from '../../../cluster/host/package-copy.ts';
-import { root } from '../provision/machine.ts';
+import { root, useRoot } from '../provision/machine.ts';
 import { put } from './fixtures.ts';
+
+useRoot();
 
 /** Its module exports its version, followed by those of its dependencies. */
 function installed(path: string, version: string, manifest: Manifest = {}): string {

@@ -1,7 +1,10 @@
 import { expect, it } from 'vitest';
 import { settingsFile } from '../../../cluster/host/paths.ts';
 import { checkSettings, SETTINGS_TEMPLATE, type CheckedSettings } from '../../../cluster/host/settings.ts';
+import { useRoot } from '../provision/machine.ts';
 import { put, RECORD, surroundings } from './fixtures.ts';
+
+useRoot();
 
 function checked(text: string, isReplica = true): CheckedSettings {
   const { paths } = surroundings();

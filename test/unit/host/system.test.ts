@@ -10,8 +10,10 @@ import { recordFile } from '../../../cluster/host/record.ts';
 import { bringInNats, linkCommands, natsServerIn, releasesOf } from '../../../cluster/host/release.ts';
 import { demandJails, ensureAccount } from '../../../cluster/host/system-packages.ts';
 import { Systemd } from '../../../cluster/host/systemd.ts';
-import { binary, root, type Run } from '../provision/machine.ts';
+import { binary, root, useRoot, type Run } from '../provision/machine.ts';
 import { failed, ok, put, RECORD, surroundings, type Fake } from './fixtures.ts';
+
+useRoot();
 
 describe('the checks', () => {
   const foreground = { usesSystemd: false, isolation: 'none' } as const;

@@ -20,10 +20,14 @@ interface MachineOptions {
 
 /** Of the test that runs. */
 export let root = '';
-beforeEach(() => {
-  root = mkdtempSync(join(tmpdir(), 'baton-provision-'));
-});
-afterEach(() => rmSync(root, { recursive: true, force: true }));
+
+/** Each test file calls it: files share this module, so hooks at its top level would apply only to the first. */
+export function useRoot(): void {
+  beforeEach(() => {
+    root = mkdtempSync(join(tmpdir(), 'baton-provision-'));
+  });
+  afterEach(() => rmSync(root, { recursive: true, force: true }));
+}
 
 /** A file that "runs": its text is what it says to --version. */
 export function binary(path: string, says: string): string {

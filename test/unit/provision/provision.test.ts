@@ -8,7 +8,9 @@ import type { Host } from '../../../cluster/provision/host.ts';
 import { provision } from '../../../cluster/provision/provision.ts';
 import { tools } from '../../../cluster/provision/tools.ts';
 import { BatonError } from '../../../src/lib/errors.ts';
-import { binary, machine, root, type Machine, type Run } from './machine.ts';
+import { binary, machine, root, useRoot, type Machine, type Run } from './machine.ts';
+
+useRoot();
 
 const nats = tools['nats-server'];
 const toxiproxy = tools['toxiproxy-server'];
