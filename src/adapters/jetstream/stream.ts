@@ -11,6 +11,12 @@ export const MAX_REPLICAS = 5;
 
 export const streamNameOf = (cluster: string): string => `baton-${cluster}`;
 
+/** nats-server 2.9 does not know them, and drops them. */
+const newerSettings = (): Pick<StreamInfo['config'], 'allow_msg_ttl' | 'metadata'> => ({
+  allow_msg_ttl: true,
+  metadata: { [IDENTITY_KEY]: randomBytes(16).toString('hex') },
+});
+
 export interface StreamSettings {
   readonly cluster: string;
   readonly maxBytes: number;
@@ -48,8 +54,16 @@ export class QueueStream {
     // Without a leader, any replica answers, possibly with an old state.
     if (info.config.num_replicas > 1 && !info.cluster?.leader)
       throw new BatonError('unavailable', 'the queue is unavailable: its stream has no leader');
+    if (this.#settings.isEnforced && this.#lacksNewerSettings(info))
+      return session.manager.streams.update(this.name, newerSettings());
     const isChecked = this.#checkedFor === this.#servers();
     return this.#settings.isEnforced && !isChecked ? this.#enforce(session, info) : info;
+  }
+
+  /** Baton created it during an upgrade of NATS, while an old server led JetStream. */
+  #lacksNewerSettings({ config }: StreamInfo): boolean {
+    const isOwn = config.subjects?.join() === `${this.prefix}>` && config.max_msgs_per_subject === 1;
+    return isOwn && config.metadata?.[IDENTITY_KEY] === undefined;
   }
 
   /** A server does not announce the size of its cluster, and a process may know only one of its servers. */
@@ -73,8 +87,7 @@ export class QueueStream {
         max_msgs_per_subject: 1,
         max_bytes: this.#settings.maxBytes,
         num_replicas: replicas,
-        allow_msg_ttl: true,
-        metadata: { [IDENTITY_KEY]: randomBytes(16).toString('hex') },
+        ...newerSettings(),
       });
       this.#logger.info(
         { stream: this.name, replicas: info.config.num_replicas },
