@@ -14,6 +14,7 @@ import { explain, isBatonError } from '../../src/lib/errors.ts';
 import { certifyHost } from '../../src/tls/host-certificates.ts';
 import { tendLoneServer, type LoneServerOptions } from '../nats/lone-server.ts';
 import { packageRoot } from '../package-root.ts';
+import { leadWhileAdopting } from './adopt.ts';
 import { Applier } from './applier.ts';
 import { ClusterLink, refusalOf } from './cluster-link.ts';
 import { natsConfOf, type Documents } from './documents.ts';
@@ -83,11 +84,12 @@ export class Agent {
 
   /** Until the signal aborts, or the host is removed. */
   async run(): Promise<void> {
-    const { paths, logger, signal, version } = this.#options;
+    const { paths, record, logger, signal, version } = this.#options;
     this.#report({});
     logger.info({ version }, 'agent is up');
     const work = async (): Promise<void> => {
       await this.#signIfLate();
+      void leadWhileAdopting(paths, record, signal);
       await Promise.all([this.#applyLoop(), this.#syncLoop()]);
       logger.warn(
         {},

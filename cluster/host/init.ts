@@ -5,6 +5,7 @@ import { newSecret } from '../../src/api/client/credentials.ts';
 import { assert } from '../../src/lib/assert.ts';
 import { limits } from '../../src/lib/limits.ts';
 import { certifyHost } from '../../src/tls/host-certificates.ts';
+import { adoptingFirst } from './adopt.ts';
 import { demandOwnAddress, demandUnused } from './checks.ts';
 import type { Documents } from './documents.ts';
 import { remove } from './files.ts';
@@ -21,21 +22,29 @@ import {
   type HostRecord,
 } from './record.ts';
 import { batonIn } from './release.ts';
-import { alreadySetUp, setUp } from './setup.ts';
+import { alreadySetUp, setUp, type Enrolment } from './setup.ts';
 import { writeHostFiles } from './write-files.ts';
 
-const OPERATOR = 'operator';
 const DEFAULT_LIFETIME_MS = 90 * 86_400_000;
 
 export interface InitOptions extends Pick<HostRecord, 'address' | 'usesSystemd' | 'isolation'> {
   readonly name: string | undefined;
   readonly certificateLifetimeMs: number | undefined;
+  /** The directory of a cluster with static files. */
+  readonly adopt?: string | undefined;
 }
 
 export async function initHost(at: Surroundings, options: InitOptions): Promise<HostRecord> {
   const { paths } = at;
-  const { address, usesSystemd, isolation, name, certificateLifetimeMs } = options;
-  const record = await setUp(at, { origin: 'init', isReplica: true, usesSystemd, isolation }, address, {
+  const { address, usesSystemd, isolation, name, certificateLifetimeMs, adopt } = options;
+  const kind = {
+    origin: 'init',
+    isReplica: true,
+    usesSystemd,
+    isolation,
+    isAdopted: adopt !== undefined,
+  } as const;
+  const founding: Enrolment = {
     locate: (before) => {
       if (before === undefined) demandUnused(paths);
       return Promise.resolve({ address, replicas: [address], authority: '' });
@@ -45,7 +54,13 @@ export async function initHost(at: Surroundings, options: InitOptions): Promise<
       await demandOwnAddress(address, listenHost);
     },
     enrol: (prepared, settings) => found(at, prepared, options, settings),
-  });
+  };
+  const lifetime = { certificateLifetimeMs: certificateLifetimeMs ?? DEFAULT_LIFETIME_MS };
+  const enrolment =
+    adopt === undefined
+      ? founding
+      : adoptingFirst(at, kind, { address, name, directory: adopt, ...lifetime });
+  const record = await setUp(at, kind, address, enrolment);
   const config = receivedFile.read(paths)?.config;
   if (name !== undefined && name !== config?.cluster)
     throw alreadySetUp(paths, `for the cluster ${config?.cluster}`);
@@ -110,11 +125,13 @@ export async function invitationsOf(paths: HostPaths, record: HostRecord): Promi
 
 /** A revoked token does not come back: it is replaced. */
 async function operatorToken(paths: HostPaths, client: ApiClient): Promise<string> {
-  const stored = recordFile.read(paths)?.operatorToken;
+  const { operatorToken: stored, isAdopted } = recordFile.read(paths) ?? {};
+  // An adopted cluster may have a token with the usual name.
+  const name = isAdopted === true ? 'host-operator' : 'operator';
   const { rows } = await client.call('listTokens', {});
-  if (stored !== undefined && rows.some(({ name }) => name === OPERATOR)) return stored;
+  if (stored !== undefined && rows.some((row) => row.name === name)) return stored;
   const token = newSecret();
   updateRecord(paths, { operatorToken: token });
-  await client.mutate('createToken', { name: OPERATOR, role: 'operate', prefix: '', token });
+  await client.mutate('createToken', { name, role: 'operate', prefix: '', token });
   return token;
 }

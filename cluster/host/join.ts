@@ -6,12 +6,13 @@ import { isLoopback } from '../../src/config/common.ts';
 import { BatonError } from '../../src/lib/errors.ts';
 import { fingerprintOf } from '../../src/tls/certificate.ts';
 import { certificatesIn } from '../../src/tls/files.ts';
+import { adoptingNext, isAdoptable } from './adopt.ts';
 import { demandSameClock, demandUnused } from './checks.ts';
 import { clientFor, grpcAt } from './cluster-link.ts';
 import { publicKeysOf } from './keys.ts';
 import type { Surroundings } from './machine.ts';
 import { receivedFile, updateRecord, type HostRecord } from './record.ts';
-import { alreadySetUp, setUp } from './setup.ts';
+import { alreadySetUp, setUp, type Enrolment } from './setup.ts';
 
 export interface JoinOptions extends Pick<HostRecord, 'usesSystemd' | 'isolation' | 'isReplica'> {
   /** The address of a replica host. */
@@ -25,18 +26,19 @@ export async function joinHost(at: Surroundings, options: JoinOptions): Promise<
   const { paths, signal } = at;
   const { server, token, usesSystemd, isolation, isReplica } = options;
   const { fingerprint } = parseJoinToken(token);
+  const isAdopted = isAdoptable(paths);
   const request = async (record: HostRecord, dryRun: boolean): Promise<JoinHostReply> => {
     const client = clientFor([server], record.authority);
-    const publicKeys = dryRun ? undefined : publicKeysOf(paths, record);
+    const publicKeys = dryRun && !isAdopted ? undefined : publicKeysOf(paths, record);
     const fields = { token, hostSecret: record.secret, address: record.address, replica: isReplica };
     return client.call('joinHost', { ...fields, publicKeys, dryRun }).finally(() => client.close());
   };
-  const record = await setUp(at, { origin: 'join', usesSystemd, isolation, isReplica }, options.address, {
+  const joining = (given: string | undefined): Enrolment => ({
     locate: async (before) => {
-      if (before === undefined) demandUnused(paths);
+      if (before === undefined && !isAdopted) demandUnused(paths);
       const local = await demandSameClock(server, signal);
       const { pem } = await fetchAuthority(grpcAt(server), fingerprint);
-      const address = options.address ?? before?.address ?? local;
+      const address = given ?? before?.address ?? local;
       demandReachable(address, server);
       return { address, replicas: [server], authority: pem };
     },
@@ -50,6 +52,12 @@ export async function joinHost(at: Surroundings, options: JoinOptions): Promise<
       at.progress(`joining the cluster ${cluster} as ${prepared.address} …`);
     },
   });
+  const kind = { origin: 'join', usesSystemd, isolation, isReplica, isAdopted } as const;
+  const { address } = options;
+  const enrolment = isAdopted
+    ? adoptingNext(at, kind, { address, joining, dryRun: (planned) => request(planned, true) })
+    : joining(address);
+  const record = await setUp(at, kind, address, enrolment);
   const config = receivedFile.read(paths)?.config;
   const trusted = certificatesIn(record.authority + (config?.authorities ?? '')).map(fingerprintOf);
   if (!trusted.includes(fingerprint))

@@ -34,6 +34,11 @@ export async function leaveHost(at: Surroundings, isForced: boolean): Promise<Le
     if (existsSync(paths.agent)) removeEmptyDirectories(paths);
     return { address: undefined, kept: [] };
   }
+  const isUnfinished = record.stage === 'preparing' || foundingFile.read(paths) !== undefined;
+  if (record.isAdopted === true && record.stage !== 'leaving' && isUnfinished && !isForced)
+    throw new BatonError('conflict', 'the adoption of this host is not complete', {
+      hint: `repeat baton host ${record.origin}; ${hostCommand(paths, 'leave --force')} deletes this host’s data anyway`,
+    });
   return withHostLock(paths, async () => {
     if (mayBeMember(at, record)) await release(at, record, isForced);
     at.progress('stopping the processes and deleting the files …');

@@ -20,6 +20,8 @@ export interface HostRecord {
   readonly usesSystemd: boolean;
   readonly isolation: 'jail' | 'none';
   readonly isReplica: boolean;
+  /** It had static files, and so has data from before this record. */
+  readonly isAdopted?: boolean;
   readonly address: string;
   readonly listenHost: string;
   readonly secret: string;

@@ -34,7 +34,7 @@ const APPENDED = 'data-plane.caller.tls';
 /** Absent from the generated files, since the processes' defaults are needed. */
 const RESERVED = /^(?:control-plane\.secretsKeyFile|worker\.listenHost)$/;
 
-const isMap = (value: unknown): value is Record<string, unknown> =>
+export const isMap = (value: unknown): value is Record<string, unknown> =>
   typeof value === 'object' && value !== null && !Array.isArray(value);
 
 const section = z.record(z.string(), z.unknown(), 'not a map of keys').nullish();
@@ -112,8 +112,8 @@ export interface CheckedSettings {
 export function checkSettings(
   paths: HostPaths,
   host: Listening & { readonly isReplica: boolean },
+  settings: Documents = readSettings(paths),
 ): CheckedSettings {
-  const settings = readSettings(paths);
   const context = { baseDir: paths.config };
   const schema = z.strictObject({
     'control-plane': controlPlaneSchema(context).optional(),

@@ -3,9 +3,10 @@
  *
  *   HU1  nothing is changed, and no token is used, before all checks have passed. Only packages for jails are installed earlier;
  *   HU2  the host secret and the keys are on disk before the cluster receives them, so a repeated request is the same request;
- *   HU3  no process runs before the record's stage is `member`.
+ *   HU3  no process runs before the record's stage is `member`, except in an adoption (adopt.ts), which never erases the host.
  */
 import { existsSync, mkdirSync } from 'node:fs';
+import { stringify } from 'yaml';
 import { newHostSecret } from '../../src/api/client/credentials.ts';
 import { BatonError } from '../../src/lib/errors.ts';
 import { demandFreePorts, demandSystem, listenHostFor } from './checks.ts';
@@ -21,12 +22,14 @@ import { installSelf, linkCommands } from './release.ts';
 import { checkSettings, SETTINGS_TEMPLATE } from './settings.ts';
 import { demandJails, ensureAccount } from './system-packages.ts';
 
-export type HostKind = Pick<HostRecord, 'origin' | 'usesSystemd' | 'isolation' | 'isReplica'>;
+export type HostKind = Pick<HostRecord, 'origin' | 'usesSystemd' | 'isolation' | 'isReplica' | 'isAdopted'>;
 
 /** The way in which a host becomes a member. */
 export interface Enrolment {
   /** Runs first. @param before of an interrupted attempt */
   locate(before: HostRecord | undefined): Promise<Pick<HostRecord, 'address' | 'replicas' | 'authority'>>;
+  /** The first contents of settings.yaml. */
+  settings?(record: HostRecord): Documents;
   /** Its own checks, after the address has resolved. @param demandPorts refuses ports that are in use */
   check(record: HostRecord, demandPorts: () => Promise<void>): Promise<void>;
   /** Runs when the release and the keys are in place. Afterwards the agent has all that it needs. */
@@ -45,6 +48,8 @@ export async function setUp(
   const before = recordFile.read(paths);
   if (before !== undefined) demandSame(paths, before, { ...kind, address: address ?? before.address });
   if (before?.stage === 'member') return before;
+  if (before !== undefined && (before.isAdopted === true) !== (kind.isAdopted === true))
+    throw alreadySetUp(paths, `${before.isAdopted === true ? 'with' : 'without'} --adopt`);
   const place = await enrolment.locate(before);
   const listenHost = await listenHostFor(place.address);
   const record: HostRecord = {
@@ -55,10 +60,12 @@ export async function setUp(
     ...place,
     listenHost,
   };
-  const { settings, ports } = checkSettings(paths, record);
+  const first = existsSync(settingsFile(paths)) ? undefined : enrolment.settings?.(record);
+  const { settings, ports } = checkSettings(paths, record, first);
   await enrolment.check(record, () => demandFreePorts(listenHost, ports));
-  if (kind.isolation === 'jail') await demandJails(at, settings.worker ?? {});
-  else at.progress('warning: without jails, functions can read this host’s credentials');
+  if (kind.isolation === 'none')
+    at.progress('warning: without jails, functions can read this host’s credentials');
+  else if (kind.isAdopted !== true) await demandJails(at, settings.worker ?? {});
   at.signal.throwIfAborted();
   return withHostLock(paths, async () => {
     const now = recordFile.read(paths);
@@ -68,19 +75,23 @@ export async function setUp(
       });
     let mayBeMember = before?.origin === 'join';
     try {
-      const prepared = await prepare(at, recordFile.write(paths, record));
+      const prepared = await prepare(at, recordFile.write(paths, record), first);
       at.signal.throwIfAborted();
       mayBeMember = kind.origin === 'join';
       await enrolment.enrol(prepared, settings);
     } catch (error) {
-      if (!mayBeMember || refusalOf(error) !== undefined) await erase(at);
+      if (kind.isAdopted !== true && (!mayBeMember || refusalOf(error) !== undefined)) await erase(at);
       throw error;
     }
     return updateRecord(paths, { stage: 'member' });
   });
 }
 
-async function prepare(at: Surroundings, { usesSystemd, isReplica }: HostRecord): Promise<HostRecord> {
+async function prepare(
+  at: Surroundings,
+  { usesSystemd, isReplica }: HostRecord,
+  settings: Documents = {},
+): Promise<HostRecord> {
   const { paths } = at;
   await installSelf(at, isReplica);
   linkCommands(at);
@@ -89,7 +100,8 @@ async function prepare(at: Surroundings, { usesSystemd, isReplica }: HostRecord)
   const gid = record.account?.gid;
   if (gid === undefined) mkdirSync(paths.config, { recursive: true });
   else makePrivateDirectory(paths.config, gid);
-  if (!existsSync(settingsFile(paths))) writePrivate(settingsFile(paths), SETTINGS_TEMPLATE);
+  const keys = Object.keys(settings).length === 0 ? '' : `\n${stringify(settings)}`;
+  if (!existsSync(settingsFile(paths))) writePrivate(settingsFile(paths), SETTINGS_TEMPLATE + keys);
   ensureKeys(paths, record);
   return record;
 }

@@ -1,5 +1,6 @@
 /** The `baton host` commands that work on this machine: init, join, leave, upgrade, reload and run (docs/operate/hosts.md). */
 import { Option, type Command } from 'commander';
+import { atAdoptedLeader } from '../../../cluster/host/adopt.ts';
 import { Agent } from '../../../cluster/host/agent.ts';
 import { initHost, invitationsOf, type Invitations } from '../../../cluster/host/init.ts';
 import { joinHost } from '../../../cluster/host/join.ts';
@@ -35,6 +36,7 @@ interface SetupFlags {
 interface InitFlags extends SetupFlags {
   readonly address: string;
   readonly name?: string;
+  readonly adopt?: string;
   readonly certificateLifetime?: number;
 }
 
@@ -64,6 +66,10 @@ export function addLocalHostCommands(host: Command, terminal: Terminal): void {
       .description('create a cluster on this host, and print the commands to join it')
       .requiredOption('--address <address>', 'DNS name or IP address at which other hosts reach this one')
       .option('--name <name>', 'name of the cluster (default: a random one)')
+      .option(
+        '--adopt <dir>',
+        'take over the running cluster that baton generate hosts wrote this directory for',
+      )
       .option(
         '--certificate-lifetime <time>',
         'lifetime of the certificates, which renew themselves (default: 90d)',
@@ -191,7 +197,7 @@ async function onThisHost(terminal: Terminal, command: Command, work: Work): Pro
 }
 
 async function init(at: Surroundings, context: Context, flags: InitFlags): Promise<void> {
-  const { name, certificateLifetime: certificateLifetimeMs, systemd: usesSystemd, isolation } = flags;
+  const { name, certificateLifetime: certificateLifetimeMs, systemd: usesSystemd, isolation, adopt } = flags;
   if (name !== undefined && !isLabel(name))
     throw usage('--name', 'not a valid name', 'use 1 to 63 characters from a-z, 0-9 and "-"');
   const { minCertificateMs: least, maxCertificateMs: most } = limits;
@@ -202,9 +208,10 @@ async function init(at: Surroundings, context: Context, flags: InitFlags): Promi
       `use a time from ${ageText(least)} to ${ageText(most)}`,
     );
   const address = hostAddress(flags.address, '--address');
-  const record = await initHost(at, { address, name, certificateLifetimeMs, usesSystemd, isolation });
+  const record = await initHost(at, { address, name, certificateLifetimeMs, usesSystemd, isolation, adopt });
   const onServing = async (): Promise<void> => {
-    const invitations = await invitationsOf(at.paths, record);
+    const invite = (): Promise<Invitations> => invitationsOf(at.paths, record);
+    const invitations = await (record.isAdopted === true ? atAdoptedLeader(at, invite) : invite());
     const summary = summaryOf(at);
     context.value(
       { ...summary, ...invitations },

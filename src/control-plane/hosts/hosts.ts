@@ -87,7 +87,7 @@ export class Hosts implements HostsBackend {
   #demandManaged(): { readonly vault: Vault; readonly sync: HostSync } {
     if (this.#managed !== undefined) return this.#managed;
     throw new BatonError('unsupported', 'this cluster was not set up with baton host', {
-      hint: 'create one with baton host init, or adopt this one (docs/operate/hosts.md); baton up resizes a local cluster',
+      hint: 'create one with baton host init, or adopt this one (docs/operate/static-files.md); baton up resizes a local cluster',
     });
   }
 
@@ -152,8 +152,10 @@ export class Hosts implements HostsBackend {
         vault.newPasswords(number, isReplica),
       );
     });
-    const host = isDryRun ? undefined : hostWithSecret(term.table, request.secretHash);
-    if (host !== undefined) this.#tickNow();
+    const host = isDryRun
+      ? term.table.list().find(({ address }) => address === request.address)
+      : hostWithSecret(term.table, request.secretHash);
+    if (!isDryRun) this.#tickNow();
     const nowMs = clock.wall();
     return {
       cluster,

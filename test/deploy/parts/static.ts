@@ -1,10 +1,11 @@
-/** Runs every command of docs/operate/hosts.md as it stands there, on three hosts with systemd, and breaks things in between. */
+/** Runs every command of docs/operate/static-files.md as it stands there, on hosts with systemd: installation, renewal and adoption. */
 import assert from 'node:assert/strict';
 import { PORTS } from '../../../cluster/deployment/site.ts';
+import { provision } from '../../../cluster/provision/provision.ts';
 import { Host, manualOf, newServer, operatorsMachine } from '../hosts.ts';
-import { deployAndCall, deployImage, list, showsCertificate, untilWhole } from '../operator.ts';
+import { deployAndCall, list, showsCertificate, untilWhole } from '../operator.ts';
 import { extended, rootOn } from '../roots.ts';
-import { eventually, sh, step, type Shell } from '../steps.ts';
+import { eventually, sh, step, words, type Shell } from '../steps.ts';
 
 const LISTENERS = [
   ['nats', PORTS.nats],
@@ -14,7 +15,7 @@ const LISTENERS = [
   ['worker', PORTS.entry],
 ] as const;
 
-const MANUAL = manualOf('hosts.md');
+const MANUAL = manualOf('static-files.md');
 const unread = new Set(MANUAL.keys());
 function manual(heading: string): string {
   unread.delete(heading);
@@ -24,25 +25,31 @@ function manual(heading: string): string {
 const server = await step('a Debian server with Node 24', newServer);
 // Before they boot: afterwards they reach no registry.
 const prepared = await step('"Prepare the hosts"', () => extended(server, manual('Prepare the hosts')));
+const nats = await provision('nats-server', () => undefined, undefined, { minimum: [2, 15], apt: undefined });
 const terminal = await operatorsMachine(prepared, '192.0.2.100');
-/** What the operator's shell remembers. */
+/** The variables and functions of the operator's shell. */
 let session = manual('Name the hosts');
 const operator: Shell = (commands) => terminal(session + commands);
 const follow = (heading: string): Promise<string> => step(`"${heading}"`, () => operator(manual(heading)));
 
+async function newHost(address: string): Promise<Host> {
+  const { path } = await rootOn(prepared);
+  await sh(`cp "$(command -v ${words(nats.path)})" ${path}/usr/local/bin/nats-server`);
+  return new Host(address, path);
+}
+
 const hosts: Host[] = [];
-for (const address of (await sh(`${session}echo $HOSTS`)).split(' '))
-  hosts.push(new Host(address, (await rootOn(prepared)).path));
+for (const address of (await sh(`${session}echo $HOSTS`)).split(' ')) hosts.push(await newHost(address));
+const [first, second] = hosts as [Host, Host];
 const onAll = (commands: string): Promise<string[]> => Promise.all(hosts.map((host) => host.sh(commands)));
 
 try {
-  await fromNothing();
-  await loseAHost();
+  await install();
   await renew();
-  await restartNats();
-  await failOften();
-  await limitMemory();
+  await follow('Restart the NATS servers');
   await leaveJails();
+  await adopt();
+  await grow();
   assert.deepEqual([...unread], [], 'commands of the manual that were not run');
 } catch (error) {
   for (const host of hosts)
@@ -59,93 +66,95 @@ async function serves(isJailed = true): Promise<void> {
   await deployAndCall(operator, isJailed);
 }
 
-async function fromNothing(): Promise<void> {
+async function install(): Promise<void> {
   for (const host of hosts) await step(`${host.address} boots`, () => host.boot());
   for (const heading of ['Generate the configuration', 'Install', 'Copy the configuration', 'Start'])
     await follow(heading);
   session += manual('Connect');
   await step('the cluster is whole', () => untilWhole(operator, hosts.length));
-  const answers = (await follow('Call a function')).match(/(?<=")hello, \w+/g);
-  assert.deepEqual(answers, ['hello, you', ...hosts.map(() => 'hello, world')]);
-  await step('a function in a jail calls another', serves);
-  await step('an image runs', () => deployImage(operator));
-  assert.doesNotMatch((await onAll("systemctl show -p NRestarts 'baton-*'")).join(), /=[1-9]/);
-}
-
-async function loseAHost(): Promise<void> {
-  const leader = (await list(operator, 'replicas')).find(({ role }) => role === 'leader');
-  const host = hosts.find(({ address }) => leader?.grpc === `${address}:${PORTS.grpc}`) as Host;
-  await step(`the leader's host ${host.address} loses power, and the others deploy and serve`, async () => {
-    await host.cutPower();
-    await eventually(() => deployAndCall(operator, true));
-  });
-  await step('it boots, and rejoins by itself', () => host.boot().then(() => serves()));
+  await operator('baton deploy examples/hello.ts');
+  await step('a function in a jail calls another', () => deployAndCall(operator, true));
 }
 
 async function renew(): Promise<void> {
   const pids = (): Promise<string[]> => onAll("systemctl show -p MainPID 'baton-*' | sort");
   const showNewOnes = async (): Promise<void> => {
-    for (const { address } of hosts)
-      for (const [unit, port] of LISTENERS)
-        await showsCertificate(operator, address, port, `.baton/hosts/${address}/tls/${unit}`);
+    for (const [unit, port] of LISTENERS)
+      await showsCertificate(operator, first.address, port, `.baton/hosts/${first.address}/tls/${unit}`);
   };
   const before = await pids();
+  await operator(`sed -i 's/"\\*\\./"lb.example", &/' .baton/hosts/certificates.json`);
   await follow('Renew the certificates');
   await assert.rejects(showNewOnes, /AssertionError/);
   await follow('Copy the configuration');
-  await step('all processes show their new certificates, without a restart', async () => {
+  await step('the processes show their new certificates, without a restart', async () => {
     await eventually(showNewOnes);
-    await onAll('systemctl reload baton-nats');
-    await serves();
     assert.deepEqual(await pids(), before);
-  });
-}
-
-async function restartNats(): Promise<void> {
-  await follow('Restart the NATS servers');
-  await step('each left in lame duck mode, and has the clients of its own host again', async () => {
-    for (const { address, sh: there } of hosts) {
-      assert.match(
-        await there('journalctl -u baton-nats'),
-        /Entering lame duck mode.*Deactivated successfully/s,
-      );
-      await eventually(async () => {
-        const peers = await there(`ss -Htn state established dport :${PORTS.nats}`);
-        assert.deepEqual(new Set(peers.match(/[\d.]+(?=:)/g)), new Set(['127.0.0.1', address]));
-      });
-    }
-    await serves();
-  });
-}
-
-/** On a busy machine only the NATS server fails quickly enough for systemd's usual limit. */
-function failOften(): Promise<void> {
-  const [host] = hosts as [Host];
-  return step('all units of a host fail more than five times, and come back with their files', async () => {
-    await host.sh("mv /etc/baton /etc/away; systemctl kill --kill-whom=main -s KILL 'baton-*'");
-    for (const [unit] of LISTENERS)
-      await eventually(() => host.sh(`[ $(systemctl show --value -p NRestarts baton-${unit}) -gt 7 ]`));
-    await host.sh('mv /etc/away /etc/baton');
-    await serves();
-  });
-}
-
-async function limitMemory(): Promise<void> {
-  const offers = async (): Promise<number[]> =>
-    (await list(operator, 'workers')).map(({ memoryMib }) => memoryMib);
-  const [before] = await offers();
-  await follow("Limit the workers' memory");
-  await step(`under MemoryMax=2G each worker offers 1536 MiB instead of ${before}`, async () => {
-    await eventually(async () => assert.deepEqual(await offers(), [1_536, 1_536, 1_536]));
-    await serves();
   });
 }
 
 async function leaveJails(): Promise<void> {
   await step('as root, a worker does not start with a file that does not demand jails', async () => {
-    await onAll('sed -i /isolation/d /etc/baton/worker.yaml; ! systemctl restart baton-worker');
+    await onAll('sed -i.jail /isolation/d /etc/baton/worker.yaml; ! systemctl restart baton-worker');
     await eventually(() => onAll('journalctl | grep "worker.yaml lacks"'));
   });
   await follow('Workers without jails');
   await step('as the user baton it serves', () => serves(false));
+  await onAll(`cd /etc/baton; sed '1a "labels": { "disk": "ssd" },' worker.yaml.jail >worker.yaml
+    rm -r /etc/systemd/system/baton-worker.service.d; systemctl daemon-reload; systemctl restart baton-worker`);
+}
+
+async function adopt(): Promise<void> {
+  const id = await step('a function has a secret and a delayed call', async () => {
+    await untilWhole(operator, hosts.length);
+    await operator(`echo 'export default { fetch: (_, env) => new Response(env.WORD) }' >/tmp/word.mjs
+      echo kept | baton secret set word WORD; baton deploy /tmp/word.mjs`);
+    return eventually(() => operator('baton invoke word --async --delay 1h'));
+  });
+  await step('a wrong directory is refused, and nothing changes', async () => {
+    const files = (): Promise<string> => first.sh('ls /var/lib/baton /opt/baton; tar -cC /etc baton | cksum');
+    const before = await files();
+    const init = `baton host init --address ${first.address} --adopt /tmp`;
+    await assert.rejects(first.sh(init), /cannot adopt: \/tmp has no host/);
+    assert.equal(await files(), before);
+  });
+  await step('an adoption that fails halfway deletes nothing', async () => {
+    await first.sh('mkdir -p /etc/baton/tls/peers');
+    await assert.rejects(operator(manual('Adopt the first host')), /tls\/peers/);
+    await assert.rejects(first.sh('baton host leave'), /adoption of this host is not complete/);
+    await assert.rejects(first.sh(`baton host init --address ${first.address}`), /with --adopt/);
+    await first.sh('rmdir /etc/baton/tls/peers');
+  });
+  const login = /baton login .*/.exec(await follow('Adopt the first host'))?.[0];
+  await step('an adopted replica takes leadership back', async () => {
+    await first.sh('baton transfer-leadership r2');
+    await eventually(async () => assert.match(await first.sh('baton host list'), /unclaimed/));
+  });
+  await step('a second init is refused', async () => {
+    const elsewhere = `FIRST=${second.address}\n${manual('Adopt the first host').replace(/.*\n/, '')}`;
+    await assert.rejects(operator(elsewhere), /the adoption has begun on/);
+  });
+  session = `${manual('Name the hosts')}FIRST=${first.address}\nbaton() { node dist/src/bin/baton.js "$@"; }\n`;
+  await operator(login ?? assert.fail('init has printed no login'));
+  await follow('Adopt the other hosts');
+  await step('functions, the secret, the call, the labels and the further name are kept', async () => {
+    await serves();
+    assert.equal(await operator('baton invoke word'), 'kept');
+    await eventually(async () => assert.ok((await operator('baton calls word --json')).includes(id)));
+    for (const { labels } of await list(operator, 'workers')) assert.deepEqual(labels, { disk: 'ssd' });
+    await operator(`curl -fsS --cacert .baton/hosts/authority/tls.crt \\
+      --resolve lb.example:8080:${second.address} https://lb.example:8080/function/hello`);
+    assert.doesNotMatch(await operator('baton host list'), /unclaimed/);
+  });
+}
+
+async function grow(): Promise<void> {
+  const host = await newHost('192.0.2.4');
+  await step('a fourth host joins', async () => {
+    await host.boot();
+    hosts.push(host);
+    await operator(`ssh root@${host.address} "mkdir baton; tar -xzC baton
+      node baton/dist/src/bin/baton.js $(baton host token | grep -o 'host join .*')" <.baton/baton.tgz`);
+    await untilWhole(operator, hosts.length);
+  });
 }

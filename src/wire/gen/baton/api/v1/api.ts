@@ -1885,7 +1885,7 @@ export interface JoinHostRequest {
   readonly publicKeys:
     | PerProcess
     | undefined;
-  /** Only checks the token, the role and the address. `public_keys` may be absent, and the reply has no `host`. */
+  /** Only checks the token, the role and the address. `public_keys` may be absent, and the reply has a `host` only if its row exists. */
   readonly dryRun: boolean;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
