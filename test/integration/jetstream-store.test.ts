@@ -1,7 +1,9 @@
 /** The call store on a real NATS server. jetstream-store.long.test.ts has three. */
+import { jetstreamManager } from '@nats-io/jetstream';
+import { connect } from 'nats';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { callStoreContract } from '../unit/call-store/contract.ts';
-import { queueServers, storeOn, type QueueServers } from './queue-servers.ts';
+import { PASSWORD, queueServers, storeOn, type QueueServers } from './queue-servers.ts';
 
 describe('the JetStream call store', () => {
   let servers: QueueServers;
@@ -34,6 +36,24 @@ describe('the JetStream call store', () => {
       });
       await expect(caughtUp).resolves.toBeUndefined();
     }
+  });
+
+  it('completes its stream if nats-server 2.9 created it, and refuses that of another program', async () => {
+    const connection = await connect({
+      servers: [...servers.urls],
+      user: 'queue-replica-r1',
+      pass: PASSWORD,
+    });
+    onTestFinished(() => connection.close());
+    const { streams } = await jetstreamManager(connection);
+    const infoAfter = async (cluster: string, subject: string): Promise<unknown> => {
+      await streams.add({ name: `baton-${cluster}`, subjects: [subject], max_msgs_per_subject: 1 });
+      const other = storeOn(servers.urls, { cluster, isEnforced: false });
+      return other.info().finally(() => other.close());
+    };
+    await infoAfter('old', 'queue.old.>');
+    expect((await streams.info('baton-old')).config.allow_msg_ttl).toBe(true);
+    await expect(infoAfter('foreign', 'orders.>')).rejects.toThrow('was not created by baton');
   });
 
   it('takes its size from a replica, and not from a data plane', async () => {

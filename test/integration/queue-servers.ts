@@ -15,7 +15,7 @@ import { until } from '../e2e/harness.ts';
 import { CONTRACT_MAX_BYTES } from '../unit/call-store/contract.ts';
 import { quiet } from '../unit/system/quiet-logger.ts';
 
-const PASSWORD = 'a-password-for-all';
+export const PASSWORD = 'a-password-for-all';
 
 export interface QueueServers {
   readonly urls: readonly string[];

@@ -1,5 +1,5 @@
 /** Finds or creates the stream of a cluster's calls. */
-import { randomBytes } from 'node:crypto';
+import { createHash, randomBytes } from 'node:crypto';
 import type { StreamInfo } from '@nats-io/jetstream';
 import { BatonError, explain } from '../../lib/errors.ts';
 import type { Logger } from '../../ports/system.ts';
@@ -12,9 +12,9 @@ export const MAX_REPLICAS = 5;
 export const streamNameOf = (cluster: string): string => `baton-${cluster}`;
 
 /** nats-server 2.9 does not know them, and drops them. */
-const newerSettings = (): Pick<StreamInfo['config'], 'allow_msg_ttl' | 'metadata'> => ({
+const newerSettings = (identity: Buffer): Pick<StreamInfo['config'], 'allow_msg_ttl' | 'metadata'> => ({
   allow_msg_ttl: true,
-  metadata: { [IDENTITY_KEY]: randomBytes(16).toString('hex') },
+  metadata: { [IDENTITY_KEY]: identity.toString('hex') },
 });
 
 export interface StreamSettings {
@@ -54,8 +54,11 @@ export class QueueStream {
     // Without a leader, any replica answers, possibly with an old state.
     if (info.config.num_replicas > 1 && !info.cluster?.leader)
       throw new BatonError('unavailable', 'the queue is unavailable: its stream has no leader');
-    if (this.#settings.isEnforced && this.#lacksNewerSettings(info))
-      return session.manager.streams.update(this.name, newerSettings());
+    if (this.#lacksNewerSettings(info)) {
+      // Several processes may do this at once, and must choose the same identity.
+      const identity = createHash('sha256').update(info.created).digest().subarray(0, 16);
+      return session.manager.streams.update(this.name, newerSettings(identity));
+    }
     const isChecked = this.#checkedFor === this.#servers();
     return this.#settings.isEnforced && !isChecked ? this.#enforce(session, info) : info;
   }
@@ -87,7 +90,7 @@ export class QueueStream {
         max_msgs_per_subject: 1,
         max_bytes: this.#settings.maxBytes,
         num_replicas: replicas,
-        ...newerSettings(),
+        ...newerSettings(randomBytes(16)),
       });
       this.#logger.info(
         { stream: this.name, replicas: info.config.num_replicas },
