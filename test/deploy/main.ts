@@ -1,5 +1,5 @@
 /**
- * `npm run test:deploy -- [--only schemas,containers,static] [--cache DIR]`: tries what is in deploy/. Exit code 1: a part failed.
+ * `npm run test:deploy -- [--only schemas,containers,systemd,static] [--cache DIR]`: tries what is in deploy/. Exit code 1: a part failed.
  * `--cache` keeps the Debian systems for the next run.
  *
  * Parts with machines run in pid and mount namespaces of their own. However such a part ends, the kernel removes its processes, mounts and
@@ -17,6 +17,7 @@ const FOR_MACHINES = ['debootstrap', 'ip', 'nsenter', 'pgrep', 'setpriv', 'unsha
 const PROGRAMS: Readonly<Record<string, readonly string[]>> = {
   schemas: ['python3', 'kubectl'],
   containers: FOR_MACHINES,
+  systemd: FOR_MACHINES,
   static: FOR_MACHINES,
 };
 /** The shell takes in orphans. */

@@ -30,6 +30,7 @@ export async function runOnline({ path }: Root, commands: string): Promise<void>
     DEBIAN_FRONTEND: 'noninteractive',
     npm_config_registry: await sh('npm config get registry'),
     npm_config_audit: 'false',
+    npm_config_prefix: '/usr/local',
     ...(authorities !== undefined && { NODE_EXTRA_CA_CERTS: '/run/authorities' }),
   };
   await new Machine({ root: path, argv: ['sh', '-ec', commands], mounts, env }).succeeded();
@@ -67,7 +68,7 @@ export async function extended(below: Layers, commands: string): Promise<Layers>
 }
 
 /** @param make returns a directory */
-async function cached(key: string, make: () => Promise<string>): Promise<string> {
+export async function cached(key: string, make: () => Promise<string>): Promise<string> {
   const layer = join(CACHE, createHash('sha256').update(key).digest('hex').slice(0, 16));
   if (existsSync(`${layer}.done`)) return layer;
   mkdirSync(CACHE, { recursive: true, mode: 0o700 });
