@@ -5,7 +5,7 @@ import { dirname, join, resolve } from 'node:path';
 import { isMainThread } from 'node:worker_threads';
 import { isHost } from '../../src/config/common.ts';
 import { ISOLATIONS } from '../../src/config/worker.ts';
-import { BatonError, explain } from '../../src/lib/errors.ts';
+import { BatonError } from '../../src/lib/errors.ts';
 import { isLabel } from '../../src/lib/ids.ts';
 import { addClient, makeCertificates, renewCertificates, type Layout } from './certificates.ts';
 import { composeFiles, kubernetesFiles, siteFiles } from './files.ts';
