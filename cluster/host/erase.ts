@@ -25,7 +25,9 @@ export async function erase(interruptible: Surroundings): Promise<string[]> {
   const record = updateRecord(paths, { stage: 'leaving' });
   await servicesOf(at, record).uninstall();
   const worker = stateDirectory(paths, 'worker');
-  if (existsSync(worker)) await run(at.machine, [process.execPath, batonProgram(), 'sweep', worker]);
+  const flags = record.isolation === 'jail' ? ['--jails'] : [];
+  if (existsSync(worker))
+    await run(at.machine, [process.execPath, batonProgram(), 'sweep', worker, ...flags]);
   for (const path of filesOfHost(paths)) remove(path);
   if (textOf(settingsFile(paths)) === SETTINGS_TEMPLATE) remove(settingsFile(paths));
   if (record.hasMadeUser === true) await removeAccount(at);

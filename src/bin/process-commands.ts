@@ -99,7 +99,10 @@ Examples:
     .command('sweep', { hidden: true })
     .description('remove the processes and cgroups that a killed worker has left')
     .argument('<directory>', 'the worker’s stateDir')
-    .action(async (directory: string) => (await import('./processes/sweep.ts')).sweep(directory));
+    .option('--jails', 'also switch off the forwarding for jails, unless another worker runs')
+    .action(async (directory: string, { jails }: { jails?: boolean }) =>
+      (await import('./processes/sweep.ts')).sweep(directory, jails === true),
+    );
   program
     .command('bootstrap')
     .description('initialize the data directory of a replica in a new cluster')

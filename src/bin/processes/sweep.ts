@@ -1,16 +1,18 @@
 /** Removes the remains of sandboxes whose worker was killed together with its guardian, as the worker's next start would. */
+import { spawnSync } from 'node:child_process';
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { CGROUPS } from '../../sandbox/jail/cgroup-home.ts';
+import { stopForwarding } from '../../sandbox/jail/network-forwarding.ts';
 import { cgroupMembers, removeCgroup } from '../../sandbox/process/cgroup.ts';
 import { Guardian, killOne } from '../../sandbox/process/guardian.ts';
 
 const ATTEMPTS = 100;
 const RETRY_MS = 20;
 
-/** Mounts, networks and firewall tables of jails need no sweep: the kernel removes them with the last process. */
-export async function sweep(stateDir: string): Promise<void> {
+/** Mounts, networks and the worker's own firewall table need no sweep: the kernel removes them with the last process. */
+export async function sweep(stateDir: string, hadJails: boolean): Promise<void> {
   const guardian = new Guardian({ directory: stateDir });
   await guardian.sweepEarlierIncarnations();
   const isOver = guardian.endedIncarnations();
@@ -25,6 +27,9 @@ export async function sweep(stateDir: string): Promise<void> {
       if (existsSync(folder)) await delay(RETRY_MS);
     }
   await guardian.release();
+  // systemd kills the script that does this at a worker's end. It fails if nothing is left to undo.
+  const env = { PATH: `${process.env['PATH'] ?? ''}:/usr/sbin:/sbin` };
+  if (hadJails) spawnSync('/bin/sh', ['-c', stopForwarding('none')], { env, stdio: 'ignore' });
 }
 
 /** Children before their parents. */

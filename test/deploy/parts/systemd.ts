@@ -185,6 +185,7 @@ async function isUpgraded(): Promise<void> {
 async function leave(host: Host): Promise<void> {
   await host.sh('baton host leave');
   const left = await host.sh(`ls -d /etc/baton /var/lib/baton /opt/baton 2>/dev/null || true
-    find /etc/systemd/system /sys/fs/cgroup -name 'baton-*'; getent passwd baton || true; nft list tables; ip -o link | grep -v 'lo:\\|eth0' || true`);
+    find /etc/systemd/system /sys/fs/cgroup -name 'baton-*'; getent passwd baton || true; nft list tables; grep -l 1 /proc/sys/net/ipv4/conf/*/forwarding || true
+    ip -o link | grep -v 'lo:\\|eth0' || true`);
   assert.equal(left, '');
 }
