@@ -423,7 +423,8 @@ describe('the responses of a cluster with real sandboxes', () => {
     ])
       await send(route);
     await send('POST /v1/leadership/transfer', { to: leader });
-    values['{id}'] = 'never-started';
+    // A removed id cannot be added again.
+    values['{id}'] = `absent-${role}`;
     await send('PUT /v1/replicas/{id}', { grpc: '127.0.0.1:1', http: '127.0.0.1:2' });
     await send('DELETE /v1/replicas/{id}');
     await send('GET /v1/functions/{name}', undefined, 404);
