@@ -84,14 +84,17 @@ function linesOf(callId: string, count: number): Promise<string[]> {
 async function follow(path: string, text: string, act: () => Promise<unknown>): Promise<string> {
   const { body, status } = await fetch(`${api()}${path}`);
   expect(status).toBe(200);
-  await act();
+  // Before any wait: fetch cancels a body without a reader when its response is garbage-collected.
   const input = Readable.fromWeb(body as never);
+  await act();
+  let last = '';
   for await (const line of createInterface({ input })) {
+    last = line;
     if (!line.includes(text)) continue;
     input.on('error', () => undefined).destroy();
     return line;
   }
-  throw new Error(`the stream ended without ${text}`);
+  throw new Error(`the stream ended without ${text}, after ${last}`);
 }
 
 beforeAll(async () => {

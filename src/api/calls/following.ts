@@ -1,4 +1,5 @@
 /** Turns a call with a cursor into a stream. */
+import { isBatonError } from '../../lib/errors.ts';
 import type { Clock } from '../../ports/system.ts';
 import { invalidField } from '../resources/invalid.ts';
 
@@ -22,7 +23,11 @@ export async function* following<Page>(
   let previous: Page | undefined;
   let dueMs = Number.NEGATIVE_INFINITY;
   while (!signal.aborted) {
-    const { page, hasNews, hasMore } = await poll(previous);
+    const { page, hasNews, hasMore } = await poll(previous).catch((error: unknown) => {
+      // This replica stopped leading during the read. The repeated one is forwarded.
+      if (isBatonError(error, 'not-leader')) return poll(previous);
+      throw error;
+    });
     previous = page;
     if (hasNews || clock.now() >= dueMs) {
       yield page;
