@@ -122,6 +122,8 @@ export class SimNetwork {
   readonly #connections = new Set<Connection>();
   /** "a>b": nothing goes from a to b. */
   readonly #cut = new Set<string>();
+  /** When all messages that were sent so far have arrived. */
+  lastDueMs = 0;
   /** "a>b": times slower than the rest. */
   readonly #slow = new Map<string, number>();
   #inboxes = 0;
@@ -281,6 +283,7 @@ export class SimNetwork {
         dueMs = Math.max(dueMs, to.lastMs.get(from.user) ?? 0);
         to.lastMs.set(from.user, dueMs);
       }
+      this.lastDueMs = Math.max(this.lastDueMs, dueMs);
       const deliver = (): void => {
         if (!to.process.alive || !to.status.up || !this.#subscriptions.has(subscription)) return;
         to.process.enter(() => {

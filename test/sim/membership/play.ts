@@ -127,7 +127,9 @@ async function restartRemoved(world: World, oracles: Oracles, { members }: Opera
     world.startReplica(replica);
   }
   const before = oracles.leaderChanges;
-  await world.scheduler.runUntil(world.nowMs + RETURN_TIMEOUTS * world.options.timing.electionTimeoutMs);
+  // A link keeps its order, so one message from its slow time can hold up all later ones.
+  const flowingMs = Math.max(world.nowMs, world.network.lastDueMs);
+  await world.scheduler.runUntil(flowingMs + RETURN_TIMEOUTS * world.options.timing.electionTimeoutMs);
   const elections = oracles.leaderChanges - before;
   if (elections > 1) world.violation(`disruption: ${elections} elections after removed replicas started`);
   for (const { id, controlPlane } of removed) {
