@@ -1,6 +1,16 @@
 /** The directory with one function's output: its segments, and `function.json` with its name and the account of its discarded lines. */
 import { constants } from 'node:fs';
-import { mkdir, open, readdir, readFile, rename, rm, writeFile, type FileHandle } from 'node:fs/promises';
+import {
+  mkdir,
+  open,
+  readdir,
+  readFile,
+  rename,
+  rm,
+  stat,
+  writeFile,
+  type FileHandle,
+} from 'node:fs/promises';
 import { join } from 'node:path';
 import * as z from 'zod';
 import { DISCARD_REASONS } from '../../core/model/query.ts';
@@ -63,9 +73,9 @@ export class FunctionOutput implements LogOwner {
       names.flatMap((name) => segmentOfIndex(name) ?? []).map((one) => [one.first, one]),
     );
     const firsts = names.flatMap((name) => /^(\d+)\.log$/.exec(name)?.[1] ?? []).map(Number);
-    for (const first of firsts.sort((a, b) => a - b)) {
+    // An index without its file stays, so that searches report the missing lines.
+    for (const first of [...new Set([...firsts, ...indexed.keys()])].sort((a, b) => a - b)) {
       const segment = indexed.get(first) ?? (await this.#examine(first));
-      indexed.delete(first);
       if (segment.lines === 0) {
         await this.#removeFiles(segment);
         continue;
@@ -75,7 +85,6 @@ export class FunctionOutput implements LogOwner {
       // A crash may have left an incomplete line, so this incarnation begins a new segment.
       await this.closeSegment();
     }
-    for (const orphan of indexed.values()) await this.#removeFiles(orphan);
   }
 
   setName(name: string): void {
@@ -91,6 +100,7 @@ export class FunctionOutput implements LogOwner {
 
   /** @param content the encoded lines */
   async append(lines: readonly LogRecord[], content: Buffer): Promise<void> {
+    if (await this.#isOpenSegmentCut()) await this.closeSegment();
     const known = this.openSegment;
     const segment = known ?? emptySegment(lines[0]?.cursor ?? 0);
     const path = join(this.folder, logNameOf(segment));
@@ -119,13 +129,10 @@ export class FunctionOutput implements LogOwner {
     if (segment === undefined) return;
     await this.closeFile();
     const writeIndex = async (): Promise<void> => {
-      const content = await readFile(join(this.folder, logNameOf(segment)));
-      if (content.length < segment.bytes) return;
-      await writeFile(
-        join(this.folder, indexNameOf(segment)),
-        indexOf(content.subarray(0, segment.bytes)),
-        PRIVATE,
-      );
+      const content = await readFile(join(this.folder, logNameOf(segment))).catch(() => Buffer.alloc(0));
+      // An empty index excludes nothing, and its name still counts the lines.
+      const index = content.length < segment.bytes ? '' : indexOf(content.subarray(0, segment.bytes));
+      await writeFile(join(this.folder, indexNameOf(segment)), index, PRIVATE);
     };
     await writeIndex().catch(() => undefined);
     this.segments[this.segments.length - 1] = { ...segment, hasIndex: true };
@@ -159,6 +166,14 @@ export class FunctionOutput implements LogOwner {
     const handle = this.#handle;
     this.#handle = undefined;
     await handle?.close().catch(() => undefined);
+  }
+
+  /** Another program may have truncated or removed the file. A write at the old offset would hide that. */
+  async #isOpenSegmentCut(): Promise<boolean> {
+    const segment = this.openSegment;
+    if (segment === undefined) return false;
+    const file = await stat(join(this.folder, logNameOf(segment))).catch(() => undefined);
+    return (file?.size ?? 0) < segment.bytes;
   }
 
   /** A missing or damaged account costs no line. */

@@ -116,8 +116,9 @@ export class OutputFiles implements OutputFile {
     return this.#segments.search(selected, search, isLate);
   }
 
+  /** The names of the indexes tell the next start how long each file must be. */
   async close(): Promise<void> {
-    for (const output of this.#outputs.values()) await output.closeFile();
+    for (const output of this.#outputs.values()) await output.closeSegment();
   }
 
   #outputOf({ uid, name }: LogOwner): FunctionOutput {

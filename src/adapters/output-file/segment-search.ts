@@ -45,7 +45,7 @@ export class SegmentSearch {
     search.addDiscarded({
       uid: output.uid,
       reason: isEvicted ? 'size' : 'disk',
-      lines,
+      lines: lines - (content === undefined ? 0 : runOf(output.uid, content, ['']).length),
       fromMs,
       toMs,
       cursor,

@@ -6,6 +6,7 @@ import {
   readFileSync,
   rmSync,
   statSync,
+  truncateSync,
   writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
@@ -49,6 +50,13 @@ async function restarted(files: OutputFiles, folder: string, wallMs = 0): Promis
   return opened(folder);
 }
 
+/** As after `kill -9`: the open segments have no index. */
+async function afterCrash(files: OutputFiles, folder: string): Promise<OutputFiles> {
+  await files.tidy(0);
+  await files.tidy(0);
+  return opened(folder);
+}
+
 async function read(files: OutputFiles, query: Partial<LogQuery> = {}, isLate = false): Promise<LogReply> {
   const search = new LogSearch({ ...ALL, ...query });
   await files.search(search, () => isLate);
@@ -61,7 +69,7 @@ it('is read as it was written; a line that a crash has cut off costs itself alon
   const first = await opened(folder);
   await write(first, ...before);
   appendFileSync(join(folder, 'output/7/1.log'), '3\t1003\ts1\tr\tstdout\t\tthr');
-  const next = await restarted(first, folder);
+  const next = await afterCrash(first, folder);
   expect((await read(next)).lines).toEqual(before);
   await write(next, line(4, 'four'));
   expect((await read(await restarted(next, folder))).lines).toEqual([...before, line(4, 'four')]);
@@ -73,7 +81,7 @@ it('zeros that a crash has left in a file cost only the lines that they cover', 
   await write(first, ...[1, 2, 3, 4, 5].map((cursor) => line(cursor, 'text')));
   const path = join(folder, 'output/7/1.log');
   writeFileSync(path, readFileSync(path, 'utf8').replace('3\t1003', '\0'.repeat(6)));
-  const files = await restarted(first, folder);
+  const files = await afterCrash(first, folder);
   expect((await read(files)).lines.map(({ cursor }) => cursor)).toEqual([1, 2, 4, 5]);
   expect((await read(files, { before: 2 })).lines.map(({ cursor }) => cursor)).toEqual([1]);
 });
@@ -156,6 +164,30 @@ it('reports lines that were purged, and those whose file is gone', async () => {
     discarded: [{ reason: 'purged' }, { reason: 'disk' }],
   });
   await files.close();
+});
+
+it.for([
+  ['truncates', (path: string) => truncateSync(path), [], 2],
+  ['shortens', (path: string) => truncateSync(path, statSync(path).size - 3), [1], 1],
+  ['removes', (path: string) => rmSync(path), [], 2],
+] as const)('reports the lines of a file that another program %s', async ([, damage, kept, lines]) => {
+  for (const isRunning of [true, false]) {
+    const folder = temporaryDirectory();
+    const first = await opened(folder);
+    await write(first, line(1, 'one'), line(2, 'two', { callId: 'c.2' }));
+    if (!isRunning) await first.close();
+    damage(join(folder, 'output/7/1.log'));
+    const next = isRunning ? first : await opened(folder);
+    await write(next, line(3, 'three'));
+    for (const files of [next, await restarted(next, folder)]) {
+      const discarded = [{ reason: 'disk', lines, fromMs: 1_001, toMs: 1_002 }];
+      expect(await read(files)).toMatchObject({
+        lines: [...kept, 3].map((cursor) => ({ cursor })),
+        discarded,
+      });
+      expect(await read(files, { filter: { ...NO_FILTER, callId: 'c.2' } })).toMatchObject({ discarded });
+    }
+  }
 });
 
 it('with a prefix, other functions change nothing in the reply', async () => {
