@@ -63,6 +63,7 @@ import { Secrets } from './secrets/secrets.ts';
 import { Tokens } from './access/tokens.ts';
 import { Triggers } from './triggers/triggers.ts';
 import { replicateByLeader } from './artifacts/upload.ts';
+import { WorkerNames } from './monitoring/worker-names.ts';
 import { functionLogs } from './monitoring/function-logs.ts';
 
 const ARTIFACT_TIMEOUT_MS = 30_000;
@@ -232,6 +233,13 @@ export class ControlPlane implements ControlPlaneBackend {
 
   leading(): LeaderState {
     return this.#replica.leading().leader;
+  }
+
+  async forget(ids: readonly string[]): Promise<string[]> {
+    const term = this.#replica.leading();
+    const known = term.leader.forget(ids);
+    await term.service(WorkerNames).remove(ids);
+    return known;
   }
 
   triggers(): TriggerBackend {

@@ -1,5 +1,5 @@
 /** Codecs for the replicated state: commands in the log, and the state in snapshots. */
-import { functionName, functionUid, revisionId, type RevisionId } from '../lib/ids.ts';
+import { functionName, functionUid, revisionId, workerId, type RevisionId } from '../lib/ids.ts';
 import { assert, unreachable } from '../lib/assert.ts';
 import { limits } from '../lib/limits.ts';
 import { CURRENT_VERSION } from '../core/model/capabilities.ts';
@@ -8,6 +8,7 @@ import type { FunctionRecord, FunctionSpec, Revision } from '../core/model/funct
 import { ROLES, type ApiToken } from '../core/model/token.ts';
 import type {
   Audited,
+  KnownWorker,
   MetadataCommand,
   ProposedCommand,
   RequestId,
@@ -93,6 +94,8 @@ function commandTo(command: ProposedCommand): Command {
       return { $case: 'deleteQuota', value: command };
     case 'note-call-store':
       return { $case: 'noteCallStore', value: command };
+    case 'put-workers':
+      return { $case: 'putWorkers', value: command };
     case 'edit-hosts':
       return { $case: 'editHosts', value: { ...command, edit: JSON.stringify(command.edit) } };
     case 'edit-https':
@@ -202,6 +205,8 @@ function commandFrom(command: Command): MetadataCommand {
       return { kind: 'delete-quota', requestId, prefix: command.value.prefix };
     case 'noteCallStore':
       return { kind: 'note-call-store', requestId, note: fieldsOf(required(command.value.note, 'note')) };
+    case 'putWorkers':
+      return { kind: 'put-workers', requestId, workers: command.value.workers.map(workerFrom) };
     case 'editHosts':
       return editHostsFrom(command.value, requestId);
     case 'editHttps':
@@ -225,6 +230,8 @@ function commandFrom(command: Command): MetadataCommand {
       return unreachable(command, 'metadata command');
   }
 }
+
+const workerFrom = (row: wire.KnownWorker): KnownWorker => ({ ...fieldsOf(row), id: workerId(row.id) });
 
 const idFrom = (id: number | undefined): { id?: RevisionId } =>
   id === undefined ? {} : { id: revisionId(id) };
@@ -339,6 +346,7 @@ export function* encodeMetadataSnapshotInParts(snapshot: MetadataSnapshot): Gene
       secrets: [],
       https: [],
       quotas: [],
+      workers: [],
       ...part,
     });
   const { lastId, callStore, clusterVersion } = snapshot;
@@ -366,9 +374,11 @@ export function* encodeMetadataSnapshotInParts(snapshot: MetadataSnapshot): Gene
     yield encodePart({ tokens: tokens.slice(at, at + PART_ENTRIES).map(tokenTo) });
   for (let at = 0; at < keys.length; at += PART_ENTRIES)
     yield encodePart({ keys: keys.slice(at, at + PART_ENTRIES).map(storedKeyTo) });
-  const { audit = [] } = snapshot;
+  const { audit = [], workers = [] } = snapshot;
   for (let at = 0; at < audit.length; at += PART_ENTRIES)
     yield encodePart({ audit: audit.slice(at, at + PART_ENTRIES) });
+  for (let at = 0; at < workers.length; at += PART_ENTRIES)
+    yield encodePart({ workers: workers.slice(at, at + PART_ENTRIES) });
   if (snapshot.hosts !== undefined) yield encodePart({ hosts: JSON.stringify(snapshot.hosts) });
   if (snapshot.quotas !== undefined) yield encodePart({ quotas: snapshot.quotas.map(quotaTo) });
   for (const record of restoring) yield encodePart({ restoring: [recordTo(record)] });
@@ -404,6 +414,7 @@ export function decodeMetadataSnapshot(bytes: Uint8Array): MetadataSnapshot {
     ...(message.callStore && { callStore: fieldsOf(message.callStore) }),
     ...auditListFrom(message.audit),
     ...(message.quotas.length > 0 && { quotas: message.quotas.map(quotaFrom) }),
+    ...(message.workers.length > 0 && { workers: message.workers.map(workerFrom) }),
     ...hostsFrom(message.hosts),
     ...(message.https.length > 0 && { https: message.https.map(httpsEditFrom) }),
     ...(message.lastId === undefined ? {} : { lastId: message.lastId }),

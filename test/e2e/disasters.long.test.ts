@@ -44,6 +44,22 @@ describe('power loss and a lost disk', () => {
     },
   );
 
+  it('names a worker in the logs that did not return from a restart of everything', async () => {
+    const [lost, ...workers] = cluster.view.workers;
+    cluster.kill(...cluster.pids());
+    const { nats, replicas } = cluster.view;
+    await cluster.start(...[...nats, ...replicas, ...workers].map(({ id }) => id));
+    await until('the logs name it', async () =>
+      (await cluster.baton('logs', 'alpha')).stderr.includes(`worker ${lost?.id} does not answer`),
+    );
+    await cluster.start(lost?.id ?? '');
+    const { code } = await until('its lines are back', async () => {
+      const ran = await cluster.baton('logs', 'alpha');
+      return !ran.stderr.includes('does not answer') && ran;
+    });
+    expect(code).toBe(0);
+  });
+
   it('takes a replica without a directory back, artifacts included', { timeout: 90_000 }, async () => {
     const { replicas } = await cluster.status();
     const lost = replicas.find(({ role }) => role !== 'leader');

@@ -80,7 +80,7 @@ export const forgetProcesses: Call<'forgetProcesses'> = {
   needsAllNames: true,
   audit: (_request, reply) => (reply?.ids.length ? { detail: reply.ids.join(', ') } : undefined),
   http: [],
-  handle: ({ ids }, { backend }) => ({ ids: backend.leading().forget(ids) }),
+  handle: async ({ ids }, { backend }) => ({ ids: await backend.forget(ids) }),
 };
 
 /** The reasons for waiting name functions. */

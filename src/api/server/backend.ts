@@ -157,7 +157,7 @@ type Queries<Core> = {
 
 export type ReplicatedState = Omit<Queries<MetadataState>, 'apply'>;
 /** The leader's soft state. */
-export type LeaderState = Omit<Queries<Leader>, 'cordon' | 'takeEffects' | 'takeChecks'>;
+export type LeaderState = Omit<Queries<Leader>, 'cordon' | 'forget' | 'takeEffects' | 'takeChecks'>;
 
 export type NewToken = Omit<ApiToken, 'createdMs' | 'expiresMs'> & {
   readonly expiresInMs?: number | undefined;
@@ -322,6 +322,8 @@ export interface ControlPlaneBackend {
   /** By this replica's own copy of the state. */
   hasFunction(uid: number): boolean;
   leading(): LeaderState;
+  /** Marks workers and data planes as removed. @returns those that the leader has heard of */
+  forget(ids: readonly string[]): Promise<string[]>;
   triggers(): TriggerBackend;
   /** The functions with open asynchronous calls. Empty while a new leader reads them. */
   backlogs(): ReadonlyMap<FunctionUid, CallQueue>;

@@ -18,17 +18,15 @@ export async function functionLogs(
   query: LogsQuery,
 ): Promise<LogPage> {
   const { ports, subjects, config, leader, raft } = term;
-  const workers = leader.workers();
-  const up = workers.flatMap(({ id, state }) => (state === 'dead' ? [] : [id]));
+  const heard = leader.heardWorkers();
+  const up = heard.flatMap(({ id, state }) => (state === 'up' ? [id] : []));
   const nowMs = ports.clock.wall();
   const createdMs = record?.revisions.find(({ number }) => number === 1)?.createdMs ?? 0;
-  const sinceMs = Math.max(query.filter?.sinceMs ?? 0, createdMs);
-  const absent = absentWorkers(term, new Set(up)).filter(({ reason, toMs = nowMs }) =>
-    reason === 'worker-removed'
-      ? toMs >= Math.max(sinceMs, nowMs - limits.logAgeMs)
-      : toMs + AFTER_SILENCE_MS >= sinceMs,
+  const sinceMs = Math.max(query.filter?.sinceMs || nowMs - limits.logAgeMs, createdMs);
+  const absent = absentWorkers(term, new Set(up)).filter(
+    ({ reason, toMs = nowMs }) => toMs + (reason === 'worker-down' ? AFTER_SILENCE_MS : 0) >= sinceMs,
   );
-  if (!leader.isReconciled || (workers.length === 0 && absent.length === 0))
+  if (!leader.isReconciled || (heard.length === 0 && absent.length === 0))
     absent.push({ worker: '', reason: 'recovering' });
   const { function: _name, prefix, ...rest } = query;
   const page = await workerLogs({ bus: ports.bus, subjects, self: config.replica }, up, {
@@ -44,7 +42,7 @@ export async function functionLogs(
   };
 }
 
-/** Workers are not replicated. Those that were lost before this term are known only from the table of hosts, and from events. */
+/** Later sources are more exact. Events serve until the table of workers begins, with the first deployment after an upgrade. */
 function absentWorkers({ leader, raft, events, ports }: Leadership, up: ReadonlySet<string>): LogGap[] {
   const nowMs = ports.clock.wall();
   const termStartMs = nowMs - leader.reconstruction().ageMs;
@@ -55,10 +53,13 @@ function absentWorkers({ leader, raft, events, ports }: Leadership, up: Readonly
   const all = { after: { term: 0, seq: 0 }, function: '', limit: undefined } as const;
   for (const { subject, wallMs } of events.list({ ...all, kinds: ['worker-joined', 'worker-dead'] }).rows)
     if (wallMs > nowMs - limits.logAgeMs) add(subject as WorkerId, 'worker-down', termStartMs);
-  const { hosts } = raft.state.tables;
+  const { hosts, workers } = raft.state.tables;
   for (const host of hosts.list()) if (!isWaiting(host)) add(workerOf(host), 'worker-down', termStartMs);
-  for (const host of hosts.listRemoved()) add(workerOf(host), 'worker-removed', termStartMs);
-  for (const { id, heardMsAgo } of leader.workers()) add(id, 'worker-down', nowMs - heardMsAgo);
-  for (const { id, heardMsAgo } of leader.forgottenWorkers()) add(id, 'worker-removed', nowMs - heardMsAgo);
+  for (const { id, lostMs, isRemoved } of workers.list())
+    add(id, isRemoved ? 'worker-removed' : 'worker-down', lostMs || termStartMs);
+  for (const id of hosts.listRemoved().map(workerOf))
+    add(id, 'worker-removed', gaps.get(id)?.toMs ?? termStartMs);
+  for (const { id, state, heardMsAgo } of leader.heardWorkers())
+    add(id, state === 'removed' ? 'worker-removed' : 'worker-down', nowMs - heardMsAgo);
   return [...gaps.values()];
 }

@@ -8,11 +8,6 @@ const LAST_MESSAGES_MS = 1_000;
 export const isListed = (node: { readonly heardMs: number; readonly hiddenUntilMs: number }): boolean =>
   node.heardMs > node.hiddenUntilMs;
 
-export function forgottenWorkers(s: LeaderState): { id: WorkerId; heardMsAgo: number }[] {
-  const forgotten = [...s.workers.values()].filter((node) => !isListed(node));
-  return forgotten.map(({ id, heardMs }) => ({ id, heardMsAgo: s.nowMs - heardMs }));
-}
-
 /** @returns the ids that the leader knows */
 export function forget(s: LeaderState, ids: readonly string[]): string[] {
   return ids.filter((id) => {

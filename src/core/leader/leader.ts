@@ -52,7 +52,8 @@ import type {
   WorkerRow,
 } from './types.ts';
 import { checkWorkers, onWorkerProbed, onWorkerReport } from './workers.ts';
-import { forget, forgottenWorkers, isListed } from './forgetting.ts';
+import { forget, isListed } from './forgetting.ts';
+import { heardWorkers, type HeardWorker } from './known-workers.ts';
 
 const LIVENESS_EVERY_MS = 50;
 /** Between two ticks: while callers may wait for postponed work; with other work left; with scales to watch; and otherwise. */
@@ -265,8 +266,8 @@ export class Leader {
     return forget(this.#s, ids);
   }
 
-  forgottenWorkers(): Pick<WorkerRow, 'id' | 'heardMsAgo'>[] {
-    return forgottenWorkers(this.#s);
+  heardWorkers(): HeardWorker[] {
+    return heardWorkers(this.#s);
   }
 
   workerOf(sandbox: SandboxId): WorkerId | undefined {

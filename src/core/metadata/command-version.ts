@@ -59,6 +59,8 @@ function usedBy(command: ProposedCommand): Used {
       return ['quotas'];
     case 'note-call-store':
       return ['asyncCalls'];
+    case 'put-workers':
+      return ['workerNames'];
     case 'edit-https':
       return ['https'];
     case 'edit-hosts':

@@ -8,6 +8,7 @@ import { KeyTable } from './key-table.ts';
 import { QuotaTable } from './quota-table.ts';
 import { SecretTable } from './secret-table.ts';
 import { TokenTable } from './token-table.ts';
+import { WorkerTable } from './worker-table.ts';
 
 /** One line for each table, in the order of a backup. */
 export class Tables {
@@ -20,6 +21,7 @@ export class Tables {
   readonly audit: AuditTable = new AuditTable();
   readonly callStore: CallStoreTable = new CallStoreTable();
   readonly hosts: HostTable = new HostTable();
+  readonly workers: WorkerTable = new WorkerTable();
 }
 
 type AnyTable = Tables[keyof Tables];

@@ -1,5 +1,5 @@
 /** The closed union of replicated commands, and their outcomes. */
-import type { Digest, FunctionName, FunctionUid, RevisionId } from '../../lib/ids.ts';
+import type { Digest, FunctionName, FunctionUid, RevisionId, WorkerId } from '../../lib/ids.ts';
 import type { AuditRecord, Author } from './audit.ts';
 import type { CanaryPlan, CanaryVerdict } from './canary.ts';
 import type { FunctionSpec, Revision } from './function.ts';
@@ -188,6 +188,19 @@ export interface NoteCallStore {
   readonly note: CallStoreNote;
 }
 
+export interface KnownWorker {
+  readonly id: WorkerId;
+  /** When it was last heard, by a leader's clock. 0: no leader has recorded its loss. */
+  readonly lostMs: number;
+  readonly isRemoved: boolean;
+}
+
+export interface PutWorkers {
+  readonly kind: 'put-workers';
+  readonly requestId: RequestId;
+  readonly workers: readonly KnownWorker[];
+}
+
 export interface EditHosts {
   readonly kind: 'edit-hosts';
   readonly requestId: RequestId;
@@ -228,6 +241,7 @@ export type ProposedCommand =
   | PutQuota
   | DeleteQuota
   | NoteCallStore
+  | PutWorkers
   | AddAudit
   | EditHttps
   | EditHosts;

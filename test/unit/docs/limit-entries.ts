@@ -454,6 +454,11 @@ export const LIMIT_ENTRIES: Readonly<Record<keyof typeof limits, LimitEntry>> = 
     '[Function logs](../operate/logs.md) on a worker, by default',
     'The function with the most loses its oldest lines.',
   ],
+  knownWorkers: [
+    LOGS,
+    'Workers that are named if their logs are missing',
+    'The one that was lost first is forgotten.',
+  ],
   logAgeMs: [LOGS, 'Age of function logs, by default', OLDEST_DROPPED],
   logDiskReserveBytes: [
     LOGS,

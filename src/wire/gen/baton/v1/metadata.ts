@@ -345,6 +345,19 @@ export interface NoteCallStore {
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
+export interface KnownWorker {
+  readonly id: string;
+  readonly lostMs: number;
+  readonly isRemoved: boolean;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface PutWorkers {
+  readonly requestId: RequestId | undefined;
+  readonly workers: readonly KnownWorker[];
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
 export interface EditHosts {
   readonly requestId: RequestId | undefined;
   readonly version: number;
@@ -405,6 +418,7 @@ export interface MetadataCommand {
     | { readonly $case: "membership"; readonly value: Membership }
     | { readonly $case: "putQuota"; readonly value: PutQuota }
     | { readonly $case: "deleteQuota"; readonly value: DeleteQuota }
+    | { readonly $case: "putWorkers"; readonly value: PutWorkers }
     | undefined;
   /** Every replica has announced this version. The state stores it, whatever the outcome of the command. */
   readonly clusterVersion?:
@@ -533,6 +547,8 @@ export interface MetadataSnapshot {
   /** JSON: the edits that fill an empty table (core/metadata/https-table.ts). */
   readonly https: readonly string[];
   readonly quotas: readonly Quota[];
+  /** In the order of their last change. */
+  readonly workers: readonly KnownWorker[];
   /** The highest one that a command has recorded. */
   readonly clusterVersion?: number | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
@@ -4118,6 +4134,163 @@ export const NoteCallStore: MessageFns<NoteCallStore> = {
   },
 };
 
+function createBaseKnownWorker(): KnownWorker {
+  return { id: "", lostMs: 0, isRemoved: false, _unknownFields: {} };
+}
+
+export const KnownWorker: MessageFns<KnownWorker> = {
+  encode(message: KnownWorker, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.id !== "") {
+      writer.uint32(10).string(message.id);
+    }
+    if (message.lostMs !== 0) {
+      writer.uint32(16).uint64(message.lostMs);
+    }
+    if (message.isRemoved !== false) {
+      writer.uint32(24).bool(message.isRemoved);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): KnownWorker {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseKnownWorker() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.id = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.lostMs = longToNumber(reader.uint64());
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.isRemoved = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBasePutWorkers(): PutWorkers {
+  return { requestId: undefined, workers: [], _unknownFields: {} };
+}
+
+export const PutWorkers: MessageFns<PutWorkers> = {
+  encode(message: PutWorkers, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.requestId !== undefined) {
+      RequestId.encode(message.requestId, writer.uint32(10).fork()).join();
+    }
+    for (const v of message.workers) {
+      KnownWorker.encode(v!, writer.uint32(18).fork()).join();
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): PutWorkers {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBasePutWorkers() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.requestId = RequestId.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.workers.push(KnownWorker.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
 function createBaseEditHosts(): EditHosts {
   return { requestId: undefined, version: 0, edit: "", _unknownFields: {} };
 }
@@ -4563,6 +4736,9 @@ export const MetadataCommand: MessageFns<MetadataCommand> = {
       case "deleteQuota":
         DeleteQuota.encode(message.command.value, writer.uint32(5450).fork()).join();
         break;
+      case "putWorkers":
+        PutWorkers.encode(message.command.value, writer.uint32(5522).fork()).join();
+        break;
     }
     if (message.clusterVersion !== undefined) {
       writer.uint32(3200).uint32(message.clusterVersion);
@@ -4752,6 +4928,14 @@ export const MetadataCommand: MessageFns<MetadataCommand> = {
             }
 
             message.command = { $case: "deleteQuota", value: DeleteQuota.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 690: {
+            if (tag !== 5522) {
+              break;
+            }
+
+            message.command = { $case: "putWorkers", value: PutWorkers.decode(reader, reader.uint32()) };
             continue;
           }
           case 400: {
@@ -5807,6 +5991,7 @@ function createBaseMetadataSnapshot(): MetadataSnapshot {
     secrets: [],
     https: [],
     quotas: [],
+    workers: [],
     clusterVersion: undefined,
     _unknownFields: {},
   };
@@ -5867,6 +6052,9 @@ export const MetadataSnapshot: MessageFns<MetadataSnapshot> = {
     }
     for (const v of message.quotas) {
       Quota.encode(v!, writer.uint32(5442).fork()).join();
+    }
+    for (const v of message.workers) {
+      KnownWorker.encode(v!, writer.uint32(5522).fork()).join();
     }
     if (message.clusterVersion !== undefined) {
       writer.uint32(3200).uint32(message.clusterVersion);
@@ -6037,6 +6225,14 @@ export const MetadataSnapshot: MessageFns<MetadataSnapshot> = {
             }
 
             message.quotas.push(Quota.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 690: {
+            if (tag !== 5522) {
+              break;
+            }
+
+            message.workers.push(KnownWorker.decode(reader, reader.uint32()));
             continue;
           }
           case 400: {

@@ -1,0 +1,78 @@
+/** The replicated names of workers follow the workers with few writes. */
+import { expect, it } from 'vitest';
+import { changedWorkers, type HeardWorker } from '../../../src/core/leader/known-workers.ts';
+import { MetadataState } from '../../../src/core/metadata/metadata-state.ts';
+import type { KnownWorker } from '../../../src/core/model/metadata.ts';
+import { workerId } from '../../../src/lib/ids.ts';
+import { limits } from '../../../src/lib/limits.ts';
+import {
+  decodeMetadataCommand,
+  decodeMetadataSnapshot,
+  encodeMetadataCommand,
+  encodeMetadataSnapshot,
+} from '../../../src/wire/metadata-codec.ts';
+
+const MINUTE = 60_000;
+const wallMs = 1_000 * MINUTE;
+const row = (id: string, lostMs = 0, isRemoved = false): KnownWorker => ({
+  id: workerId(id),
+  lostMs,
+  isRemoved,
+});
+const heard = (id: string, more: Partial<HeardWorker> = {}): HeardWorker => ({
+  id: workerId(id),
+  state: 'up',
+  heardMsAgo: 0,
+  hasLogs: true,
+  ...more,
+});
+const changes = (known: KnownWorker[], workers: HeardWorker[], termAgeMs = 0) =>
+  changedWorkers(known, workers, { wallMs, termAgeMs });
+
+function put(state: MetadataState, ...workers: KnownWorker[]): MetadataState {
+  const requestId = { base: state.appliedIndex, nonce: 'n' };
+  const bytes = encodeMetadataCommand({ kind: 'put-workers', requestId, workers });
+  state.apply(state.appliedIndex + 1, decodeMetadataCommand(bytes));
+  return state;
+}
+
+it('adds a new worker, unless its sandboxes are simulated', () => {
+  expect(changes([row('w1')], [heard('w1'), heard('w2'), heard('w3', { hasLogs: false })])).toEqual([
+    row('w2'),
+  ]);
+});
+
+it('writes nothing for a failover, or for the restart of a worker', () => {
+  expect(changes([row('w1'), row('w2')], [heard('w1', { state: 'down', heardMsAgo: 9 * MINUTE })])).toEqual(
+    [],
+  );
+});
+
+it('records a loss once after ten minutes, also of a worker that this leader has never heard', () => {
+  const down = heard('w1', { state: 'down', heardMsAgo: 10 * MINUTE });
+  expect(changes([row('w1'), row('w2'), row('w3', 5)], [down], 12 * MINUTE)).toEqual([
+    row('w1', wallMs - 10 * MINUTE),
+    row('w2', wallMs - 12 * MINUTE),
+  ]);
+});
+
+it('records the return of a lost or removed worker', () => {
+  expect(changes([row('w1', 5), row('w2', 5, true)], [heard('w1'), heard('w2')])).toEqual([
+    row('w1'),
+    row('w2'),
+  ]);
+});
+
+it('a full table forgets the worker that was lost first, also after a snapshot, and keeps those that run', () => {
+  const state = new MetadataState();
+  const running = Array.from({ length: limits.knownWorkers - 2 }, (_, i) => row(`w${i}`));
+  put(put(state, ...running, row('a'), row('b', 5)), row('a', 7, true));
+  const copy = MetadataState.restore(decodeMetadataSnapshot(encodeMetadataSnapshot(state.snapshot())));
+  for (const replica of [state, copy]) {
+    expect(put(replica, row('c')).tables.workers.list().slice(-2)).toEqual([row('a', 7, true), row('c')]);
+    expect(put(replica, row('d'), row('e')).tables.workers.list()).toEqual([...running, row('c'), row('d')]);
+  }
+  expect(copy.hash()).toBe(state.hash());
+  expect(changes([...state.tables.workers.list()], [heard('e')])).toEqual([]);
+  expect([...state.backup()]).toEqual([]);
+});
