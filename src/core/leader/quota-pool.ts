@@ -46,9 +46,12 @@ export class QuotaPool<Sandbox extends Sized, Revision> {
   }
 
   wait(revision: Revision, wait: Wait): void {
-    if (this.waiting.get(revision)?.has === wait.has) return;
-    this.waiting.delete(revision);
-    this.waiting.set(revision, wait);
+    const known = this.waiting.get(revision);
+    if (known?.has !== wait.has) {
+      this.waiting.delete(revision);
+      this.waiting.set(revision, wait);
+    } else if (known.resource !== wait.resource)
+      this.waiting.set(revision, { ...known, resource: wait.resource });
   }
 
   /** The first resource that is above its limit. @param added a further sandbox */

@@ -65,6 +65,15 @@ it.each<[QuotaLimits, string]>([
   expect([counts(stage)['a-1'], stage.leader.reachedQuotas()]).toEqual([5, []]);
 });
 
+it('callers are told the limit that is reached now, after another one was raised', () => {
+  const stage = stageWith({ sandboxes: 2, memoryMiB: 512 });
+  loaded(stage, 'a-1', FLOOD, { sandbox: { resources: { cpuMillis: 0, memoryMiB: 256 } } });
+  expect(stage.leader.reachedQuotas()).toEqual([{ prefix: 'a-', resource: 'sandboxes' }]);
+  stage.quota('a-', { sandboxes: 10, memoryMiB: 512 });
+  stage.run(100);
+  expect(stage.leader.reachedQuotas()).toEqual([{ prefix: 'a-', resource: 'memoryMiB' }]);
+});
+
 it('a function is within every quota whose prefix it has', () => {
   const stage = stageWith({ sandboxes: 6 });
   stage.quota('a-eu-', { sandboxes: 2 });
