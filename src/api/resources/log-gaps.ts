@@ -20,7 +20,7 @@ function messageOf({ worker, reason, function: name, lines, fromMs, toMs }: Requ
     case 'age':
       return `worker ${worker} discarded ${what}: they reached their age limit`;
     case 'disk':
-      return `worker ${worker} discarded ${what}: its disk was full, too slow or unreadable`;
+      return `worker ${worker} discarded ${what}: its disk was full or too slow, or a file was damaged`;
     case 'purged':
       return `worker ${worker} discarded ${what}: they were purged`;
     case 'crash':

@@ -134,7 +134,7 @@ async function purge(context: Context, name: string, { purge: _purge, ...others 
   const { gaps } = await context.call('purgeLogs', { name: functionName(name) });
   if (gaps.length > 0)
     throw new BatonError('unavailable', `lines of ${name} may remain: ${gaps.map(keptBy).join(', ')}`, {
-      hint: 'repeat the command when all workers are up and upgraded; baton get workers lists them',
+      hint: 'repeat the command when these workers are up and upgraded',
     });
   context.value({ function: name }, () => `deleted the logs of ${name}\n`);
 }
