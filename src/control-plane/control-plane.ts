@@ -58,11 +58,12 @@ import { replicaMetrics, type LeaderFigures } from './monitoring/metrics.ts';
 import { refusal } from './raft/refusals.ts';
 import { Registrations } from './functions/registrations.ts';
 import { Replica } from './replica.ts';
-import { functionHistories, requestRecords } from './monitoring/request-records.ts';
+import { requestRecords } from './monitoring/request-records.ts';
 import { Secrets } from './secrets/secrets.ts';
 import { Tokens } from './access/tokens.ts';
 import { Triggers } from './triggers/triggers.ts';
 import { replicateByLeader } from './artifacts/upload.ts';
+import { histories } from './monitoring/histories.ts';
 import { WorkerNames } from './monitoring/worker-names.ts';
 import { functionLogs } from './monitoring/function-logs.ts';
 
@@ -307,8 +308,7 @@ export class ControlPlane implements ControlPlaneBackend {
   }
 
   histories(query: HistoryQuery): ReturnType<ControlPlaneBackend['histories']> {
-    const link = { bus: this.#ports.bus, subjects: this.#replica.subjects, self: this.#config.replica };
-    return functionHistories(link, this.leading().dataPlanes(), query);
+    return histories(this.#replica.leading(), query);
   }
 
   hasArtifact(digest: Digest): boolean {

@@ -1,5 +1,6 @@
 /** Requests through two data planes, as the API and the data planes' `/metrics` report them. */
 import { expect, it } from 'vitest';
+import { assert } from '../../src/lib/assert.ts';
 import type { ListMetricsRequest } from '../../src/wire/gen/baton/api/v1/api.ts';
 import { CallCluster } from './calls/cluster.ts';
 
@@ -120,3 +121,29 @@ it('keeps the history over a failover, which changes no scale, and has gaps for 
     expect((await history()).slice(-6).map(({ coverage }) => coverage)).toEqual(Array(6).fill('complete'));
   });
 });
+
+it.each(['is removed', 'stops before an election'])(
+  'has gaps, not zeros, for the time of a data plane that %s',
+  async (end) => {
+    const cluster = new CallCluster(2, { lyingDisks: false });
+    const [via] = cluster.world.planes;
+    assert(via !== undefined, 'there is a data plane');
+    const history = async () =>
+      (await cluster.api('getMetricsHistory', { name: 'a', rangeMs: 600_000 })).rows;
+
+    await cluster.run(async () => {
+      await cluster.deploy('a');
+      await cluster.send('/function/a', { via });
+      await cluster.sleep(10_000);
+      const served = (await history()).find(({ requests }) => requests === 1);
+      expect(served?.coverage).toBe('complete');
+      via.process?.kill();
+      if (end === 'is removed') await cluster.api('forgetProcesses', { ids: [via.id] });
+      else await cluster.api('transferLeadership', { to: '' });
+      await cluster.sleep(80_000);
+      const rows = await history();
+      expect(rows.find(({ startMs }) => startMs === served?.startMs)?.coverage).toBe('unknown');
+      expect(rows.at(-1)).toMatchObject({ coverage: 'complete', requests: 0 });
+    });
+  },
+);

@@ -4,7 +4,6 @@ import { hasRole } from '../../core/model/token.ts';
 import { matchesFilter, platformLinesOf, windowsOf } from '../../core/requests/call-logs.ts';
 import { sandboxId, workerId } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
-import { within } from '../../lib/waiting.ts';
 import type * as api from '../../wire/gen/baton/api/v1/api.ts';
 import { searchablePart } from '../resources/call-aliases.ts';
 import { checkedCallId } from '../resources/call-id.ts';
@@ -13,7 +12,8 @@ import { gapView } from '../resources/log-gaps.ts';
 import { reachedName } from '../resources/rights.ts';
 import type { RequestPage } from '../server/backend.ts';
 import type { LogGap } from '../server/logs-backend.ts';
-import type { Call, CallContext, HttpRoute } from './call.ts';
+import type { Call, HttpRoute } from './call.ts';
+import { collectEvents } from './earlier-events.ts';
 import { following, parseCursor } from './following.ts';
 import { flag, repeated, text, wholeNumber } from './http-input.ts';
 
@@ -21,7 +21,6 @@ import { flag, repeated, text, wholeNumber } from './http-input.ts';
 const DATA_PLANE = 'data-plane.';
 const MAX_RECORDS = 50;
 const MAX_REVISION = 2 ** 32 - 1;
-const EVENTS_MS = 250;
 const CLOCK_SLACK_MS = 1_000;
 const NO_RECORDS: RequestPage = { rows: [], cursors: [], unanswered: [], truncated: false };
 
@@ -123,16 +122,6 @@ function check(request: api.GetLogsRequest): void {
       'too many or too long',
       `give up to ${limits.logSearchTexts} short texts`,
     );
-}
-
-/** The leader knows workers that were lost before its term from the events of other replicas, which it copies when events are listed. */
-async function collectEvents({ call, clock }: CallContext): Promise<void> {
-  const none = { after: 0, afterTerm: 0, kinds: [], function: '', limit: 0 };
-  await within(
-    clock,
-    EVENTS_MS,
-    call('listEvents', none).catch(() => undefined),
-  );
 }
 
 /** Lines that were discarded before a call began are not its lines. The records of its first attempts may be gone. */

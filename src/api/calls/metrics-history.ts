@@ -10,6 +10,7 @@ import { invalidField } from '../resources/invalid.ts';
 import { reachedName } from '../resources/rights.ts';
 import type { LeaderState } from '../server/backend.ts';
 import type { Call } from './call.ts';
+import { collectEvents } from './earlier-events.ts';
 import { wholeNumber } from './http-input.ts';
 
 const DEFAULT_RANGE_MS = limits.metricsSlotMs * limits.metricsSlots;
@@ -23,10 +24,12 @@ export const getMetricsHistory: Call<'getMetricsHistory'> = {
       query: { rangeMs: wholeNumber(`how far to go back (default ${DEFAULT_RANGE_MS})`, 2 ** 31) },
     },
   ],
-  async handle(request, { backend, by, clock }) {
+  async handle(request, context) {
+    const { backend, by, clock } = context;
     const name = reachedName(by, request.name);
     const record = (await backend.read()).get(name);
     if (record === undefined) throw unknownFunction(name);
+    await collectEvents(context);
     const wallMs = Math.floor(clock.wall());
     const range = rangeOf(request.rangeMs || DEFAULT_RANGE_MS, wallMs);
     if (range === undefined)
@@ -36,17 +39,16 @@ export const getMetricsHistory: Call<'getMetricsHistory'> = {
     const own = leadersSlots(leader, record, range, clock.now());
     // A new leader may not know all data planes yet.
     const unheard = leader.isReconciled ? [] : [[]];
-    const histories = await backend.histories({ uid: record.uid, ...range });
-    const all: (readonly HistorySlot[])[] = [...histories.values(), ...unheard];
+    const { byDataPlane, lostUntilMs } = await backend.histories({ uid: record.uid, ...range });
+    const all: (readonly HistorySlot[])[] = [...byDataPlane.values(), ...unheard];
     const rows = own.map((fallback, at): api.MetricsPeriod => {
-      const merged = periodOf(
-        all.map((history) => history[at]),
-        slotMs,
-      );
+      const startMs = wallMs - lastAgoMs - (slots - 1 - at) * slotMs;
+      const lost = startMs < lostUntilMs ? [undefined] : [];
+      const merged = periodOf([...all.map((history) => history[at]), ...lost], slotMs);
       const period = merged.coverage !== 'complete' && fallback ? periodOf([fallback], slotMs) : merged;
-      return { startMs: wallMs - lastAgoMs - (slots - 1 - at) * slotMs, ...period };
+      return { startMs, ...period };
     });
-    const unanswered = [...histories].filter(([, history]) => history.length === 0).map(([id]) => id);
+    const unanswered = [...byDataPlane].filter(([, history]) => history.length === 0).map(([id]) => id);
     return { rows, slotMs, unanswered: unanswered.sort() };
   },
 };

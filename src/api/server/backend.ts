@@ -159,6 +159,13 @@ export type ReplicatedState = Omit<Queries<MetadataState>, 'apply'>;
 /** The leader's soft state. */
 export type LeaderState = Omit<Queries<Leader>, 'cordon' | 'forget' | 'takeEffects' | 'takeChecks'>;
 
+export interface Histories {
+  /** Empty: it sent none. */
+  readonly byDataPlane: ReadonlyMap<string, readonly HistorySlot[]>;
+  /** The counts of a data plane that has left the cluster are missing up to this time. 0: none is known to have left. */
+  readonly lostUntilMs: number;
+}
+
 export type NewToken = Omit<ApiToken, 'createdMs' | 'expiresMs'> & {
   readonly expiresInMs?: number | undefined;
 };
@@ -342,8 +349,7 @@ export interface ControlPlaneBackend {
   transferLeadership(to: ReplicaId | ''): Promise<{ leader: ReplicaId | ''; term: number }>;
   logs(query: LogsQuery): Promise<LogPage>;
   requests(query: RequestsQuery): Promise<RequestPage>;
-  /** By data plane. Empty: it sent none. */
-  histories(query: HistoryQuery): Promise<ReadonlyMap<string, readonly HistorySlot[]>>;
+  histories(query: HistoryQuery): Promise<Histories>;
 
   // Artifacts: on any replica.
   hasArtifact(digest: Digest): boolean;

@@ -1,0 +1,41 @@
+/** Asks the data planes for a function's history, and notices those that the leader does not list. */
+import type { Histories } from '../../api/server/backend.ts';
+import type { HistoryQuery } from '../../core/metrics/function-history.ts';
+import { dataPlaneOf, isLeaving, isWaiting } from '../../core/model/host.ts';
+import type { Leadership } from '../leader/leadership.ts';
+import { functionHistories } from './request-records.ts';
+
+export async function histories(term: Leadership, query: HistoryQuery): Promise<Histories> {
+  const { ports, subjects, config, leader, raft } = term;
+  const heard = leader.dataPlanes();
+  const listed = new Set<string>(heard.map(({ id }) => id));
+  const unheard = raft.state.tables.hosts
+    .list()
+    .filter((host) => !isWaiting(host) && !isLeaving(host) && !listed.has(dataPlaneOf(host)))
+    .map((host) => ({ id: dataPlaneOf(host), live: false }));
+  const lostUntilMs = lastDepartureMs(term, listed);
+  const link = { bus: ports.bus, subjects, self: config.replica };
+  return { byDataPlane: await functionHistories(link, [...heard, ...unheard], query), lostUntilMs };
+}
+
+/** By the events. A data plane served until its lease expired, or until the first term that did not hear it. */
+function lastDepartureMs({ events, ports }: Leadership, listed: ReadonlySet<string>): number {
+  const { rows } = events.list({ after: { term: 0, seq: 0 }, kinds: [], function: '', limit: undefined });
+  const serving = new Set<string>();
+  let lastMs = 0;
+  let lastTerm = 0;
+  for (const { kind, subject, term, wallMs } of rows) {
+    if (term > lastTerm && serving.size > 0) {
+      lastMs = wallMs;
+      serving.clear();
+    }
+    lastTerm = term;
+    if (listed.has(subject)) continue;
+    if (kind === 'data-plane-joined') serving.add(subject);
+    if (kind === 'data-plane-gone') {
+      lastMs = wallMs;
+      serving.delete(subject);
+    }
+  }
+  return serving.size > 0 ? ports.clock.wall() : lastMs;
+}
