@@ -42,16 +42,15 @@ export const getStatus: Call<'getStatus'> = {
       ),
     ]);
     const term = leads ? backend.term() : undefined;
+    const scales = leads && request.brief !== true ? await functionScales(context) : [];
+    const others = leads
+      ? { workers: backend.leading().workers(), dataPlanes: backend.leading().dataPlanes() }
+      : undefined;
     const { rows, nextPageToken } = pageOf(
-      leads
-        ? [
-            ...backend.leading().workers().map(workerView),
-            ...(request.brief === true ? [] : await functionScales(context)),
-          ]
-        : [],
+      [...(others?.workers ?? []), ...scales],
       request,
       (row) => ('id' in row ? `worker.${row.id}` : `function.${row.name}`),
-      (row) => ('id' in row ? bytesOf(api.Worker, row) : bytesOf(api.FunctionScale, row)),
+      (row) => ('id' in row ? bytesOf(api.Worker, workerView(row)) : bytesOf(api.FunctionScale, row)),
     );
     return {
       cluster: backend.cluster,
@@ -60,15 +59,15 @@ export const getStatus: Call<'getStatus'> = {
       commitIndex: raft.commit,
       replicas,
       removedReplicas: backend.replicas.removed(),
-      dataPlanes: leads ? backend.leading().dataPlanes().map(dataPlaneView) : [],
-      workers: rows.filter((row) => 'id' in row),
+      dataPlanes: others?.dataPlanes.map(dataPlaneView) ?? [],
+      workers: rows.filter((row) => 'id' in row).map(workerView),
       functions: rows.filter((row) => 'name' in row),
       nextPageToken,
       queue,
-      earliestCertificate: earliestInCluster(replicas, leads ? backend.leading() : undefined),
+      earliestCertificate: earliestInCluster(replicas, others),
       ...findProblems({
         replicas,
-        others: leads ? backend.leading() : undefined,
+        others,
         ofHosts: leads ? backend.hosts.problems() : [],
         ofHttps: leads ? httpsProblems(context) : undefined,
         isQueueWell: queue?.state === 'ok',

@@ -17,8 +17,8 @@ export function certificateView(
 }
 
 export interface Processes {
-  workers(): readonly WorkerRow[];
-  dataPlanes(): readonly DataPlaneRow[];
+  readonly workers: readonly WorkerRow[];
+  readonly dataPlanes: readonly DataPlaneRow[];
 }
 
 /** The certificates that the replicas last reported. A replica whose certificate has expired cannot be asked any more. */
@@ -41,8 +41,8 @@ export function earliestInCluster(
   others: Processes | undefined,
 ): api.CertificateExpiry | undefined {
   const live = [
-    ...(others?.dataPlanes().filter((row) => row.live) ?? []),
-    ...(others?.workers().filter(({ state }) => state !== 'dead') ?? []),
+    ...(others?.dataPlanes.filter((row) => row.live) ?? []),
+    ...(others?.workers.filter(({ state }) => state !== 'dead') ?? []),
   ];
   return earliest([
     ...replicas.map(({ certificate }) => certificate),

@@ -54,8 +54,10 @@ function reportersOf({ replicas, others }: ProblemFacts): Reporter[] {
   ): Reporter[] => {
     const condition = row.info?.condition;
     if (condition === undefined) return [];
-    const wallMs = condition.wallMs + row.infoAgeMs;
-    return [{ id: row.id, ...condition, wallMs, listener: listener ?? condition.listener }];
+    const { host, wallMs, faults } = condition;
+    return [
+      { id: row.id, host, wallMs: wallMs + row.infoAgeMs, faults, listener: listener ?? condition.listener },
+    ];
   };
   return [
     ...replicas.flatMap(({ id, condition }) =>
@@ -63,8 +65,8 @@ function reportersOf({ replicas, others }: ProblemFacts): Reporter[] {
         ? [{ id, ...condition, faults: condition.faults.map((one) => ({ subject: '', ...one })) }]
         : [],
     ),
-    ...(others?.dataPlanes() ?? []).flatMap((row) => (row.live ? of(row, `tcp:${row.peer}`) : [])),
-    ...(others?.workers() ?? []).flatMap((row) => (row.state === 'alive' ? of(row) : [])),
+    ...(others?.dataPlanes ?? []).flatMap((row) => (row.live ? of(row, `tcp:${row.peer}`) : [])),
+    ...(others?.workers ?? []).flatMap((row) => (row.state === 'alive' ? of(row) : [])),
   ];
 }
 

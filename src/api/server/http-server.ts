@@ -5,6 +5,7 @@ import { createServer as createTlsServer } from 'node:https';
 import type { TLSSocket } from 'node:tls';
 import { pipeline } from 'node:stream/promises';
 import { Readable } from 'node:stream';
+import { expirySeries } from '../../core/model/process-info.ts';
 import { BatonError } from '../../lib/errors.ts';
 import { METRICS_CONTENT_TYPE, processSeries } from '../../lib/exposition.ts';
 import { digest } from '../../lib/ids.ts';
@@ -22,7 +23,7 @@ import {
 import type { ControlPlaneBackend } from './backend.ts';
 import { isDashboardRequest, sendDashboard } from '../dashboard/files.ts';
 import { certificateRefused } from '../grpc-tls.ts';
-import { statusSeries } from './metrics.ts';
+import { StatusSeries } from './metrics.ts';
 import { sendDownload, sendJsonLines } from './http-streams.ts';
 import { demandArtifact, requestDeadline, uploadOf } from './http-upload.ts';
 import { matchPath, matchRoute, requestOf, responseOf, type Route } from './http-routes.ts';
@@ -62,12 +63,14 @@ interface Call {
 
 export class HttpServer {
   readonly #service: ApiService;
+  readonly #statusSeries: StatusSeries;
   readonly #backend: ControlPlaneBackend;
   readonly #options: HttpServerOptions;
   readonly #server: Server;
 
   constructor(service: ApiService, backend: ControlPlaneBackend, options: HttpServerOptions) {
     this.#service = service;
+    this.#statusSeries = new StatusSeries(service);
     this.#backend = backend;
     this.#options = options;
     const { identity } = options;
@@ -154,7 +157,8 @@ export class HttpServer {
         this.#backend.metrics(prefix) +
         processSeries(process) +
         this.#backend.functionSeries(prefix) +
-        (await statusSeries(this.#options.facts, this.#service, this.#backend.leader().kind === 'self'));
+        expirySeries(this.#options.facts) +
+        (await this.#statusSeries.text(this.#backend));
       return sendText(response, 200, text, METRICS_CONTENT_TYPE);
     }
     if (isRead && path === '/openapi.json')

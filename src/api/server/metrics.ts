@@ -1,9 +1,9 @@
 /** The series of certificates and problems in a replica's `GET /metrics`. */
-import { expirySeries, type ProcessFacts } from '../../core/model/process-info.ts';
 import { isBatonError } from '../../lib/errors.ts';
 import { byLabel, family } from '../../lib/exposition.ts';
 import type { ClusterStatus } from '../../wire/gen/baton/api/v1/api.ts';
 import { clusterExpirySeries } from '../resources/certificate-views.ts';
+import type { ControlPlaneBackend } from './backend.ts';
 import type { ApiService } from './service.ts';
 
 const KINDS = [
@@ -19,21 +19,35 @@ const KINDS = [
   'certificate',
 ];
 
-/** The replica's own certificates, and on the leader the findings of `baton status`. */
-export async function statusSeries(
-  facts: ProcessFacts | undefined,
-  service: ApiService,
-  isLeader: boolean,
-): Promise<string> {
-  const own = expirySeries(facts);
-  if (!isLeader) return own;
-  try {
-    const status = await service.call('getStatus', { brief: true, pageSize: 1 }, true);
-    return own + clusterExpirySeries(status.earliestCertificate) + problemSeries(status);
-  } catch (error) {
-    // It has lost its leadership meanwhile.
-    if (isBatonError(error)) return own;
-    throw error;
+/** The status reads every worker. A large cluster reuses it, so that frequent scrapes do not take the leader's time. */
+const REUSE_MS_PER_WORKER = 1;
+
+/** On the leader, the findings of `baton status`. */
+export class StatusSeries {
+  readonly #service: Pick<ApiService, 'call'>;
+  #last = { text: '', ageMs: 0, term: 0 };
+
+  constructor(service: Pick<ApiService, 'call'>) {
+    this.#service = service;
+  }
+
+  async text(backend: Pick<ControlPlaneBackend, 'leader' | 'raft' | 'term'>): Promise<string> {
+    if (backend.leader().kind !== 'self') return '';
+    try {
+      const [{ term }, { ageMs, knownWorkers }, last] = [backend.raft(), backend.term(), this.#last];
+      if (term === last.term && ageMs - last.ageMs < knownWorkers * REUSE_MS_PER_WORKER) return last.text;
+      const status = await this.#service.call('getStatus', { brief: true, pageSize: 1 }, true);
+      this.#last = {
+        text: clusterExpirySeries(status.earliestCertificate) + problemSeries(status),
+        ageMs,
+        term,
+      };
+      return this.#last.text;
+    } catch (error) {
+      // It has lost its leadership meanwhile.
+      if (isBatonError(error)) return '';
+      throw error;
+    }
   }
 }
 

@@ -19,8 +19,8 @@ function problems(
     return { id, live: true, state: 'alive', peer: `${id}:8081`, infoAgeMs: 20_000, info: { condition } };
   };
   const others = {
-    dataPlanes: () => ['dp1', 'dp2'].map(row) as DataPlaneRow[],
-    workers: () => ['w1', 'w2'].map(row) as WorkerRow[],
+    dataPlanes: ['dp1', 'dp2'].map(row) as DataPlaneRow[],
+    workers: ['w1', 'w2'].map(row) as WorkerRow[],
   };
   const found = findProblems({
     replicas: [],
