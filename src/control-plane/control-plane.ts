@@ -64,7 +64,7 @@ import { Tokens } from './access/tokens.ts';
 import { Triggers } from './triggers/triggers.ts';
 import { replicateByLeader } from './artifacts/upload.ts';
 import { histories } from './monitoring/histories.ts';
-import { WorkerNames } from './monitoring/worker-names.ts';
+import { ProcessNames } from './monitoring/process-names.ts';
 import { functionLogs } from './monitoring/function-logs.ts';
 
 const ARTIFACT_TIMEOUT_MS = 30_000;
@@ -239,7 +239,7 @@ export class ControlPlane implements ControlPlaneBackend {
   async forget(ids: readonly string[]): Promise<string[]> {
     const term = this.#replica.leading();
     const known = term.leader.forget(ids);
-    await term.service(WorkerNames).remove(ids);
+    await term.service(ProcessNames).remove(ids);
     return known;
   }
 

@@ -11,7 +11,7 @@ import type { Leadership } from './leader/leadership.ts';
 import { Publisher } from './leader/publisher.ts';
 import type { LeaderService } from './leader/service.ts';
 import { ReplicaChanges } from './membership/replica-changes.ts';
-import { WorkerNames } from './monitoring/worker-names.ts';
+import { ProcessNames } from './monitoring/process-names.ts';
 import type { Replica } from './replica.ts';
 import { SecretDelivery } from './secrets/delivery.ts';
 import { TriggerHost } from './triggers/host.ts';
@@ -39,7 +39,7 @@ export function leaderServices(term: Leadership, { replica, artifacts, hosts }: 
     new Triggers(new TriggerHost(term, calls), term.ports.sources),
     new AccessEvents(term),
     new PreviewExpiry(term),
-    new WorkerNames(term),
+    new ProcessNames(term),
     certificates,
     new CertificateOrders(term),
     new ReplicaChanges(term, replica, artifacts),

@@ -42,7 +42,7 @@ export const limits = {
   tokens: 10_000,
   /** Beacons and the orders for asynchronous calls may list all of them. */
   quotas: 256,
-  knownWorkers: 10_000,
+  knownProcesses: 10_000,
   /** Of an API token that expires: 3,650 days. */
   tokenLifetimeMs: 315_360_000_000,
   /** The authorities that a client reads from a replica that it does not trust yet. */

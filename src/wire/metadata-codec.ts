@@ -1,5 +1,5 @@
 /** Codecs for the replicated state: commands in the log, and the state in snapshots. */
-import { functionName, functionUid, revisionId, workerId, type RevisionId } from '../lib/ids.ts';
+import { functionName, functionUid, revisionId, type RevisionId } from '../lib/ids.ts';
 import { assert, unreachable } from '../lib/assert.ts';
 import { limits } from '../lib/limits.ts';
 import { CURRENT_VERSION } from '../core/model/capabilities.ts';
@@ -8,7 +8,6 @@ import type { FunctionRecord, FunctionSpec, Revision } from '../core/model/funct
 import { ROLES, type ApiToken } from '../core/model/token.ts';
 import type {
   Audited,
-  KnownWorker,
   MetadataCommand,
   ProposedCommand,
   RequestId,
@@ -94,8 +93,8 @@ function commandTo(command: ProposedCommand): Command {
       return { $case: 'deleteQuota', value: command };
     case 'note-call-store':
       return { $case: 'noteCallStore', value: command };
-    case 'put-workers':
-      return { $case: 'putWorkers', value: command };
+    case 'put-processes':
+      return { $case: 'putProcesses', value: command };
     case 'edit-hosts':
       return { $case: 'editHosts', value: { ...command, edit: JSON.stringify(command.edit) } };
     case 'edit-https':
@@ -205,8 +204,8 @@ function commandFrom(command: Command): MetadataCommand {
       return { kind: 'delete-quota', requestId, prefix: command.value.prefix };
     case 'noteCallStore':
       return { kind: 'note-call-store', requestId, note: fieldsOf(required(command.value.note, 'note')) };
-    case 'putWorkers':
-      return { kind: 'put-workers', requestId, workers: command.value.workers.map(workerFrom) };
+    case 'putProcesses':
+      return { kind: 'put-processes', requestId, processes: command.value.processes.map(fieldsOf) };
     case 'editHosts':
       return editHostsFrom(command.value, requestId);
     case 'editHttps':
@@ -230,8 +229,6 @@ function commandFrom(command: Command): MetadataCommand {
       return unreachable(command, 'metadata command');
   }
 }
-
-const workerFrom = (row: wire.KnownWorker): KnownWorker => ({ ...fieldsOf(row), id: workerId(row.id) });
 
 const idFrom = (id: number | undefined): { id?: RevisionId } =>
   id === undefined ? {} : { id: revisionId(id) };
@@ -346,7 +343,7 @@ export function* encodeMetadataSnapshotInParts(snapshot: MetadataSnapshot): Gene
       secrets: [],
       https: [],
       quotas: [],
-      workers: [],
+      processes: [],
       ...part,
     });
   const { lastId, callStore, clusterVersion } = snapshot;
@@ -374,11 +371,11 @@ export function* encodeMetadataSnapshotInParts(snapshot: MetadataSnapshot): Gene
     yield encodePart({ tokens: tokens.slice(at, at + PART_ENTRIES).map(tokenTo) });
   for (let at = 0; at < keys.length; at += PART_ENTRIES)
     yield encodePart({ keys: keys.slice(at, at + PART_ENTRIES).map(storedKeyTo) });
-  const { audit = [], workers = [] } = snapshot;
+  const { audit = [], processes = [] } = snapshot;
   for (let at = 0; at < audit.length; at += PART_ENTRIES)
     yield encodePart({ audit: audit.slice(at, at + PART_ENTRIES) });
-  for (let at = 0; at < workers.length; at += PART_ENTRIES)
-    yield encodePart({ workers: workers.slice(at, at + PART_ENTRIES) });
+  for (let at = 0; at < processes.length; at += PART_ENTRIES)
+    yield encodePart({ processes: processes.slice(at, at + PART_ENTRIES) });
   if (snapshot.hosts !== undefined) yield encodePart({ hosts: JSON.stringify(snapshot.hosts) });
   if (snapshot.quotas !== undefined) yield encodePart({ quotas: snapshot.quotas.map(quotaTo) });
   for (const record of restoring) yield encodePart({ restoring: [recordTo(record)] });
@@ -414,7 +411,7 @@ export function decodeMetadataSnapshot(bytes: Uint8Array): MetadataSnapshot {
     ...(message.callStore && { callStore: fieldsOf(message.callStore) }),
     ...auditListFrom(message.audit),
     ...(message.quotas.length > 0 && { quotas: message.quotas.map(quotaFrom) }),
-    ...(message.workers.length > 0 && { workers: message.workers.map(workerFrom) }),
+    ...(message.processes.length > 0 && { processes: message.processes.map(fieldsOf) }),
     ...hostsFrom(message.hosts),
     ...(message.https.length > 0 && { https: message.https.map(httpsEditFrom) }),
     ...(message.lastId === undefined ? {} : { lastId: message.lastId }),

@@ -60,6 +60,21 @@ describe('power loss and a lost disk', () => {
     expect(code).toBe(0);
   });
 
+  it('has gaps in charts for a data plane that did not return from a restart of the replicas', async () => {
+    const { replicas, dataPlanes } = cluster.view;
+    const history = async (): Promise<{ startMs: number; coverage: string }[]> => {
+      const { status, body } = await http(`${replicas[0]?.http}/v1/functions/alpha/history`);
+      return status === 200 ? JSON.parse(body).rows : [];
+    };
+    const { startMs } = await until('a complete period', async () =>
+      (await history()).slice(0, -1).find(({ coverage }) => coverage === 'complete'),
+    );
+    cluster.kill(...[...replicas, ...dataPlanes.slice(0, 1)].map(({ pid }) => pid));
+    await cluster.start(...replicas.map(({ id }) => id));
+    await cluster.reconciled();
+    expect((await history()).find((row) => row.startMs === startMs)?.coverage).toBe('unknown');
+  });
+
   it('takes a replica without a directory back, artifacts included', { timeout: 90_000 }, async () => {
     const { replicas } = await cluster.status();
     const lost = replicas.find(({ role }) => role !== 'leader');

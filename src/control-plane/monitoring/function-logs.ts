@@ -1,9 +1,10 @@
 /** Answers a query for logs from the workers that are up, and names the others. */
 import type { LogGap, LogPage, LogsQuery } from '../../api/server/logs-backend.ts';
+import type { HeardProcess } from '../../core/leader/known-processes.ts';
 import type { FunctionRecord } from '../../core/model/function.ts';
 import { isWaiting, workerOf } from '../../core/model/host.ts';
 import { reaches } from '../../core/model/token.ts';
-import { functionUid, type FunctionUid, type WorkerId } from '../../lib/ids.ts';
+import { functionUid, type FunctionUid, workerId, type WorkerId } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
 import type { Leadership } from '../leader/leadership.ts';
 import { workerLogs } from './worker-logs.ts';
@@ -18,12 +19,12 @@ export async function functionLogs(
   query: LogsQuery,
 ): Promise<LogPage> {
   const { ports, subjects, config, leader, raft } = term;
-  const heard = leader.heardWorkers();
-  const up = heard.flatMap(({ id, state }) => (state === 'up' ? [id] : []));
+  const heard = leader.heardProcesses().filter(({ isDataPlane }) => !isDataPlane);
+  const up = heard.flatMap(({ id, state }) => (state === 'up' ? [workerId(id)] : []));
   const nowMs = ports.clock.wall();
   const createdMs = record?.revisions.find(({ number }) => number === 1)?.createdMs ?? 0;
   const sinceMs = Math.max(query.filter?.sinceMs || nowMs - limits.logAgeMs, createdMs);
-  const absent = absentWorkers(term, new Set(up)).filter(
+  const absent = absentWorkers(term, heard).filter(
     ({ reason, toMs = nowMs }) => toMs + (reason === 'worker-down' ? AFTER_SILENCE_MS : 0) >= sinceMs,
   );
   if (!leader.isReconciled || (heard.length === 0 && absent.length === 0))
@@ -42,24 +43,28 @@ export async function functionLogs(
   };
 }
 
-/** Later sources are more exact. Events serve until the table of workers begins, with the first deployment after an upgrade. */
-function absentWorkers({ leader, raft, events, ports }: Leadership, up: ReadonlySet<string>): LogGap[] {
+/** Later sources are more exact. Events serve until the table of processes begins, with the first deployment after an upgrade. */
+function absentWorkers(
+  { leader, raft, events, ports }: Leadership,
+  heard: readonly HeardProcess[],
+): LogGap[] {
+  const up = new Set(heard.flatMap(({ id, state }) => (state === 'up' ? [id] : [])));
   const nowMs = ports.clock.wall();
   const termStartMs = nowMs - leader.reconstruction().ageMs;
-  const gaps = new Map<WorkerId, LogGap>();
-  const add = (worker: WorkerId, reason: LogGap['reason'], toMs: number): void => {
-    if (!up.has(worker)) gaps.set(worker, { worker, reason, toMs: Math.round(toMs) });
+  const gaps = new Map<string, LogGap>();
+  const add = (worker: string, reason: LogGap['reason'], toMs: number): void => {
+    if (!up.has(worker)) gaps.set(worker, { worker: worker as WorkerId, reason, toMs: Math.round(toMs) });
   };
   const all = { after: { term: 0, seq: 0 }, function: '', limit: undefined } as const;
   for (const { subject, wallMs } of events.list({ ...all, kinds: ['worker-joined', 'worker-dead'] }).rows)
-    if (wallMs > nowMs - limits.logAgeMs) add(subject as WorkerId, 'worker-down', termStartMs);
-  const { hosts, workers } = raft.state.tables;
+    if (wallMs > nowMs - limits.logAgeMs) add(subject, 'worker-down', termStartMs);
+  const { hosts, processes } = raft.state.tables;
   for (const host of hosts.list()) if (!isWaiting(host)) add(workerOf(host), 'worker-down', termStartMs);
-  for (const { id, lostMs, isRemoved } of workers.list())
-    add(id, isRemoved ? 'worker-removed' : 'worker-down', lostMs || termStartMs);
+  for (const { id, lostMs, isRemoved, isDataPlane } of processes.list())
+    if (!isDataPlane) add(id, isRemoved ? 'worker-removed' : 'worker-down', lostMs || termStartMs);
   for (const id of hosts.listRemoved().map(workerOf))
     add(id, 'worker-removed', gaps.get(id)?.toMs ?? termStartMs);
-  for (const { id, state, heardMsAgo } of leader.heardWorkers())
+  for (const { id, state, heardMsAgo } of heard)
     add(id, state === 'removed' ? 'worker-removed' : 'worker-down', nowMs - heardMsAgo);
   return [...gaps.values()];
 }

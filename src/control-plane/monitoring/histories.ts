@@ -13,12 +13,16 @@ export async function histories(term: Leadership, query: HistoryQuery): Promise<
     .list()
     .filter((host) => !isWaiting(host) && !isLeaving(host) && !listed.has(dataPlaneOf(host)))
     .map((host) => ({ id: dataPlaneOf(host), live: false }));
-  const lostUntilMs = lastDepartureMs(term, listed);
+  const termStartMs = ports.clock.wall() - leader.reconstruction().ageMs;
+  const lostUntilMs = raft.state.tables.processes
+    .list()
+    .filter(({ id, isDataPlane }) => isDataPlane && !listed.has(id))
+    .reduce((lastMs, { lostMs }) => Math.max(lastMs, lostMs || termStartMs), lastDepartureMs(term, listed));
   const link = { bus: ports.bus, subjects, self: config.replica };
   return { byDataPlane: await functionHistories(link, [...heard, ...unheard], query), lostUntilMs };
 }
 
-/** By the events. A data plane served until its lease expired, or until the first term that did not hear it. */
+/** By the events, which serve until the table of processes begins. A data plane served until its lease expired, or until the first term that did not hear it. */
 function lastDepartureMs({ events, ports }: Leadership, listed: ReadonlySet<string>): number {
   const { rows } = events.list({ after: { term: 0, seq: 0 }, kinds: [], function: '', limit: undefined });
   const serving = new Set<string>();

@@ -53,7 +53,7 @@ import type {
 } from './types.ts';
 import { checkWorkers, onWorkerProbed, onWorkerReport } from './workers.ts';
 import { forget, isListed } from './forgetting.ts';
-import { heardWorkers, type HeardWorker } from './known-workers.ts';
+import { heardProcesses, type HeardProcess } from './known-processes.ts';
 
 const LIVENESS_EVERY_MS = 50;
 /** Between two ticks: while callers may wait for postponed work; with other work left; with scales to watch; and otherwise. */
@@ -266,8 +266,8 @@ export class Leader {
     return forget(this.#s, ids);
   }
 
-  heardWorkers(): HeardWorker[] {
-    return heardWorkers(this.#s);
+  heardProcesses(): HeardProcess[] {
+    return heardProcesses(this.#s);
   }
 
   workerOf(sandbox: SandboxId): WorkerId | undefined {

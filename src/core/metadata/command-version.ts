@@ -59,8 +59,8 @@ function usedBy(command: ProposedCommand): Used {
       return ['quotas'];
     case 'note-call-store':
       return ['asyncCalls'];
-    case 'put-workers':
-      return ['workerNames'];
+    case 'put-processes':
+      return ['processNames'];
     case 'edit-https':
       return ['https'];
     case 'edit-hosts':

@@ -5,10 +5,10 @@ import { FunctionTable } from './function-table.ts';
 import { HostTable } from './host-table.ts';
 import { HttpsTable } from './https-table.ts';
 import { KeyTable } from './key-table.ts';
+import { ProcessTable } from './process-table.ts';
 import { QuotaTable } from './quota-table.ts';
 import { SecretTable } from './secret-table.ts';
 import { TokenTable } from './token-table.ts';
-import { WorkerTable } from './worker-table.ts';
 
 /** One line for each table, in the order of a backup. */
 export class Tables {
@@ -21,7 +21,7 @@ export class Tables {
   readonly audit: AuditTable = new AuditTable();
   readonly callStore: CallStoreTable = new CallStoreTable();
   readonly hosts: HostTable = new HostTable();
-  readonly workers: WorkerTable = new WorkerTable();
+  readonly processes: ProcessTable = new ProcessTable();
 }
 
 type AnyTable = Tables[keyof Tables];

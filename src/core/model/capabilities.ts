@@ -42,7 +42,7 @@ export const CAPABILITIES = {
   https: { release: '0.4', replica: 8, worker: 8, dataPlane: 8 }, // certificates for callers, routes on plain HTTP, and HSTS
   quotas: { release: '0.4', replica: 8, worker: 8, dataPlane: 8 }, // limits for the functions with a prefix
   namedCallers: { release: '0.4', replica: 8, worker: 8, dataPlane: 8 }, // an internal function names the functions that may call it
-  workerNames: { release: '0.4', replica: 8, worker: 8, dataPlane: 8 }, // the replicated state names the workers that hold logs
+  processNames: { release: '0.4', replica: 8, worker: 8, dataPlane: 8 }, // the replicated state names the workers and the data planes
 } as const;
 
 export type CapabilityName = keyof typeof CAPABILITIES;

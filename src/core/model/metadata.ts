@@ -1,5 +1,5 @@
 /** The closed union of replicated commands, and their outcomes. */
-import type { Digest, FunctionName, FunctionUid, RevisionId, WorkerId } from '../../lib/ids.ts';
+import type { Digest, FunctionName, FunctionUid, RevisionId } from '../../lib/ids.ts';
 import type { AuditRecord, Author } from './audit.ts';
 import type { CanaryPlan, CanaryVerdict } from './canary.ts';
 import type { FunctionSpec, Revision } from './function.ts';
@@ -188,17 +188,19 @@ export interface NoteCallStore {
   readonly note: CallStoreNote;
 }
 
-export interface KnownWorker {
-  readonly id: WorkerId;
+export interface KnownProcess {
+  readonly id: string;
+  /** False: it is a worker. */
+  readonly isDataPlane: boolean;
   /** When it was last heard, by a leader's clock. 0: no leader has recorded its loss. */
   readonly lostMs: number;
   readonly isRemoved: boolean;
 }
 
-export interface PutWorkers {
-  readonly kind: 'put-workers';
+export interface PutProcesses {
+  readonly kind: 'put-processes';
   readonly requestId: RequestId;
-  readonly workers: readonly KnownWorker[];
+  readonly processes: readonly KnownProcess[];
 }
 
 export interface EditHosts {
@@ -241,7 +243,7 @@ export type ProposedCommand =
   | PutQuota
   | DeleteQuota
   | NoteCallStore
-  | PutWorkers
+  | PutProcesses
   | AddAudit
   | EditHttps
   | EditHosts;

@@ -454,9 +454,9 @@ export const LIMIT_ENTRIES: Readonly<Record<keyof typeof limits, LimitEntry>> = 
     '[Function logs](../operate/logs.md) on a worker, by default',
     'The function with the most loses its oldest lines.',
   ],
-  knownWorkers: [
+  knownProcesses: [
     LOGS,
-    'Workers that are named if their logs are missing',
+    'Workers and data planes that are known after they are lost',
     'The one that was lost first is forgotten.',
   ],
   logAgeMs: [LOGS, 'Age of function logs, by default', OLDEST_DROPPED],

@@ -32,7 +32,7 @@ export function encodeSnapshotOfFormat1({ functions, ...rest }: SnapshotOfFormat
     secrets: [],
     https: [],
     quotas: [],
-    workers: [],
+    processes: [],
     revised: [],
   });
   // Messages that follow one another are one message.

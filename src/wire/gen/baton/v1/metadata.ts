@@ -345,16 +345,17 @@ export interface NoteCallStore {
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
-export interface KnownWorker {
+export interface KnownProcess {
   readonly id: string;
   readonly lostMs: number;
   readonly isRemoved: boolean;
+  readonly isDataPlane: boolean;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
-export interface PutWorkers {
+export interface PutProcesses {
   readonly requestId: RequestId | undefined;
-  readonly workers: readonly KnownWorker[];
+  readonly processes: readonly KnownProcess[];
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -418,7 +419,7 @@ export interface MetadataCommand {
     | { readonly $case: "membership"; readonly value: Membership }
     | { readonly $case: "putQuota"; readonly value: PutQuota }
     | { readonly $case: "deleteQuota"; readonly value: DeleteQuota }
-    | { readonly $case: "putWorkers"; readonly value: PutWorkers }
+    | { readonly $case: "putProcesses"; readonly value: PutProcesses }
     | undefined;
   /** Every replica has announced this version. The state stores it, whatever the outcome of the command. */
   readonly clusterVersion?:
@@ -548,7 +549,7 @@ export interface MetadataSnapshot {
   readonly https: readonly string[];
   readonly quotas: readonly Quota[];
   /** In the order of their last change. */
-  readonly workers: readonly KnownWorker[];
+  readonly processes: readonly KnownProcess[];
   /** The highest one that a command has recorded. */
   readonly clusterVersion?: number | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
@@ -4134,12 +4135,12 @@ export const NoteCallStore: MessageFns<NoteCallStore> = {
   },
 };
 
-function createBaseKnownWorker(): KnownWorker {
-  return { id: "", lostMs: 0, isRemoved: false, _unknownFields: {} };
+function createBaseKnownProcess(): KnownProcess {
+  return { id: "", lostMs: 0, isRemoved: false, isDataPlane: false, _unknownFields: {} };
 }
 
-export const KnownWorker: MessageFns<KnownWorker> = {
-  encode(message: KnownWorker, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+export const KnownProcess: MessageFns<KnownProcess> = {
+  encode(message: KnownProcess, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.id !== "") {
       writer.uint32(10).string(message.id);
     }
@@ -4148,6 +4149,9 @@ export const KnownWorker: MessageFns<KnownWorker> = {
     }
     if (message.isRemoved !== false) {
       writer.uint32(24).bool(message.isRemoved);
+    }
+    if (message.isDataPlane !== false) {
+      writer.uint32(32).bool(message.isDataPlane);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -4160,7 +4164,7 @@ export const KnownWorker: MessageFns<KnownWorker> = {
     return writer;
   },
 
-  decode(input: BinaryReader | Uint8Array, length?: number): KnownWorker {
+  decode(input: BinaryReader | Uint8Array, length?: number): KnownProcess {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
@@ -4169,7 +4173,7 @@ export const KnownWorker: MessageFns<KnownWorker> = {
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
-      const message = createBaseKnownWorker() as any;
+      const message = createBaseKnownProcess() as any;
       while (reader.pos < end) {
         const tag = reader.uint32();
         switch (tag >>> 3) {
@@ -4197,6 +4201,14 @@ export const KnownWorker: MessageFns<KnownWorker> = {
             message.isRemoved = reader.bool();
             continue;
           }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.isDataPlane = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4218,17 +4230,17 @@ export const KnownWorker: MessageFns<KnownWorker> = {
   },
 };
 
-function createBasePutWorkers(): PutWorkers {
-  return { requestId: undefined, workers: [], _unknownFields: {} };
+function createBasePutProcesses(): PutProcesses {
+  return { requestId: undefined, processes: [], _unknownFields: {} };
 }
 
-export const PutWorkers: MessageFns<PutWorkers> = {
-  encode(message: PutWorkers, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+export const PutProcesses: MessageFns<PutProcesses> = {
+  encode(message: PutProcesses, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.requestId !== undefined) {
       RequestId.encode(message.requestId, writer.uint32(10).fork()).join();
     }
-    for (const v of message.workers) {
-      KnownWorker.encode(v!, writer.uint32(18).fork()).join();
+    for (const v of message.processes) {
+      KnownProcess.encode(v!, writer.uint32(18).fork()).join();
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -4241,7 +4253,7 @@ export const PutWorkers: MessageFns<PutWorkers> = {
     return writer;
   },
 
-  decode(input: BinaryReader | Uint8Array, length?: number): PutWorkers {
+  decode(input: BinaryReader | Uint8Array, length?: number): PutProcesses {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
@@ -4250,7 +4262,7 @@ export const PutWorkers: MessageFns<PutWorkers> = {
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
-      const message = createBasePutWorkers() as any;
+      const message = createBasePutProcesses() as any;
       while (reader.pos < end) {
         const tag = reader.uint32();
         switch (tag >>> 3) {
@@ -4267,7 +4279,7 @@ export const PutWorkers: MessageFns<PutWorkers> = {
               break;
             }
 
-            message.workers.push(KnownWorker.decode(reader, reader.uint32()));
+            message.processes.push(KnownProcess.decode(reader, reader.uint32()));
             continue;
           }
         }
@@ -4736,8 +4748,8 @@ export const MetadataCommand: MessageFns<MetadataCommand> = {
       case "deleteQuota":
         DeleteQuota.encode(message.command.value, writer.uint32(5450).fork()).join();
         break;
-      case "putWorkers":
-        PutWorkers.encode(message.command.value, writer.uint32(5522).fork()).join();
+      case "putProcesses":
+        PutProcesses.encode(message.command.value, writer.uint32(5522).fork()).join();
         break;
     }
     if (message.clusterVersion !== undefined) {
@@ -4935,7 +4947,7 @@ export const MetadataCommand: MessageFns<MetadataCommand> = {
               break;
             }
 
-            message.command = { $case: "putWorkers", value: PutWorkers.decode(reader, reader.uint32()) };
+            message.command = { $case: "putProcesses", value: PutProcesses.decode(reader, reader.uint32()) };
             continue;
           }
           case 400: {
@@ -5991,7 +6003,7 @@ function createBaseMetadataSnapshot(): MetadataSnapshot {
     secrets: [],
     https: [],
     quotas: [],
-    workers: [],
+    processes: [],
     clusterVersion: undefined,
     _unknownFields: {},
   };
@@ -6053,8 +6065,8 @@ export const MetadataSnapshot: MessageFns<MetadataSnapshot> = {
     for (const v of message.quotas) {
       Quota.encode(v!, writer.uint32(5442).fork()).join();
     }
-    for (const v of message.workers) {
-      KnownWorker.encode(v!, writer.uint32(5522).fork()).join();
+    for (const v of message.processes) {
+      KnownProcess.encode(v!, writer.uint32(5522).fork()).join();
     }
     if (message.clusterVersion !== undefined) {
       writer.uint32(3200).uint32(message.clusterVersion);
@@ -6232,7 +6244,7 @@ export const MetadataSnapshot: MessageFns<MetadataSnapshot> = {
               break;
             }
 
-            message.workers.push(KnownWorker.decode(reader, reader.uint32()));
+            message.processes.push(KnownProcess.decode(reader, reader.uint32()));
             continue;
           }
           case 400: {

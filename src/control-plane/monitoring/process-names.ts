@@ -1,7 +1,7 @@
-/** Writes the names of new, lost and removed workers to the replicated state, for function-logs.ts. */
-import { changedWorkers } from '../../core/leader/known-workers.ts';
+/** Writes the names of new, lost and removed workers and data planes to the replicated state, for function-logs.ts and histories.ts. */
+import { changedProcesses } from '../../core/leader/known-processes.ts';
 import { CAPABILITIES } from '../../core/model/capabilities.ts';
-import type { KnownWorker } from '../../core/model/metadata.ts';
+import type { KnownProcess } from '../../core/model/metadata.ts';
 import { explain } from '../../lib/errors.ts';
 import type { Timer } from '../../ports/system.ts';
 import type { Leadership } from '../leader/leadership.ts';
@@ -11,7 +11,7 @@ const POLL_MS = 1_000;
 /** Rows in one command. */
 const BATCH = 500;
 
-export class WorkerNames implements LeaderService {
+export class ProcessNames implements LeaderService {
   readonly #term: Leadership;
   #timer: Timer | undefined;
   #writes = 0;
@@ -31,36 +31,41 @@ export class WorkerNames implements LeaderService {
   /** It waits until the cluster's version is recorded, because its command would record it and end the chance to downgrade (CV2). */
   applied(): void {
     const { raft, ports } = this.#term;
-    if (raft.state.clusterVersion >= CAPABILITIES.workerNames.replica)
+    if (raft.state.clusterVersion >= CAPABILITIES.processNames.replica)
       this.#timer ??= ports.clock.after(0, () => void this.#poll());
   }
 
-  /** Records that workers were removed for good. It also works for those that this leader has never heard. */
+  /** Records that processes were removed for good. It also works for those that this leader has never heard. */
   async remove(ids: readonly string[]): Promise<void> {
     const { raft, ports } = this.#term;
     const wallMs = Math.round(ports.clock.wall());
     const removed = new Set(ids);
-    const rows = raft.state.tables.workers
+    const rows = raft.state.tables.processes
       .list()
       .filter(({ id, isRemoved }) => removed.has(id) && !isRemoved);
-    await this.#write(rows.map(({ id, lostMs }) => ({ id, lostMs: lostMs || wallMs, isRemoved: true })));
+    await this.#write(rows.map((row) => ({ ...row, lostMs: row.lostMs || wallMs, isRemoved: true })));
   }
 
   /** The next poll repeats a failure. */
   async #poll(): Promise<void> {
     const { raft, ports, leader } = this.#term;
     const times = { wallMs: ports.clock.wall(), termAgeMs: leader.reconstruction().ageMs };
-    await this.#write(changedWorkers(raft.state.tables.workers.list(), leader.heardWorkers(), times)).catch(
-      (error: unknown) => ports.logger.debug({ error: explain(error) }, 'cannot record the names of workers'),
+    await this.#write(
+      changedProcesses(raft.state.tables.processes.list(), leader.heardProcesses(), times),
+    ).catch((error: unknown) =>
+      ports.logger.debug({ error: explain(error) }, 'cannot record the names of processes'),
     );
     if (!this.#term.isOver) this.#timer = ports.clock.after(POLL_MS, () => void this.#poll());
   }
 
-  async #write(workers: readonly KnownWorker[]): Promise<void> {
+  async #write(processes: readonly KnownProcess[]): Promise<void> {
     const { raft, fence } = this.#term;
-    for (let at = 0; at < workers.length; at += BATCH) {
-      const requestId = { base: raft.state.appliedIndex, nonce: `workers-${fence.term}-${++this.#writes}` };
-      await raft.propose({ kind: 'put-workers', requestId, workers: workers.slice(at, at + BATCH) }, '');
+    for (let at = 0; at < processes.length; at += BATCH) {
+      const requestId = { base: raft.state.appliedIndex, nonce: `processes-${fence.term}-${++this.#writes}` };
+      await raft.propose(
+        { kind: 'put-processes', requestId, processes: processes.slice(at, at + BATCH) },
+        '',
+      );
     }
   }
 }

@@ -1,9 +1,8 @@
-/** The replicated names of workers follow the workers with few writes. */
+/** The replicated names of workers and data planes follow the cluster with few writes. */
 import { expect, it } from 'vitest';
-import { changedWorkers, type HeardWorker } from '../../../src/core/leader/known-workers.ts';
+import { changedProcesses, type HeardProcess } from '../../../src/core/leader/known-processes.ts';
 import { MetadataState } from '../../../src/core/metadata/metadata-state.ts';
-import type { KnownWorker } from '../../../src/core/model/metadata.ts';
-import { workerId } from '../../../src/lib/ids.ts';
+import type { KnownProcess } from '../../../src/core/model/metadata.ts';
 import { limits } from '../../../src/lib/limits.ts';
 import {
   decodeMetadataCommand,
@@ -14,24 +13,26 @@ import {
 
 const MINUTE = 60_000;
 const wallMs = 1_000 * MINUTE;
-const row = (id: string, lostMs = 0, isRemoved = false): KnownWorker => ({
-  id: workerId(id),
+const row = (id: string, lostMs = 0, isRemoved = false): KnownProcess => ({
+  id: id,
+  isDataPlane: false,
   lostMs,
   isRemoved,
 });
-const heard = (id: string, more: Partial<HeardWorker> = {}): HeardWorker => ({
-  id: workerId(id),
+const heard = (id: string, more: Partial<HeardProcess> = {}): HeardProcess => ({
+  id: id,
+  isDataPlane: false,
   state: 'up',
   heardMsAgo: 0,
   hasLogs: true,
   ...more,
 });
-const changes = (known: KnownWorker[], workers: HeardWorker[], termAgeMs = 0) =>
-  changedWorkers(known, workers, { wallMs, termAgeMs });
+const changes = (known: KnownProcess[], workers: HeardProcess[], termAgeMs = 0) =>
+  changedProcesses(known, workers, { wallMs, termAgeMs });
 
-function put(state: MetadataState, ...workers: KnownWorker[]): MetadataState {
+function put(state: MetadataState, ...workers: KnownProcess[]): MetadataState {
   const requestId = { base: state.appliedIndex, nonce: 'n' };
-  const bytes = encodeMetadataCommand({ kind: 'put-workers', requestId, workers });
+  const bytes = encodeMetadataCommand({ kind: 'put-processes', requestId, processes: workers });
   state.apply(state.appliedIndex + 1, decodeMetadataCommand(bytes));
   return state;
 }
@@ -40,6 +41,14 @@ it('adds a new worker, unless its sandboxes are simulated', () => {
   expect(changes([row('w1')], [heard('w1'), heard('w2'), heard('w3', { hasLogs: false })])).toEqual([
     row('w2'),
   ]);
+});
+
+it('adds a data plane, also under the id of a worker, unless all sandboxes are simulated', () => {
+  const dataPlane = heard('a', { isDataPlane: true, hasLogs: false });
+  const added = { ...row('a'), isDataPlane: true };
+  expect(changes([row('a')], [heard('a'), dataPlane])).toEqual([added]);
+  expect(put(new MetadataState(), row('a'), added).tables.processes.list()).toEqual([row('a'), added]);
+  expect(changes([], [heard('a', { hasLogs: false }), dataPlane])).toEqual([]);
 });
 
 it('writes nothing for a failover, or for the restart of a worker', () => {
@@ -65,14 +74,18 @@ it('records the return of a lost or removed worker', () => {
 
 it('a full table forgets the worker that was lost first, also after a snapshot, and keeps those that run', () => {
   const state = new MetadataState();
-  const running = Array.from({ length: limits.knownWorkers - 2 }, (_, i) => row(`w${i}`));
+  const running = Array.from({ length: limits.knownProcesses - 2 }, (_, i) => row(`w${i}`));
   put(put(state, ...running, row('a'), row('b', 5)), row('a', 7, true));
   const copy = MetadataState.restore(decodeMetadataSnapshot(encodeMetadataSnapshot(state.snapshot())));
   for (const replica of [state, copy]) {
-    expect(put(replica, row('c')).tables.workers.list().slice(-2)).toEqual([row('a', 7, true), row('c')]);
-    expect(put(replica, row('d'), row('e')).tables.workers.list()).toEqual([...running, row('c'), row('d')]);
+    expect(put(replica, row('c')).tables.processes.list().slice(-2)).toEqual([row('a', 7, true), row('c')]);
+    expect(put(replica, row('d'), row('e')).tables.processes.list()).toEqual([
+      ...running,
+      row('c'),
+      row('d'),
+    ]);
   }
   expect(copy.hash()).toBe(state.hash());
-  expect(changes([...state.tables.workers.list()], [heard('e')])).toEqual([]);
+  expect(changes([...state.tables.processes.list()], [heard('e')])).toEqual([]);
   expect([...state.backup()]).toEqual([]);
 });

@@ -1,0 +1,72 @@
+/** The names of workers and data planes, so that a leader can say whose logs and counts are missing although it has never heard them. */
+import { addLanes, hashLane, hashText, subtractLanes, type Lanes } from '../../lib/lanes.ts';
+import { limits } from '../../lib/limits.ts';
+import type { BackupEntry, KnownProcess, PutProcesses } from '../model/metadata.ts';
+import { canonical } from './canonical.ts';
+import type { Executed, ReplicatedTable } from './table.ts';
+
+interface Snapshot {
+  readonly processes?: readonly KnownProcess[];
+}
+
+/** A worker and a data plane may have the same id. */
+export const processKey = ({ id, isDataPlane }: Pick<KnownProcess, 'id' | 'isDataPlane'>): string =>
+  isDataPlane ? `data-plane ${id}` : id;
+
+export class ProcessTable implements ReplicatedTable<PutProcesses, Snapshot> {
+  readonly kinds = ['put-processes'] as const;
+  /** In the order of their last change. */
+  readonly #rows = new Map<string, KnownProcess>();
+  #lanes: Lanes = [0, 0, 0, 0];
+
+  list(): readonly KnownProcess[] {
+    return [...this.#rows.values()];
+  }
+
+  /** A full table drops the process that was lost first. If none is lost, it takes no new one. */
+  apply({ processes }: PutProcesses): Executed {
+    for (const row of processes) {
+      this.#delete(this.#rows.get(processKey(row)));
+      if (this.#rows.size >= limits.knownProcesses) this.#delete(this.#firstLost());
+      if (this.#rows.size < limits.knownProcesses) this.#add(row);
+    }
+    return { outcome: { kind: 'done' } };
+  }
+
+  fingerprint({ processes }: PutProcesses): number {
+    return hashLane(canonical(processes));
+  }
+
+  snapshot(): Snapshot {
+    return this.#rows.size === 0 ? {} : { processes: this.list() };
+  }
+
+  restore({ processes = [] }: Snapshot): void {
+    for (const row of processes) this.#add(row);
+  }
+
+  hash(): Lanes {
+    return this.#lanes;
+  }
+
+  /** A backup holds neither logs nor counts. */
+  backup(): Iterable<BackupEntry> {
+    return [];
+  }
+
+  #firstLost(): KnownProcess | undefined {
+    for (const row of this.#rows.values()) if (row.lostMs > 0) return row;
+    return undefined;
+  }
+
+  #add(row: KnownProcess): void {
+    this.#rows.set(processKey(row), row);
+    this.#lanes = addLanes(this.#lanes, hashText(canonical(row)));
+  }
+
+  #delete(row: KnownProcess | undefined): void {
+    if (row === undefined) return;
+    this.#rows.delete(processKey(row));
+    this.#lanes = subtractLanes(this.#lanes, hashText(canonical(row)));
+  }
+}
