@@ -13,6 +13,8 @@ import { logTail, processOf, startDetached, stopProcess } from '../processes.ts'
 import { acceptsConnections, missingToServe, reportedWorkers } from './readiness.ts';
 
 export const SERVE_TIMEOUT_MS = 30_000;
+/** Each round asks every process, and takes CPU from those that are starting. */
+const SERVING_POLL_MS = 100;
 const POLL_MS = 50;
 export const GRACE_MS = 12_000;
 /** The leader's clock advances in ticks, so it may understate the age of a report by this much. */
@@ -115,7 +117,7 @@ export async function untilServing(
       });
     return new Obstacle(`${line} …`, failure);
   };
-  const polling = { everyMs: POLL_MS, timeoutMs: SERVE_TIMEOUT_MS, progressEveryMs: 3_000 };
+  const polling = { everyMs: SERVING_POLL_MS, timeoutMs: SERVE_TIMEOUT_MS, progressEveryMs: 3_000 };
   await until(systemClock, attempt, { ...polling, signal, progress });
 }
 
