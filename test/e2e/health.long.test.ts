@@ -208,8 +208,13 @@ const firewalledWorker: Row = {
     const chain = `type filter hook input priority 0; iif lo tcp dport { ${ports} } drop;`;
     run('nft', `table inet ${FIREWALL} { chain input { ${chain} }; }`);
   },
-  async meanwhile({ bed, root }, { workers }) {
-    expect(workers.find(({ id }) => id === 'w2')?.state).toBe('unreachable');
+  async meanwhile(patient) {
+    const { bed, root } = patient;
+    // The problem shows with the data plane's report. The leader judges the worker at its next beacon.
+    await patient.untilStatus(
+      ({ workers }) => workers.find(({ id }) => id === 'w2')?.state === 'unreachable',
+      NOTICED_MS,
+    );
     await bed.baton('deploy', join(root, 'job.js'), '--name', 'spread', '--min', '4');
     const { rows } = await bed.api.call('listSandboxes', {});
     expect(new Set(rows.filter((row) => row.function === 'spread').map(({ worker }) => worker))).toEqual(
