@@ -149,7 +149,7 @@ interface Row {
   readonly name: string;
   readonly cause: RegExp;
   readonly harm: (patient: Patient) => unknown;
-  readonly meanwhile?: (patient: Patient, status: StatusView) => Promise<void>;
+  readonly meanwhile?: (patient: Patient) => Promise<void>;
   readonly repair: (patient: Patient) => unknown;
 }
 
@@ -270,7 +270,7 @@ describe.skipIf(!mayBreak).each(CLUSTERS)('%s', (_name, topology, rows) => {
           problems.some(({ message }) => cause.test(message));
         const status = await patient.untilStatus(isNamed, NOTICED_MS);
         expect(status.health).toBe('unhealthy');
-        await meanwhile?.(patient, status);
+        await meanwhile?.(patient);
       } finally {
         await repair(patient);
       }
