@@ -26,8 +26,11 @@ await step('the compose files are valid, and one with a misspelt key is not', as
 await step('make the secrets and the variants', async () => {
   await makeFiles(['kubernetes', '--out', `${FOLDER}/made`]);
   await sh(`cd deploy/kustomize; for name in *; do kubectl kustomize $name >${FOLDER}/made/$name.yaml; done`);
-  // A patch whose target matches nothing is no error.
-  assert.doesNotMatch(await sh(`cat ${FOLDER}/made/no-tls.yaml`), /HTTPS|port: (443|7300)/);
+  // A patch whose target matches nothing is no error. The public port 443 does not depend on the cluster's own TLS.
+  for (const tls of [/HTTPS/, /port: 7300/, /port: 443\s+targetPort: caller/]) {
+    assert.match(await sh('kubectl kustomize deploy/kubernetes'), tls);
+    assert.doesNotMatch(await sh(`cat ${FOLDER}/made/no-tls.yaml`), tls);
+  }
   assert.match(await sh(`cat ${FOLDER}/made/jails.yaml`), /enforce: privileged.*privileged: true/s);
 });
 
