@@ -21,18 +21,15 @@ export class ProcessNames implements LeaderService {
   }
 
   start(): void {
-    this.applied();
+    this.#begin();
   }
 
   stop(): void {
     this.#timer?.cancel();
   }
 
-  /** It waits until the cluster's version is recorded, because its command would record it and end the chance to downgrade (CV2). */
   applied(): void {
-    const { raft, ports } = this.#term;
-    if (raft.state.clusterVersion >= CAPABILITIES.processNames.replica)
-      this.#timer ??= ports.clock.after(0, () => void this.#poll());
+    this.#begin();
   }
 
   /** Records that processes were removed for good. It also works for those that this leader has never heard. */
@@ -44,6 +41,13 @@ export class ProcessNames implements LeaderService {
       .list()
       .filter(({ id, isRemoved }) => removed.has(id) && !isRemoved);
     await this.#write(rows.map((row) => ({ ...row, lostMs: row.lostMs || wallMs, isRemoved: true })));
+  }
+
+  /** It waits until the cluster's version is recorded, because its command would record it and end the chance to downgrade (CV2). */
+  #begin(): void {
+    const { raft, ports } = this.#term;
+    if (raft.state.clusterVersion >= CAPABILITIES.processNames.replica)
+      this.#timer ??= ports.clock.after(0, () => void this.#poll());
   }
 
   /** The next poll repeats a failure. */
