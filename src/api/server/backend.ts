@@ -329,7 +329,7 @@ export interface ControlPlaneBackend {
   /** By this replica's own copy of the state. */
   hasFunction(uid: number): boolean;
   leading(): LeaderState;
-  /** Marks workers and data planes as removed. @returns those that the leader has heard of */
+  /** Marks workers and data planes as removed. @returns the known ids */
   forget(ids: readonly string[]): Promise<string[]>;
   triggers(): TriggerBackend;
   /** The functions with open asynchronous calls. Empty while a new leader reads them. */

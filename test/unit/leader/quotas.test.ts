@@ -65,7 +65,7 @@ it.each<[QuotaLimits, string]>([
   expect([counts(stage)['a-1'], stage.leader.reachedQuotas()]).toEqual([5, []]);
 });
 
-it('callers are told the limit that is reached now, after another one was raised', () => {
+it('reports the exhausted resource after another limit was raised', () => {
   const stage = stageWith({ sandboxes: 2, memoryMiB: 512 });
   loaded(stage, 'a-1', FLOOD, { sandbox: { resources: { cpuMillis: 0, memoryMiB: 256 } } });
   expect(stage.leader.reachedQuotas()).toEqual([{ prefix: 'a-', resource: 'sandboxes' }]);
