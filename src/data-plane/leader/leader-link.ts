@@ -13,11 +13,12 @@ const SILENCE_MS = 1_000;
 export class LeaderLink {
   /** As the leader's last beacon announced it. Undefined: it announces none. */
   leaseMs: number | undefined = undefined;
+  /** After this long, a reply is overdue. */
+  readonly timeoutMs: number;
   readonly #bus: Bus;
   readonly #clock: Clock;
   readonly #subjects: Subjects;
   readonly #self: DataPlaneId;
-  readonly #timeoutMs: number;
   #fence: Fence = NO_FENCE;
   /** A leader of this term was heard since this process started. */
   #announced = false;
@@ -30,7 +31,7 @@ export class LeaderLink {
     this.#clock = clock;
     this.#subjects = subjects;
     this.#self = self;
-    this.#timeoutMs = timeoutMs;
+    this.timeoutMs = timeoutMs;
   }
 
   get fence(): Fence {
@@ -89,10 +90,15 @@ export class LeaderLink {
   }
 
   /** Rejects with BatonError `no-leader`, `no-responders`, `timeout` or `disconnected`, or what `decode` throws. */
-  async ask<T>(kind: LeadKind, payload: Uint8Array, decode: (bytes: Uint8Array) => T): Promise<T> {
+  async ask<T>(
+    kind: LeadKind,
+    payload: Uint8Array,
+    decode: (bytes: Uint8Array) => T,
+    timeoutMs: number = this.timeoutMs,
+  ): Promise<T> {
     if (!this.hasLeader) throw new BatonError('no-leader', 'the cluster has no leader');
     const subject = this.#subjects.lead(this.#fence.term, kind, this.#self);
-    const reply = await this.#bus.request(subject, payload, this.#timeoutMs);
+    const reply = await this.#bus.request(subject, payload, timeoutMs);
     return decode(reply.payload);
   }
 }

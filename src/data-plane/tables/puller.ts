@@ -11,6 +11,8 @@ import type { LeaderLink } from '../leader/leader-link.ts';
 
 const FIRST_RETRY_MS = 25;
 const MAX_RETRY_MS = 800;
+/** An overdue request is repeated, but its reply still counts for this long. Otherwise no pull would finish on a slow machine. */
+const LATE_REPLY_MS = 10_000;
 
 export interface PullerOptions {
   readonly stream: PullStream;
@@ -25,7 +27,7 @@ export interface PullerOptions {
 export class Puller {
   readonly #options: PullerOptions;
   readonly #assembler = new Assembler();
-  /** Rises with each pull, so that answers to an earlier one are ignored. */
+  /** Rises with each pull and each reply, so that replies to earlier requests are ignored. */
   #round = 0;
   #running = false;
   #fence: Fence | undefined = undefined;
@@ -48,49 +50,51 @@ export class Puller {
     if (!anew && this.#running && this.#fence !== undefined && compareFence(this.#fence, fence) === 0) return;
     this.#fence = fence;
     this.#running = true;
-    this.#round++;
+    this.#endRound();
     this.#retryMs = FIRST_RETRY_MS;
     this.#assembler.reset();
-    this.#timer?.cancel();
-    this.#next(this.#round);
+    this.#next();
   }
 
   stop(): void {
-    this.#round++;
+    this.#endRound();
     this.#running = false;
+  }
+
+  #endRound(): void {
+    this.#round++;
     this.#timer?.cancel();
   }
 
-  #next(round: number): void {
-    const { link, stream } = this.#options;
+  #next(): void {
+    const { clock, link, stream } = this.#options;
     const { bound, next } = this.#assembler;
-    link.ask('pull', encodePull({ stream, bound, chunk: next }), decodePullReply).then(
+    const round = this.#round;
+    const overdue = clock.after(link.timeoutMs, () => this.#retry());
+    this.#timer = overdue;
+    link.ask('pull', encodePull({ stream, bound, chunk: next }), decodePullReply, LATE_REPLY_MS).then(
       (reply) => {
-        if (round === this.#round) this.#onReply(round, reply);
+        if (round === this.#round) this.#onReply(reply);
       },
       () => {
-        if (round === this.#round) this.#retry(round);
+        if (round === this.#round && this.#timer === overdue) this.#retry();
       },
     );
   }
 
-  #onReply(round: number, reply: PullReply): void {
-    const { link } = this.#options;
-    if (compareFence(reply.fence, link.fence) < 0) {
-      this.#retry(round);
-      return;
-    }
+  #onReply(reply: PullReply): void {
+    this.#endRound();
+    if (compareFence(reply.fence, this.#options.link.fence) < 0) return this.#retry();
     if (reply.chunks === 0) {
       // The leader no longer has this snapshot: start over with a later one.
       this.#assembler.reset();
-      this.#retry(round);
-      return;
+      return this.#retry();
     }
     this.#retryMs = FIRST_RETRY_MS;
     // The numbers of another leader's snapshots are unrelated, even if they are equal.
     if (compareFence(reply.fence, this.#answering) !== 0 && this.#assembler.next > 0) {
       this.#assembler.reset();
-      return this.#next(round);
+      return this.#next();
     }
     this.#answering = reply.fence;
     this.#options.onHeard(reply.heard);
@@ -99,14 +103,13 @@ export class Puller {
     if (whole !== undefined) {
       this.#running = false;
       this.#options.onSnapshot(whole);
-    } else if (this.#assembler.next === before) this.#retry(round);
-    else this.#next(round);
+    } else if (this.#assembler.next === before) this.#retry();
+    else this.#next();
   }
 
-  #retry(round: number): void {
-    this.#timer = this.#options.clock.after(this.#retryMs, () => {
-      if (round === this.#round) this.#next(round);
-    });
+  #retry(): void {
+    this.#timer?.cancel();
+    this.#timer = this.#options.clock.after(this.#retryMs, () => this.#next());
     this.#retryMs = Math.min(MAX_RETRY_MS, this.#retryMs * 2);
   }
 }

@@ -100,6 +100,9 @@ export class Plane {
   /** Names that the leader was asked about, and the reports that it has heard. */
   readonly lookups: string[] = [];
   readonly reports: DataPlaneReport[] = [];
+  /** Requests for a snapshot that have reached the leader. */
+  pulls = 0;
+  #pullDelayMs = 0;
   #seq = 0;
   #specIndex = 8;
   readonly #clock: ManualClock = new ManualClock();
@@ -128,13 +131,18 @@ export class Plane {
   }
 
   /** It knows the function `ant(7)`, which has no sandbox. */
-  static async open(front: SimFront = new SimFront()): Promise<Plane> {
+  static async open(front: SimFront = new SimFront(), pullDelayMs = 0): Promise<Plane> {
     const plane = new Plane(front);
+    plane.#pullDelayMs = pullDelayMs;
     plane.#answerPulls();
     await plane.#dataPlane.start();
     plane.beacon();
     await plane.quiet();
     return plane;
+  }
+
+  get isReady(): boolean {
+    return this.#dataPlane.isReady;
   }
 
   beacon(): void {
@@ -272,10 +280,10 @@ export class Plane {
                   owners: [],
                   withdrawn: [],
                 });
-          return this.#leader.publish(
-            reply,
-            encodePullReply({ fence: FENCE, bound: 1, chunk, chunks: 1, bytes, heard: undefined }),
-          );
+          const part = encodePullReply({ fence: FENCE, bound: 1, chunk, chunks: 1, bytes, heard: undefined });
+          const send = (): void => this.#leader.publish(reply, part);
+          this.pulls++;
+          return this.#pullDelayMs === 0 ? send() : void this.#clock.after(this.#pullDelayMs, send);
         }
         case 'report': {
           const message = decodeDataPlaneMessage(payload);

@@ -1,0 +1,30 @@
+import { describe, expect, it } from 'vitest';
+import { SimFront } from '../../sim/sim-http.ts';
+import { Plane } from './plane-fixture.ts';
+
+describe('a data plane whose leader replies slowly', () => {
+  it('becomes ready although every reply is overdue', async () => {
+    const plane = await Plane.open(new SimFront(), 3_000);
+    await plane.pass(2_900);
+    expect(plane.isReady).toBe(false);
+    await plane.pass(500);
+    expect(plane.isReady).toBe(true);
+  });
+
+  it('repeats a request after a second, since the reply may be lost', async () => {
+    const plane = await Plane.open(new SimFront(), 60_000);
+    await plane.pass(500);
+    const before = plane.pulls;
+    await plane.pass(1_000);
+    expect(plane.pulls).toBeGreaterThan(before);
+  });
+
+  it('does not repeat a request twice when it finally times out', async () => {
+    const plane = await Plane.open(new SimFront(), 60_000);
+    await plane.pass(10_000);
+    const before = plane.pulls;
+    await plane.pass(9_000);
+    // One each 1.8 s: the timeout, and the longest pause.
+    expect(plane.pulls - before).toBe(5);
+  });
+});
