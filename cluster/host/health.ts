@@ -4,7 +4,7 @@ import { readDocument } from '../../src/config/parse.ts';
 import { BatonError } from '../../src/lib/errors.ts';
 import { joinHostPort } from '../../src/lib/host-port.ts';
 import { limits } from '../../src/lib/limits.ts';
-import { Obstacle, until, type Attempt } from '../../src/lib/waiting.ts';
+import { until } from '../../src/lib/waiting.ts';
 import { filesIn } from '../../src/tls/files.ts';
 import { Identity } from '../../src/tls/identity.ts';
 import { PORTS, type Unit } from '../deployment/site.ts';
@@ -79,7 +79,8 @@ export function untilServing(at: Surroundings, record: HostRecord, staleRun?: st
   const isActive = ({ run, state }: AgentStatus): boolean =>
     run !== staleRun && (state === 'active' || state === 'restarting');
   const ready = unitsOf(record.isReplica).map((unit) => readiness(at.paths, record, unit));
-  return untilAllPass(at, record, [agentCheck(at.paths, isActive), ...ready], limits.hostWaitMs);
+  const patienceMs = (): number => (at.machine.isBusy() ? limits.hostBusyWaitMs : limits.hostWaitMs);
+  return untilAllPass(at, record, [agentCheck(at.paths, isActive), ...ready], patienceMs);
 }
 
 /** Restarts one process. The agent is healthy once it has applied its configuration. */
@@ -96,15 +97,18 @@ export async function restartUntilHealthy(
   );
   const check =
     service === 'host' ? agentCheck(paths, ({ run }) => run !== staleRun) : readiness(paths, record, service);
-  await untilAllPass(at, record, [check], limits.hostHealthMs, [service]);
+  await untilAllPass(at, record, [check], () => limits.hostHealthMs, [service]);
 }
 
-/** @param patienceMs for one obstacle @throws BatonError `unavailable` with the last lines of the process that fails */
+/**
+ * @param patienceMs for one obstacle. If it changes, each period uses up its share of the limit that applied then.
+ * @throws BatonError `unavailable` with the last lines of the process that fails
+ */
 async function untilAllPass(
   at: Surroundings,
   record: HostRecord,
   checks: readonly Check[],
-  patienceMs: number,
+  patienceMs: () => number,
   watched: readonly Service[] = ['host', ...unitsOf(record.isReplica)],
 ): Promise<void> {
   const services = servicesOf(at, record);
@@ -115,15 +119,20 @@ async function untilAllPass(
   const countExits = (): Promise<number[]> => Promise.all(watched.map((service) => services.exits(service)));
   const before = await countExits();
   let countedMs = performance.now();
-  let current = { line: '', showMs: 0 };
+  let current = { line: '', showMs: 0, sinceMs: 0, checkedMs: 0, usedShare: 0 };
   let next = 0;
-  const attempt = async (): Promise<Attempt<true>> => {
+  const attempt = async (): Promise<boolean> => {
     demandNotRemoved(at.paths, record);
     const unmet = await checks[next]?.();
     if (unmet === undefined) return ++next >= checks.length || attempt();
     const { service, line } = unmet;
     const nowMs = performance.now();
-    if (line !== current.line) current = { line, showMs: nowMs + QUIET_MS };
+    if (line !== current.line)
+      current = { line, showMs: nowMs + QUIET_MS, sinceMs: nowMs, checkedMs: nowMs, usedShare: 0 };
+    current.usedShare += (nowMs - current.checkedMs) / patienceMs();
+    current.checkedMs = nowMs;
+    if (current.usedShare >= 1)
+      throw await failure(service, `waited ${Math.round((nowMs - current.sinceMs) / 1_000)} s for ${line}`);
     if (nowMs > current.showMs) {
       at.progress(`waiting for ${line} …`);
       current.showMs = nowMs + REMIND_MS;
@@ -135,7 +144,7 @@ async function untilAllPass(
       // On a slow machine, counting must not take the processor from the processes that are starting.
       countedMs = performance.now() + 4 * (performance.now() - nowMs);
     }
-    return new Obstacle(line, () => failure(service, `waited ${patienceMs / 1_000} s for ${line}`));
+    return false;
   };
-  await until(systemClock, attempt, { everyMs: POLL_MS, stallMs: patienceMs, signal: at.signal });
+  await until(systemClock, attempt, { everyMs: POLL_MS, signal: at.signal });
 }

@@ -1,7 +1,7 @@
 /** The machine, as provisioning uses it; tests pass a fake one. */
 import { execFile } from 'node:child_process';
 import { accessSync, constants, existsSync } from 'node:fs';
-import { homedir, platform, arch } from 'node:os';
+import { arch, availableParallelism, homedir, loadavg, platform } from 'node:os';
 import { basename, join } from 'node:path';
 
 export interface CommandResult {
@@ -20,6 +20,8 @@ export interface Host {
   readonly cacheDir: string;
   /** Ends the running step; no further one is tried. */
   readonly signal?: AbortSignal;
+  /** At least half of its processors were in use in the last minute. */
+  isBusy(): boolean;
   isExecutable(path: string): boolean;
   run(
     file: string,
@@ -43,6 +45,7 @@ export function thisMachine(signal: AbortSignal = new AbortController().signal):
     isRoot: process.getuid?.() === 0,
     cacheDir: join(cache, 'baton', 'tools'),
     signal,
+    isBusy: () => (loadavg()[0] ?? 0) >= availableParallelism() / 2,
     isExecutable(path) {
       try {
         accessSync(path, constants.X_OK);

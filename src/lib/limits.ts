@@ -365,6 +365,7 @@ export const limits = {
   initTokenUses: 10,
   hostClockSkewMs: 60_000,
   hostWaitMs: 300_000,
+  hostBusyWaitMs: 3_600_000,
   hostHealthMs: 90_000,
   hostLogBytes: 67_108_864,
 

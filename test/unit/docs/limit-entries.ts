@@ -585,6 +585,11 @@ export const LIMIT_ENTRIES: Readonly<Record<keyof typeof limits, LimitEntry>> = 
     'Wait of `baton host init`, `join`, `leave` or `upgrade` without progress',
     'The command fails, and can be repeated.',
   ],
+  hostBusyWaitMs: [
+    CLUSTER,
+    'Wait for a host to serve, while half of its processors are busy',
+    'The command fails, and can be repeated.',
+  ],
   hostHealthMs: [
     CLUSTER,
     'Time for a process to become healthy in `baton host upgrade`',

@@ -13,6 +13,7 @@ interface MachineOptions {
   readonly platform?: string;
   readonly arch?: string;
   readonly isRoot?: boolean;
+  readonly isBusy?: () => boolean;
   /** By the command's path, or its last part. */
   readonly commands?: Readonly<Record<string, Run>>;
   readonly downloads?: Readonly<Record<string, Uint8Array>>;
@@ -52,6 +53,7 @@ export function machine(options: MachineOptions = {}): Machine {
     arch: options.arch ?? 'amd64',
     isRoot: options.isRoot ?? false,
     cacheDir: join(root, 'cache'),
+    isBusy: options.isBusy ?? (() => false),
     isExecutable: own,
     async run(file, args, { env = {} }) {
       ran.push([file, ...args].join(' '));
