@@ -4,8 +4,11 @@ import type { StoredArtifact } from './artifact-store.ts';
 
 /** What workers have too. */
 export interface ArtifactSource {
-  /** Streams an artifact from a replica. Rejects with `not-found`, `unauthorized`, `disconnected` or `timeout`. */
-  fetch(fromHttp: string, digest: Digest): AsyncIterable<Uint8Array>;
+  /**
+   * Streams an artifact from a replica. Rejects with `not-found`, `unauthorized`, `disconnected` or `timeout`.
+   * @param isLast no other replica is left to try, so a slow one gets more time
+   */
+  fetch(fromHttp: string, digest: Digest, isLast?: boolean): AsyncIterable<Uint8Array>;
 }
 
 export interface ArtifactPeers extends ArtifactSource {

@@ -12,9 +12,16 @@ import type { ArtifactPeers } from '../../ports/artifact-peers.ts';
 import type { StoredArtifact } from '../../ports/artifact-store.ts';
 import type { Identity } from '../../tls/identity.ts';
 
-const CONNECT_TIMEOUT_MS = 1_000;
-/** Without a byte for this long the other side counts as gone. */
-const STALL_MS = 5_000;
+interface Timeouts {
+  readonly connectMs: number;
+  /** From the connection to the head of the response. */
+  readonly headMs: number;
+  /** Between two parts of the body. */
+  readonly stallMs: number;
+}
+
+const USUAL: Timeouts = { connectMs: 1_000, headMs: 5_000, stallMs: 5_000 };
+const FOR_LAST_REPLICA: Timeouts = { connectMs: 5_000, headMs: 30_000, stallMs: 30_000 };
 /** To one replica; what is beyond them waits. */
 const CONNECTIONS = 8;
 const MAX_REFUSAL = 10_000;
@@ -26,8 +33,7 @@ export interface ArtifactHttp extends ArtifactPeers {
 
 interface Errand {
   readonly agent: Agent;
-  /** From the connection to the head of the answer. */
-  readonly headTimeoutMs: number;
+  readonly timeouts: Timeouts;
   /** Undefined: a GET. */
   readonly question?: object;
 }
@@ -42,7 +48,7 @@ export function artifactHttp(token: string, identity?: Identity): ArtifactHttp {
   async function* send(
     base: string,
     path: string,
-    { agent, headTimeoutMs, question }: Errand,
+    { agent, timeouts, question }: Errand,
   ): AsyncGenerator<Uint8Array> {
     const headers = {
       authorization: `Bearer ${token}`,
@@ -56,8 +62,8 @@ export function artifactHttp(token: string, identity?: Identity): ArtifactHttp {
     let refusal: BatonError | undefined;
     try {
       outgoing.end(question === undefined ? undefined : JSON.stringify(question));
-      const response = await answerTo(outgoing, headTimeoutMs);
-      if (response.statusCode === 200) yield* bodyOf(response);
+      const response = await answerTo(outgoing, timeouts);
+      if (response.statusCode === 200) yield* bodyOf(response, timeouts.stallMs);
       else refusal = await refusalOf(base, response);
     } catch (cause) {
       const code = cause instanceof BatonError ? cause.code : 'disconnected';
@@ -75,19 +81,20 @@ export function artifactHttp(token: string, identity?: Identity): ArtifactHttp {
     source: string,
     timeoutMs: number,
   ): Promise<void> {
-    const errand = { agent: asking, headTimeoutMs: timeoutMs, question: { source } };
+    const errand = { agent: asking, timeouts: { ...USUAL, headMs: timeoutMs }, question: { source } };
     for await (const part of send(base, `${digest}/${action}`, errand)) void part;
   }
 
   return {
-    fetch: (fromHttp, digest) => send(fromHttp, digest, { agent: fetching, headTimeoutMs: STALL_MS }),
+    fetch: (fromHttp, digest, isLast) =>
+      send(fromHttp, digest, { agent: fetching, timeouts: isLast === true ? FOR_LAST_REPLICA : USUAL }),
     askToHold: (replicaHttp, digest, sourceHttp, timeoutMs) =>
       ask(replicaHttp, digest, 'hold', sourceHttp, timeoutMs),
     askToReplicate: (leaderHttp, digest, sourceHttp, timeoutMs) =>
       ask(leaderHttp, digest, 'replicate', sourceHttp, timeoutMs),
     async list(replicaHttp) {
       const parts: Uint8Array[] = [];
-      for await (const part of send(replicaHttp, 'list', { agent: fetching, headTimeoutMs: STALL_MS }))
+      for await (const part of send(replicaHttp, 'list', { agent: fetching, timeouts: USUAL }))
         parts.push(part);
       return JSON.parse(Buffer.concat(parts).toString()) as StoredArtifact[];
     },
@@ -107,7 +114,7 @@ function agentOf(identity: Identity | undefined): Agent {
   });
 }
 
-function answerTo(outgoing: ClientRequest, timeoutMs: number): Promise<IncomingMessage> {
+function answerTo(outgoing: ClientRequest, { connectMs, headMs }: Timeouts): Promise<IncomingMessage> {
   return new Promise((resolve, reject) => {
     let timer: NodeJS.Timeout | undefined;
     const limit = (ms: number): void => {
@@ -116,8 +123,8 @@ function answerTo(outgoing: ClientRequest, timeoutMs: number): Promise<IncomingM
     };
     // What waits for a connection waits for those that are bounded.
     outgoing.once('socket', (socket) => {
-      limit(CONNECT_TIMEOUT_MS);
-      socket.once('connect', () => limit(timeoutMs));
+      limit(connectMs);
+      socket.once('connect', () => limit(headMs));
     });
     outgoing.once('response', resolve);
     outgoing.on('error', reject);
@@ -127,12 +134,12 @@ function answerTo(outgoing: ClientRequest, timeoutMs: number): Promise<IncomingM
 }
 
 /** Only what is wanted has to come in time: a reader may be slow. */
-async function* bodyOf(response: IncomingMessage): AsyncGenerator<Uint8Array> {
+async function* bodyOf(response: IncomingMessage, stallMs: number): AsyncGenerator<Uint8Array> {
   const parts = response[Symbol.asyncIterator]() as AsyncIterator<Uint8Array>;
   for (;;) {
     const stalled = setTimeout(
-      () => response.destroy(new BatonError('timeout', `no data received for ${STALL_MS} ms`)),
-      STALL_MS,
+      () => response.destroy(new BatonError('timeout', `no data received for ${stallMs} ms`)),
+      stallMs,
     );
     const part = await parts.next().finally(() => clearTimeout(stalled));
     if (part.done === true) return;
@@ -143,7 +150,8 @@ async function* bodyOf(response: IncomingMessage): AsyncGenerator<Uint8Array> {
 /** The replica's own error, as it said it. */
 async function refusalOf(base: string, response: IncomingMessage): Promise<BatonError> {
   let text = '';
-  for await (const part of bodyOf(response)) if (text.length < MAX_REFUSAL) text += String(part);
+  for await (const part of bodyOf(response, USUAL.stallMs))
+    if (text.length < MAX_REFUSAL) text += String(part);
   try {
     const { reason, message, fields, hint } = JSON.parse(text) as {
       reason: ErrorCode;

@@ -193,7 +193,8 @@ export class ArtifactCache implements UnpackedArtifacts {
     let last: unknown;
     for (const source of sources) {
       try {
-        await this.#store.put(progress.of('fetching', this.#source.fetch(source, digest)), digest);
+        const parts = this.#source.fetch(source, digest, source === sources.at(-1));
+        await this.#store.put(progress.of('fetching', parts), digest);
         return;
       } catch (error) {
         // Another replica would not help.

@@ -63,7 +63,7 @@ export async function fetchImage(
     const layout = join(cwd, LAYOUT);
     await mkdir(layout);
     try {
-      return await unpackLayout(source.fetch(base, digest), digest, layout);
+      return await unpackLayout(source.fetch(base, digest, base === from.at(-1)), digest, layout);
     } catch (error) {
       last = error;
       await rm(layout, { recursive: true, force: true });

@@ -1,7 +1,7 @@
 /** Replicas that fetch artifacts from one another, and ask one another to hold them. */
 import { createServer, type RequestListener, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { afterEach, beforeEach, expect, it } from 'vitest';
+import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { artifactHttp, type ArtifactHttp } from '../../../src/adapters/artifact-http/artifact-http.ts';
 import { digest } from '../../../src/lib/ids.ts';
 
@@ -13,9 +13,9 @@ let base: string;
 
 const serve = (answer: RequestListener): void => void replica.on('request', answer);
 
-async function fetched(): Promise<string> {
+async function fetched(isLast = false): Promise<string> {
   const parts: Uint8Array[] = [];
-  for await (const part of peers.fetch(base, ARTIFACT)) parts.push(part);
+  for await (const part of peers.fetch(base, ARTIFACT, isLast)) parts.push(part);
   return Buffer.concat(parts).toString();
 }
 
@@ -27,6 +27,7 @@ beforeEach(async () => {
 });
 
 afterEach(async () => {
+  vi.useRealTimers();
   await peers.close();
   replica.close();
 });
@@ -68,6 +69,18 @@ it('takes no part of an artifact for the whole', async () => {
 it('waits no longer for a replica than it is told to', async () => {
   serve((request) => void request.resume());
   await expect(peers.askToHold(base, ARTIFACT, base, 50)).rejects.toMatchObject({ code: 'timeout' });
+});
+
+it.each([
+  ['gives up on a slow replica if another is left', false, 'timeout'],
+  ['waits for a slow replica if it is the last', true, 'content'],
+])('%s', async (_title, isLast, outcome) => {
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+  serve((_request, response) => {
+    vi.advanceTimersByTime(20_000);
+    response.end('content');
+  });
+  expect(await fetched(isLast).catch((error: { code: string }) => error.code)).toBe(outcome);
 });
 
 it('says so when nobody is there', async () => {
