@@ -1,6 +1,6 @@
 /** The data plane's copy of the cluster's certificates. It is saved to a file, for a restart without a leader. */
 import type { CertificatePage, ServedCertificate } from '../../core/model/https.ts';
-import { explain } from '../../lib/errors.ts';
+import { explain, isBatonError } from '../../lib/errors.ts';
 import type { PublicFront } from '../../ports/public-front.ts';
 import type { Clock, Logger, Timer } from '../../ports/system.ts';
 import {
@@ -8,7 +8,7 @@ import {
   encodeCertificateFile,
   encodeCertificatePull,
 } from '../../wire/https-codec.ts';
-import type { LeaderLink } from '../leader/leader-link.ts';
+import { LATE_REPLY_MS, type LeaderLink } from '../leader/leader-link.ts';
 
 /** After a pull that has not brought all certificates. */
 const RETRY_MS = 1_000;
@@ -29,6 +29,8 @@ export class CertificateCopy {
   #digest: number | undefined = 0;
   #pulling: Promise<void> | undefined;
   #nextPullMs = Number.NEGATIVE_INFINITY;
+  /** The last pull has timed out. */
+  #wasLate = false;
   #isUnsaved = false;
   #unprepared: ServedCertificate[] = [];
   #preparing: Timer | undefined;
@@ -70,17 +72,20 @@ export class CertificateCopy {
   /** Asks until a page has no news. The leader takes that last request as the confirmation. */
   async #pull(): Promise<void> {
     const { certificates, opener } = this.#front;
+    const timeoutMs = this.#wasLate ? LATE_REPLY_MS : this.#link.timeoutMs;
+    this.#wasLate = false;
     let restMs = 0;
     try {
       while (!this.#isStopped) {
         const held = certificates.all().map(({ fingerprint }) => fingerprint);
         const request = encodeCertificatePull({ sealingKey: opener.sealingKey, held });
-        const page = await this.#link.ask('pull', request, decodeCertificatePage);
+        const page = await this.#link.ask('pull', request, decodeCertificatePage, timeoutMs);
         this.#apply(page);
         if (page.added.length + page.removed.length === 0) break;
       }
     } catch (error) {
       this.#logger.debug({ error: explain(error) }, 'cannot pull the certificates');
+      this.#wasLate = isBatonError(error, 'timeout');
       [this.#digest, restMs] = [undefined, RETRY_MS];
     }
     const beganMs = this.#clock.now();

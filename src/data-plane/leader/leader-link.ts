@@ -9,6 +9,8 @@ import type { LeadKind, Subjects } from '../../wire/subjects.ts';
 
 /** Five beacon intervals. */
 const SILENCE_MS = 1_000;
+/** How long a pull waits for an overdue reply. With the usual timeout alone, none would finish on a slow machine. */
+export const LATE_REPLY_MS = 10_000;
 
 export class LeaderLink {
   /** As the leader's last beacon announced it. Undefined: it announces none. */

@@ -7,12 +7,10 @@ import { Assembler } from '../../wire/chunks.ts';
 import type { PullReply, PullStream } from '../../core/model/data-plane-report.ts';
 import { compareFence, NO_FENCE, type Fence, type Incarnation } from '../../core/model/fence.ts';
 import type { Clock, Timer } from '../../ports/system.ts';
-import type { LeaderLink } from '../leader/leader-link.ts';
+import { LATE_REPLY_MS, type LeaderLink } from '../leader/leader-link.ts';
 
 const FIRST_RETRY_MS = 25;
 const MAX_RETRY_MS = 800;
-/** An overdue request is repeated, but its reply still counts for this long. Otherwise no pull would finish on a slow machine. */
-const LATE_REPLY_MS = 10_000;
 
 export interface PullerOptions {
   readonly stream: PullStream;
@@ -66,6 +64,7 @@ export class Puller {
     this.#timer?.cancel();
   }
 
+  /** An overdue request is repeated, but its reply still counts. */
   #next(): void {
     const { clock, link, stream } = this.#options;
     const { bound, next } = this.#assembler;
