@@ -14,13 +14,15 @@ ssh-keygen -q -t ed25519 -N '' -f /root/.ssh/id_ed25519
 cp /root/.ssh/id_ed25519.pub /root/.ssh/authorized_keys
 echo "* $(cat /etc/ssh/ssh_host_ed25519_key.pub)" >/root/.ssh/known_hosts`;
 
-/** The commands of a page in docs/operate, by the heading above them. */
-export function manualOf(page: string): ReadonlyMap<string, string> {
+const FENCE = '```';
+
+/** The code blocks of a page in docs/operate, by the heading above them. */
+export function manualOf(page: string, language = 'sh'): ReadonlyMap<string, string> {
   return new Map(
     readFileSync(join(CHECKOUT, 'docs/operate', page), 'utf8')
       .split(/^##+ /m)
       .flatMap((section) => {
-        const blocks = section.match(/(?<=^```sh\n).*?(?=^```)/gms);
+        const blocks = section.match(new RegExp(`(?<=^${FENCE}${language}\n).*?(?=^${FENCE})`, 'gms'));
         return blocks === null ? [] : [[section.slice(0, section.indexOf('\n')), blocks.join('')] as const];
       }),
   );

@@ -130,7 +130,7 @@ export function settleTrial(s: LeaderState, sandbox: SandboxId, status: SandboxS
 }
 
 function tellTimeout(s: LeaderState, { trial, plan }: Trial): void {
-  const message = `did not become ready in ${timeoutOf(s, plan)} ms`;
+  const message = `did not become ready in ${timeoutOf(s, plan)} ms; if it needs longer, raise the function’s startTimeoutMs (--start-timeout)`;
   s.effect({ kind: 'trial', trial, result: { ok: false, reason: 'timeout', message, log: '' } });
 }
 

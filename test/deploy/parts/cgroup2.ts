@@ -5,7 +5,7 @@ import { manualOf, newServer } from '../hosts.ts';
 import { deployAndCall, deployImage, leave } from '../operator.ts';
 import { PACKAGES, withPackage } from '../package.ts';
 import { extended } from '../roots.ts';
-import { sh, step } from '../steps.ts';
+import { sh, step, words } from '../steps.ts';
 
 const WORKER = '/sys/fs/cgroup/system.slice/baton-worker.service';
 const LIMIT_MIB = 64;
@@ -67,6 +67,8 @@ async function count(name: string): Promise<Reply> {
 }
 
 async function init(): Promise<void> {
+  const settings = manualOf('hosts.md', 'yaml').get('A slow machine') ?? assert.fail('not in the manual');
+  await guest.sh(`mkdir /etc/baton; ${words('printf', '%s', settings)} >/etc/baton/settings.yaml`);
   const printed = await guest.sh(`baton host init --address ${GUEST_ADDRESS} 2>&1`);
   assert.match(printed, /baton login/);
   assert.doesNotMatch(printed, /warning: (?!this host is too slow)/);
