@@ -1,7 +1,7 @@
 /** An upload is acknowledged once a majority holds it. The leader arranges that, also after a change of leadership. */
 import type { LeaderView, MemberView } from '../../api/server/backend.ts';
 import { BatonError, isBatonError } from '../../lib/errors.ts';
-import { sleep } from '../../lib/waiting.ts';
+import { Obstacle, until, type Attempt } from '../../lib/waiting.ts';
 import type { Clock, Timer } from '../../ports/system.ts';
 
 const RETRY_MS = 20;
@@ -23,21 +23,22 @@ export async function replicateByLeader(
   timeoutMs: number,
   replica: UploadedReplica,
 ): Promise<void> {
-  const deadline = clock.now() + timeoutMs;
-  for (;;) {
+  const attempt = async (): Promise<Attempt<true>> => {
     const leader = replica.leader();
     try {
-      if (leader.kind === 'self') return await replica.replicate();
       if (leader.kind === 'none') throw replica.noLeader();
-      return await askWhileItLeads(clock, leader.member, replica);
+      await (leader.kind === 'self' ? replica.replicate() : askWhileItLeads(clock, leader.member, replica));
+      return true;
     } catch (error) {
+      // Narrower than `isTransient`: the leader's own `no-quorum` is final.
       const isLost = (['no-leader', 'not-leader', 'disconnected', 'timeout'] as const).some((code) =>
         isBatonError(error, code),
       );
-      if (!isLost || clock.now() > deadline) throw error;
+      if (!isLost) throw error;
+      return new Obstacle('', () => error);
     }
-    await sleep(clock, RETRY_MS);
-  }
+  };
+  await until(clock, attempt, { everyMs: RETRY_MS, timeoutMs });
 }
 
 /** Asks a leader and stops waiting once another one leads. */
