@@ -10,6 +10,7 @@ import {
   rmSync,
   writeFileSync,
 } from 'node:fs';
+import { rename, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 
 /** The ending of a file that is being written. */
@@ -37,6 +38,15 @@ export function writeAtomically(path: string, text: string, options: WriteOption
   if (mode !== undefined) chmodSync(draft, mode);
   renameSync(draft, path);
   if (isDurable) syncDirectory(dirname(path));
+}
+
+/** For a process that must not block. Only the owner may read the file; its directory must exist, and it is not made durable. */
+export async function writeAtomicallyAsync(
+  path: string,
+  content: string | Iterable<Uint8Array>,
+): Promise<void> {
+  await writeFile(`${path}${UNFINISHED}`, content, { mode: 0o600 });
+  await rename(`${path}${UNFINISHED}`, path);
 }
 
 /** Makes the names in a directory durable, such as that of a renamed file. */

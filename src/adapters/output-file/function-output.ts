@@ -1,22 +1,13 @@
 /** The directory with one function's output: its segments, and `function.json` with its name and the account of its discarded lines. */
 import { constants } from 'node:fs';
-import {
-  mkdir,
-  open,
-  readdir,
-  readFile,
-  rename,
-  rm,
-  stat,
-  writeFile,
-  type FileHandle,
-} from 'node:fs/promises';
+import { mkdir, open, readdir, readFile, rm, stat, writeFile, type FileHandle } from 'node:fs/promises';
 import { join } from 'node:path';
 import * as z from 'zod';
 import { DISCARD_REASONS } from '../../core/model/query.ts';
 import type { DiscardedLines, DiscardReason, LogOwner, LogRecord } from '../../core/model/query.ts';
 import { withDiscarded } from '../../core/worker/discarded.ts';
 import type { FunctionUid } from '../../lib/ids.ts';
+import { writeAtomicallyAsync } from '../../os/atomic-file.ts';
 import { completeLinesOf, emptySegment, extended, indexNameOf, logNameOf } from './segment.ts';
 import { runOf, segmentOfIndex, type Segment } from './segment.ts';
 import { indexBytesOf, indexOf } from './word-index.ts';
@@ -157,8 +148,7 @@ export class FunctionOutput implements LogOwner {
     const path = join(this.folder, ACCOUNT);
     const discarded = this.discarded.map(({ uid: _uid, ...entry }) => entry);
     await mkdir(this.folder, { recursive: true, mode: 0o700 });
-    await writeFile(`${path}.new`, JSON.stringify({ name: this.name, discarded }), PRIVATE);
-    await rename(`${path}.new`, path);
+    await writeAtomicallyAsync(path, JSON.stringify({ name: this.name, discarded }));
     this.#isAccountStored = true;
   }
 

@@ -5,9 +5,10 @@
  *
  * A file of an older version begins with its content.
  */
-import { mkdir, readFile, rename, writeFile } from 'node:fs/promises';
+import { mkdir, readFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { BatonError } from '../../lib/errors.ts';
+import { writeAtomicallyAsync } from '../../os/atomic-file.ts';
 import type { Uptime } from '../../ports/system.ts';
 import type { StoredTables, TableFile } from '../../ports/table-file.ts';
 import { systemUptime } from '../system/uptime.ts';
@@ -37,13 +38,11 @@ export class FileTable implements TableFile {
   }
 
   async save(pieces: Iterable<Uint8Array>, ageMs: number): Promise<void> {
-    const temporary = `${this.#path}.new`;
     const { boot = 'unknown' } = this.#uptime;
     const asOf = Buffer.from(`${AS_OF}${boot} ${Math.floor(this.#uptime.now() - ageMs)}\n`);
     try {
       await mkdir(dirname(this.#path), { recursive: true });
-      await writeFile(temporary, after(asOf, pieces), { mode: 0o600 });
-      await rename(temporary, this.#path);
+      await writeAtomicallyAsync(this.#path, after(asOf, pieces));
     } catch (cause) {
       throw new BatonError('io', `cannot write the table file ${this.#path}`, { cause });
     }
