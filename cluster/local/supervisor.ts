@@ -2,7 +2,7 @@
 import { join, resolve } from 'node:path';
 import { systemClock } from '../../src/adapters/system/clock.ts';
 import { CLUSTER_FILE, type LocalCluster } from '../../src/config/cluster.ts';
-import { sleep } from '../../src/lib/waiting.ts';
+import { until } from '../../src/lib/waiting.ts';
 import { PolledFiles } from '../../src/os/polled-files.ts';
 import { provision, type Progress } from '../provision/provision.ts';
 import { keepRunning, type Exited, type RestartPolicy } from '../restarts.ts';
@@ -31,16 +31,14 @@ function following(directory: string): () => LocalCluster {
 /** @returns true once all processes were stopped on purpose; false with the signal */
 export async function untilStopped(directory: string, signal: AbortSignal): Promise<boolean> {
   const current = following(directory);
-  while (!signal.aborted) {
-    if (
-      membersOf(directory, current()).every(
-        (member) => !wasStarted(member.directory) && processOf(member.directory) === undefined,
-      )
-    )
-      return true;
-    await sleep(systemClock, STOPPED_POLL_MS, signal);
-  }
-  return false;
+  const isStopped = (): boolean =>
+    membersOf(directory, current()).every(
+      (member) => !wasStarted(member.directory) && processOf(member.directory) === undefined,
+    );
+  return until(systemClock, isStopped, { everyMs: STOPPED_POLL_MS, signal }).catch((error: unknown) => {
+    if (signal.aborted) return false;
+    throw error;
+  });
 }
 
 export const supervisorDirectory = (directory: string): string => join(resolve(directory), 'supervisor');

@@ -13,7 +13,7 @@ import {
   storageFaultOf,
   type StorageFault,
 } from '../../src/lib/jetstream-health.ts';
-import { sleep } from '../../src/lib/waiting.ts';
+import { sleep, until } from '../../src/lib/waiting.ts';
 import { testDisk } from '../../src/os/disk.ts';
 import { withServer, type ServerLogin } from './lone-server.ts';
 import type { NatsConf } from './render.ts';
@@ -97,11 +97,12 @@ async function faultOfSoleCopy(
 }
 
 /** NS1. Rejects when a connection closes. */
-async function untilRepairable(
+function untilRepairable(
   { system, queue }: Links,
   { conf, isWanted, signal }: RepairOptions,
 ): Promise<StorageFault> {
-  for (let wasFaulty = false; ; await sleep(systemClock, CHECK_MS, signal)) {
+  let wasFaulty = false;
+  const attempt = async (): Promise<StorageFault | undefined> => {
     const { cluster, serverName, storeDir } = conf();
     const query = JSON.stringify({ server_name: serverName, exact_match: true, details: true });
     const reply = await system.request(HEALTH_SUBJECT, query, { timeout: RETRY_MS });
@@ -109,7 +110,9 @@ async function untilRepairable(
       storageFaultOf(reply.json()) ?? (queue && (await faultOfSoleCopy(queue, cluster, serverName)));
     if (fault !== undefined && wasFaulty && (await hasRoom(storeDir)) && isWanted()) return fault;
     wasFaulty = fault !== undefined;
-  }
+    return undefined;
+  };
+  return until(systemClock, attempt, { everyMs: CHECK_MS, signal });
 }
 
 async function hasRoom(directory: string): Promise<boolean> {

@@ -1,6 +1,6 @@
 /** The first step of a worker's stop: its sandboxes get no new requests, and keep running until their asynchronous calls have ended. */
 import type { WorkerCore } from '../core/worker/worker-core.ts';
-import { sleep } from '../lib/waiting.ts';
+import { sleep, until } from '../lib/waiting.ts';
 import type { WorkerPorts } from './config.ts';
 
 /** The report that the worker is leaving has to reach every data plane through the leader, also on a busy machine. */
@@ -28,11 +28,12 @@ export async function leaveAfterCalls(
 ): Promise<number> {
   const startMs = clock.now();
   let busyMs: number | undefined;
-  for (;;) {
+  const announce = (): void => {
     // The leader answers each heartbeat. Later ones come at their usual interval.
     if (clock.now() - startMs < FIRST_ANSWER_MS) core.leave();
     flush();
-    await sleep(clock, NOTICE_MS);
+  };
+  const attempt = (): number | undefined => {
     const nowMs = clock.now();
     const sandboxes = core.takeRunningCalls();
     if (sandboxes !== undefined && sandboxes > 0) {
@@ -45,5 +46,10 @@ export async function leaveAfterCalls(
         : nowMs - busyMs >= NEXT_ANSWER_MS;
     const hasEnded = sandboxes === 0 && nowMs - startMs >= REPORT_MS;
     if (hasEnded || isSilent || core.isEmpty || nowMs - startMs >= limitMs) return busyMs ?? startMs;
-  }
+    announce();
+    return undefined;
+  };
+  announce();
+  await sleep(clock, NOTICE_MS);
+  return until(clock, attempt, { everyMs: NOTICE_MS });
 }

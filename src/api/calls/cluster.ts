@@ -5,7 +5,7 @@ import { earliest } from '../../core/model/process-info.ts';
 import { reaches } from '../../core/model/token.ts';
 import { isBatonError } from '../../lib/errors.ts';
 import { replicaId } from '../../lib/ids.ts';
-import { sleep } from '../../lib/waiting.ts';
+import { holdsWithin } from '../../lib/waiting.ts';
 import * as api from '../../wire/gen/baton/api/v1/api.ts';
 import { certificateView, earliestInCluster } from '../resources/certificate-views.ts';
 import { dataPlaneView, reconstructionOf, workerView } from '../resources/cluster-views.ts';
@@ -149,16 +149,13 @@ async function recordAtSuccessor({
 }: CallContext): Promise<void> {
   const leader = backend.leader();
   if (leader.kind !== 'other') return;
-  for (const deadline = clock.now() + options.peerTimeoutMs; clock.now() < deadline;) {
-    try {
-      await callReplica(leader.member, 'transferLeadership', { to: leader.member.id }, secret);
-      return;
-    } catch (error) {
+  const isDone = (): Promise<boolean> =>
+    callReplica(leader.member, 'transferLeadership', { to: leader.member.id }, secret).then(
+      () => true,
       // It rejects calls until its first entry is applied. Other failures do not undo the transfer.
-      if (!isBatonError(error, 'not-leader')) return;
-    }
-    await sleep(clock, RETRY_MS);
-  }
+      (error: unknown) => !isBatonError(error, 'not-leader'),
+    );
+  await holdsWithin(clock, isDone, { everyMs: RETRY_MS, timeoutMs: options.peerTimeoutMs });
 }
 
 function thisReplica({ backend, options }: CallContext): api.Replica {

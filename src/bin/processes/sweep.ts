@@ -3,13 +3,13 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { systemClock } from '../../adapters/system/clock.ts';
-import { sleep } from '../../lib/waiting.ts';
+import { holdsWithin } from '../../lib/waiting.ts';
 import { CGROUPS } from '../../sandbox/jail/cgroup-home.ts';
 import { stopForwarding } from '../../sandbox/jail/network-forwarding.ts';
 import { cgroupMembers, removeCgroup } from '../../sandbox/process/cgroup.ts';
 import { Guardian, killOne } from '../../sandbox/process/guardian.ts';
 
-const ATTEMPTS = 100;
+const REMOVAL_MS = 5_000;
 const RETRY_MS = 20;
 
 /** Mounts, networks and the worker's own firewall table need no sweep: the kernel removes them with the last process. */
@@ -22,15 +22,19 @@ export async function sweep(stateDir: string, hadJails: boolean): Promise<void> 
     isOver(/\/baton-(?:jails-)?([^/]+)$/.exec(folder)?.[1] ?? ''),
   );
   for (const folder of tops.flatMap((top) => [...foldersBelow(top), top]))
-    for (let attempt = 0; attempt < ATTEMPTS && existsSync(folder); attempt++) {
-      for (const pid of cgroupMembers(folder)) killOne(pid);
-      removeCgroup(folder);
-      if (existsSync(folder)) await sleep(systemClock, RETRY_MS);
-    }
+    await holdsWithin(systemClock, () => tryToRemove(folder), { everyMs: RETRY_MS, timeoutMs: REMOVAL_MS });
   await guardian.release();
   // systemd kills the script that does this at a worker's end. It fails if nothing is left to undo.
   const env = { PATH: `${process.env['PATH'] ?? ''}:/usr/sbin:/sbin` };
   if (hadJails) spawnSync('/bin/sh', ['-c', stopForwarding('none')], { env, stdio: 'ignore' });
+}
+
+/** A cgroup can be removed only after its processes have exited. */
+function tryToRemove(cgroup: string): boolean {
+  if (!existsSync(cgroup)) return true;
+  for (const pid of cgroupMembers(cgroup)) killOne(pid);
+  removeCgroup(cgroup);
+  return !existsSync(cgroup);
 }
 
 /** Children before their parents. */

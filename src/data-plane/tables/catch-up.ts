@@ -6,7 +6,7 @@ import type { SpecReplica } from '../../core/dispatch/spec-replica.ts';
 import { compareFence } from '../../core/model/fence.ts';
 import { functionName } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
-import { sleep } from '../../lib/waiting.ts';
+import { holdsWithin, sleep } from '../../lib/waiting.ts';
 import type { Clock } from '../../ports/system.ts';
 import { decodeLookupReply, encodeLookup } from '../../wire/data-plane-codec.ts';
 import type { LeaderLink } from '../leader/leader-link.ts';
@@ -59,11 +59,8 @@ export class CatchUp {
       encodeLookup({ name: ANY_NAME }),
       decodeLookupReply,
     );
-    const deadlineMs = clock.now() + timeoutMs;
-    while (compareFence(fence, link.fence) >= 0 && clock.now() < deadlineMs) {
-      if (specs.synced && specs.specIndex >= specIndex) return true;
-      await sleep(clock, PAUSE_MS);
-    }
-    return false;
+    const isDeposed = (): boolean => compareFence(fence, link.fence) < 0;
+    const isDecided = (): boolean => isDeposed() || (specs.synced && specs.specIndex >= specIndex);
+    return (await holdsWithin(clock, isDecided, { everyMs: PAUSE_MS, timeoutMs })) && !isDeposed();
   }
 }

@@ -2,7 +2,7 @@
 import { systemClock } from '../../adapters/system/clock.ts';
 import { BatonError, explain } from '../../lib/errors.ts';
 import { limits } from '../../lib/limits.ts';
-import { sleep, until } from '../../lib/waiting.ts';
+import { until, type Attempt } from '../../lib/waiting.ts';
 import type { ResumeRequest } from '../../ports/sandbox-driver.ts';
 import type { Clock } from '../../ports/system.ts';
 import type { Activity } from '../../runtime/protocol.ts';
@@ -63,17 +63,18 @@ async function prepare(sandbox: Pausable): Promise<string | undefined> {
 /** Data planes have closed their idle connections. Those that stay open are streams, which only a drain ends in good order. */
 async function untilIdle(sandbox: Pausable, graceMs: number, clock: Clock): Promise<string | undefined> {
   const beganMs = clock.now();
-  while (sandbox.lifecycle.isStaying) {
+  const attempt = async (): Promise<Attempt<string | true>> => {
+    if (!sandbox.lifecycle.isStaying) return STOPPING;
     const activity = await within(beganMs + graceMs - clock.now() + POLL_MS, sandbox, activityOf(sandbox));
     if (activity === undefined) return 'it does not respond';
-    if (!activity.hasConnections && !activity.hasWork) return undefined;
+    if (!activity.hasConnections && !activity.hasWork) return true;
     const waitedMs = clock.now() - beganMs;
     if (activity.hasConnections && waitedMs >= Math.min(limits.pauseIdleMs, graceMs / 2))
       return 'it has open connections';
-    if (waitedMs >= graceMs - Math.min(limits.pauseIdleMs, graceMs / 2)) return 'it has pending work';
-    await sleep(clock, POLL_MS);
-  }
-  return STOPPING;
+    return waitedMs >= graceMs - Math.min(limits.pauseIdleMs, graceMs / 2) && 'it has pending work';
+  };
+  const outcome = await until(clock, attempt, { everyMs: POLL_MS });
+  return outcome === true ? undefined : outcome;
 }
 
 async function activityOf({
