@@ -99,7 +99,7 @@ async function playFlood(play: Play, flood: Flood, neighbour: Neighbour): Promis
     }
   });
   const { count, faultsMs, isShort = false } = world.options;
-  const factor = count === undefined && faultsMs === undefined && !isShort ? 10 : 1;
+  const isFull = count === undefined && faultsMs === undefined && !isShort;
   const levels = { disk: [] as number[], memory: [] as number[] };
   let [kills, isOver] = [0, false];
   const strike = async (): Promise<void> => {
@@ -119,7 +119,7 @@ async function playFlood(play: Play, flood: Flood, neighbour: Neighbour): Promis
     play,
     neighbour.during(() =>
       play.act(async () => {
-        const tasks = [sendFlood(play, flood, factor, () => isOver), strike(), sample()];
+        const tasks = [sendFlood(play, flood, isFull ? 10 : 1, () => isOver), strike(), sample()];
         await Promise.all(tasks.map((task) => task.finally(() => (isOver = true))));
       }),
     ),
@@ -143,7 +143,8 @@ async function playFlood(play: Play, flood: Flood, neighbour: Neighbour): Promis
     ticks: await judgeTicks(play, tickingMs),
     slowdown: judgeSlowdown(p99s, cpu),
     flood: judgeFlood(flood.counts, REFUSALS),
-    levels: judgeLevels(levels),
+    // A short flood ends when it reaches the limits, so disk and memory may grow until its end.
+    ...(isFull && { levels: judgeLevels(levels) }),
     memory: judgeMemory(levels.memory, NATS_BOUND_MIB),
     freed: await judgePurge(play),
   };
