@@ -49,7 +49,7 @@ try {
     await patiently(async () => assert.match(await call('hello'), /hello, world/));
     assert.equal(await patiently(() => call('site')), 'from an image');
   });
-  await step('it leaves, and nothing remains', () => leave(guest.sh, '--force'));
+  await step('it leaves, and only its settings remain', () => leave(guest.sh, '--force', true));
 } catch (error) {
   process.stderr.write(`\n${await guest.lastLines()}`);
   throw error;
