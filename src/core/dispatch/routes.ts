@@ -87,7 +87,7 @@ export class Routes {
     return (followed ?? fn).routes;
   }
 
-  /** Call this for the leader's first message after a start from the table file, or after a silence of a whole lease (RT4). */
+  /** Call this for the leader's first message after a start from the table file or a silence of a whole lease, and for a late snapshot (RT4). */
   onReconnect(nowMs: number): void {
     this.#catchUpUntilMs = nowMs + SHORT_MS;
   }

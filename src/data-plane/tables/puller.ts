@@ -18,6 +18,8 @@ export interface PullerOptions {
   readonly link: LeaderLink;
   /** Called with the latest incarnation of this data plane that the leader knows. */
   readonly onHeard: (heard: Incarnation | undefined) => void;
+  /** Called before `onSnapshot` if the pull took longer than a reply may. */
+  readonly onLate?: () => void;
   /** Called with the complete encoded snapshot. */
   readonly onSnapshot: (bytes: Uint8Array) => void;
 }
@@ -28,6 +30,7 @@ export class Puller {
   /** Rises with each pull and each reply, so that replies to earlier requests are ignored. */
   #round = 0;
   #running = false;
+  #runningSinceMs = 0;
   #fence: Fence | undefined = undefined;
   /** The fence of the leader whose chunks are being collected. */
   #answering: Fence = NO_FENCE;
@@ -47,6 +50,7 @@ export class Puller {
     const { fence } = this.#options.link;
     if (!anew && this.#running && this.#fence !== undefined && compareFence(this.#fence, fence) === 0) return;
     this.#fence = fence;
+    if (!this.#running) this.#runningSinceMs = this.#options.clock.now();
     this.#running = true;
     this.#endRound();
     this.#retryMs = FIRST_RETRY_MS;
@@ -101,7 +105,9 @@ export class Puller {
     const whole = this.#assembler.add(reply.bound, reply.chunk, reply.chunks, reply.bytes);
     if (whole !== undefined) {
       this.#running = false;
-      this.#options.onSnapshot(whole);
+      const { clock, link, onLate, onSnapshot } = this.#options;
+      if (clock.now() - this.#runningSinceMs >= link.timeoutMs) onLate?.();
+      onSnapshot(whole);
     } else if (this.#assembler.next === before) this.#retry();
     else this.#next();
   }

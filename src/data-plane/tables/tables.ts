@@ -106,11 +106,14 @@ export class Tables {
     const { clock, link, onHeard, dispatcher, random } = options;
     const endpointsOf = (revision: RevisionId): number => this.endpoints.endpointsOf(revision);
     this.routes = new Routes({ random, endpointsOf, dispatcher });
+    // Beacons may arrive while nothing reaches the leader, which then acknowledges changes without this data plane.
+    const onLate = (): void => this.routes.onReconnect(clock.now());
     this.#pullSpecs = new Puller({
       stream: 'specs',
       clock,
       link,
       onHeard,
+      onLate,
       onSnapshot: (bytes) => this.#onSpecs(bytes),
     });
     this.#pullEndpoints = new Puller({
@@ -118,6 +121,7 @@ export class Tables {
       clock,
       link,
       onHeard,
+      onLate,
       onSnapshot: (bytes) => this.#onEndpoints(bytes),
     });
   }
