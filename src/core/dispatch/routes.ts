@@ -119,7 +119,7 @@ export class Routes {
       if (unfollowed !== undefined && this.#mayFollow(unfollowed, nowMs)) this.#follow(unfollowed, nowMs);
     }
     for (const [unfollowed, sinceMs] of this.#short) {
-      if (nowMs - sinceMs < SHORT_MS) continue;
+      if (nowMs - sinceMs < SHORT_MS && nowMs >= this.#catchUpUntilMs) continue;
       if (this.#mayFollow(unfollowed, nowMs)) this.#follow(unfollowed, nowMs);
       else this.#short.delete(unfollowed);
     }

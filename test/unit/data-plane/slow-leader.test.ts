@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { SimFront } from '../../sim/sim-http.ts';
+import { routed } from '../dispatch/fixtures.ts';
 import { Plane } from './plane-fixture.ts';
 
 describe('a data plane whose leader replies slowly', () => {
@@ -27,4 +28,27 @@ describe('a data plane whose leader replies slowly', () => {
     // One each 1.8 s: the timeout, and the longest pause.
     expect(plane.pulls - before).toBe(5);
   });
+
+  it.each([
+    { snapshot: 'on time', delayMs: 100, follows: false },
+    { snapshot: 'late', delayMs: 1_500, follows: true },
+  ])(
+    'follows new routes with one endpoint of four only after a late snapshot: $snapshot',
+    async ({ delayMs, follows }) => {
+      const plane = await Plane.open(new SimFront(), delayMs);
+      // Beacons keep arriving, so the data plane sees no silence.
+      for (let ms = 0; ms <= delayMs; ms += 100) {
+        await plane.pass(100);
+        plane.beacon();
+      }
+      for (const name of ['old-1', 'old-2', 'old-3', 'old-4']) plane.start(7, name);
+      await plane.quiet();
+      plane.change(routed({ name: 'ant', revisions: [7, 8], generation: 2 }));
+      plane.start(8, 'new');
+      await plane.quiet();
+      plane.call();
+      await plane.quiet();
+      expect(plane.sandboxes.sent).toEqual([expect.stringContaining(follows ? 'new' : 'old')]);
+    },
+  );
 });

@@ -272,6 +272,14 @@ describe('routes that give more traffic to a revision', () => {
     expect([chosen(), unfollowed()]).toEqual([9, []]);
   });
 
+  it('stop waiting for more endpoints when an outage ends', () => {
+    change({ revisions: [7, 8] });
+    expect(unfollowed()).toEqual([UID]);
+    routes.onReconnect(1_000);
+    routes.onEndpoints([], 1_000);
+    expect([chosen(), unfollowed()]).toEqual([8, []]);
+  });
+
   it('need their endpoints again three seconds after an outage', () => {
     routes.onReconnect(0);
     change({ revisions: [7, 8, 9] });
