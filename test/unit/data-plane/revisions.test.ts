@@ -80,8 +80,11 @@ describe('new routes', () => {
     for (const name of ['a', 'b', 'c']) plane.start(7, name);
     change({ revisions: [7, 12], specIndex: 12 });
     plane.start(12);
-    await plane.pass(2_900);
-    plane.beacon();
+    // A leader that is silent for a whole lease would end the wait early.
+    for (let ms = 0; ms < 2_900; ms += 100) {
+      await plane.pass(100);
+      plane.beacon();
+    }
     await plane.pass(30);
     expect(plane.reports.at(-1)).toMatchObject({ unfollowed: [7] });
     await plane.pass(100);
