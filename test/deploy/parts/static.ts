@@ -68,8 +68,12 @@ async function serves(isJailed = true): Promise<void> {
 
 async function install(): Promise<void> {
   for (const host of hosts) await step(`${host.address} boots`, () => host.boot());
-  for (const heading of ['Generate the configuration', 'Install', 'Copy the configuration', 'Start'])
-    await follow(heading);
+  await follow('Generate the configuration');
+  // As after `npm run sim`: the checkout's bundles look outdated, but hosts have no packages to run without them.
+  await operator('touch dist/.tsbuildinfo');
+  await follow('Install');
+  await operator('rm dist/.tsbuildinfo');
+  for (const heading of ['Copy the configuration', 'Start']) await follow(heading);
   session += manual('Connect');
   await step('the cluster is whole', () => untilWhole(operator, hosts.length));
   await operator('baton deploy examples/hello.ts');
