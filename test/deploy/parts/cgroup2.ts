@@ -98,8 +98,9 @@ async function outOfMemory(): Promise<void> {
 }
 
 async function pause(): Promise<void> {
+  // A slow guest would start a second sandbox, and either could get the next call.
   const keys = ['keepPaused=1h', 'stableWindow=1s', 'scaleToZeroGrace=0s'].map((key) => `--set ${key}`);
-  await guest.sh(`baton deploy test/deploy/inside/memory.mjs --name idle ${keys.join(' ')}`);
+  await guest.sh(`baton deploy test/deploy/inside/memory.mjs --name idle --max 1 ${keys.join(' ')}`);
   const first = await patiently(() => count('idle'));
   await patiently(() => guest.sh(`grep -x 'frozen 1' ${WORKER}/baton-jails-*/*/cgroup.events`));
   assert.deepEqual(await count('idle'), { sandbox: first.sandbox, calls: first.calls + 1 });
