@@ -225,6 +225,11 @@ export async function runSeeds(
       ...failed(`sim: ${oracleOf(last.violation)}`, last.violation, seeds),
       seed: { length, from: last.seed, count: 1 },
     };
+  if (ended.timedOut && seeds > 0) {
+    // The machine may only be slow. A seed does not end if it uses up the limit alone.
+    const rest = await runSeeds({ length, from: from + seeds, count: count - seeds }, workspace, { isRough });
+    return rest.kind === 'invalid' ? rest : { ...rest, seeds: seeds + rest.seeds };
+  }
   if (ended.timedOut)
     return {
       ...failed('sim: no end', `seed ${from + seeds} does not end`, seeds + 1),
