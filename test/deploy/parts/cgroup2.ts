@@ -66,6 +66,11 @@ async function count(name: string): Promise<Reply> {
   return JSON.parse(await call(name)) as Reply;
 }
 
+async function sandboxesOf(name: string): Promise<Sandbox[]> {
+  const rows = JSON.parse(await guest.sh('baton get sandboxes --json')) as Sandbox[];
+  return rows.filter((row) => row.function === name);
+}
+
 async function init(): Promise<void> {
   const settings = manualOf('hosts.md', 'yaml').get('A slow machine') ?? assert.fail('not in the manual');
   await guest.sh(`mkdir /etc/baton; ${words('printf', '%s', settings)} >/etc/baton/settings.yaml`);
@@ -98,10 +103,14 @@ async function outOfMemory(): Promise<void> {
 }
 
 async function pause(): Promise<void> {
-  // A slow guest would start a second sandbox, and either could get the next call.
   const keys = ['keepPaused=1h', 'stableWindow=1s', 'scaleToZeroGrace=0s'].map((key) => `--set ${key}`);
   await guest.sh(`baton deploy test/deploy/inside/memory.mjs --name idle --max 1 ${keys.join(' ')}`);
+  // A call that arrives while a sandbox is being paused starts a second one, and either could get the next call.
+  const untilNoneRuns = (): Promise<void> =>
+    patiently(async () => assert.ok((await sandboxesOf('idle')).every(({ state }) => state === 'paused')));
+  await untilNoneRuns();
   const first = await patiently(() => count('idle'));
+  await untilNoneRuns();
   await patiently(() => guest.sh(`grep -x 'frozen 1' ${WORKER}/baton-jails-*/*/cgroup.events`));
   assert.deepEqual(await count('idle'), { sandbox: first.sandbox, calls: first.calls + 1 });
 }
@@ -113,8 +122,7 @@ async function clones(): Promise<void> {
   assert.doesNotMatch(printed, /not cloned/);
   const pidOf = (state: string): Promise<number> =>
     patiently(async () => {
-      const rows = JSON.parse(await guest.sh('baton get sandboxes --json')) as Sandbox[];
-      const found = rows.find((row) => row.function === 'cloned' && row.state === state);
+      const found = (await sandboxesOf('cloned')).find((row) => row.state === state);
       assert.ok(found !== undefined, `no sandbox is ${state}`);
       return found.pid;
     });
