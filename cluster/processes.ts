@@ -107,7 +107,7 @@ async function stopsInTime(
   graceMs: number,
   onWait: (reason: string) => void,
 ): Promise<boolean> {
-  let last = requestIn(file);
+  let last: ReturnType<typeof requestIn>;
   const hasNews = (): boolean => !isAlive(started) || (requestIn(file)?.atMs ?? 0) > (last?.atMs ?? 0);
   while (await holdsWithin(systemClock, hasNews, { everyMs: POLL_MS, timeoutMs: graceMs })) {
     if (!isAlive(started)) return true;

@@ -55,3 +55,24 @@ it('are not killed while they ask for time, and their reason is reported', async
   await stopProcess(directory, 1_500, (reason) => reasons.push(reason));
   expect([reasons, logTail(directory, 1)]).toEqual([['busy'], 'done']);
 });
+
+it('have a reason reported that they give at once', async () => {
+  const directory = newDirectory();
+  const script = `trap 'printf busy >"$BATON_STOP_FILE"; echo asked' TERM; echo ready; while :; do sleep 0.05; done`;
+  const { pid } = startDetached(directory, { file: '/bin/sh', args: ['-c', script] });
+  await vi.waitFor(() => expect(logTail(directory, 1)).toBe('ready'), 10_000);
+  const kill = process.kill.bind(process);
+  const spy = vi.spyOn(process, 'kill').mockImplementation((target, signal) => {
+    kill(target, signal);
+    // As on a busy machine, the process answers before the sender of the signal runs again.
+    if (signal === 'SIGTERM') while (logTail(directory, 1) !== 'asked');
+    return true;
+  });
+  const reasons: string[] = [];
+  await stopProcess(directory, 1_500, (reason) => {
+    reasons.push(reason);
+    kill(pid, 'SIGKILL');
+  });
+  spy.mockRestore();
+  expect(reasons).toEqual(['busy']);
+});
