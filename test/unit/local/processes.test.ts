@@ -65,7 +65,8 @@ it('have a reason reported that they give at once', async () => {
   const spy = vi.spyOn(process, 'kill').mockImplementation((target, signal) => {
     kill(target, signal);
     // As on a busy machine, the process answers before the sender of the signal runs again.
-    if (signal === 'SIGTERM') while (logTail(directory, 1) !== 'asked');
+    const deadlineMs = performance.now() + 10_000;
+    if (signal === 'SIGTERM') while (logTail(directory, 1) !== 'asked' && performance.now() < deadlineMs);
     return true;
   });
   const reasons: string[] = [];
