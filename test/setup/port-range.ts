@@ -1,6 +1,10 @@
-/** Files that run at the same time get separate ports: a port is free while its process is stopped, and another file could take it. */
-const SIZE = 2_500;
+/**
+ * Files that run at the same time get separate ports: a port is free while its process is stopped, and another file could take it.
+ * Two checkouts can run their tests at once if each has its own `BATON_TEST_PORTS`.
+ */
 const RANGES = 4;
 
-const from = 10_000 + SIZE * (Number(process.env['VITEST_POOL_ID'] ?? 0) % RANGES);
-process.env['BATON_PORT_RANGE'] = `${from}-${from + SIZE - 1}`;
+const [first, last] = (process.env['BATON_TEST_PORTS'] || '10000-19999').split('-').map(Number);
+const size = Math.floor((last! - first! + 1) / RANGES);
+const from = first! + size * (Number(process.env['VITEST_POOL_ID'] ?? 0) % RANGES);
+process.env['BATON_PORT_RANGE'] = `${from}-${from + size - 1}`;
