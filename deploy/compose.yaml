@@ -23,7 +23,7 @@ x-hardened: &hardened
 
 x-baton: &baton
   <<: *hardened
-  image: baton:0.4.0
+  image: baton:0.5.0
   restart: unless-stopped
   # Time for a leader to transfer leadership, a data plane to finish its requests, and a worker to drain its sandboxes.
   stop_grace_period: 30s

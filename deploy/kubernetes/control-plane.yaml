@@ -116,7 +116,7 @@ spec:
             - { name: data, mountPath: /var/lib/baton, subPath: nats }
       containers:
         - name: control-plane
-          image: baton:0.4.0
+          image: baton:0.5.0
           args: [control-plane, --config, /etc/baton/control-plane.json]
           env:
             - { name: NODE_OPTIONS, value: --max-semi-space-size=32 }

@@ -85,7 +85,7 @@ spec:
         seccompProfile: { type: RuntimeDefault }
       containers:
         - name: data-plane
-          image: baton:0.4.0
+          image: baton:0.5.0
           args: [data-plane, --config, /etc/baton/data-plane.json]
           env:
             - { name: NODE_OPTIONS, value: --max-semi-space-size=32 }

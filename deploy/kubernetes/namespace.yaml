@@ -6,7 +6,7 @@
 #   kubectl -n baton wait --for=condition=complete --timeout=5m job -l app.kubernetes.io/component=bootstrap
 #   kubectl apply -f deploy/kubernetes/                               or -k deploy/kustomize/jails, or -k deploy/kustomize/no-tls
 #
-# The image is deploy/Containerfile built as baton:0.4.0; prefix the name with your registry. To connect from outside:
+# The image is deploy/Containerfile built as baton:0.5.0; prefix the name with your registry. To connect from outside:
 #
 #   kubectl -n baton port-forward service/api 7100
 #   export BATON_TOKEN=$(cat .baton/kubernetes/api-token) BATON_CERTS=.baton/kubernetes/clients/operator

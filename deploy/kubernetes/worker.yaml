@@ -61,7 +61,7 @@ spec:
         seccompProfile: { type: RuntimeDefault }
       containers:
         - name: worker
-          image: baton:0.4.0
+          image: baton:0.5.0
           args: [worker, --config, /etc/baton/worker.json]
           env:
             - name: POD_NAME

@@ -40,7 +40,7 @@ spec:
         seccompProfile: { type: RuntimeDefault }
       containers:
         - name: bootstrap
-          image: baton:0.4.0
+          image: baton:0.5.0
           args: [bootstrap, --replica, control-plane-0, --config, /etc/baton/control-plane.json]
           securityContext:
             allowPrivilegeEscalation: false
@@ -103,7 +103,7 @@ spec:
         seccompProfile: { type: RuntimeDefault }
       containers:
         - name: bootstrap
-          image: baton:0.4.0
+          image: baton:0.5.0
           args: [bootstrap, --replica, control-plane-1, --config, /etc/baton/control-plane.json]
           securityContext:
             allowPrivilegeEscalation: false
@@ -166,7 +166,7 @@ spec:
         seccompProfile: { type: RuntimeDefault }
       containers:
         - name: bootstrap
-          image: baton:0.4.0
+          image: baton:0.5.0
           args: [bootstrap, --replica, control-plane-2, --config, /etc/baton/control-plane.json]
           securityContext:
             allowPrivilegeEscalation: false

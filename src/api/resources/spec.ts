@@ -103,6 +103,7 @@ const sandbox = {
     .optional(),
   keepPausedMs: whole(0, 604_800_000).optional(),
   clone: z.boolean().optional(),
+  allowSharedRandomness: z.boolean().optional(),
   secrets: z.array(z.string()).max(limits.secrets).optional(),
 } satisfies Schemas<Omit<FunctionSpec['sandbox'], 'secretsStamp'>>;
 

@@ -32,8 +32,8 @@ export function planProposal(
   const mayRecord =
     command.kind === 'put-function' ||
     command.kind === 'restore-revision' ||
-    needed >= FIRST_RECORDED ||
-    (command.audit !== undefined && isAuditing(state, members));
+    (needed >= FIRST_RECORDED && needed > state.clusterVersion) ||
+    (command.audit !== undefined && state.clusterVersion === 0 && isAuditing(state, members));
   if (mayRecord && shared > state.clusterVersion && shared >= Math.max(needed, FIRST_RECORDED))
     return { entry: { clusterVersion: shared, ...command }, version: shared };
   const reached = state.clusterVersion || impliedVersion(state, command);

@@ -43,6 +43,7 @@ export const CAPABILITIES = {
   quotas: { release: '0.4', replica: 8, worker: 8, dataPlane: 8 }, // limits for the functions with a prefix
   namedCallers: { release: '0.4', replica: 8, worker: 8, dataPlane: 8 }, // an internal function names the functions that may call it
   processNames: { release: '0.4', replica: 8, worker: 8, dataPlane: 8 }, // the replicated state names the workers and the data planes
+  sharedRandomness: { release: '0.5', replica: 9, worker: 9, dataPlane: 9 }, // a function is cloned although its load drew random values
 } as const;
 
 export type CapabilityName = keyof typeof CAPABILITIES;

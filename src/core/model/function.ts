@@ -96,6 +96,8 @@ export interface SandboxSpec {
   readonly keepPausedMs?: number | undefined;
   /** Sandboxes are forks of a template that has loaded the function. Undefined or false: each one boots. */
   readonly clone?: boolean | undefined;
+  /** With `clone`: random values that were drawn during the load, and that all clones would share, are no obstacle. */
+  readonly allowSharedRandomness?: boolean | undefined;
   /** Keys of the secrets that its deployment requires. Sorted, and never empty. */
   readonly secrets?: readonly string[] | undefined;
   /** Identifies the values of a sandbox's secrets. The leader adds it to create commands; it is never stored. Undefined: there are none. */

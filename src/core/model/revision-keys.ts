@@ -63,6 +63,7 @@ const TABLE: { readonly [Part in SpecPart]: Rows<FunctionSpec[Part]> } = {
     user: { since: 'jailKeys' },
     keepPausedMs: { since: 'pausing', short: 'keepPaused', inert: 0 },
     clone: { since: 'clones', inert: false },
+    allowSharedRandomness: { since: 'sharedRandomness', inert: false },
     secrets: { since: 'secrets', isList: true },
     secretsStamp: { since: 'secrets' },
   },

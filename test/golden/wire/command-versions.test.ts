@@ -67,6 +67,7 @@ it.each([
   [5, { keepPausedMs: 60_000 }],
   [5, { keepPausedMs: 0 }],
   [8, { clone: true }],
+  [9, { clone: true, allowSharedRandomness: true }],
   [5, { loadBalancing: 'cookie' }],
   [1, { secrets: [] }],
   [6, { secrets: ['A'] }],

@@ -59,6 +59,7 @@ const everything: FunctionDocument = {
   affinityHeader: 'mcp-session-id',
   keepPausedMs: 3_600_000,
   clone: true,
+  allowSharedRandomness: true,
   timeoutMs: 1,
   queueTimeoutMs: 2,
   concurrency: 3,

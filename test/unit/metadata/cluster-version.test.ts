@@ -29,6 +29,15 @@ const TOKEN = { name: 'ci', role: 'view', prefix: '', hash: artifactOf(1), creat
 const CREATE_TOKEN = { kind: 'create-token', requestId, token: TOKEN } as const;
 const REVOKE_TOKEN = { kind: 'revoke-token', requestId, name: 'ci' } as const;
 const NOTE = { kind: 'note-call-store', requestId, note: { stream: 'a', lostMs: 0 } } as const;
+const AUDIT = {
+  wallMs: 1,
+  token: 'root',
+  action: 'revoke',
+  object: 'ci',
+  isFunction: false,
+  revision: 0,
+  detail: '',
+};
 const withPort = (name: string): PutFunction => ({
   ...put(name),
   spec: functionSpec({ sandbox: { port: 80 } }),
@@ -77,6 +86,23 @@ describe('the version', () => {
 
   it('is not recorded by other changes, so they leave a downgrade possible', () => {
     expect(after(UPGRADED, CREATE_TOKEN, NOTE, route('a', {}), remove('a')).clusterVersion).toBe(0);
+  });
+
+  it('stays at 0.4 after an upgrade through commands and audit records that 0.4 knows', () => {
+    const state = after(UPGRADED, put('a'));
+    const members = [member(9), member(9), member(9)];
+    const quota = { kind: 'delete-quota', requestId, prefix: 'a' } as const;
+    const audited = { ...REVOKE_TOKEN, audit: AUDIT };
+    for (const command of [quota, audited])
+      expect(planProposal(command, state, members)).toEqual({ entry: command, version: 0 });
+  });
+
+  it('makes a key of 0.5 wait for a replica of 0.4, and no other deployment', () => {
+    const state = after(UPGRADED, put('a'));
+    const members = [member(9), member(9), member(8)];
+    const later = { ...put('b'), spec: functionSpec({ sandbox: { allowSharedRandomness: true } }) };
+    expect(planProposal(later, state, members)).toEqual({ entry: later, version: 9 });
+    expect(planProposal(put('b'), state, members)).toMatchObject({ version: 0 });
   });
 
   it('is in snapshots and the hash, and not in backups', () => {

@@ -119,6 +119,7 @@ const laterKeys = fc.record(
     user: text,
     keepPausedMs: fc.nat(),
     clone: fc.boolean(),
+    allowSharedRandomness: fc.boolean(),
   },
   { requiredKeys: [] },
 );

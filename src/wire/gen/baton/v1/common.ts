@@ -158,7 +158,8 @@ export interface SandboxSpec {
   /** True: host_ports is an empty list, not absent. */
   readonly noHostPorts?: boolean | undefined;
   readonly keepPausedMs?: number | undefined;
-  readonly clone?:
+  readonly clone?: boolean | undefined;
+  readonly allowSharedRandomness?:
     | boolean
     | undefined;
   /** Keys of the secrets that a deployment requires. */
@@ -997,6 +998,7 @@ function createBaseSandboxSpec(): SandboxSpec {
     noHostPorts: undefined,
     keepPausedMs: undefined,
     clone: undefined,
+    allowSharedRandomness: undefined,
     secrets: [],
     secretsStamp: undefined,
     _unknownFields: {},
@@ -1068,6 +1070,9 @@ export const SandboxSpec: MessageFns<SandboxSpec> = {
     }
     if (message.clone !== undefined) {
       writer.uint32(5040).bool(message.clone);
+    }
+    if (message.allowSharedRandomness !== undefined) {
+      writer.uint32(5048).bool(message.allowSharedRandomness);
     }
     for (const v of message.secrets) {
       writer.uint32(1122).string(v!);
@@ -1267,6 +1272,14 @@ export const SandboxSpec: MessageFns<SandboxSpec> = {
             }
 
             message.clone = reader.bool();
+            continue;
+          }
+          case 631: {
+            if (tag !== 5048) {
+              break;
+            }
+
+            message.allowSharedRandomness = reader.bool();
             continue;
           }
           case 140: {

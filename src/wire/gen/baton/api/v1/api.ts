@@ -318,6 +318,10 @@ export interface FunctionDocument {
   readonly clone?:
     | boolean
     | undefined;
+  /** With `clone`: the function is cloned even if it drew random values during its load, which all its clones then share. */
+  readonly allowSharedRandomness?:
+    | boolean
+    | undefined;
   /**
    * The keys that belong to the function and not to a revision, such as `routes`, with their values as in JSON. In JSON and YAML they are
    * keys of the document itself. Absent in a deployment: all stay as they are.
@@ -4345,6 +4349,7 @@ function createBaseFunctionDocument(): FunctionDocument {
     affinityHeader: undefined,
     keepPausedMs: undefined,
     clone: undefined,
+    allowSharedRandomness: undefined,
     settings: undefined,
     secrets: [],
     _unknownFields: {},
@@ -4491,6 +4496,9 @@ export const FunctionDocument: MessageFns<FunctionDocument> = {
     }
     if (message.clone !== undefined) {
       writer.uint32(5040).bool(message.clone);
+    }
+    if (message.allowSharedRandomness !== undefined) {
+      writer.uint32(5048).bool(message.allowSharedRandomness);
     }
     if (message.settings !== undefined) {
       Struct.encode(Struct.wrap(message.settings), writer.uint32(802).fork()).join();
@@ -4896,6 +4904,14 @@ export const FunctionDocument: MessageFns<FunctionDocument> = {
             }
 
             message.clone = reader.bool();
+            continue;
+          }
+          case 631: {
+            if (tag !== 5048) {
+              break;
+            }
+
+            message.allowSharedRandomness = reader.bool();
             continue;
           }
           case 100: {
