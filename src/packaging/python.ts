@@ -4,6 +4,7 @@ import { existsSync, readdirSync } from 'node:fs';
 import { basename, dirname, join, relative } from 'node:path';
 import { readSourceText } from '../config/text.ts';
 import { namesOf, requirementsOf } from './builds/python-requirements.ts';
+import { GUNICORN } from './gunicorn.ts';
 import { ancestorsOf } from './left-out.ts';
 import { entriesOf } from './own-files.ts';
 
@@ -108,7 +109,7 @@ export function pythonRun(
     return {
       file,
       server: 'gunicorn',
-      line: `-m gunicorn --timeout 0 --bind "$HOST:$PORT" '${object}${call}'`,
+      line: `${GUNICORN} '${object}${call}'`,
       needs: [],
     };
   }

@@ -10,6 +10,7 @@ import { isBatonError } from '../../lib/errors.ts';
 import type { FunctionName } from '../../lib/ids.ts';
 import { authorshipOf } from '../authorship.ts';
 import type { Context } from '../context.ts';
+import { withDefaultConcurrency } from '../default-concurrency.ts';
 import { demandRepeatedKeys, withImplied, withoutFormatKeys } from '../format-keys.ts';
 import { localPortWarnings } from '../local-ports.ts';
 import { noticesOf } from '../notices.ts';
@@ -57,7 +58,12 @@ export async function putCode(context: Context, client: ApiClient, wanted: Wante
     const { ifGeneration = generation } = flags;
     const packaged = await withVariableFiles(wanted, documentOf(wanted, current)['env']);
     const { origin } = packaged;
-    const written = documentOf({ ...wanted, packaged }, current);
+    const { document: written, notices } = withDefaultConcurrency({
+      document: documentOf({ ...wanted, packaged }, current),
+      inForce: current?.spec && documentFromWire(current.spec),
+      isGiven: isGiven(wanted.changes, 'concurrency') || packaged.implied?.isLambda === true,
+      path: wanted.path,
+    });
     const document = await withUsableDefaults(
       context,
       client,
@@ -67,6 +73,7 @@ export async function putCode(context: Context, client: ApiClient, wanted: Wante
     if (attempt === 1)
       tellNotices(context, name, [
         ...noticesOf(document, packaged),
+        ...notices,
         ...removalNotices(current, document),
         ...(await localPortWarnings(client, document)),
         ...(await replacedValueWarnings(client, document)),
@@ -103,6 +110,10 @@ async function withVariableFiles({ packaged, packageWith }: Wanted, env: unknown
   return (await packageWith?.(env)) ?? packaged;
 }
 
+function isGiven(changes: readonly Change[], key: string): boolean {
+  return changes.some((one) => one.key === key && one.value !== undefined);
+}
+
 /** @throws BatonError `invalid-argument` that names the key */
 function documentOf(
   { name, changes, packaged, command }: Wanted,
@@ -116,9 +127,8 @@ function documentOf(
     delete inForce['bufferBodyMiB'];
   demandRepeatedKeys(inForce, packaged.keys, changes);
   const changed = withoutFormatKeys(changedSettings(inForce, changes));
-  const isGiven = (key: string): boolean => changes.some((one) => one.key === key && one.value !== undefined);
   const document: Record<string, unknown> = {
-    ...withImplied(changed, packaged.implied, isGiven),
+    ...withImplied(changed, packaged.implied, (key) => isGiven(changes, key)),
     name,
     ...packaged.keys,
   };

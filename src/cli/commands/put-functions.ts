@@ -1,10 +1,12 @@
 /** Creates and updates the functions of YAML documents: for `apply`, and for `deploy` with a project file. */
-import type { ApiClient, PutFunctionReply } from '../../api/client/client.ts';
+import { documentFromWire, type ApiClient, type PutFunctionReply } from '../../api/client/client.ts';
 import { inRouteOrder } from '../../api/client/route-order.ts';
 import { authorshipOf, type Authorship } from '../authorship.ts';
 import type { Context } from '../context.ts';
+import { withDefaultConcurrency } from '../default-concurrency.ts';
 import { usage } from '../flags.ts';
 import type { Described } from '../functions-file.ts';
+import { gunicornCapacity } from '../../packaging/gunicorn.ts';
 import { platformOf } from '../../packaging/images/platform.ts';
 import { localPortWarnings } from '../local-ports.ts';
 import { noticesOf } from '../notices.ts';
@@ -73,7 +75,9 @@ export async function putFunctions(
   flags: PutFlags,
   changes: readonly Change[] = [],
 ): Promise<readonly Deployed[]> {
-  const prepared = await inRouteOrder(client, listed);
+  const prepared: Prepared[] = [];
+  for (const item of await inRouteOrder(client, listed))
+    prepared.push(await withLimit(context, client, item));
   await demandSecrets(client, prepared);
   for (const { document } of prepared)
     tellNotices(context, String(document.name), [
@@ -90,6 +94,20 @@ export async function putFunctions(
     return deploying(context, client, code, () => put(context, client, item, flags, authorship));
   });
   return replies.map((reply, i) => ({ reply, described: prepared[i] as Prepared }));
+}
+
+async function withLimit(context: Context, client: ApiClient, item: Prepared): Promise<Prepared> {
+  if (item.packaged === undefined || gunicornCapacity(item.document, item.path) === undefined) return item;
+  const name = String(item.document.name);
+  const current = await currentFunction(client, name);
+  const { document, notices } = withDefaultConcurrency({
+    document: item.document,
+    inForce: current?.spec && documentFromWire(current.spec),
+    isGiven: item.document['concurrency'] !== undefined,
+    path: item.path,
+  });
+  tellNotices(context, name, notices);
+  return { ...item, document };
 }
 
 /** Whether the document says which requests the revision gets. */

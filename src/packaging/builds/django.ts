@@ -1,6 +1,7 @@
 /** Django leaves its static files to a web server: https://docs.djangoproject.com/en/stable/howto/static-files/deployment/ */
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { GUNICORN } from '../gunicorn.ts';
 import type { Step } from './step.ts';
 
 const SERVER = 'baton_wsgi';
@@ -48,5 +49,5 @@ export const collectStaticStep: Step = {
 /** @returns undefined unless `collectStaticStep` wrote the module */
 export function djangoCommand(directory: string): readonly string[] | undefined {
   if (!existsSync(join(directory, `${SERVER}.py`))) return undefined;
-  return ['sh', '-c', `exec .venv/bin/python -m gunicorn --timeout 0 --bind "$HOST:$PORT" ${SERVER}`];
+  return ['sh', '-c', `exec .venv/bin/python ${GUNICORN} ${SERVER}`];
 }

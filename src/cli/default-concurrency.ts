@@ -1,0 +1,54 @@
+/**
+ * Limits the concurrency of a function to the capacity of the gunicorn that baton chose for it. Without a limit, the autoscaler waits for 70
+ * requests while the server handles one. Threads would help too, but only the user knows whether the application is thread-safe.
+ */
+import { defaultTarget } from '../api/resources/spec.ts';
+import { gunicornCapacity } from '../packaging/gunicorn.ts';
+
+type Document = Readonly<Record<string, unknown>>;
+
+export interface Deployment {
+  readonly document: Document;
+  /** The function's present document; undefined: it is new. */
+  readonly inForce: Document | undefined;
+  /** This deployment sets `concurrency`. Otherwise the document may have inherited it. */
+  readonly isGiven: boolean;
+  readonly path: string | undefined;
+}
+
+export interface Limited {
+  readonly document: Document;
+  readonly notices: readonly string[];
+}
+
+export function withDefaultConcurrency({ document, inForce, isGiven, path }: Deployment): Limited {
+  const unchanged = (...notices: string[]): Limited => ({ document, notices });
+  const before = Number(inForce?.['concurrency'] ?? 0);
+  // The cluster does not store who set a key, so any other value counts as the user's.
+  const wasDefault = inForce !== undefined && before === gunicornCapacity(inForce);
+  const isLimited = Number(document['concurrency'] ?? 0) > 0;
+  const hasTarget = (document['target'] ?? defaultTarget(0)) !== defaultTarget(0);
+  if (isGiven || hasTarget || (isLimited && !wasDefault)) return unchanged();
+  const capacity = gunicornCapacity(document, path);
+  if (capacity === undefined) {
+    if (!isLimited) return unchanged();
+    if (runsGunicorn(document))
+      return unchanged(`concurrency stays ${before}; if gunicorn now serves more requests at once, raise it`);
+    const notice = `concurrency=${before} was the limit for gunicorn, and is no longer set`;
+    return { document: { ...document, concurrency: 0 }, notices: [notice] };
+  }
+  const serves = `gunicorn serves ${capacity === 1 ? 'one request' : `${capacity} requests`} at a time`;
+  // It may keep state in its one sandbox, or its limit was removed on purpose.
+  if (inForce !== undefined && before === 0 && runsGunicorn(inForce))
+    return unchanged(
+      `warning: ${serves}, and others wait; set concurrency=${capacity} to start sandboxes for them`,
+    );
+  const threads =
+    capacity === 1 ? '; if the application is thread-safe, add --env GUNICORN_CMD_ARGS=--threads=8' : '';
+  const notices = capacity === before ? [] : [`${serves}, so it gets concurrency=${capacity}${threads}`];
+  return { document: { ...document, concurrency: capacity }, notices };
+}
+
+function runsGunicorn({ command = [] }: Document): boolean {
+  return (command as readonly string[]).some((word) => word.includes('gunicorn'));
+}
