@@ -18,6 +18,7 @@ export function addProcessCommands(
   const config = ['--config <file>', 'configuration file (docs/reference/configuration.md)'] as const;
   const dev = program
     .command('dev')
+    .summary('run functions locally, and redeploy them when their files change')
     .description('run functions in one local process, and redeploy them when their files change')
     .argument(
       '[path]',

@@ -11,6 +11,7 @@ export interface BuildFlags {
 
 export function addBuildOptions(command: Command): Command {
   return command
+    .optionsGroup('Build:')
     .option('--build', 'install and build, even if the directory would run as it is')
     .option('--no-build', 'take the directory as it is, without installing or building')
     .option('--build-command <command>', 'build with this shell command instead of the project’s build');

@@ -2,6 +2,7 @@
 import { Command, CommanderError } from 'commander';
 import { isBatonError } from '../lib/errors.ts';
 import { collect, usage } from './flags.ts';
+import { configureHelp, groupCommands } from './help.ts';
 import { renderError, type Terminal } from './terminal.ts';
 
 export interface ProgramOptions {
@@ -15,11 +16,14 @@ export interface ProgramOptions {
 
 const EXAMPLES = `
 Examples:
+  baton dev examples/hello.ts            # run a function here, without a cluster
   baton up --detach                      # start a local cluster
   baton deploy examples/hello.ts         # deploy a function
   baton invoke hello '?name=you'         # call it
   baton status                           # check the health of the cluster
   baton down                             # stop the cluster
+
+Run baton COMMAND --help for the arguments and flags of a command.
 `;
 
 /** @param argv the arguments; if they start a process of a cluster, the other commands are not loaded */
@@ -27,22 +31,23 @@ export async function makeProgram(options: ProgramOptions, argv: readonly string
   const { terminal, self, addProcessCommands } = options;
   const processes = configured(new Command('baton'), options);
   addProcessCommands(processes);
-  if (processes.commands.some((command) => command.name() === argv[0])) return withGlobalFlags(processes);
+  if (processes.commands.some((command) => command.name() === argv[0])) return groupCommands(processes);
   const { addPeoplesCommands } = await import('./commands/index.ts');
   const { UserCommand } = await import('./user-command.ts');
   const program = configured(new UserCommand('baton', terminal), options);
   addPeoplesCommands(program, self);
   addProcessCommands(program);
-  return withGlobalFlags(program);
+  return groupCommands(program);
 }
 
 function configured<Program extends Command>(
   program: Program,
   { terminal, version }: ProgramOptions,
 ): Program {
+  configureHelp(program, terminal);
   return program
     .description('run functions on a highly available cluster')
-    .version(version)
+    .optionsGroup('Connection:')
     .option(
       '--dir <dir>',
       'directory of a local cluster (default: BATON_DIR, or the nearest .baton in this or a parent directory)',
@@ -61,23 +66,14 @@ function configured<Program extends Command>(
       '--certs <dir>',
       'directory with ca.crt, tls.crt and tls.key, for a cluster with TLS (default: BATON_CERTS)',
     )
+    .optionsGroup('Output:')
     .option('-o, --output <format>', 'output format: table, wide, json or yaml (default: table)')
     .option('--json', 'same as -o json')
+    .version(version, '-V, --version', 'show the version')
+    .helpOption('-h, --help', 'show this help')
     .addHelpText('after', EXAMPLES)
     .showSuggestionAfterError(true)
-    .configureOutput({ writeOut: (text) => terminal.out(text), writeErr: (text) => terminal.err(text) })
     .exitOverride();
-}
-
-/** Accepts the global flags after the command too. */
-function withGlobalFlags(program: Command): Command {
-  for (const command of program.commands) {
-    command.exitOverride().configureOutput(program.configureOutput());
-    for (const option of program.options)
-      if (!command.options.some((own) => own.long === option.long) && option.long !== '--version')
-        command.addOption(option);
-  }
-  return program;
 }
 
 /** Word processors and web pages turn the beginning of `--min` into a dash. It would be taken for an argument. */

@@ -22,18 +22,13 @@ export interface SettingFlags {
 
 export function addSettingOptions<Own extends Command>(command: Own): Own {
   return command
+    .optionsGroup('Runtime:')
+    .option('--env <key=value>', 'set an environment variable; KEY- unsets it; repeatable', collect)
     .option(
-      '--concurrency <n>',
-      'concurrency limit: requests in flight per sandbox, 0 for no limit (default: 0)',
-      wholeNumber('--concurrency'),
+      '--env-file <file>',
+      'read environment variables from a file of KEY=VALUE lines; repeatable',
+      collect,
     )
-    .option(
-      '--target <n>',
-      'autoscaling target: requests in flight per sandbox (default: the concurrency limit, or 100)',
-      wholeNumber('--target'),
-    )
-    .option('--min <n>', 'minimum number of sandboxes (default: 0)', wholeNumber('--min'))
-    .option('--max <n>', 'maximum number of sandboxes, 0 for no limit (default: 0)', wholeNumber('--max'))
     .option(
       '--timeout <time>',
       'time limit for the response headers: a duration such as 30s, or milliseconds (default: 60s)',
@@ -50,15 +45,22 @@ export function addSettingOptions<Own extends Command>(command: Own): Own {
     )
     .option('--access <mode>', 'who may call: public, internal, key or jwt (default: public)')
     .option('--arg <word>', 'argument for an image’s ENTRYPOINT, instead of its CMD; repeatable', collect)
-    .option('--env <key=value>', 'set an environment variable; KEY- unsets it; repeatable', collect)
-    .option(
-      '--env-file <file>',
-      'read environment variables from a file of KEY=VALUE lines; repeatable',
-      collect,
-    )
     .option(
       '--set <key=value>',
       'set any other key (docs/reference/function-keys.md), such as selector.disk=ssd; KEY- restores the default; repeatable',
       collect,
-    );
+    )
+    .optionsGroup('Scaling:')
+    .option(
+      '--concurrency <n>',
+      'concurrency limit: requests in flight per sandbox, 0 for no limit (default: 0)',
+      wholeNumber('--concurrency'),
+    )
+    .option(
+      '--target <n>',
+      'autoscaling target: requests in flight per sandbox (default: the concurrency limit, or 100)',
+      wholeNumber('--target'),
+    )
+    .option('--min <n>', 'minimum number of sandboxes (default: 0)', wholeNumber('--min'))
+    .option('--max <n>', 'maximum number of sandboxes, 0 for no limit (default: 0)', wholeNumber('--max'));
 }

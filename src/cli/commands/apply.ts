@@ -28,6 +28,7 @@ interface ApplyFlags {
 export function addApplyCommand(program: UserCommand): void {
   program
     .command('apply')
+    .summary('create or update functions from YAML documents')
     .description('create or update functions from YAML documents (keys: docs/reference/function-keys.md)')
     .requiredOption('-f, --file <file...>', 'files, or directories of YAML files; - reads standard input')
     .addOption(messageOption())

@@ -21,6 +21,7 @@ const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 export function addBackupCommands(program: UserCommand): void {
   program
     .command('backup')
+    .summary('back up functions, secrets, tokens and settings to a file')
     .description(
       'back up functions, their code, encrypted secrets and certificates, API tokens, quotas and the audit list to a file',
     )

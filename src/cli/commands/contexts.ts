@@ -50,6 +50,7 @@ export function addContextCommands(program: UserCommand): void {
     .description('list, select and remove the clusters that baton login saved');
   group
     .command('list', { isDefault: true })
+    .alias('ls')
     .description('list the contexts, without their tokens')
     .runs(list);
   group

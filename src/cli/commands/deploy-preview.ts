@@ -40,6 +40,7 @@ interface Flags extends PreviewFlags, PutFlags {
 
 export function addPreviewOptions(command: UserCommand): void {
   command
+    .optionsGroup('Preview:')
     .option(
       '--preview <name>',
       'deploy beside production as FUNCTION--NAME, without its secrets and triggers',

@@ -51,15 +51,20 @@ interface DeployFlags extends SettingFlags, PutFlags, PreviewFlags, BuildFlags {
   readonly port?: number;
 }
 
+const DESCRIPTION =
+  'deploy a function: a JavaScript or TypeScript handler, a Node or Python server (Express, Flask, Django), a framework project (Next.js, Nuxt, SvelteKit, Astro), a static site, a Go module, a Lambda handler, a Cloudflare Worker, an executable, a Dockerfile or a container image';
+
 export function addDeployCommand(program: UserCommand): void {
   const command = program
     .command('deploy')
-    .description('deploy a module, a program or a directory as a function')
+    .summary('deploy a handler, a web application, a static site or a container image')
+    .description(DESCRIPTION)
     .argument(
       '[path]',
-      'a .ts or .js module, a Python script, an executable, or a directory that contains one (default: the nearest baton.yaml in this or a parent directory)',
+      'a project directory, a .ts or .js module, a Python script or an executable (default: the nearest baton.yaml in this or a parent directory)',
     )
     .argument('[command...]', 'after --: the command that starts a program')
+    .optionsGroup('Source:')
     .option(
       '--name <name>',
       'function name, or the function to select from baton.yaml (default: the base name of the path)',
@@ -67,15 +72,13 @@ export function addDeployCommand(program: UserCommand): void {
     .option(
       '--image <image>',
       'deploy a container image instead of a path: nginx:1.27, oci:DIRECTORY, docker-archive:FILE',
-    )
-    .addOption(messageOption())
-    .option('--platform <platform>', PLATFORM_HELP)
-    .option('--replica <id>', 'send the request to this replica of a local cluster');
-  addPreviewOptions(command);
+    );
   addBuildOptions(command)
     .option('--dockerfile', 'build the directory’s Dockerfile, whatever else it holds')
+    .option('--platform <platform>', PLATFORM_HELP)
     .option('--plan', 'print how the directory would be built and started, and change nothing');
-  addCanaryOptions(addSettingOptions(command))
+  addSettingOptions(command)
+    .optionsGroup('Runtime:')
     .option(
       '--port <port>',
       'fixed port on which a program or image serves requests (default: $PORT, or an exposed port)',
@@ -85,12 +88,15 @@ export function addDeployCommand(program: UserCommand): void {
       '--user <user[:group]>',
       'user that runs an image’s program, by name or number (default: the image’s)',
     )
+    .optionsGroup('Release:')
+    .addOption(messageOption())
     .option(
       '--traffic <percent>',
       'percentage of requests for this revision (default: 100)',
       percentage('--traffic'),
     )
-    .option('--tag <tag>', 'make this revision callable as NAME--TAG')
+    .option('--tag <tag>', 'make this revision callable as NAME--TAG');
+  addCanaryOptions(command)
     .option(
       '--if-generation <n>',
       'fail unless the function is at this generation; 0: unless it is new',
@@ -100,7 +106,11 @@ export function addDeployCommand(program: UserCommand): void {
     .option(
       '-y, --yes',
       'do not ask before removing variables, giving staged secrets to unchanged code, or replacing a function that was deployed from elsewhere',
-    )
+    );
+  addPreviewOptions(command);
+  command
+    .optionsGroup('Connection:')
+    .option('--replica <id>', 'send the request to this replica of a local cluster')
     .addHelpText(
       'after',
       `

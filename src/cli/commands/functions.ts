@@ -1,4 +1,4 @@
-/** The commands that create, call, route and delete functions, in the order of `baton --help`. */
+/** The commands that create, call, route and delete functions. */
 import { functionName } from '../../lib/ids.ts';
 import { counted } from '../quantities.ts';
 import type { UserCommand } from '../user-command.ts';

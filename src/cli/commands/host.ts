@@ -70,7 +70,7 @@ export function addHostCommands(program: UserCommand): void {
         .default(1),
     )
     .runs(createToken);
-  host.command('list').description('list the hosts of the cluster').runs(list);
+  host.command('list').alias('ls').description('list the hosts of the cluster').runs(list);
   host
     .command('remove')
     .description('drain a host, remove it from the cluster and revoke its credentials')

@@ -26,7 +26,7 @@ interface EnableFlags {
 const HTTPS_HELP = `
 Examples:
   baton https enable --email ops@example.com
-  baton https enable --email ops@example.com --directory https://ca.internal/acme/directory --ca root.crt
+  baton https enable --email ops@example.com --directory https://ca.internal/directory --ca root.crt
 `;
 const CERT_HELP = `
 Examples:
@@ -110,6 +110,7 @@ function addCertCommands(program: UserCommand): void {
     .addHelpText('afterAll', CERT_HELP);
   cert
     .command('list')
+    .alias('ls')
     .description('list the certificates, and the hosts that wait for one')
     .runs(async (context) => {
       const { rows, account } = await context.call('listCertificates', { function: '' });

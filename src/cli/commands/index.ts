@@ -1,4 +1,4 @@
-/** The commands for users, in the order of `baton --help`. */
+/** The commands for users. */
 import type { UserCommand } from '../user-command.ts';
 import { addBackupCommands } from './backup.ts';
 import { addClusterCommands } from './cluster.ts';
@@ -13,6 +13,7 @@ import { addInspectCommands } from './inspect.ts';
 import { addKeyCommands } from './key.ts';
 import { addLoginCommand } from './login.ts';
 import { addOperateCommands } from './operate.ts';
+import { addOtherWords } from './other-words.ts';
 import { addQuotaCommands } from './quota.ts';
 import { addSecretCommands } from './secret.ts';
 import { addTokenCommands } from './token.ts';
@@ -35,4 +36,5 @@ export function addPeoplesCommands(program: UserCommand, self: readonly string[]
   addBackupCommands(program);
   addGenerateCommands(program);
   addCompletionCommands(program);
+  addOtherWords(program);
 }

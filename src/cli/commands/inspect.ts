@@ -18,15 +18,16 @@ import { workerState, type Column } from '../output.ts';
 export function addInspectCommands(program: UserCommand): void {
   program
     .command('get')
+    .aliases(['list', 'ls'])
     .description('list functions, routes, workers, sandboxes, data-planes or replicas')
-    .argument('<kind>', KIND_WORDS.join(', '))
+    .argument('[kind]', `${KIND_WORDS.join(', ')} (default: functions)`)
     .argument('[name]', 'show only this object')
     .addHelpText(
       'after',
-      '\nExamples:\n  baton get functions\n  baton get sandboxes -o json\n  baton get workers -o wide\n',
+      '\nExamples:\n  baton list\n  baton get sandboxes -o json\n  baton get workers -o wide\n',
     )
-    .runs(async (context, text: string, name: string | undefined) => {
-      const kind = kindOf(text);
+    .runs(async (context, text: string | undefined, name: string | undefined) => {
+      const kind = kindOf(text ?? 'functions');
       await context.withClient((client) => get(context, client, kind, name));
     });
 

@@ -30,6 +30,7 @@ export function addKeyCommands(program: UserCommand): void {
     .runs(create);
   key
     .command('list')
+    .alias('ls')
     .description('list the keys of a function, without their secrets')
     .argument('<function>', 'function name')
     .runs(async (context, fn: string) => {

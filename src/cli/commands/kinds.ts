@@ -23,10 +23,27 @@ export const KIND_ALIASES: Readonly<Record<string, Kind>> = {
   replicas: 'replicas',
 };
 
+/** Objects that `get` does not list, and the commands that do. */
+const LISTED_ELSEWHERE: ReadonlyMap<string, string> = new Map([
+  ['secret', 'secret list'],
+  ['token', 'token list'],
+  ['key', 'key list NAME'],
+  ['quota', 'quota list'],
+  ['cert', 'cert list'],
+  ['host', 'host list'],
+  ['context', 'context list'],
+  ['preview', 'preview list'],
+  ['call', 'calls list'],
+  ['revision', 'revisions NAME'],
+  ['event', 'events'],
+]);
+
 export function kindOf(text: string): Kind {
   const kind = Object.hasOwn(KIND_ALIASES, text) ? KIND_ALIASES[text] : undefined;
   if (kind !== undefined) return kind;
-  throw usage('KIND', `${JSON.stringify(text)} is not a kind`, `use ${KIND_WORDS.join(', ')}`);
+  const command = LISTED_ELSEWHERE.get(text.replace(/s$/, ''));
+  const hint = command === undefined ? `use ${KIND_WORDS.join(', ')}` : `run baton ${command}`;
+  throw usage('KIND', `${JSON.stringify(text)} is not a kind`, hint);
 }
 
 export function only<Row extends { readonly id: string }>(

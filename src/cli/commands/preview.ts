@@ -39,6 +39,7 @@ export function addPreviewCommands(program: UserCommand): void {
     .addHelpText('afterAll', HELP);
   preview
     .command('list')
+    .alias('ls')
     .description('list previews with their functions and their expiry')
     .runs(async (context) => {
       const rows = await context.withClient(previewsOf);

@@ -95,6 +95,7 @@ export function addQuotaCommands(program: UserCommand): void {
     .runs(set);
   quota
     .command('list')
+    .alias('ls')
     .description('list the quotas, with their use against each limit')
     .runs(async (context) => {
       const { rows } = await context.call('listQuotas', {});

@@ -25,6 +25,7 @@ interface RequestFlags {
 export function addRequestsCommand(program: UserCommand): void {
   program
     .command('requests')
+    .summary('list recent requests, with all failed, slow and cold ones')
     .description('list recent requests: all failed, slow and cold ones, and a sample of the others')
     .argument('[name]', 'function name')
     .option('--failed', 'show only failed requests')

@@ -28,6 +28,7 @@ interface TrafficFlags {
 export function addRevisionCommands(program: UserCommand): void {
   program
     .command('revisions')
+    .summary('list the revisions of a function, with their traffic and errors')
     .description(
       'list the revisions of a function with their authors, changes, traffic, error rate and latency',
     )

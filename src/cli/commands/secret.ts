@@ -80,6 +80,7 @@ export function addSecretCommands(program: UserCommand): void {
   );
   secret
     .command('list')
+    .alias('ls')
     .description('list secrets with their versions and dates, without their values')
     .argument('[function]', 'function name (default: all)')
     .runs(list);

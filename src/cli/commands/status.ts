@@ -28,6 +28,7 @@ import type { UserCommand } from '../user-command.ts';
 export function addStatusCommand(program: UserCommand): void {
   program
     .command('status')
+    .summary('show the health of the cluster and its functions')
     .description('show the health of the cluster: leader, replicas, data planes, workers and functions')
     .addHelpText(
       'after',

@@ -10,7 +10,8 @@ const HELP = `
 Roles:
   view      read everything except the values of environment variables
   deploy    view, plus deploy, route, roll back and delete functions
-  operate   deploy, plus cordon, drain and transfer leadership; without a prefix, also manage tokens and quotas, back up and restore
+  operate   deploy, plus cordon, drain and transfer leadership; without a prefix, also manage
+            tokens and quotas, back up and restore
 
 Examples:
   baton token create ci --role deploy --prefix shop- --expires 90d > ci.token
@@ -56,6 +57,7 @@ export function addTokenCommands(program: UserCommand): void {
     .runs(create);
   token
     .command('list')
+    .alias('ls')
     .description('list the tokens, without their secrets')
     .runs(async (context) => {
       const { rows } = await context.call('listTokens', {});

@@ -29,6 +29,7 @@ interface TopFlags {
 export function addTopCommand(program: UserCommand): void {
   program
     .command('top')
+    .summary('show the rate, errors and latency of functions, failing ones first')
     .description('show rate, errors, latency, sandboxes and backlog of functions, failing ones first')
     .argument('[name]', 'show only functions whose names contain this text')
     .addOption(

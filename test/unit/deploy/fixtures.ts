@@ -39,7 +39,7 @@ function help(...command: readonly string[]): string {
 
 /** The commands that `baton --help` lists. */
 export function commands(): string[] {
-  const [, list = ''] = /^Commands:\n((?: .*\n)+)/m.exec(help()) ?? [];
+  const [list = ''] = help().split('\nConnection:\n');
   return [...list.matchAll(/^ {2}([a-z][a-z-]*)/gm)].map((match) => match[1] ?? '');
 }
 

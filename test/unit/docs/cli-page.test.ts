@@ -101,7 +101,9 @@ function notesOf(command: Command): string {
     .map((paragraph) => {
       const [title = '', ...lines] = paragraph.split(/\n {2}/);
       const language = title === 'Examples:' ? 'sh' : 'text';
-      return lines.length === 0 ? prose(title) : `${title}\n\n\`\`\`${language}\n${lines.join('\n')}\n\`\`\``;
+      return lines.length === 0
+        ? prose(title.replaceAll('\n', ' '))
+        : `${title}\n\n\`\`\`${language}\n${lines.join('\n')}\n\`\`\``;
     })
     .join('\n\n');
 }
@@ -122,7 +124,7 @@ function section(command: Command): string {
 }
 
 function indexRow(command: Command): readonly string[] {
-  return [`[\`${command.name()}\`](#baton-${command.name()})`, prose(command.description())];
+  return [`[\`${command.name()}\`](#baton-${command.name()})`, prose(help.subcommandDescription(command))];
 }
 
 const markdown = [
