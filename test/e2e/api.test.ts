@@ -303,7 +303,7 @@ describe('the responses of a cluster with real sandboxes', () => {
   const cluster = new TestCluster();
   let pebble: Pebble | undefined;
   beforeAll(async () => {
-    await cluster.up();
+    await cluster.up('--data-planes', '1');
     if (hasPebble)
       pebble = await Pebble.open({ host: '127.0.0.1', ports: await freePorts('127.0.0.1', 4), httpPort: 80 });
     await cluster.reconciled();
@@ -312,7 +312,7 @@ describe('the responses of a cluster with real sandboxes', () => {
 
   // The leader sends a handler's result as it is; a follower has decoded it from protobuf.
   it.each(['leader', 'follower'])('match /openapi.json on every route of the %s', async (role) => {
-    const { leader } = await cluster.status();
+    const { leader, term } = await cluster.status();
     const base = cluster.view.replicas.find(({ id }) => (id === leader) === (role === 'leader'))?.http ?? '';
     const checker = new ReplyChecker(JSON.parse((await http(`${base}/openapi.json`)).body) as OpenApi);
     const values: Record<string, string> = {
@@ -324,7 +324,6 @@ describe('the responses of a cluster with real sandboxes', () => {
     const send = async (route: string, body?: object, status = 200): Promise<Record<string, unknown>> => {
       const [method = '', url = ''] = route.split(' ');
       const type = Buffer.isBuffer(body) ? 'application/octet-stream' : 'application/json';
-      // A busy machine can cause an election, during which the API returns 503.
       const response = await until(`a leader for ${route}`, async () => {
         const attempt = await fetch(base + url.replaceAll(/\{\w+\}/g, (name) => values[name] ?? ''), {
           method,
@@ -334,6 +333,10 @@ describe('the responses of a cluster with real sandboxes', () => {
           }),
         });
         if (attempt.status !== 503 || status === 503) return attempt;
+        // A busy machine can cause an election. Any other 503 fails the test.
+        const lacksLeader = ['no-leader', 'not-leader'].includes(attempt.headers.get('x-baton-error') ?? '');
+        const now = await cluster.status();
+        if (!lacksLeader && now.leader === leader && now.term === term) return attempt;
         await attempt.text();
         return undefined;
       });
