@@ -51,6 +51,8 @@ const logic: Options = {
   maxWorkers: 2,
 };
 const processes: Options = { globalSetup: ['test/setup/build.ts'] };
+/** See `TestCluster.run`. The other tiers start a process for every command. */
+const system: Options = { ...processes, env: { BATON_TEST_IN_PROCESS: '1' } };
 
 /** Projects run in this order, one after the other. package.json groups them into tiers (docs/internals/testing.md). */
 const PROJECTS: Readonly<Record<string, Options>> = {
@@ -62,14 +64,15 @@ const PROJECTS: Readonly<Record<string, Options>> = {
   },
   'logic-isolated': { ...logic, include: ISOLATED },
   failover: { ...processes, include: FAILOVER },
-  'system-exclusive': { ...processes, maxWorkers: 1, include: EXCLUSIVE },
+  'system-exclusive': { ...system, maxWorkers: 1, include: EXCLUSIVE },
   'system-parallel': {
-    ...processes,
+    ...system,
     maxWorkers: 3,
     include: ['test/{integration,e2e}/**/*.test.ts'],
     exclude: [...LONG_SYSTEM, ...FAILOVER, ...SHARED, ...EXCLUSIVE],
   },
   'system-shared': {
+    ...system,
     maxWorkers: 3,
     include: SHARED,
     globalSetup: ['test/setup/build.ts', 'test/setup/shared-cluster.ts'],

@@ -35,7 +35,7 @@ it.concurrent.each([
   expect((await http(`${url}/loop`)).status).toBe(504);
   for (let call = 0; call < 3; call++) expect((await http(url)).body).toBe('ok');
   await until('the event', async () => {
-    const { stdout } = await cluster.baton('events', '--function', name, '--kind', 'withdrawn', '--json');
+    const { stdout } = await cluster.run('events', '--function', name, '--kind', 'withdrawn', '--json');
     return stdout.includes('it is unreachable');
   });
 });

@@ -1,6 +1,7 @@
 /** A real cluster for tests: processes, command line, HTTP. */
 import { execFile } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Agent, request } from 'node:http';
@@ -10,6 +11,7 @@ import { systemClock } from '../../src/adapters/system/clock.ts';
 import { until as untilResult, type Attempt } from '../../src/lib/waiting.ts';
 import { packageFunction } from '../../src/packaging/package-function.ts';
 import type { ClusterView } from '../../cluster/local/local-cluster.ts';
+import type * as CommandLine from '../../src/bin/command-line.ts';
 import type { StatusView } from '../../src/cli/commands/status.ts';
 
 export type { ClusterView, StatusView };
@@ -41,6 +43,48 @@ export function baton(...args: string[]): Promise<Ran> {
       },
     );
   });
+}
+
+/** These commands only call the API: they start no process of a cluster, and wait for no signal. */
+const API_COMMANDS: ReadonlySet<string> = new Set([
+  'status',
+  'get',
+  'describe',
+  'events',
+  'logs',
+  'requests',
+  'top',
+  'revisions',
+  'calls',
+  'deploy',
+  'delete',
+  'rollback',
+  'traffic',
+  'trigger',
+  'preview',
+  'restore',
+  'token',
+  'quota',
+  'cordon',
+  'uncordon',
+  'drain',
+  'transfer-leadership',
+]);
+
+/** Runs the built command line in this process, which saves the CPU time of a start. */
+async function batonInProcess(...args: string[]): Promise<Ran> {
+  const bundle = join(packageRoot(), 'dist', 'processes', 'command-line.cjs');
+  const { run, batonVersion } = createRequire(import.meta.url)(bundle) as typeof CommandLine;
+  const stdout: Buffer[] = [];
+  let stderr = '';
+  const terminal = {
+    out: (text: string | Uint8Array) => void stdout.push(Buffer.from(text)),
+    err: (text: string) => void (stderr += text),
+    ask: undefined,
+  };
+  const self = [process.execPath, '--no-warnings', batonProgram()];
+  const code = await run({ terminal, version: batonVersion(), self, addProcessCommands: () => {} }, args);
+  return { code, stdout: Buffer.concat(stdout).toString('utf8'), stderr };
 }
 
 export interface Answer {
@@ -93,6 +137,8 @@ export class TestCluster {
   upOutput = '';
   readonly dir: string;
   view!: ClusterView;
+  /** Whether {@link run} may avoid a process. vitest.config.ts sets the variable for `test:system`. */
+  isInProcess: boolean = process.env['BATON_TEST_IN_PROCESS'] === '1';
 
   constructor(dir: string = mkdtempSync(join(tmpdir(), 'baton-e2e-'))) {
     this.dir = dir;
@@ -110,9 +156,15 @@ export class TestCluster {
     return baton(...args, '--dir', this.dir);
   }
 
+  /** Like {@link baton}, but cheap enough for a poll. The command must end by itself, and not read the standard input. */
+  run(...args: string[]): Promise<Ran> {
+    const needsProcess = !this.isInProcess || !API_COMMANDS.has(args[0] ?? '');
+    return needsProcess ? this.baton(...args) : batonInProcess(...args, '--dir', this.dir);
+  }
+
   /** Runs a command that must succeed, and reads its JSON. */
   async json<T>(...args: string[]): Promise<T> {
-    const ran = await this.baton(...args, '-o', 'json');
+    const ran = await this.run(...args, '-o', 'json');
     if (ran.code !== 0) throw new Error(`baton ${args.join(' ')}: exit ${ran.code}: ${ran.stderr}`);
     return JSON.parse(ran.stdout) as T;
   }

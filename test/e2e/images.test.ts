@@ -51,7 +51,7 @@ describe.skipIf(missing !== '')(`an image${missing && `: ${missing}`}`, () => {
     [registry, guarded] = await Promise.all([startRegistry(), startRegistry({ isPrivate: true })]);
     vi.stubEnv('REGISTRY_AUTH_FILE', join(directory, 'auth.json'));
     logIn('secret');
-    await cluster.up('--replicas', '1', '--data-planes', '1');
+    await cluster.up('--replicas', '1', '--data-planes', '1', '--workers', '1');
   });
   afterAll(async () => {
     vi.unstubAllEnvs();

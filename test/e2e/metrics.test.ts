@@ -128,7 +128,7 @@ it('a canary that fails every fifth request is rolled back, and top and revision
     async () => {
       await Promise.all(Array.from({ length: 5 }, () => http(`${urls()[0]}/function/${NAME}--2`)));
       const [row] = await cluster.json<FunctionMetrics[]>('top', NAME);
-      const { stdout } = await cluster.baton('revisions', NAME);
+      const { stdout } = await cluster.run('revisions', NAME);
       return (
         row?.state === 'failing' &&
         /^1 +\w+ +100% .*\n2 +\w+ +0% .* \d+ +[1-9][\d.]*% +[\d.]+ m?s /m.test(stdout)

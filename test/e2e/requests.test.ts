@@ -65,7 +65,7 @@ function call(
 /** Prints once the output has the text, since workers and data planes report independently. */
 function printed(text: string, ...args: string[]): Promise<string> {
   return until(`${text} in baton ${args.join(' ')}`, async () => {
-    const { stdout } = await cluster.baton(...args);
+    const { stdout } = await cluster.run(...args);
     return stdout.includes(text) && stdout;
   });
 }
@@ -384,8 +384,8 @@ it('events survive a change of leader, also for a stream over HTTP', async () =>
   const before = await events();
   expect(before).not.toEqual([]);
   await follow('/v1/events/follow?function=locked&limit=0', '"kind":"deleted"', async () => {
-    await until('a transfer', async () => (await cluster.baton('transfer-leadership')).code === 0);
-    await until('the deletion', async () => (await cluster.baton('delete', 'locked')).code === 0);
+    await until('a transfer', async () => (await cluster.run('transfer-leadership')).code === 0);
+    await until('the deletion', async () => (await cluster.run('delete', 'locked')).code === 0);
   });
   await expect
     .poll(async () => (await events()).slice(0, before.length), { timeout: 20_000 })
@@ -406,8 +406,8 @@ it('names a data plane that does not answer', async () => {
 
 it('names a worker that is down, also to a leader that has never heard it', async () => {
   cluster.kill(cluster.view.workers[0]?.pid ?? 0);
-  const notes = async (): Promise<string> => (await cluster.baton('logs', 'shop')).stderr;
+  const notes = async (): Promise<string> => (await cluster.run('logs', 'shop')).stderr;
   await expect.poll(notes, { timeout: 20_000 }).toContain('worker w1 does not answer');
-  await until('a transfer', async () => (await cluster.baton('transfer-leadership')).code === 0);
+  await until('a transfer', async () => (await cluster.run('transfer-leadership')).code === 0);
   await expect.poll(notes, { timeout: 20_000 }).toContain('worker w1 does not answer');
 });

@@ -49,7 +49,7 @@ it('one deployment serves the domain, retries the webhook and schedules the nigh
 
   await cluster.json('trigger', 'shop-worker');
   await until('the nightly job', async () =>
-    (await cluster.baton('logs', 'shop-worker')).stdout.includes('reorder: pot'),
+    (await cluster.run('logs', 'shop-worker')).stdout.includes('reorder: pot'),
   );
 });
 

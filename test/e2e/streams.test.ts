@@ -159,7 +159,7 @@ describe('a stream of a sandbox that is withdrawn', () => {
     const chat = antClient(Number(new URL(url).port)).chat(new Metadata(), {});
     const outcome = outcomeOf(chat, []);
     chat.write('a');
-    await until('the call', async () => (await cluster.baton('logs', 'ant')).stdout.includes('called'));
+    await until('the call', async () => (await cluster.run('logs', 'ant')).stdout.includes('called'));
     await version(2);
     expect(await outcome).toMatchObject({ code: status.UNAVAILABLE });
   });
