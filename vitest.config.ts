@@ -9,7 +9,7 @@ const LONG = [
   'test/{unit,property,sim}/**/*.long.test.ts',
   'test/mutants/**/*.test.ts',
   'test/unit/{bench,chaos,mutants,sim}/**/*.test.ts',
-  'test/unit/house/{commit,flags,layers,result-file}.test.ts',
+  'test/unit/house/{commit,flags,layers,parts,result-file}.test.ts',
 ];
 /**
  * These replace modules, change globals for good, or change directory, which esbuild reads once.

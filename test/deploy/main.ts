@@ -1,5 +1,5 @@
 /**
- * `npm run test:deploy -- [--only schemas,containers,systemd,static,https,disaster,cgroup2] [--cache DIR]`: tries what is in deploy/. Exit code 1: a part failed.
+ * `npm run test:deploy -- [--list] [--failed] [--only schemas,containers,systemd,static,https,disaster,cgroup2] [--cache DIR]`: tries what is in deploy/. Exit code 1: a part failed.
  * `--cache` keeps the Debian systems for the next run.
  *
  * Parts with machines run in pid and mount namespaces of their own. However such a part ends, the kernel removes its processes, mounts and
@@ -11,6 +11,7 @@ import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { basename, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { Flags } from '../setup/flags.ts';
+import { PART_FLAGS, Parts, resultsFile } from '../setup/parts.ts';
 import { removeCgroups } from './cgroups.ts';
 
 const FOR_MACHINES = ['debootstrap', 'ip', 'nsenter', 'pgrep', 'setpriv', 'unshare'];
@@ -27,12 +28,15 @@ const PROGRAMS: Readonly<Record<string, readonly string[]>> = {
 const APART = ['unshare', '--pid', '--kill-child', '--mount-proc', 'sh', '-c', '"$@"; exit', 'sh'];
 
 const flags = new Flags('test:deploy');
-const all = Object.keys(PROGRAMS);
-const { only, cache } = flags.parse({ only: { type: 'string' }, cache: { type: 'string' } });
-const parts = only?.split(',') ?? all;
+const { cache, list, ...choice } = flags.parse({ ...PART_FLAGS, cache: { type: 'string' } });
+const parts = new Parts(Object.keys(PROGRAMS), resultsFile('deploy'), (text) => process.stdout.write(text));
+const chosen = parts.choose(choice, flags);
+if (list === true) {
+  parts.list(chosen);
+  process.exit(0);
+}
 const succeeds = (command: string): boolean => spawnSync('sh', ['-c', command]).status === 0;
-for (const part of parts) {
-  if (!all.includes(part)) flags.refuse(`--only: there is ${all.join(', ')}`);
+for (const part of chosen) {
   const missing = PROGRAMS[part]?.find((program) => !succeeds(`command -v ${program}`));
   if (missing !== undefined)
     flags.refuse(`${part} needs ${missing} — install it, or choose parts with --only`);
@@ -48,14 +52,13 @@ process.stdout.on('error', () => interrupted.abort());
 // /tmp may be in memory, and refuse device files.
 const folder = mkdtempSync('/var/tmp/baton-deploy-');
 try {
-  for (const part of parts) if (interrupted.signal.aborted || !(await passes(part))) process.exitCode = 1;
+  if (!(await parts.run(chosen, passes, interrupted.signal))) process.exitCode = 1;
 } finally {
   await removeCgroups(basename(folder));
   rmSync(folder, { recursive: true, force: true, maxRetries: 10 });
 }
 
 async function passes(part: string): Promise<boolean> {
-  process.stdout.write(`${part}\n`);
   mkdirSync(join(folder, part));
   const script = fileURLToPath(new URL(`parts/${part}.ts`, import.meta.url));
   const node = [process.execPath, ...process.execArgv, script, join(folder, part), resolve(cache ?? folder)];
@@ -67,6 +70,5 @@ async function passes(part: string): Promise<boolean> {
   await once(child, 'exit');
   interrupted.signal.removeEventListener('abort', end);
   end();
-  process.stdout.write(`${part}: ${child.exitCode === 0 ? 'passed' : 'FAILED'}\n`);
   return child.exitCode === 0;
 }
