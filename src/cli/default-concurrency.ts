@@ -3,7 +3,7 @@
  * requests while the server handles one. Threads would help too, but only the user knows whether the application is thread-safe.
  */
 import { defaultTarget } from '../api/resources/spec.ts';
-import { gunicornCapacity } from '../packaging/gunicorn.ts';
+import { gunicornCapacity } from '../packaging/python/gunicorn.ts';
 
 type Document = Readonly<Record<string, unknown>>;
 

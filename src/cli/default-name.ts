@@ -3,7 +3,7 @@ import { realpathSync } from 'node:fs';
 import { basename, extname, normalize } from 'node:path';
 import { isLabel } from '../lib/ids.ts';
 import { usage } from './flags.ts';
-import { locate } from '../packaging/source.ts';
+import { locate } from '../packaging/files/source.ts';
 
 /** In `api.v2` and `serve-1.4` the last part is a version and not a file extension. */
 const VERSION = /^\.v?\d/i;

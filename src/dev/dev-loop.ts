@@ -4,7 +4,7 @@ import { triggerLines } from '../cli/commands/trigger.ts';
 import type { Described } from '../cli/functions-file.ts';
 import { until } from '../lib/waiting.ts';
 import type { Packaged } from '../packaging/packaged.ts';
-import type { Sources } from '../packaging/plan.ts';
+import type { Sources } from '../packaging/artifact/plan.ts';
 import { hostUrl } from '../cli/host-url.ts';
 import { prepare, type Prepared } from '../cli/prepare.ts';
 import { working, workProgress } from '../cli/progress.ts';

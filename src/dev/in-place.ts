@@ -4,11 +4,11 @@ import { rmSync, statSync } from 'node:fs';
 import { basename, dirname, join, relative } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import type { Digest } from '../lib/ids.ts';
-import { listed } from '../packaging/file-choice.ts';
-import { entriesOf } from '../packaging/own-files.ts';
-import type { Sources } from '../packaging/plan.ts';
-import { isPython, isScript } from '../packaging/references.ts';
-import { codeOf } from '../packaging/source.ts';
+import { listed } from '../packaging/files/file-choice.ts';
+import { entriesOf } from '../packaging/files/own-files.ts';
+import type { Sources } from '../packaging/artifact/plan.ts';
+import { isPython, isScript } from '../packaging/files/references.ts';
+import { codeOf } from '../packaging/files/source.ts';
 import type { UnpackedArtifacts } from '../ports/unpacked-artifacts.ts';
 import { isCode, watchedIn } from './watched-files.ts';
 

@@ -3,8 +3,8 @@ import { statSync, watch, type FSWatcher } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { systemClock } from '../adapters/system/clock.ts';
 import { sleep } from '../lib/waiting.ts';
-import type { Sources } from '../packaging/plan.ts';
-import { contains, isLeftOut } from '../packaging/left-out.ts';
+import type { Sources } from '../packaging/artifact/plan.ts';
+import { contains, isLeftOut } from '../packaging/files/left-out.ts';
 import { BatonError } from '../lib/errors.ts';
 import { isOutput, watchedIn } from './watched-files.ts';
 

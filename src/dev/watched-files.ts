@@ -1,10 +1,10 @@
 /** The files in a function's directory whose changes count as edits. */
 import { fstatSync } from 'node:fs';
 import { basename, join, relative } from 'node:path';
-import { sitePackages } from '../packaging/editable.ts';
-import { ignoreRules } from '../packaging/left-out.ts';
-import { entriesOf, ownFiles } from '../packaging/own-files.ts';
-import { statOf } from '../packaging/source.ts';
+import { sitePackages } from '../packaging/python/editable.ts';
+import { ignoreRules } from '../packaging/files/left-out.ts';
+import { entriesOf, ownFiles } from '../packaging/files/own-files.ts';
+import { statOf } from '../packaging/files/source.ts';
 
 const CODE =
   /\.(?:[cm]?[jt]sx?|py|rb|php|lua|pl|sh|jar|so|wasm|html?|jinja2?|j2|ejs|hbs|pug|njk|tmpl)$|\.(?:dist|egg)-info$/;

@@ -2,19 +2,19 @@
 import { realpathSync } from 'node:fs';
 import { basename, dirname, extname, join } from 'node:path';
 import { assert } from '../lib/assert.ts';
-import { archive, type Archive, type OnProgress } from './archive.ts';
+import { archive, type Archive, type OnProgress } from './artifact/archive.ts';
 import type { FormatKeys } from './formats/keys.ts';
 import { planStart } from './formats/plan-start.ts';
 import { program, type Start } from './kinds/kind.ts';
 import { lambdaFileStart } from './kinds/lambda.ts';
 import { Project } from './kinds/project.ts';
 import { recipeOf } from './kinds/table.ts';
-import { MODULE_EXTENSIONS } from './manifest.ts';
-import type { Code, Plan } from './plan.ts';
-import { pythonStart } from './python.ts';
-import { fileCommand, isModuleFile } from './start-command.ts';
-import { invalidPath, locate, statOf } from './source.ts';
-import { findFiles, type VariableFile } from './variable-files.ts';
+import { MODULE_EXTENSIONS } from './node/manifest.ts';
+import type { Code, Plan } from './artifact/plan.ts';
+import { pythonStart } from './python/python.ts';
+import { fileCommand, isModuleFile } from './programs/start-command.ts';
+import { invalidPath, locate, statOf } from './files/source.ts';
+import { findFiles, type VariableFile } from './files/variable-files.ts';
 
 export interface PackagedFunction extends Archive, Omit<Plan, 'entries'> {}
 

@@ -14,10 +14,10 @@ import { Project, type ProjectRequest } from './kinds/project.ts';
 import { recipeOf } from './kinds/table.ts';
 import { fileStart, packageFunction, type PackageOptions } from './package-function.ts';
 import { packagedCode, type Packaged } from './packaged.ts';
-import { sourcesOf } from './plan.ts';
-import { invalidPath, locate } from './source.ts';
-import { stateWarnings } from './state-in-files.ts';
-import { variableFiles, variableValues } from './variable-files.ts';
+import { sourcesOf } from './artifact/plan.ts';
+import { invalidPath, locate } from './files/source.ts';
+import { stateWarnings } from './files/state-in-files.ts';
+import { variableFiles, variableValues } from './files/variable-files.ts';
 
 export interface PathRequest extends ProjectRequest, Omit<PackageOptions, 'variables' | 'chosen'> {
   readonly path: string;

@@ -3,7 +3,7 @@ import type { Uploaded } from '../api/client/client.ts';
 import type { ImagePorts } from '../sandbox/process/port-choice.ts';
 import type { Implied } from './formats/keys.ts';
 import type { PackagedFunction } from './package-function.ts';
-import type { Sources } from './plan.ts';
+import type { Sources } from './artifact/plan.ts';
 
 export interface Packaged {
   /** What follows from it in the function's document. */

@@ -1,6 +1,6 @@
 /** A key that packaging adds by default must not make a deployment fail, so it is omitted while a replica could not store it. */
 import { obstacleTo, type ApiClient, type FunctionMessage } from '../../api/client/client.ts';
-import type { WsgiDefaults } from '../../packaging/wsgi.ts';
+import type { WsgiDefaults } from '../../packaging/python/wsgi.ts';
 import type { Context } from '../context.ts';
 import { tellNotices } from './answers.ts';
 import { currentFunction } from './current.ts';

@@ -6,7 +6,7 @@ import type { Context } from '../context.ts';
 import { withDefaultConcurrency } from '../default-concurrency.ts';
 import { usage } from '../flags.ts';
 import type { Described } from '../functions-file.ts';
-import { gunicornCapacity } from '../../packaging/gunicorn.ts';
+import { gunicornCapacity } from '../../packaging/python/gunicorn.ts';
 import { platformOf } from '../../packaging/images/platform.ts';
 import { localPortWarnings } from '../local-ports.ts';
 import { noticesOf } from '../notices.ts';

@@ -1,11 +1,11 @@
 /** Runs the steps of a recipe in a work copy of the project. */
 import { mkdirSync, readFileSync, realpathSync } from 'node:fs';
 import { basename, delimiter, dirname, join, resolve } from 'node:path';
-import { manifestOf } from '../installed-packages.ts';
+import { manifestOf } from '../node/installed-packages.ts';
 import type { Project, Surroundings } from '../kinds/project.ts';
-import { ancestorsOf, contains } from '../left-out.ts';
-import { codeIn, NamedFiles } from '../named-files.ts';
-import { statOf } from '../source.ts';
+import { ancestorsOf, contains } from '../files/left-out.ts';
+import { codeIn, NamedFiles } from '../files/named-files.ts';
+import { statOf } from '../files/source.ts';
 import { CacheEntry, digestOf } from './cache.ts';
 import { Mirror } from './mirror.ts';
 import { runCommand } from './run-command.ts';

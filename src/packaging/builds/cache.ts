@@ -5,8 +5,8 @@ import { homedir } from 'node:os';
 import { basename, join } from 'node:path';
 import { BatonError } from '../../lib/errors.ts';
 import { withLock } from '../../os/lock.ts';
-import { entriesOf } from '../own-files.ts';
-import { statOf } from '../source.ts';
+import { entriesOf } from '../files/own-files.ts';
+import { statOf } from '../files/source.ts';
 
 const UNUSED_MS = 14 * 86_400_000;
 const LOCK_PATIENCE_MS = 1_800_000;

@@ -1,11 +1,11 @@
 /** A build installs development dependencies too. The artifact does without them, unless the program uses one. */
 import { realpathSync } from 'node:fs';
 import { basename } from 'node:path';
-import { manifestOf, packageOf } from '../installed-packages.ts';
-import { ancestorsOf } from '../left-out.ts';
-import { codeIn, NamedFiles } from '../named-files.ts';
-import { statOf } from '../source.ts';
-import { commandWords, isRun } from '../workspace.ts';
+import { manifestOf, packageOf } from '../node/installed-packages.ts';
+import { ancestorsOf } from '../files/left-out.ts';
+import { codeIn, NamedFiles } from '../files/named-files.ts';
+import { statOf } from '../files/source.ts';
+import { commandWords, isRun } from '../node/workspace.ts';
 import { productionPackages } from './native-packages.ts';
 
 const CACHE = /\/(?:node_modules\/\.(?:cache|vite[^/]*|astro)|\.next\/cache|\.svelte-kit)$/;

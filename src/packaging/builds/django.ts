@@ -1,7 +1,7 @@
 /** Django leaves its static files to a web server: https://docs.djangoproject.com/en/stable/howto/static-files/deployment/ */
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { GUNICORN } from '../gunicorn.ts';
+import { GUNICORN } from '../python/gunicorn.ts';
 import type { Step } from './step.ts';
 
 const SERVER = 'baton_wsgi';

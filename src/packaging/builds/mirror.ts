@@ -13,8 +13,8 @@ import {
 } from 'node:fs';
 import { basename, dirname, join, relative, resolve } from 'node:path';
 import { setImmediate as turn } from 'node:timers/promises';
-import { ancestorsOf, contains, ignoreRules, isLeftOut } from '../left-out.ts';
-import { entriesOf, isDependencies } from '../own-files.ts';
+import { ancestorsOf, contains, ignoreRules, isLeftOut } from '../files/left-out.ts';
+import { entriesOf, isDependencies } from '../files/own-files.ts';
 
 /** Other work, such as a progress line, gets a turn after this many files. */
 const FILES_PER_TURN = 200;

@@ -3,10 +3,10 @@ import { cpSync, existsSync, mkdirSync, realpathSync, rmSync, writeFileSync } fr
 import { dirname, join } from 'node:path';
 import type { Machine } from '../../lib/machine.ts';
 import { OWN_PLATFORM } from '../../os/machine.ts';
-import { findPackage, locatePackage, manifestOf } from '../installed-packages.ts';
-import { ancestorsOf, contains } from '../left-out.ts';
-import { entriesOf } from '../own-files.ts';
-import { invalidPath } from '../source.ts';
+import { findPackage, locatePackage, manifestOf } from '../node/installed-packages.ts';
+import { ancestorsOf, contains } from '../files/left-out.ts';
+import { entriesOf } from '../files/own-files.ts';
+import { invalidPath } from '../files/source.ts';
 import type { Step } from './step.ts';
 
 /** The directories of the installed packages that a project needs at run time, without links. @param others names of further packages that it needs */

@@ -2,12 +2,12 @@
 import { existsSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { OWN_PLATFORM } from '../../os/machine.ts';
-import { locatePackage, manifestOf } from '../installed-packages.ts';
+import { locatePackage, manifestOf } from '../node/installed-packages.ts';
 import type { Project } from '../kinds/project.ts';
-import { contains } from '../left-out.ts';
-import { ownFiles } from '../own-files.ts';
-import { workspaceOf } from '../project-root.ts';
-import { invalidPath } from '../source.ts';
+import { contains } from '../files/left-out.ts';
+import { ownFiles } from '../files/own-files.ts';
+import { workspaceOf } from '../files/project-root.ts';
+import { invalidPath } from '../files/source.ts';
 import { foreignPackagesStep } from './native-packages.ts';
 import { managerOf } from './package-manager.ts';
 import { commandStep, commandText, type RunOptions, type Step, type Steps } from './step.ts';

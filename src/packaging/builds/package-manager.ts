@@ -2,8 +2,8 @@
 import { join } from 'node:path';
 import { detect } from 'package-manager-detector/detect';
 import { isOnPath } from '../../os/machine.ts';
-import { manifestOf } from '../installed-packages.ts';
-import { headOf, statOf } from '../source.ts';
+import { manifestOf } from '../node/installed-packages.ts';
+import { headOf, statOf } from '../files/source.ts';
 
 interface Row {
   readonly program: string;

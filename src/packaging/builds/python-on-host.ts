@@ -3,8 +3,8 @@ import { spawnSync } from 'node:child_process';
 import { basename, relative } from 'node:path';
 import { isOnPath } from '../../os/machine.ts';
 import type { Project } from '../kinds/project.ts';
-import { ownFiles } from '../own-files.ts';
-import { isForDevelopment, isPython } from '../references.ts';
+import { ownFiles } from '../files/own-files.ts';
+import { isForDevelopment, isPython } from '../files/references.ts';
 import { namesOf, type Requirements } from './python-requirements.ts';
 
 /** Prints the missing packages, and whether an import is missing. A file that this Python cannot parse counts as such. */

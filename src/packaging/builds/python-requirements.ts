@@ -4,7 +4,7 @@ import { dirname, join, resolve } from 'node:path';
 import { parse } from 'smol-toml';
 import { readSourceText } from '../../config/text.ts';
 import { isMap } from '../../lib/objects.ts';
-import { invalidPath } from '../source.ts';
+import { invalidPath } from '../files/source.ts';
 
 export const PYTHON_MANIFESTS: readonly string[] = ['requirements.txt', 'pyproject.toml', 'Pipfile'];
 export const PYTHON_LOCKS: readonly string[] = ['uv.lock', 'poetry.lock', 'Pipfile.lock'];

@@ -8,9 +8,9 @@ import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isOnPath, OWN_PLATFORM } from '../../os/machine.ts';
 import type { Project } from '../kinds/project.ts';
-import { entriesOf, ownFiles } from '../own-files.ts';
-import { pythonEnvironment } from '../python.ts';
-import { headOf, invalidPath } from '../source.ts';
+import { entriesOf, ownFiles } from '../files/own-files.ts';
+import { pythonEnvironment } from '../python/python.ts';
+import { headOf, invalidPath } from '../files/source.ts';
 import { collectStaticStep } from './django.ts';
 import { runsOnHost } from './python-on-host.ts';
 import {

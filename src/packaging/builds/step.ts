@@ -1,5 +1,5 @@
 /** The steps of a build, and the work copy in which they run. */
-import { shellWord } from '../source.ts';
+import { shellWord } from '../files/source.ts';
 
 export interface RunOptions {
   /** Default: the function's directory in the work copy. */

@@ -3,7 +3,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { build } from 'esbuild';
 import { ADAPTER_DIRECTORY, type AdapterConfig } from '../../lib/formats.ts';
-import type { Entry } from '../archive.ts';
+import type { Entry } from '../artifact/archive.ts';
 
 let code: Promise<Buffer> | undefined;
 

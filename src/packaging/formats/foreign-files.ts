@@ -5,9 +5,9 @@ import { parseAllDocuments } from 'yaml';
 import type { BatonError } from '../../lib/errors.ts';
 import type { LambdaEvent } from '../../lib/formats.ts';
 import { isMap } from '../../lib/objects.ts';
-import { manifestOf } from '../installed-packages.ts';
-import { ModuleSyntax } from '../module-syntax.ts';
-import { invalidPath, shellWord, statOf } from '../source.ts';
+import { manifestOf } from '../node/installed-packages.ts';
+import { ModuleSyntax } from '../node/module-syntax.ts';
+import { invalidPath, shellWord, statOf } from '../files/source.ts';
 
 const FILES = ['template', 'stack', 'service'].flatMap((name) => [`${name}.yaml`, `${name}.yml`]);
 /** Spares baton's own files a second parse. */

@@ -1,6 +1,6 @@
 /** The keys `assets` and `lambda`, which only packaging reads, and the keys that packaging derives from a format. */
 import { ADAPTER_DIRECTORY, type LambdaEvent } from '../../lib/formats.ts';
-import { invalidPath } from '../source.ts';
+import { invalidPath } from '../files/source.ts';
 
 export interface AssetsKey {
   /** Undefined: the function is a site already, and the key only has options for it. */

@@ -1,9 +1,9 @@
 /** Finds a handler of AWS Lambda. Its name has AWS's form: the file without its extension, a dot, and the function. */
 import { spawnSync } from 'node:child_process';
 import { basename, extname, join, resolve } from 'node:path';
-import { MODULE_EXTENSIONS } from '../manifest.ts';
-import { LAMBDA_NAMES, ModuleSyntax } from '../module-syntax.ts';
-import { invalidPath, statOf } from '../source.ts';
+import { MODULE_EXTENSIONS } from '../node/manifest.ts';
+import { LAMBDA_NAMES, ModuleSyntax } from '../node/module-syntax.ts';
+import { invalidPath, statOf } from '../files/source.ts';
 
 /** AWS's default is `lambda_function.lambda_handler`. */
 const DEFAULT_FILE = 'lambda_function.py';

@@ -1,7 +1,7 @@
 /** Recognizes a static site that needs no build. */
 import { existsSync, readdirSync } from 'node:fs';
 import { join, relative } from 'node:path';
-import { readManifest } from '../manifest.ts';
+import { readManifest } from '../node/manifest.ts';
 import { OWN_ORIGIN, readPage, targetOf } from './page.ts';
 
 const PLACES = ['.', 'public', 'dist', 'www', 'site'];

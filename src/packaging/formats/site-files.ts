@@ -1,11 +1,11 @@
 /** Chooses the files of a directory that a site serves. Everything that is chosen is public, so the rest is not packaged at all. */
 import { existsSync, readdirSync, realpathSync, type Stats } from 'node:fs';
 import { join, relative } from 'node:path';
-import { listed } from '../file-choice.ts';
-import { contains, IGNORE_FILE, ignoreRules, isLeftOut } from '../left-out.ts';
-import { projectRoot } from '../project-root.ts';
-import { mayHoldSecrets } from '../secrets.ts';
-import { statOf } from '../source.ts';
+import { listed } from '../files/file-choice.ts';
+import { contains, IGNORE_FILE, ignoreRules, isLeftOut } from '../files/left-out.ts';
+import { projectRoot } from '../files/project-root.ts';
+import { mayHoldSecrets } from '../files/secrets.ts';
+import { statOf } from '../files/source.ts';
 
 const HIDDEN = /(?:^|\/)\.(?!well-known(?:\/|$))/;
 /** At the top of the directory they belong to tools. A build may have a `node_modules` below. */

@@ -7,8 +7,8 @@ import { z } from 'zod';
 import { readTextFile } from '../../config/text.ts';
 import { SCHEDULED_PATH } from '../../lib/formats.ts';
 import { isMap } from '../../lib/objects.ts';
-import { listed } from '../file-choice.ts';
-import { invalidPath, shellWord } from '../source.ts';
+import { listed } from '../files/file-choice.ts';
+import { invalidPath, shellWord } from '../files/source.ts';
 
 /** In wrangler's order of preference. */
 const FILES = ['wrangler.json', 'wrangler.jsonc', 'wrangler.toml'];

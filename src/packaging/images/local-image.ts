@@ -20,7 +20,7 @@ import type { Uploaded } from '../../api/client/client.ts';
 import { BatonError } from '../../lib/errors.ts';
 import { limits } from '../../lib/limits.ts';
 import { COPY_AS_GZIP, skopeoError } from '../../sandbox/images/skopeo.ts';
-import { fileContent } from '../file-content.ts';
+import { fileContent } from '../artifact/file-content.ts';
 import type { Packaged } from '../packaged.ts';
 import { imageCommandOf, imagePortsOf } from './image-ports.ts';
 import type { BuiltFor, Platform } from './platform.ts';

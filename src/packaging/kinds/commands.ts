@@ -8,7 +8,7 @@ import {
   procfileProcesses,
   shell,
   withInstalledPrograms,
-} from '../start-command.ts';
+} from '../programs/start-command.ts';
 import { program, type Kind } from './kind.ts';
 import { stepsForLine } from './node.ts';
 import type { Project } from './project.ts';

@@ -2,10 +2,10 @@
 import { basename, join } from 'node:path';
 import { OWN_PLATFORM } from '../../os/machine.ts';
 import { NO_STEPS, type Step } from '../builds/step.ts';
-import { entriesOf } from '../own-files.ts';
-import { pythonRun } from '../python.ts';
-import { invalidPath, shellWord } from '../source.ts';
-import { onlyProgram, procfileLine, shell } from '../start-command.ts';
+import { entriesOf } from '../files/own-files.ts';
+import { pythonRun } from '../python/python.ts';
+import { invalidPath, shellWord } from '../files/source.ts';
+import { onlyProgram, procfileLine, shell } from '../programs/start-command.ts';
 import { program, type Kind } from './kind.ts';
 import type { Project } from './project.ts';
 

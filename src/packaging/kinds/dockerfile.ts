@@ -5,7 +5,7 @@ import { basename, dirname, join } from 'node:path';
 import { isOnPath } from '../../os/machine.ts';
 import { toolMissing } from '../../sandbox/images/skopeo.ts';
 import { commandText, NO_STEPS, type Step } from '../builds/step.ts';
-import { invalidPath } from '../source.ts';
+import { invalidPath } from '../files/source.ts';
 import type { Kind, Recipe } from './kind.ts';
 import type { Project } from './project.ts';
 

@@ -1,9 +1,9 @@
 /** Google's Functions Framework has its own server: https://github.com/GoogleCloudPlatform/functions-framework */
 import { namesOf, requirementsOf } from '../builds/python-requirements.ts';
 import { pythonSteps } from '../builds/python-steps.ts';
-import { pythonEnvironment, pythonRun } from '../python.ts';
-import { shellWord } from '../source.ts';
-import { shell } from '../start-command.ts';
+import { pythonEnvironment, pythonRun } from '../python/python.ts';
+import { shellWord } from '../files/source.ts';
+import { shell } from '../programs/start-command.ts';
 import { program, type Kind, type Recipe } from './kind.ts';
 import { stepsIfUnprepared } from './node.ts';
 import type { Project } from './project.ts';

@@ -4,7 +4,7 @@ import { nodeSteps } from '../builds/node-steps.ts';
 import { pythonSteps } from '../builds/python-steps.ts';
 import { NO_STEPS } from '../builds/step.ts';
 import { findHandler, namedHandler, pythonHandler, type LambdaHandler } from '../formats/lambda-handler.ts';
-import { pythonEnvironment, pythonRun } from '../python.ts';
+import { pythonEnvironment, pythonRun } from '../python/python.ts';
 import { program, type Kind, type Recipe, type Start } from './kind.ts';
 import { firstFileOf, stepsIfUnprepared } from './node.ts';
 import type { Project } from './project.ts';

@@ -3,8 +3,8 @@ import { existsSync, realpathSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Machine } from '../../lib/machine.ts';
 import type { FormatKeys } from '../formats/keys.ts';
-import { manifestOf } from '../installed-packages.ts';
-import { readManifest, type ProjectManifest } from '../manifest.ts';
+import { manifestOf } from '../node/installed-packages.ts';
+import { readManifest, type ProjectManifest } from '../node/manifest.ts';
 
 /** The keys `build` and `dockerfile`, or their flags. */
 export interface BuildKeys {

@@ -1,7 +1,7 @@
 /** Flask, FastAPI, Django and plain Python scripts. */
 import { djangoCommand } from '../builds/django.ts';
 import { pythonSteps } from '../builds/python-steps.ts';
-import { pythonRun, pythonStart } from '../python.ts';
+import { pythonRun, pythonStart } from '../python/python.ts';
 import { program, type Kind } from './kind.ts';
 import { firstFileOf } from './node.ts';
 

@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { NO_STEPS } from '../builds/step.ts';
 import { pagesDirectory, siteDirectory } from '../formats/site-directory.ts';
-import { ownFiles } from '../own-files.ts';
+import { ownFiles } from '../files/own-files.ts';
 import type { Kind, Recipe, Start } from './kind.ts';
 import type { Project } from './project.ts';
 

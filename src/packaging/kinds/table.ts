@@ -1,7 +1,7 @@
 /** The kinds of projects. A directory gets the recipe of the first kind that recognizes it. */
 import { commandStep, NO_STEPS } from '../builds/step.ts';
 import { foreignProjectError, openFaasHandlerError } from '../formats/foreign-files.ts';
-import { invalidPath } from '../source.ts';
+import { invalidPath } from '../files/source.ts';
 import { givenCommand, procfile } from './commands.ts';
 import { askedDockerfile, dockerfile } from './dockerfile.ts';
 import { bundledSite, framework } from './frameworks.ts';

@@ -5,7 +5,7 @@ import {
   type Deployment,
   type Limited,
 } from '../../../src/cli/default-concurrency.ts';
-import { GUNICORN } from '../../../src/packaging/gunicorn.ts';
+import { GUNICORN } from '../../../src/packaging/python/gunicorn.ts';
 import { Folder } from './folder.ts';
 
 const CHOSEN = { command: ['sh', '-c', `exec python3 ${GUNICORN} 'app:app'`] };

@@ -6,8 +6,8 @@ import { commonMachine } from '../../../src/cli/surroundings.ts';
 import { isOnPath, OWN_PLATFORM } from '../../../src/os/machine.ts';
 import { requirementsOf } from '../../../src/packaging/builds/python-requirements.ts';
 import { packagePath, planOf, type PathRequest } from '../../../src/packaging/package-path.ts';
-import { referencesIn } from '../../../src/packaging/references.ts';
-import { stateWarnings } from '../../../src/packaging/state-in-files.ts';
+import { referencesIn } from '../../../src/packaging/files/references.ts';
+import { stateWarnings } from '../../../src/packaging/files/state-in-files.ts';
 import { Folder } from '../cli/folder.ts';
 
 type Files = Readonly<Record<string, string>>;

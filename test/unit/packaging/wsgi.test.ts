@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { hasWsgiDefault, wsgiDefaults } from '../../../src/packaging/wsgi.ts';
+import { hasWsgiDefault, wsgiDefaults } from '../../../src/packaging/python/wsgi.ts';
 
 const KEYS = { runtime: 'program', entry: '', artifact: '', artifactBytes: 0, image: undefined };
 

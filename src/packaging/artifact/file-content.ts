@@ -1,0 +1,18 @@
+/** Content to upload that is read piece by piece, because it may be larger than this machine's memory allows. */
+import { closeSync, fstatSync, readSync } from 'node:fs';
+import type { Uploaded } from '../../api/client/client.ts';
+
+/** `baton dev` packages again and again, and a deleted file takes space until it is closed. */
+const descriptors = new FinalizationRegistry<number>((descriptor) => closeSync(descriptor));
+
+/** @param descriptor of a complete file, which may be deleted already; the result owns it */
+export function fileContent(descriptor: number): Uploaded {
+  const { size } = fstatSync(descriptor);
+  const subarray = (from: number, to: number): Uint8Array => {
+    const piece = Buffer.alloc(Math.max(0, Math.min(to, size) - from));
+    readSync(descriptor, piece, 0, piece.length, from);
+    return piece;
+  };
+  descriptors.register(subarray, descriptor);
+  return { length: size, subarray };
+}

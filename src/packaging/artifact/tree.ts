@@ -1,0 +1,208 @@
+/**
+ * Collects the files of an artifact. They keep their places relative to each other, so the artifact's root is the directory that contains
+ * them all: the function's own, unless it needs files from outside.
+ *
+ * A link to another place in an added directory stays a link. A link that leads out of it is replaced by its target, which does not exist on
+ * a worker.
+ */
+import { lstatSync, readdirSync, readlinkSync, realpathSync, statSync, type Stats } from 'node:fs';
+import { basename, dirname, join, relative, sep } from 'node:path';
+import { limits } from '../../lib/limits.ts';
+import type { Content, Entry } from './archive.ts';
+import { moduleOfBytecode } from '../python/bytecode.ts';
+import { contains, isLeftOut, isWithinLeftOut } from '../files/left-out.ts';
+import { demandWithinLimits } from './sizes.ts';
+import { invalidPath } from '../files/source.ts';
+
+/** @param place absolute: where it is in the tree; `source` differs from it behind a link */
+export type Filter = (place: string, stat: Stats, source: string) => boolean;
+
+export interface AddOptions {
+  /** Its place, if that is not where it is. */
+  readonly at?: string;
+  readonly filter?: Filter;
+  /** Links that cannot be followed are left out instead of rejected. */
+  readonly isLenient?: boolean;
+  /** Links that lead out of a node_modules directory stay links, because their packages are added by themselves. */
+  readonly keepsPackageLinks?: boolean;
+}
+
+/** A directory that is copied: an added one, or the target of a link. */
+interface Part {
+  /** Absolute and without links. */
+  readonly directory: string;
+  readonly place: string;
+}
+
+interface Walk extends AddOptions {
+  /** The added directory, then the target of each link that was followed to get here. */
+  readonly parts: readonly Part[];
+}
+
+const DIRECTORY: Content = { kind: 'directory' };
+
+export class Tree {
+  /** The function's working directory: absolute and without links. */
+  readonly home: string;
+  readonly #shown: string;
+  /** By place. The target of a link is a place too. */
+  readonly #contents = new Map<string, Content>();
+  /** Links that are kept only if their target is in the tree. */
+  readonly #optionalLinks = new Map<string, string>();
+  #root: string;
+
+  /** @param shown the function as the user named it, for messages */
+  constructor(shown: string, home: string) {
+    this.#shown = shown;
+    this.home = home;
+    this.#root = home;
+    this.#contents.set(home, DIRECTORY);
+  }
+
+  get root(): string {
+    return this.#root;
+  }
+
+  has(place: string): boolean {
+    return this.#contents.has(place);
+  }
+
+  /**
+   * Adds a file, or a directory with its content. A link is followed.
+   * @throws BatonError `invalid-argument` for a link that cannot be followed, `too-large`
+   */
+  add(path: string, options: AddOptions = {}): void {
+    const { at: place = path, filter } = options;
+    const source = realpathSync(path);
+    const stat = statSync(source);
+    if (place !== this.home && filter?.(place, stat, source) === false) return;
+    this.#reach(place);
+    this.#add({ ...options, parts: [{ directory: source, place }] }, source, place, stat);
+  }
+
+  addDirectory(place: string): void {
+    this.#reach(place);
+    this.#set(place, DIRECTORY);
+  }
+
+  /** Replaces what is at that place. */
+  write(place: string, text: string): void {
+    this.#reach(place);
+    this.#contents.set(place, { kind: 'text', text: Buffer.from(text) });
+  }
+
+  addLink(place: string, target: string): void {
+    if (!this.has(target)) return;
+    this.#reach(place);
+    this.#set(place, { kind: 'link', target });
+  }
+
+  /** The link is kept only if the root contains it in the end, and its target is in the tree. */
+  offerLink(place: string, target: string): void {
+    this.#optionalLinks.set(place, target);
+  }
+
+  /** Sorted by name, each directory before its content. @throws BatonError `too-large` */
+  entries(): readonly Entry[] {
+    const root = this.#root;
+    for (const [place, target] of this.#optionalLinks) if (contains(root, place)) this.addLink(place, target);
+    const contents = this.#contents;
+    for (const place of contents.keys()) if (place !== root) contents.set(dirname(place), DIRECTORY);
+    demandWithinLimits(this.#shown, this.home, contents);
+    return [...contents]
+      .filter(([place]) => place !== root)
+      .map(([place, content]) => ({ key: place.replaceAll(sep, '\0'), entry: this.#entry(place, content) }))
+      .sort((one, other) => (one.key < other.key ? -1 : 1))
+      .map(({ entry }) => entry);
+  }
+
+  get contents(): ReadonlyMap<string, Content> {
+    return this.#contents;
+  }
+
+  #entry(place: string, content: Content): Entry {
+    const path = relative(this.#root, place);
+    if (content.kind === 'link' && dirname(content.target) !== '/dev')
+      return { ...content, path, target: relative(dirname(place), content.target) || '.' };
+    const module = this.#contents.get(moduleOfBytecode(place) ?? '');
+    return { ...content, path, ...(module?.kind === 'file' && { bytecodeOf: module.source }) };
+  }
+
+  #reach(place: string): void {
+    while (!contains(this.#root, place)) this.#root = dirname(this.#root);
+  }
+
+  #set(place: string, content: Content): void {
+    if (!this.#contents.has(place)) this.#contents.set(place, content);
+    // Sizes are checked in the end, so that the error has their sum.
+    if (this.#contents.size > limits.unpackedFiles + 1)
+      demandWithinLimits(this.#shown, this.home, this.#contents);
+  }
+
+  /** Sockets, pipes and devices have no content. */
+  #add(walk: Walk, source: string, place: string, stat: Stats): void {
+    if (stat.isFile())
+      this.#set(place, { kind: 'file', source, bytes: stat.size, isExecutable: (stat.mode & 0o111) !== 0 });
+    if (!stat.isDirectory()) return;
+    this.#set(place, DIRECTORY);
+    for (const name of readdirSync(source)) {
+      const [from, to] = [join(source, name), join(place, name)];
+      const own = lstatSync(from);
+      if ((!own.isFile() || name === '.git') && isLeftOut(from)) continue;
+      if (walk.filter?.(to, own, from) === false) continue;
+      if (own.isSymbolicLink()) this.#link(walk, from, to);
+      else this.#add(walk, from, to, own);
+    }
+  }
+
+  #link(walk: Walk, source: string, place: string): void {
+    const { parts } = walk;
+    const text = readlinkSync(source);
+    // Devices exist on every machine, so the link stays.
+    if (dirname(text) === '/dev') return this.#set(place, { kind: 'link', target: text });
+    const isPackage = /\/node_modules\/(?:(?:@[^/]+|\.bin)\/)?[^/]+$/.test(place);
+    const refuse = (why: string): void => {
+      if (walk.isLenient === true) return;
+      throw invalidPath(
+        `${join(this.#shown, relative(this.home, place))}: a link to ${text}, ${why}`,
+        'remove the link, or point it at the files that the function needs',
+      );
+    };
+    let end: string;
+    try {
+      end = realpathSync(source);
+    } catch (cause) {
+      // Package managers leave such links to optional packages of other platforms.
+      return isPackage ? undefined : refuse(explained(cause));
+    }
+    // The direct target comes first: it may be another link, which is in the artifact too.
+    for (const step of [nextStep(source, text), end]) {
+      if (isWithinLeftOut(step, parts[0]?.directory ?? '')) return;
+      const part = parts.findLast(({ directory }) => contains(directory, step));
+      if (part !== undefined)
+        return this.#set(place, { kind: 'link', target: join(part.place, relative(part.directory, step)) });
+    }
+    if (isPackage && walk.keepsPackageLinks === true) return this.offerLink(place, end);
+    if (contains(end, this.home) || parts.some(({ directory }) => contains(end, directory)))
+      return refuse('which contains the function itself');
+    const followed = statSync(end);
+    if (!followed.isDirectory() && !followed.isFile())
+      return refuse('which is neither a file nor a directory');
+    if (walk.filter?.(place, followed, end) === false) return;
+    this.#add({ ...walk, parts: [...parts, { directory: end, place }] }, end, place, followed);
+  }
+}
+
+function explained(error: unknown): string {
+  const { code } = error as NodeJS.ErrnoException;
+  if (code === 'ELOOP') return 'which is a link loop';
+  return code === 'EACCES' ? 'which you have no permission to read' : 'which does not exist';
+}
+
+/** The direct target of a link, which may be a link itself. Links in its directory are resolved. */
+function nextStep(link: string, text: string): string {
+  const directory = dirname(text);
+  // Not join(): it would remove "a/..", which is wrong if "a" is a link.
+  const from = directory.startsWith('/') ? directory : `${dirname(link)}/${directory}`;
+  return join(realpathSync.native(from), basename(text));
+}

@@ -1,0 +1,92 @@
+/** Finds the files that modules read next to themselves, by the usual expressions for their own place. */
+import { existsSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { contains } from '../files/left-out.ts';
+import { codeOf } from '../files/source.ts';
+
+const TEXT = String.raw`(['"\x60])((?:(?!\$\{)[^'"\x60\n])+)`;
+/** `const here = dirname(fileURLToPath(import.meta.url))`, under any name. */
+const OWN_PLACE =
+  /\b(\w+)\s*=\s*(?:\w+\.)?dirname\(\s*(?:\w+\.)?fileURLToPath\(\s*import\.meta\.url\s*\)\s*\)/g;
+
+interface Reads {
+  /** Each has a path in its last group, from the module's own place. */
+  readonly fromModule: readonly RegExp[];
+  /** The same from the working directory. */
+  readonly fromRoot: readonly RegExp[];
+  /** The name of a file right there that is made at run time. */
+  readonly unknown: RegExp;
+}
+
+function readsIn(text: string): Reads {
+  const names = [...text.matchAll(OWN_PLACE)].map(([, name = '']) => name);
+  const place = String.raw`(?:\b(?:${['__dirname', ...names].join('|')})\b|import\.meta\.dirname)`;
+  const join = (from: string): RegExp =>
+    new RegExp(String.raw`\b(?:join|resolve)\(\s*${from}\s*,\s*${TEXT}\1\s*[,)]`, 'g');
+  return {
+    fromModule: [
+      new RegExp(String.raw`\bnew URL\(\s*${TEXT}\1\s*,\s*import\.meta\.url\b`, 'g'),
+      join(place),
+      new RegExp(String.raw`${place}\s*\+\s*${TEXT}\1`, 'g'),
+      new RegExp(String.raw`()\$\{${place}\}([^'"\x60\n$]+)`, 'g'),
+    ],
+    fromRoot: [
+      join(String.raw`process\.cwd\(\)`),
+      new RegExp(
+        String.raw`\b(?:readFile|readFileSync|createReadStream|readdirSync|readdir)\(\s*${TEXT}\1`,
+        'g',
+      ),
+    ],
+    unknown: new RegExp(
+      String.raw`\b(?:join|resolve)\(\s*${place}\s*,\s*(?:[A-Za-z_$]|\x60\$\{)|\b(?:readdir|readdirSync|static)\(\s*${place}\s*[,)]|\bnew URL\(\s*(?:[A-Za-z_$]|\x60(?:\./)?\$\{)[^()]*,\s*import\.meta\.url`,
+    ),
+  };
+}
+
+/** Own places that are made into a path of another file. */
+const LOOKS =
+  /(?:\b(?:join|resolve|createRequire|dirname|readFileSync)\(|\$\{)\s*(?:__dirname|__filename|import\.meta\.(?:url|dirname|filename))\b|\b__dirname\s*\+|,\s*import\.meta\.url\s*\)/;
+
+/** Whether an installed module looks for files next to itself. */
+export function looksBeside(file: string): boolean {
+  return /\.[cm]?js$/.test(file) && LOOKS.test(codeOf(file));
+}
+
+/** Whether an installed module finds packages from the place of who calls it, as pino does. */
+export function looksFromOthers(file: string): boolean {
+  return /\bcreateRequire\((?!\s*(?:import\.meta|__filename|__dirname)\b)/.test(codeOf(file));
+}
+
+export interface FilesBeside {
+  /** Absolute paths of files and directories below the reader. They are packaged whatever they hold. */
+  readonly found: readonly string[];
+  /** Whether one of them is read from the working directory, which then must be `root`. */
+  readonly isFromRoot: boolean;
+  /** Modules that read files next to themselves by names computed at run time. */
+  readonly computing: readonly string[];
+}
+
+/**
+ * @param files the function's own modules
+ * @param root the directory of the first one
+ */
+export function filesBeside(files: readonly string[], root: string): FilesBeside {
+  const found = new Set<string>();
+  const computing: string[] = [];
+  let isFromRoot = false;
+  for (const file of files) {
+    const text = codeOf(file);
+    const reads = readsIn(text);
+    const below = (directory: string, patterns: readonly RegExp[]): readonly string[] =>
+      patterns
+        .flatMap((pattern) => [...text.matchAll(pattern)])
+        .map((match) => join(directory, match.at(-1) ?? '').replace(/\/$/, ''))
+        // A file that is not there is made at run time.
+        .filter((path) => contains(directory, path) && !contains(path, file) && existsSync(path));
+    const fromRoot = below(root, reads.fromRoot);
+    isFromRoot ||= fromRoot.length > 0;
+    for (const path of [...below(dirname(file), reads.fromModule), ...fromRoot]) found.add(path);
+    if (reads.unknown.test(text)) computing.push(file);
+  }
+  return { found: [...found], isFromRoot, computing };
+}

@@ -1,0 +1,156 @@
+/** Bundles a module and its imports into one module, and finds the files that it needs beside it. The result does not depend on where the sources are. */
+import { existsSync, realpathSync } from 'node:fs';
+import { basename, dirname, resolve } from 'node:path';
+import { build, type BuildFailure, type Loader, type Message, type Plugin } from 'esbuild';
+import { isBatonError, type BatonError } from '../../lib/errors.ts';
+import { BinaryModules, LOADERS, NOT_BUILT } from './assets.ts';
+import { InstalledPackages, packageOf } from '../node/installed-packages.ts';
+import { likeNode } from './like-node.ts';
+import { ModulePlaces, PLACE_MARKS } from './module-places.ts';
+import { declaresRequire, ownRequire } from './own-require.ts';
+import { TOLD } from './runtime-names.ts';
+import { runtimeNeeds, type Output, type RuntimeNeeds } from './runtime-needs.ts';
+import { invalidPath } from '../files/source.ts';
+
+export interface Bundle<Named> {
+  readonly code: ModulePlaces;
+  /** Those of the first pass, which has all packages in the bundle. */
+  readonly needs: RuntimeNeeds;
+  readonly named: Named;
+  readonly notices: readonly string[];
+  /** To be copied beside the bundle. */
+  readonly packages: InstalledPackages;
+  /** Name next to the bundle → path. */
+  readonly addons: ReadonlyMap<string, string>;
+}
+
+/**
+ * For bundled CommonJS dependencies, which use require(), __filename and __dirname. The last two are globals, because a module may declare the
+ * same names itself.
+ */
+const COMMONJS = [
+  "import { createRequire as __createRequire } from 'node:module';",
+  'const require = __createRequire(import.meta.url);',
+  'globalThis.__filename = import.meta.filename;',
+  'globalThis.__dirname = import.meta.dirname;',
+].join('');
+const NOT_FOUND = /^Could not resolve "(.+)"$/;
+/** A byte order mark of UTF-16, which neither esbuild nor Node reads. */
+const UTF_16 = /^Unexpected "\\x(?:ff|fe)"/;
+const PACKAGE_NAME = /^(?:@[\w.-]+\/)?\w[\w.-]*/;
+const NO_LOADER = /^No loader is configured for "(\.[^"]+)" files: (.+)$/;
+
+/**
+ * @param shown the function as the user named it
+ * @param findNamed finds the files that the modules name, and the packages that these import
+ * @throws BatonError `invalid-argument`: does not compile
+ */
+export async function bundle<Named extends { readonly packages: readonly string[] }>(
+  shown: string,
+  entry: string,
+  findNamed: (needs: RuntimeNeeds) => Named,
+): Promise<Bundle<Named>> {
+  // If the entry does not exist, esbuild reports that.
+  const root = dirname(existsSync(entry) ? realpathSync(entry) : entry);
+  const packages = new InstalledPackages();
+  const binaries = new BinaryModules();
+  let ignored: Record<string, Loader> = {};
+  let missing: ReadonlySet<string> = new Set();
+  const pass = (...plugins: Plugin[]): Promise<Output> =>
+    build({
+      entryPoints: [entry],
+      bundle: true,
+      write: false,
+      platform: 'node',
+      format: 'esm',
+      target: 'node20',
+      absWorkingDir: root,
+      outbase: root,
+      // Nothing is written there, but paths in the source map are relative to it.
+      outdir: root,
+      sourcemap: 'external',
+      sourcesContent: false,
+      metafile: true,
+      logLevel: 'silent',
+      logOverride: TOLD,
+      loader: { ...LOADERS, ...ignored },
+      define: PLACE_MARKS,
+      banner: { js: COMMONJS },
+      // Node does not know the bundler's own condition "module": https://esbuild.github.io/api/#conditions
+      ...(packages.isEmpty ? {} : { conditions: [] }),
+      plugins: [binaries.plugin, ...plugins],
+    });
+  try {
+    // Most functions need no second pass, and the first is the fastest.
+    const passes = (...plugins: Plugin[]): Promise<Output> =>
+      pass(...plugins).catch((error: unknown) => {
+        const { errors = [] } = error as Partial<BuildFailure>;
+        ignored = foundByPattern(errors);
+        missing = missingIn(errors, root);
+        return pass(likeNode(packages, missing), ...plugins);
+      });
+    let output = await passes();
+    let needs = runtimeNeeds(output, root, packages);
+    const declaring = needs.own.filter(declaresRequire);
+    const own = declaring.length === 0 ? [] : [ownRequire(declaring)];
+    if (own.length > 0) {
+      output = await passes(...own);
+      needs = runtimeNeeds(output, root, packages);
+    }
+    const first = needs;
+    const named = findNamed(first);
+    while (packages.copy([...needs.packages, ...named.packages, ...binaries.importers])) {
+      output = await pass(likeNode(packages, missing), ...own);
+      needs = runtimeNeeds(output, root, packages);
+    }
+    const code = new ModulePlaces(output, root);
+    return { code, needs: first, named, notices: needs.notices, packages, addons: binaries.addons };
+  } catch (error) {
+    throw isBatonError(error) ? error : refusal(shown, entry, error as BuildFailure);
+  }
+}
+
+/** `require('./lang/' + name)` also matches files that are no modules, such as a README. */
+function foundByPattern(errors: readonly Message[]): Record<string, Loader> {
+  const found: Record<string, Loader> = {};
+  for (const { text, location } of errors) {
+    const [, extension = '', file = ''] = NO_LOADER.exec(text) ?? [];
+    if (file !== '' && location?.lineText.includes(basename(file)) === false) found[extension] = 'empty';
+  }
+  return found;
+}
+
+/** What installed packages import. */
+function missingIn(errors: readonly Message[], root: string): ReadonlySet<string> {
+  const found = errors.flatMap(({ text, location }) => {
+    const name = NOT_FOUND.exec(text)?.[1];
+    const isInstalled = location !== null && packageOf(resolve(root, location.file)) !== undefined;
+    return name !== undefined && isInstalled ? name : [];
+  });
+  return new Set(found);
+}
+
+function refusal(shown: string, entry: string, { errors = [] }: Partial<BuildFailure>): BatonError {
+  // A broken configuration may be why an import is not found.
+  const configuration = errors.find(({ location }) => location?.file.endsWith('tsconfig.json'));
+  const problem = configuration ?? errors[0];
+  if (problem === undefined)
+    return invalidPath(`${shown}: does not compile`, 'fix the module and deploy again');
+  const { location, text, detail } = problem;
+  const place =
+    location === null ? '' : ` (${basename(location.file)}:${location.line}:${location.column + 1})`;
+  if (UTF_16.test(text)) return invalidPath(`${shown}: not valid UTF-8${place}`, 'save the file as UTF-8');
+  const absent = NOT_FOUND.exec(text)?.[1] ?? '';
+  if (absent.startsWith('cloudflare:'))
+    return invalidPath(
+      `${shown}: ${absent} exists only on Cloudflare${place}`,
+      'remove the import: export default { fetch }, and use its parameters env and ctx',
+    );
+  const hint =
+    detail === NOT_BUILT || absent.endsWith('.node')
+      ? `build it, or run the function as a program: baton deploy ${shown} -- node ${basename(entry)}`
+      : PACKAGE_NAME.test(absent)
+        ? `if it is a package, install it: npm install ${PACKAGE_NAME.exec(absent)?.[0]}`
+        : 'fix the module and deploy again';
+  return invalidPath(`${shown}: ${text}${place}`, hint);
+}

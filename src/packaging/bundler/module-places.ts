@@ -1,0 +1,86 @@
+/**
+ * Keeps `__dirname` and `import.meta.url` of bundled modules in their own directories. The bundler replaces these with a mark, which is
+ * then numbered by directory. All marks have one length, so the source map stays valid.
+ */
+import { dirname, relative, resolve } from 'node:path';
+import { packageOf } from '../node/installed-packages.ts';
+import { portableCode } from './portable-code.ts';
+import type { Output } from './runtime-needs.ts';
+
+const markOf = (number: number): string => `__batonPlace${String(number).padStart(4, '0')}`;
+/** The place of the bundle itself. */
+const BUNDLE = markOf(0);
+/** The bundler writes a comment with the path above the code of each file. */
+const COMMENT_OR_MARK = new RegExp(`^// (.+)$|\\b${BUNDLE}\\b`, 'gm');
+
+/** The bundler's `define`, which skips names that a module declares itself. */
+export const PLACE_MARKS: Readonly<Record<string, string>> = {
+  __dirname: `${BUNDLE}.dirname`,
+  __filename: `${BUNDLE}.filename`,
+  'import.meta.dirname': `${BUNDLE}.dirname`,
+  'import.meta.filename': `${BUNDLE}.filename`,
+  'import.meta.url': `${BUNDLE}.url`,
+};
+
+const IMPORT_URL = "import * as __batonUrl from 'node:url';";
+const PLACE_OF = `const __batonPlace = (path) => { const filename = import.meta.dirname + '/' + path; const url = __batonUrl.pathToFileURL(filename); return { url: url.href, filename: __batonUrl.fileURLToPath(url), dirname: __batonUrl.fileURLToPath(new URL('.', url)).slice(0, -1) }; };`;
+
+export class ModulePlaces {
+  /** Absolute paths of the own modules that use their place, and are not in the bundle's directory. */
+  readonly modules: readonly string[];
+  readonly #code: string;
+  readonly #map: string;
+  readonly #inputs: ReadonlySet<string>;
+  readonly #directory: string;
+
+  /** @param directory that of the first module, and of the bundle */
+  constructor({ outputFiles, metafile }: Output, directory: string) {
+    const [map = '', code = ''] = ['.map', ''].map(
+      (extension) => outputFiles.find(({ path }) => path.endsWith(`.js${extension}`))?.text,
+    );
+    this.#inputs = new Set(Object.keys(metafile.inputs));
+    const modules: string[] = [];
+    let file = '';
+    this.#code = code.replaceAll(COMMENT_OR_MARK, (text: string, input: string | undefined) => {
+      if (input !== undefined) {
+        if (this.#inputs.has(input)) file = resolve(directory, input);
+        return text;
+      }
+      if (file === '' || dirname(file) === directory || packageOf(file) !== undefined) return text;
+      if (!modules.includes(file)) modules.push(file);
+      return markOf(modules.indexOf(file) + 1);
+    });
+    this.modules = modules;
+    this.#map = map;
+    this.#directory = directory;
+  }
+
+  includes(text: string): boolean {
+    return this.#code.includes(text);
+  }
+
+  /**
+   * @param layout absolute paths of the artifact's root and of the working directory; undefined: no file is packaged, so all modules share
+   *   the bundle's place
+   */
+  text(layout: { readonly root: string; readonly home: string } | undefined): string {
+    const from = (path: string): string => JSON.stringify(relative(this.#directory, path));
+    const places = this.modules.map((file) =>
+      layout === undefined ? BUNDLE : `__batonPlace(${from(file)})`,
+    );
+    const lines = ['import.meta', ...places].map((place, i) => `const ${markOf(i)} = ${place};`);
+    if (layout !== undefined) lines.unshift(IMPORT_URL, PLACE_OF);
+    if (layout !== undefined && layout.home !== layout.root)
+      // Not in a thread or a child process, which have the directory already.
+      lines.push(
+        `if (process.cwd() === __batonPlace(${from(`${layout.root}/x`)}).dirname) process.chdir(__batonPlace(${from(`${layout.home}/x`)}).dirname);`,
+      );
+    const isNeeded = layout !== undefined || this.includes('__batonPlace');
+    // Within the first line, so that the source map stays valid.
+    const code = this.#code.replace(
+      /^(?:#!.*\n)?/,
+      (hashbang) => hashbang + (isNeeded ? lines.join('') : ''),
+    );
+    return portableCode(code, this.#map, this.#inputs);
+  }
+}

@@ -1,0 +1,166 @@
+/**
+ * Packages a module as a bundle. If the module may read files, those of its project come along at their own places: all of a deployed
+ * directory, and for a deployed file those that the code names.
+ */
+import { existsSync, realpathSync } from 'node:fs';
+import { dirname, join, relative } from 'node:path';
+import { isWebFile } from '../artifact/archive.ts';
+import { filesBeside } from './beside.ts';
+import { bundle, type Bundle } from './bundle.ts';
+import { decoratorNotices } from './decorators.ts';
+import { FileChoice, listed } from '../files/file-choice.ts';
+import { findPackage, manifestOf } from '../node/installed-packages.ts';
+import { ancestorsOf, contains } from '../files/left-out.ts';
+import { LISTEN_ON_PORT, selfListening } from '../node/listening-module.ts';
+import { codeIn, NamedFiles } from '../files/named-files.ts';
+import { entriesOf } from '../files/own-files.ts';
+import { sourcesOf, type Code, type Plan } from '../artifact/plan.ts';
+import { packageDirectory } from '../files/project-root.ts';
+import type { RuntimeNeeds } from './runtime-needs.ts';
+import { sizeNotices } from '../artifact/sizes.ts';
+import { statOf } from '../files/source.ts';
+import { Tree } from '../artifact/tree.ts';
+
+const BUNDLE = 'index.mjs';
+
+interface Project {
+  /** The working directory. */
+  readonly home: string;
+  /** Paths that the code reads for certain. */
+  readonly read: readonly string[];
+  readonly named: NamedFiles;
+  /** Directories of which the code may read any file. */
+  readonly directories: readonly string[];
+  /** Directories of the packages that modules outside the bundle import. */
+  readonly packages: readonly string[];
+  readonly notices: readonly string[];
+}
+
+export async function planModule(shown: string, entry: string, source: Code): Promise<Plan> {
+  // If the entry does not exist, the bundler reports that.
+  const start = dirname(existsSync(entry) ? realpathSync(entry) : entry);
+  const directory = source.stat.isDirectory() ? realpathSync(source.path) : undefined;
+  const bundled = await bundle(shown, entry, (needs) => projectOf(needs, start, directory));
+  const { code, needs, named: project } = bundled;
+  const files = addFiles(new Tree(shown, project.home), bundled, source);
+  const hasFiles = files.tree.contents.size > 1;
+  const tree = hasFiles ? files.tree : new Tree(shown, start);
+  if (hasFiles) for (const place of [start, ...code.modules.map(dirname)]) tree.addDirectory(place);
+  tree.write(join(start, BUNDLE), code.text(hasFiles ? tree : undefined));
+  for (const [name, path] of bundled.addons) tree.add(path, { at: join(start, name) });
+  bundled.packages.addTo(tree);
+  // Node reads these before the bundle changes the directory.
+  for (const path of source.beside.paths)
+    for (const at of [tree.root, tree.home])
+      tree.add(join(source.beside.directory, path), { at: join(at, path) });
+
+  const module = relative(tree.root, join(start, BUNDLE));
+  const listening = await selfListening(entry);
+  const portArguments = listening?.readsPort === false ? LISTEN_ON_PORT : [];
+  return {
+    ...(listening === undefined || listening.isGuarded
+      ? { runtime: 'javascript', entry: module, command: [] }
+      : { runtime: 'program', entry: '', command: ['node', ...portArguments, module] }),
+    sources: sourcesOf([entry, ...needs.own, ...files.watched]),
+    notices: [
+      ...decoratorNotices(code, needs.own),
+      ...bundled.notices,
+      ...project.notices,
+      ...files.notices,
+      ...sizeNotices(tree.home, tree.contents, (name) => name !== 'node_modules'),
+    ],
+    entries: tree.entries(),
+  };
+}
+
+/**
+ * @param start the directory of the first module
+ * @param deployed the directory that the user named; undefined: a file
+ */
+function projectOf(
+  { own, reader, loader, loadsUnnamed }: RuntimeNeeds,
+  start: string,
+  deployed: string | undefined,
+): Project {
+  const { found, isFromRoot, computing } = filesBeside(own, start);
+  const above = packageDirectory(start) ?? start;
+  const home = deployed ?? (isFromRoot ? start : above);
+  const alternatives = [start, above].filter((other) => other !== home);
+  const named = new NamedFiles({ home, alternatives, isLoaded: loader !== undefined });
+  if (reader !== undefined || found.length > 0) named.scanBundled(own);
+  // Outside a project, the directory of a module may be a person's home.
+  const isInProject = (file: string): boolean =>
+    (deployed !== undefined && contains(deployed, file)) || packageDirectory(dirname(file)) !== undefined;
+  const directories = new Set(computing.filter(isInProject).map(dirname));
+  if (deployed !== undefined && reader !== undefined) directories.add(deployed);
+  if (loadsUnnamed) named.scan([...directories].flatMap(codeIn));
+  const computed = computing
+    .filter((file) => !isInProject(file))
+    .map(
+      (file) =>
+        `${relative(start, file)} reads files next to itself by names computed at run time, so they are not packaged: deploy its directory instead`,
+    );
+  const uncompiled = [...named.paths].filter(
+    (path) => loader !== undefined && /(?<!\.d)\.[cm]?ts$/.test(path) && !own.includes(path),
+  );
+  const typed = `TypeScript that is loaded by path is not compiled: ${listed(uncompiled.map((path) => relative(home, path)))}; import it, or compile it first`;
+  return {
+    ...{ home, read: found, named, directories: [...directories], packages: importedPackages(named) },
+    notices: [...computed, ...(uncompiled.length > 0 ? [typed] : []), ...named.notices],
+  };
+}
+
+function importedPackages({ imports }: NamedFiles): readonly string[] {
+  return [...imports].flatMap(([directory, names]) => {
+    const { dependencies = {}, devDependencies = {} } = manifestOf(packageDirectory(directory) ?? directory);
+    return [...names]
+      .filter((name) => name in dependencies || !(name in devDependencies))
+      .flatMap((name) => findPackage(name, directory) ?? []);
+  });
+}
+
+function addFiles(
+  tree: Tree,
+  { named: project, needs }: Bundle<Project>,
+  source: Code,
+): { readonly tree: Tree; readonly watched: readonly string[]; readonly notices: readonly string[] } {
+  const { home, read, named, directories } = project;
+  const choice = new FileChoice(tree, source.settingFiles);
+  for (const path of read)
+    if (statOf(path)?.isDirectory() === true) choice.addRead(path, literalFilesIn(path, named));
+    else tree.add(path, { isLenient: true });
+  for (const path of [...named.paths].sort())
+    if (!read.includes(path)) choice.addFound(path, named.isGuess(path));
+  for (const directory of directories) choice.addUnnamed(directory);
+  const included = choice.addIncluded();
+  // The link to a directory also leads to its files.
+  for (const [place, path] of [...named.aliases].sort(([one], [other]) => one.length - other.length))
+    if (!ancestorsOf(place).some((at) => tree.contents.get(at)?.kind === 'link')) tree.addLink(place, path);
+  // Node takes the type of a module that it loads by path from there.
+  if (needs.loader !== undefined && named.paths.size > 0 && existsSync(join(home, 'package.json')))
+    choice.addNamed(join(home, 'package.json'));
+  if (!source.stat.isDirectory() && needs.reader === 'own' && existsSync(join(home, 'package.json')))
+    choice.noteRest(needs.own);
+  // Another file at the top that nothing names may be the output of `baton dev` itself.
+  const below = directories.flatMap((directory) =>
+    entriesOf(directory).flatMap((entry) =>
+      entry.isDirectory() || isWebFile(entry.name) ? join(directory, entry.name) : [],
+    ),
+  );
+  const watched = [...read, ...named.paths, ...included, ...below].filter((path) => tree.has(path));
+  const outside = [...new Set([...read, ...named.paths, ...directories])].filter(
+    (path) => tree.has(path) && !contains(home, path),
+  );
+  const added = outside
+    .filter((path) => !outside.some((other) => other !== path && contains(other, path)))
+    .map((path) => relative(home, path));
+  const taken = added.length > 0 ? [`also packaged: ${listed(added.sort())}`] : [];
+  return { tree, watched, notices: [...taken, ...choice.notices] };
+}
+
+/** As in `join(__dirname, 'tls', 'key.pem')`, or `join(tls, 'key.pem')`. */
+function literalFilesIn(directory: string, { paths, texts }: NamedFiles): readonly string[] {
+  return [...paths, ...[...texts].map((text) => join(directory, text))].filter(
+    (path) => contains(directory, path) && statOf(path)?.isFile() === true,
+  );
+}

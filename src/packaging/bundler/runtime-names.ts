@@ -1,0 +1,135 @@
+/** Finds the packages that `require(name)` and `import(name)` may mean, where the bundler cannot know the name. */
+import { existsSync, readFileSync } from 'node:fs';
+import { basename, dirname, join, relative, resolve } from 'node:path';
+import type { LogLevel, Message } from 'esbuild';
+import { findPackage, manifestOf, packageOf, type InstalledPackages } from '../node/installed-packages.ts';
+import { entriesOf } from '../files/own-files.ts';
+
+const CALLS = ['unsupported-require-call', 'unsupported-dynamic-import'];
+const INDIRECT = 'indirect-require';
+/** The bundler tells of these only if asked. */
+export const TOLD: Readonly<Record<string, LogLevel>> = Object.fromEntries(
+  [...CALLS, INDIRECT].map((id) => [id, 'warning']),
+);
+const IMPORT = /(?:\bfrom|\bimport|\b(?:require|import)\()\s*(['"])[^'"]*\1/g;
+const LITERAL = /^(['"])(.*)\1$/s;
+
+export interface NamedPackages {
+  /** Directories of packages. */
+  readonly found: readonly string[];
+  /** Whose code loads a module by a computed name; `own` if both do. */
+  readonly loader: 'own' | 'installed' | undefined;
+  readonly notices: readonly string[];
+}
+
+/**
+ * @param root what the places in `warnings` are relative to
+ * @param ownCode the function's own sources
+ */
+export function namedPackages(
+  warnings: readonly Message[],
+  root: string,
+  ownCode: string,
+  packages: InstalledPackages,
+): NamedPackages {
+  const ownTexts = textsOf(ownCode);
+  const found = new Set<string>();
+  /** One for each file. */
+  const notices = new Map<string, string>();
+  let loader: NamedPackages['loader'];
+  for (const { id, location } of warnings) {
+    if (location === null || !(id in TOLD)) continue;
+    const file = resolve(root, location.file);
+    const owner = packageOf(file);
+    const call = location.lineText.slice(location.column);
+    // It loads view engines so, and most applications have none.
+    if (owner?.name === 'express' && !/\brender\s*\(/.test(ownCode)) continue;
+    loader = owner === undefined ? 'own' : (loader ?? 'installed');
+    if (id === INDIRECT) {
+      // `require.extensions` loads nothing.
+      if (owner !== undefined && !/^require\s*\./.test(call)) found.add(owner.directory);
+      continue;
+    }
+    const matches = candidates(owner?.directory ?? dirname(file), argumentOf(call), ownTexts, packages);
+    for (const directory of matches ?? []) found.add(directory);
+    if (matches !== undefined || notices.has(file) || isGuarded(file, location.line)) continue;
+    const place = owner === undefined ? basename(file) : `${owner.name}/${relative(owner.directory, file)}`;
+    notices.set(
+      file,
+      `${place}:${location.line} loads a module by a name computed at run time: only packages named in the function’s own code, and packaged files, are available`,
+    );
+  }
+  return { found: [...found], loader, notices: [...notices.values()] };
+}
+
+/** @returns undefined if there is no hint at all */
+function candidates(
+  from: string,
+  argument: string,
+  ownTexts: ReadonlySet<string>,
+  packages: InstalledPackages,
+): readonly string[] | undefined {
+  const pattern = patternOf(argument);
+  const { peerDependencies, peerDependenciesMeta } = manifestOf(from);
+  const peers = Object.keys({ ...peerDependencies, ...peerDependenciesMeta });
+  const isMeant = (name: string): boolean =>
+    pattern === undefined
+      ? ownTexts.has(name) || (peers.includes(name) && !packages.isImport(from, name))
+      : pattern.test(name) || argument.slice(1).startsWith(`${name}/`);
+  const names = new Set([...installedNames(from), ...peers]);
+  const found = [...names].filter(isMeant).flatMap((name) => findPackage(name, from) ?? []);
+  return found.length === 0 && pattern === undefined ? undefined : found;
+}
+
+/** Packages that the function's own code names, as in `{ target: 'pino-pretty' }`. */
+export function packagesInTexts(ownCode: string, root: string): readonly string[] {
+  const names = [...textsOf(ownCode)].filter((text) => /^(?:@[\w.-]+\/)?\w[\w.-]*$/.test(text));
+  return names.flatMap((name) => findPackage(name, root) ?? []);
+}
+
+/** The texts in the code, without those of imports. */
+function textsOf(code: string): ReadonlySet<string> {
+  const texts = code.replaceAll(IMPORT, '').matchAll(/(['"`])([\w@/.-]+)\1/g);
+  return new Set([...texts].map(([, , text = '']) => text));
+}
+
+/** Whoever loads a module in `try` can do without it. */
+function isGuarded(file: string, line: number): boolean {
+  // It is in one of Yarn's zip archives.
+  if (!existsSync(file)) return true;
+  const before = readFileSync(file, 'utf8')
+    .split('\n')
+    .slice(Math.max(0, line - 4), line);
+  return before.some((text) => /\btry\b/.test(text));
+}
+
+function installedNames(from: string): readonly string[] {
+  const names: string[] = [];
+  for (let at = from; dirname(at) !== at; at = dirname(at)) {
+    const folder = join(at, 'node_modules');
+    for (const name of list(folder))
+      if (name.startsWith('@')) names.push(...list(join(folder, name)).map((below) => `${name}/${below}`));
+      else names.push(name);
+  }
+  return names;
+}
+
+const list = (folder: string): readonly string[] => entriesOf(folder).map(({ name }) => name);
+
+/** `require(kind + "-driver")` → `kind + "-driver"`. */
+function argumentOf(call: string): string {
+  const begin = call.indexOf('(') + 1;
+  let depth = 1;
+  let end = begin;
+  for (; end < call.length && depth > 0; end++) depth += { '(': 1, ')': -1 }[call.charAt(end)] ?? 0;
+  return call.slice(begin, end - 1).trim();
+}
+
+/** Undefined if no part of the name is known. */
+function patternOf(argument: string): RegExp | undefined {
+  const parts = /^`.*`$/s.test(argument)
+    ? argument.slice(1, -1).split(/\$\{[^}]*\}/)
+    : argument.split(/\s*\+\s*/).map((part) => LITERAL.exec(part)?.[2] ?? '');
+  if (parts.every((part) => part === '')) return undefined;
+  return new RegExp(`^${parts.map((part) => part.replaceAll(/[^\w-]/g, '\\$&')).join('.*')}$`);
+}

@@ -1,0 +1,250 @@
+/** Chooses among files that a function may need, although nobody asked to deploy them, and names those that are left out. */
+import { accessSync, constants, lstatSync, readdirSync, statSync, type Stats } from 'node:fs';
+import { basename, dirname, join, relative } from 'node:path';
+import { limits } from '../../lib/limits.ts';
+import {
+  ancestorsOf,
+  contains,
+  IGNORE_FILE,
+  ignoreRules,
+  isLeftOut,
+  isWithinLeftOut,
+  type Rules,
+} from './left-out.ts';
+import { isDependencies } from './own-files.ts';
+import { projectRoot } from './project-root.ts';
+import { mayHoldSecrets } from './secrets.ts';
+import type { Filter, Tree } from '../artifact/tree.ts';
+
+const MAX_NAMED = 8;
+/** No function reads them, so they are not named. */
+const ROUTINE =
+  /^(?:\.gitignore|\.gitattributes|\.gitkeep|\.batonignore|\.DS_Store|baton\.ya?ml|node_modules|__pycache__)$/;
+/** Files that npm and its peers write or read, and documentation. */
+const FOR_PEOPLE_AND_TOOLS =
+  /^(?:package(?:-lock)?\.json|.*\.lockb?|pnpm-.*\.yaml|tsconfig.*\.json|README.*|LICENSE.*)$/;
+const LARGE = `over ${limits.unnamedBytes / 1_048_576} MiB`;
+
+export class FileChoice {
+  readonly #tree: Tree;
+  readonly #own: Rules;
+  readonly #projectRoot: string;
+  readonly #settingFiles: readonly string[];
+  /** By the path of their file. */
+  readonly #rules = new Map<string, Rules>();
+  /** Paths that are packaged although Git ignores them, and their names in a notice. */
+  readonly #untracked = new Map<string, string>();
+  /** The reason for each path. */
+  readonly #leftOut = new Map<string, { readonly reason: string; readonly isDirectory: boolean }>();
+
+  /** @param settingFiles files that the function's settings were read from, without links */
+  constructor(tree: Tree, settingFiles: readonly string[]) {
+    this.#settingFiles = settingFiles;
+    this.#tree = tree;
+    this.#own = ignoreRules(tree.home, IGNORE_FILE);
+    this.#projectRoot = projectRoot(tree.home);
+  }
+
+  /** Adds what the lines with "!" in .batonignore name. */
+  addIncluded(): readonly string[] {
+    const paths = this.#own.included();
+    for (const path of paths) this.addNamed(path);
+    return paths;
+  }
+
+  /** Adds a path that the code names, without secrets. */
+  addNamed(path: string, isWanted: Filter = () => true): void {
+    this.#add(
+      path,
+      (place, stat, source) =>
+        isWanted(place, stat, source) && this.#admits(place, stat, source, () => undefined),
+    );
+  }
+
+  /** Adds a path that was found in the code's text. What Git ignores may be a build, but also local data. */
+  addFound(path: string, isGuess: boolean): void {
+    this.#add(path, (place, stat, source) =>
+      this.#admits(place, stat, source, () => {
+        if (!this.#isNewlyUntracked(place, stat)) return undefined;
+        if (isGuess) return 'in .gitignore';
+        if (isLarge(source)) return LARGE;
+        this.#noteUntracked(place, stat);
+        return undefined;
+      }),
+    );
+  }
+
+  /** The same for a path that is no part of the function's project, unless it is large. */
+  addFoundOutside(path: string, isGuess: boolean): void {
+    if (isLarge(path)) this.#leaveOut(path, statSync(path), LARGE);
+    else this.addFound(path, isGuess);
+  }
+
+  /**
+   * Adds a directory that the code reads for certain, whatever its size.
+   * @param literal files that the code names, which are packaged whatever they hold
+   */
+  addRead(directory: string, literal: readonly string[]): void {
+    const isWanted: Filter = (place, stat) => this.#own.of(place, stat.isDirectory()) !== 'ignored';
+    this.#add(directory, (place, stat, source) =>
+      /\/node_modules(?:\/|$)/.test(place)
+        ? isWanted(place, stat, source)
+        : this.#admits(place, stat, source, () => {
+            if (this.#isNewlyUntracked(place, stat)) this.#noteUntracked(place, stat);
+            return undefined;
+          }),
+    );
+    for (const file of literal) this.#add(file, isWanted);
+  }
+
+  /** Adds the content of a directory, also without hidden, generated and large entries. */
+  addUnnamed(directory: string): void {
+    this.#add(directory, (place, stat, source) =>
+      this.#admits(place, stat, source, () => {
+        if (place === directory) return undefined;
+        const name = basename(place);
+        if (name.startsWith('.') && name !== '.well-known') return 'hidden';
+        if (/\.log$|^nohup\.out$/.test(name) || (stat.isDirectory() && isDependencies(source)))
+          return 'generated';
+        if (this.#isIgnoredByGit(place, stat)) return 'in .gitignore';
+        return dirname(place) === directory && isLarge(source) ? LARGE : undefined;
+      }),
+    );
+  }
+
+  /** Notes the entries of the function's directory that are not in the tree, except for the modules of its bundle. */
+  noteRest(bundled: readonly string[]): void {
+    const { home } = this.#tree;
+    const places = [...bundled, ...this.#tree.contents.keys()];
+    for (const name of readdirSync(home)) {
+      const path = join(home, name);
+      if (name.startsWith('.') || ROUTINE.test(name) || FOR_PEOPLE_AND_TOOLS.test(name) || isLeftOut(path))
+        continue;
+      const stat = lstatSync(path);
+      const isCode = /\.[cm]?[jt]sx?$/.test(name);
+      if (
+        !isCode &&
+        this.#own.of(path, stat.isDirectory()) !== 'ignored' &&
+        !places.some((place) => contains(path, place))
+      )
+        this.#leaveOut(path, stat, 'not named in the code');
+    }
+  }
+
+  get notices(): readonly string[] {
+    const untracked = [...this.#untracked.values()].sort();
+    const taken = `packaged although in .gitignore: ${listed(untracked)}; to leave one out, add it to ${IGNORE_FILE}`;
+    return [...this.#leftOutNotices(), ...(untracked.length > 0 ? [taken] : [])];
+  }
+
+  #leftOutNotices(): readonly string[] {
+    const byReason = new Map<string, string[]>();
+    for (const [path, { reason, isDirectory }] of [...this.#leftOut].sort(([one], [other]) =>
+      one < other ? -1 : 1,
+    )) {
+      if (this.#tree.has(path)) continue;
+      byReason.set(reason, [...(byReason.get(reason) ?? []), this.#nameOf(path, isDirectory)]);
+    }
+    if (byReason.size === 0) return [];
+    const groups = [...byReason].map(([reason, names]) => `${listed(names)} (${reason})`);
+    const isInside = [...byReason.values()].flat().some((name) => !name.startsWith('../'));
+    const fix = isInside
+      ? `add the line "!/PATH" to ${IGNORE_FILE}`
+      : 'link it into the function’s directory';
+    return [`not packaged: ${groups.join('; ')}; to include one, ${fix}`];
+  }
+
+  #add(path: string, filter: Filter): void {
+    if (!isWithinLeftOut(path, this.#tree.home)) this.#tree.add(path, { filter, isLenient: true });
+  }
+
+  #admits(place: string, stat: Stats, source: string, objection: () => string | undefined): boolean {
+    const own = this.#own.of(place, stat.isDirectory());
+    if (own !== undefined) return own === 'included';
+    const name = basename(place);
+    if (name !== '__pycache__' && ROUTINE.test(name)) return false;
+    const { home } = this.#tree;
+    const parents = ancestorsOf(dirname(place)).filter((at) => !contains(at, home));
+    const theirs = (contains(home, place) ? [] : parents)
+      .map((at) => this.#rulesIn(at, IGNORE_FILE).of(place, stat.isDirectory()))
+      .find((verdict) => verdict !== undefined);
+    const isSecret = (): boolean => {
+      const unasked = parents.filter((at) => this.#own.of(at, true) !== 'included');
+      return (
+        this.#settingFiles.includes(source) ||
+        mayHoldSecrets(source, stat, unasked) ||
+        (name !== basename(source) && mayHoldSecrets(place, stat, []))
+      );
+    };
+    let reason: string | undefined;
+    if (theirs === 'ignored') reason = `in its own ${IGNORE_FILE}`;
+    else reason = !isReadable(source) ? 'unreadable' : isSecret() ? 'may hold secrets' : objection();
+    if (reason !== undefined && !ROUTINE.test(name)) this.#leaveOut(place, stat, reason);
+    return reason === undefined;
+  }
+
+  #rulesIn(directory: string, name: string): Rules {
+    const rules = this.#rules.get(join(directory, name)) ?? ignoreRules(directory, name);
+    this.#rules.set(join(directory, name), rules);
+    return rules;
+  }
+
+  #nameOf(path: string, isDirectory: boolean): string {
+    return `${relative(this.#tree.home, path)}${isDirectory ? '/' : ''}`;
+  }
+
+  /** Whether Git ignores it, and neither it nor a directory above it was taken before. Installed packages are no local data. */
+  #isNewlyUntracked(place: string, stat: Stats): boolean {
+    if (/\/(?:node_modules|__pycache__)(?:\/|$)/.test(place)) return false;
+    const isTaken = (at: string): boolean => this.#untracked.has(at) || this.#own.of(at, true) === 'included';
+    return !ancestorsOf(place).some(isTaken) && this.#isIgnoredByGit(place, stat);
+  }
+
+  #noteUntracked(place: string, stat: Stats): void {
+    this.#untracked.set(place, this.#nameOf(place, stat.isDirectory()));
+  }
+
+  #leaveOut(path: string, stat: Stats, reason: string): void {
+    if (!this.#leftOut.has(path)) this.#leftOut.set(path, { reason, isDirectory: stat.isDirectory() });
+  }
+
+  #isIgnoredByGit(place: string, stat: Stats): boolean {
+    for (const directory of ancestorsOf(dirname(place))) {
+      if (!contains(this.#projectRoot, directory)) break;
+      const rules = this.#rulesIn(directory, '.gitignore');
+      // Rules that ignore the deployed directory itself, such as dist/, say nothing about its files.
+      if (rules.of(this.#tree.home, true) === 'ignored') break;
+      const verdict = rules.of(place, stat.isDirectory());
+      if (verdict !== undefined) return verdict === 'ignored';
+    }
+    return false;
+  }
+}
+
+export function listed(names: readonly string[]): string {
+  const more = names.length > MAX_NAMED ? ` and ${names.length - MAX_NAMED} more` : '';
+  return `${names.slice(0, MAX_NAMED).join(', ')}${more}`;
+}
+
+function isReadable(path: string): boolean {
+  try {
+    accessSync(path, constants.R_OK);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+/** Each entry counts as a block of a disk at least, which also bounds the number of files. */
+function isLarge(path: string): boolean {
+  const queue = [path];
+  let bytes = 0;
+  for (const next of queue) {
+    const stat = lstatSync(next);
+    bytes += Math.max(stat.size, 4_096);
+    if (bytes > limits.unnamedBytes) return true;
+    if (!stat.isDirectory() || !isReadable(next) || isLeftOut(next) || isDependencies(next)) continue;
+    for (const name of readdirSync(next)) queue.push(join(next, name));
+  }
+  return false;
+}

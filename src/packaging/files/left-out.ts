@@ -1,0 +1,68 @@
+/** What is not packaged: `.git`, a local cluster's directory with its data and secrets, and what `.batonignore` names. */
+import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import { basename, dirname, join, relative, sep } from 'node:path';
+import ignore from 'ignore';
+import { CLUSTER_FILE } from '../../config/cluster.ts';
+import { readSourceText, readTextFile } from '../../config/text.ts';
+
+export const IGNORE_FILE = '.batonignore';
+
+export interface Rules {
+  /** Undefined: no rule matches the absolute path. `included`: a line with "!" names it. */
+  readonly of: (path: string, isDirectory: boolean) => 'ignored' | 'included' | undefined;
+  /** The existing paths that lines with "!" name: literally, or by a pattern for the directory's own entries. */
+  readonly included: () => readonly string[];
+}
+
+/** The rules are those of .gitignore: https://git-scm.com/docs/gitignore#_pattern_format */
+export function ignoreRules(directory: string, name: string): Rules {
+  const file = join(directory, name);
+  if (!existsSync(file)) return { of: () => undefined, included: () => [] };
+  const text = name === IGNORE_FILE ? readTextFile(file) : readSourceText(file);
+  const rules = ignore({ allowRelativePaths: true }).add(text);
+  const of: Rules['of'] = (path, isDirectory) => {
+    if (path === directory || !contains(directory, path)) return undefined;
+    const { ignored, unignored } = rules.test(`${relative(directory, path)}${isDirectory ? '/' : ''}`);
+    return ignored ? 'ignored' : unignored ? 'included' : undefined;
+  };
+  const included = (): readonly string[] => {
+    const literal = [...text.matchAll(/^!\/?(.*?)\/?\s*$/gm)].map(([, path = '']) => path);
+    const paths = new Set([...literal, ...readdirSync(directory)].map((path) => join(directory, path)));
+    return [...paths].filter(
+      (path) => existsSync(path) && of(path, statSync(path).isDirectory()) === 'included',
+    );
+  };
+  return { of, included };
+}
+
+export function isLeftOut(path: string): boolean {
+  return basename(path) === '.git' || holdsCluster(path);
+}
+
+/** Whether the path or one of its parents is left out. Parents that also contain `root` are not checked. */
+export function isWithinLeftOut(path: string, root: string): boolean {
+  for (let at = path; !contains(at, root); at = dirname(at)) if (isLeftOut(at)) return true;
+  return false;
+}
+
+/** A file of this name counts as a cluster's if it has tokens or cannot be read. */
+export function holdsCluster(directory: string): boolean {
+  const file = join(directory, CLUSTER_FILE);
+  if (!existsSync(file)) return false;
+  try {
+    const content: unknown = JSON.parse(readFileSync(file, 'utf8'));
+    return typeof content === 'object' && content !== null && 'tokens' in content;
+  } catch {
+    return true;
+  }
+}
+
+/** Both paths are absolute. A directory contains itself. */
+export function contains(directory: string, path: string): boolean {
+  return path === directory || path.startsWith(directory.endsWith(sep) ? directory : directory + sep);
+}
+
+/** The directory itself, then each one above it. */
+export function ancestorsOf(directory: string): readonly string[] {
+  return dirname(directory) === directory ? [directory] : [directory, ...ancestorsOf(dirname(directory))];
+}

@@ -1,0 +1,190 @@
+/** Follows the paths and imports in a function's code to the files that exist. */
+import { isBuiltin } from 'node:module';
+import { dirname, join, relative } from 'node:path';
+import { contains } from './left-out.ts';
+import { findModule } from '../node/manifest.ts';
+import { entriesOf, ownFiles } from './own-files.ts';
+import { packageDirectory, projectRoot } from './project-root.ts';
+import { isForDevelopment, isPython, isScript, referencesIn, type NamedPath } from './references.ts';
+import { statOf } from './source.ts';
+
+const PACKAGE_NAME = /^(?:@[\w.-]+\/)?\w[\w.-]*(?=\/|$)/;
+
+export interface NamingRules {
+  /** The function's working directory. */
+  readonly home: string;
+  /** Other directories in which its author may start it. */
+  readonly alternatives?: readonly string[];
+  /** Whether the code in the files that are found may run, and need further files. */
+  readonly isLoaded: boolean;
+  /** The whole of `home` is packaged anyway. */
+  readonly isOutsideOnly?: boolean;
+}
+
+export class NamedFiles {
+  /** Absolute paths of files and directories. */
+  readonly paths: Set<string> = new Set();
+  /** Place in the working directory → the path that was found from an alternative. */
+  readonly aliases: Map<string, string> = new Map();
+  /** By directory: the packages that code outside a bundle imports there. */
+  readonly imports: Map<string, Set<string>> = new Map();
+  /** The string literals of the scanned files. */
+  readonly texts: Set<string> = new Set();
+  /** Paths that exist, but outside the project. */
+  readonly foreign: Set<string> = new Set();
+  readonly #certain = new Set<string>();
+  #isOutsideNeeded = false;
+  /** Directories in Python's `sys.path`, and the names of the modules that are imported. */
+  readonly #python = { searched: new Set<string>(), names: new Set<string>() };
+  readonly #rules: NamingRules;
+  readonly #root: string;
+  readonly #scanned = new Set<string>();
+  readonly #queue: string[] = [];
+
+  constructor(rules: NamingRules) {
+    this.#rules = rules;
+    this.#root = projectRoot(rules.home);
+  }
+
+  /** Scans modules whose imports a bundler has followed. */
+  scanBundled(files: readonly string[]): void {
+    for (const file of files) this.#scanned.add(file);
+    for (const file of files) this.#scan(file, true);
+    this.scan([]);
+  }
+
+  scan(files: readonly string[]): void {
+    for (const file of files) this.#enqueue(file);
+    for (let file = this.#queue.pop(); file !== undefined; file = this.#queue.pop()) this.#scan(file, false);
+  }
+
+  /** For a path in a command. */
+  addPath(path: string): void {
+    this.#need(path, this.#rules.home, this.#rules.home);
+    this.scan([]);
+  }
+
+  /** Whether only a word that may mean something else names it. */
+  isGuess(path: string): boolean {
+    return !this.#certain.has(path);
+  }
+
+  /** Whether an import or the command leads out of the working directory. */
+  get isOutsideNeeded(): boolean {
+    return this.#isOutsideNeeded;
+  }
+
+  get notices(): readonly string[] {
+    return [...this.foreign].map(
+      (path) =>
+        `${relative(this.#rules.home, path)} is named in the code but not packaged: it is outside the project ${this.#root}`,
+    );
+  }
+
+  #enqueue(file: string): void {
+    if (this.#scanned.has(file)) return;
+    this.#scanned.add(file);
+    this.#queue.push(file);
+  }
+
+  #scan(file: string, isBundled: boolean): void {
+    const { home, isOutsideOnly = false } = this.#rules;
+    const { paths, searched = [], imports, resolved, texts } = referencesIn(file);
+    const directory = dirname(file);
+    const isInside = isOutsideOnly && contains(home, file);
+    for (const text of texts) this.texts.add(text);
+    const bases = [directory, home, (isInside ? undefined : packageDirectory(directory)) ?? home];
+    for (const path of paths)
+      if (!isInside || /^(?:\.\/)?\.\./.test(path.parts[0] ?? '')) this.#resolve(path, bases, directory);
+    for (const { parts, isFromModule } of searched) {
+      const base = join(isFromModule ? directory : home, ...parts);
+      if (this.#python.searched.has(base)) continue;
+      this.#python.searched.add(base);
+      for (const name of this.#python.names) this.#importFrom(base, name);
+    }
+    for (const name of isBundled ? resolved : [...imports, ...resolved]) this.#follow(name, file);
+  }
+
+  #resolve({ parts, isFromModule, isGuess }: NamedPath, bases: readonly string[], reader: string): void {
+    const { home, alternatives = [] } = this.#rules;
+    let first: string | undefined;
+    for (const base of new Set(isFromModule ? [reader] : [...bases, ...alternatives])) {
+      const path = this.#locate(parts, base, reader);
+      first ??= path;
+      // The text does not tell the base. A second match counts only among the function's own files.
+      if (path === undefined || (path !== first && !contains(home, path))) continue;
+      if (!this.#take(path, reader, isGuess) || isFromModule) continue;
+      if (!alternatives.includes(base) || !contains(base, path)) continue;
+      const place = join(home, relative(base, path));
+      if (statOf(place) === undefined) this.aliases.set(place, path);
+    }
+  }
+
+  #importFrom(base: string, name: string): void {
+    const { home } = this.#rules;
+    this.#need(`${name}.py`, base, home);
+    if (entriesOf(join(base, name)).some((entry) => isPython(entry.name))) this.#need(name, base, home);
+  }
+
+  #follow(name: string, file: string): void {
+    const directory = dirname(file);
+    if (isPython(file)) {
+      if (this.#python.names.has(name)) return;
+      this.#python.names.add(name);
+      for (const base of this.#python.searched) this.#importFrom(base, name);
+      if (this.#rules.isOutsideOnly === true) return;
+      for (const path of [`${name}.py`, name]) this.#need(path, this.#rules.home, this.#rules.home);
+    } else if (name.startsWith('.')) {
+      // TypeScript names a module by its output.
+      const path = join(directory, name);
+      const found = [path, path.replace(/\.js$/, ''), `${path}.json`]
+        .map(findModule)
+        .find((one) => one !== undefined);
+      if (found !== undefined) this.#need(relative(directory, found), directory, directory);
+    } else if (!isBuiltin(name)) {
+      const [own] = PACKAGE_NAME.exec(name) ?? [];
+      if (own !== undefined)
+        this.imports.set(directory, (this.imports.get(directory) ?? new Set<string>()).add(own));
+    }
+  }
+
+  #need(name: string, base: string, reader: string): void {
+    const { home } = this.#rules;
+    const path = this.#locate([name], base, reader);
+    if (path !== undefined && this.#take(path, reader, false))
+      this.#isOutsideNeeded ||= contains(home, reader) && !contains(home, path);
+  }
+
+  /** The longest beginning of the path that exists. @param reader the directory of the code that names it */
+  #locate(parts: readonly string[], base: string, reader: string): string | undefined {
+    const path = parts
+      .map((_part, i) => join(base, ...parts.slice(0, i + 1)).replace(/(?<=.)\/$/, ''))
+      .findLast((candidate) => statOf(candidate) !== undefined);
+    return path === undefined || contains(path, this.#rules.home) || contains(path, reader)
+      ? undefined
+      : path;
+  }
+
+  /** @returns whether it is among the paths now */
+  #take(path: string, reader: string, isGuess: boolean): boolean {
+    const { home, isLoaded, isOutsideOnly } = this.#rules;
+    if (isOutsideOnly === true && contains(home, path)) return false;
+    if (!isGuess) this.#certain.add(path);
+    if (this.paths.has(path)) return true;
+    if (!contains(this.#root, path) && !contains(packageDirectory(reader) ?? reader, path)) {
+      this.foreign.add(path);
+      return false;
+    }
+    this.paths.add(path);
+    if (isLoaded && !path.includes('/node_modules/'))
+      for (const file of statOf(path)?.isDirectory() === true ? codeIn(path) : [path]) this.#enqueue(file);
+    return true;
+  }
+}
+
+/** The modules in a directory that may run in a sandbox. */
+export function codeIn(directory: string): readonly string[] {
+  return ownFiles(directory).files.filter(
+    (file) => (isScript(file) || isPython(file)) && !isForDevelopment(relative(directory, file)),
+  );
+}

@@ -1,0 +1,58 @@
+/** Lists the files that a project's authors write, without installed dependencies, which are many. */
+import { existsSync, readdirSync, realpathSync, statSync, type Dirent } from 'node:fs';
+import { basename, join } from 'node:path';
+import { limits } from '../../lib/limits.ts';
+import { contains, IGNORE_FILE, ignoreRules, isLeftOut } from './left-out.ts';
+
+export interface OwnFiles {
+  /** Absolute paths. Those of links to other places are the targets'. */
+  readonly files: readonly string[];
+  /** The listed directory is the first. */
+  readonly directories: readonly string[];
+  /** Directories that were not entered, because a tool fills them. */
+  readonly dependencies: readonly string[];
+}
+
+/** Packages of Node, a Python environment, or a cache (https://bford.info/cachedir/). */
+export function isDependencies(directory: string): boolean {
+  if (['node_modules', '__pycache__'].includes(basename(directory))) return true;
+  return ['pyvenv.cfg', 'CACHEDIR.TAG'].some((name) => existsSync(join(directory, name)));
+}
+
+/** Without hidden directories and the paths in .batonignore. */
+export function ownFiles(root: string): OwnFiles {
+  const rules = ignoreRules(root, IGNORE_FILE);
+  const files: string[] = [];
+  const directories = new Set([root]);
+  const dependencies: string[] = [];
+  for (const directory of directories) {
+    if (files.length > limits.unpackedFiles) break;
+    for (const entry of entriesOf(directory)) {
+      const own = join(directory, entry.name);
+      if (rules.of(own, entry.isDirectory()) === 'ignored') continue;
+      const { path, kind } = entry.isSymbolicLink() ? targetOf(own) : { path: own, kind: entry };
+      if (kind?.isFile() === true) files.push(path);
+      if (kind?.isDirectory() !== true || contains(path, root) || isLeftOut(path)) continue;
+      if (isDependencies(path)) dependencies.push(path);
+      else if (!entry.name.startsWith('.')) directories.add(path);
+    }
+  }
+  return { files, directories: [...directories], dependencies };
+}
+
+/** Empty if the directory is missing or unreadable. */
+export function entriesOf(directory: string): readonly Dirent[] {
+  try {
+    return readdirSync(directory, { withFileTypes: true });
+  } catch {
+    return [];
+  }
+}
+
+function targetOf(link: string): { path: string; kind?: Pick<Dirent, 'isFile' | 'isDirectory'> } {
+  try {
+    return { path: realpathSync(link), kind: statSync(link) };
+  } catch {
+    return { path: link };
+  }
+}

@@ -1,0 +1,58 @@
+/** The directories above a function that belong to its project. */
+import { existsSync, readFileSync, realpathSync } from 'node:fs';
+import { homedir } from 'node:os';
+import { dirname, join, relative } from 'node:path';
+import ignore from 'ignore';
+import { parse } from 'yaml';
+import { manifestOf } from '../node/installed-packages.ts';
+import { ancestorsOf, contains } from './left-out.ts';
+
+/** The directory and those above it. A person's home is no project, even with a stray package.json or a repository of dotfiles. */
+function belowUserHome(directory: string): readonly string[] {
+  const home = existsSync(homedir()) ? realpathSync(homedir()) : '/';
+  return ancestorsOf(directory).filter((at) => !contains(at, home));
+}
+
+/** The nearest directory with a package.json, this one included. */
+export function packageDirectory(directory: string): string | undefined {
+  return belowUserHome(directory).find((at) => existsSync(join(at, 'package.json')));
+}
+
+/** Paths in the code count only within this directory: a repository, a workspace, or else the parent. */
+export function projectRoot(directory: string): string {
+  const marked = belowUserHome(directory).find(
+    (at) => existsSync(join(at, '.git')) || workspacePatterns(at) !== undefined,
+  );
+  return marked ?? packageDirectory(dirname(directory)) ?? belowUserHome(dirname(directory))[0] ?? directory;
+}
+
+/** @returns the root of the npm, pnpm, Yarn or Bun workspace that has this directory as a member */
+export function workspaceOf(directory: string): string | undefined {
+  if (!existsSync(join(directory, 'package.json'))) return undefined;
+  return ancestorsOf(dirname(directory)).find((root) => {
+    // The patterns are globs, like those of .gitignore.
+    const patterns = (workspacePatterns(root) ?? []).map((glob) =>
+      glob.replace(/^(!?)(?:\.\/)?(.*?)\/?$/, '$1/$2/package.json'),
+    );
+    return ignore()
+      .add(patterns)
+      .ignores(join(relative(root, directory), 'package.json'));
+  });
+}
+
+/** https://docs.npmjs.com/cli/using-npm/workspaces, https://pnpm.io/pnpm-workspace_yaml */
+function workspacePatterns(directory: string): readonly string[] | undefined {
+  const { workspaces = pnpmWorkspace(directory) } = manifestOf(directory);
+  const patterns = Array.isArray(workspaces)
+    ? workspaces
+    : (workspaces as { packages?: unknown } | undefined)?.packages;
+  return Array.isArray(patterns) ? patterns.map(String) : undefined;
+}
+
+function pnpmWorkspace(directory: string): unknown {
+  try {
+    return parse(readFileSync(join(directory, 'pnpm-workspace.yaml'), 'utf8'));
+  } catch {
+    return undefined;
+  }
+}

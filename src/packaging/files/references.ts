@@ -1,0 +1,144 @@
+/** Finds the paths and imports in JavaScript and Python code. It reads text, so it finds more than the code uses. */
+import { statSync } from 'node:fs';
+import { readSourceText } from '../../config/text.ts';
+import { withOwnPlaces } from '../python/python-places.ts';
+import { codeOf } from './source.ts';
+
+/** A larger file is generated, and has its dependencies inside. */
+const MAX_SCANNED_BYTES = 2_097_152;
+const IMPORT = /(?:\bfrom|\bimport|\b(?:require|import)\()\s*(['"])([^'"\n]{1,200})\1/g;
+const RESOLVE = /\b(?:require|import\.meta)\.resolve\(\s*(['"])([^'"\n]{1,200})\1/g;
+const PYTHON_IMPORT = /^[ \t]*(?:from[ \t]+(\w+)|import[ \t]+([\w., ]+))/gm;
+const LITERAL = /(['"`])([^'"`\n]{0,200})\1/g;
+/** Between the parts of one path: arguments of join(), or pathlib's operator. */
+const JOINED = /^\s*[,/]\s*$/;
+/** Near one of these, a single word may be a file's name. */
+const ABOUT_FILES = /static|serve|join|resolve|dir|path|root|view|template|folder|read|open|file|load|cwd/i;
+/** The word is an argument or the value of one of these, as in `static('dist')` or `root: 'dist'`. */
+const FOR_FILES = new RegExp(
+  String.raw`(?:${ABOUT_FILES.source})\w*(?:\((?:[^(){}]|\([^()]*\))*|['"]?\s*[:=/][^;,(){}\n]*|['"],\s*)$`,
+  'i',
+);
+/** Matches around a literal, which is replaced by a zero byte. */
+const FROM_MODULE = /(?:__dirname|import\.meta\.dirname)\s*[,+]\s*\0|\0\s*,\s*import\.meta\.url/;
+const CONTEXT_CHARS = 80;
+/** A longer run of literals is a list. Each beginning of a path is looked up, so the bound keeps the time linear. */
+const MAX_PARTS = 16;
+
+export interface NamedPath {
+  /** `join(here, '..', 'public')` has two. */
+  readonly parts: readonly string[];
+  /** It starts at the module's own directory for certain. */
+  readonly isFromModule: boolean;
+  /** It is a single word that only stands near code about files. */
+  readonly isGuess: boolean;
+}
+
+export interface References {
+  /** Relative paths. */
+  readonly paths: readonly NamedPath[];
+  /** Directories above the module that it may add to Python's `sys.path`. */
+  readonly searched?: readonly NamedPath[];
+  /** As written; for Python, the names of top-level modules. */
+  readonly imports: readonly string[];
+  /** Arguments of `require.resolve`, which a bundler does not follow. */
+  readonly resolved: readonly string[];
+  /** All string literals. */
+  readonly texts: readonly string[];
+}
+
+export function isPython(file: string): boolean {
+  return file.endsWith('.py');
+}
+
+export function isScript(file: string): boolean {
+  return /\.[cm]?[jt]sx?$/.test(file) && !/\.d\.[cm]?ts$/.test(file);
+}
+
+/** Tests and the configuration of tools do not run in a sandbox. @param path relative to the project */
+export function isForDevelopment(path: string): boolean {
+  return /(?:^|\/)(?:tests?|__tests__|e2e|coverage)\/|\.(?:test|spec|stories)\.\w+$|(?:^|\/)(?:test_[^/]*\.py|(?:eslint|prettier|vite|vitest|jest|webpack|rollup|tsup|playwright)\.config\.\w+)$/.test(
+    path,
+  );
+}
+
+export function referencesIn(file: string): References {
+  const isCode =
+    (isScript(file) || isPython(file)) &&
+    (statSync(file, { throwIfNoEntry: false })?.size ?? Infinity) <= MAX_SCANNED_BYTES;
+  if (!isCode) return { paths: [], imports: [], resolved: [], texts: [] };
+  if (isPython(file)) {
+    const code = readSourceText(file).replaceAll(/^[ \t]*#.*$/gm, '');
+    const names = [...code.matchAll(PYTHON_IMPORT)].flatMap(
+      ([, one, several = '']) => one ?? several.split(','),
+    );
+    const imports = names.flatMap((name) => /\w+/.exec(name)?.[0] ?? []);
+    // Flask reads these by default.
+    const implied = /\bFlask\(/.test(code) ? ['templates', 'static'] : [];
+    const paths = pathsIn(withOwnPlaces(code));
+    const searched = /\bsys\.path\b/.test(code)
+      ? paths.filter(({ parts }) => /^\.\.[./]*$/.test(parts.join('/')))
+      : [];
+    return { paths: [...paths, ...implied.map(byDefault)], searched, imports, resolved: [], texts: [] };
+  }
+  const code = codeOf(file);
+  const all = (pattern: RegExp): readonly string[] =>
+    [...code.matchAll(pattern)].map(([, , text = '']) => text);
+  const imports = all(IMPORT);
+  // Express, and the package "config", read these by default.
+  const implied = [
+    ...(/\.(?:render|view)\(/.test(code) ? ['views'] : []),
+    ...(imports.includes('config') ? ['config'] : []),
+  ];
+  return {
+    paths: [...pathsIn(code.replaceAll(IMPORT, '')), ...implied.map(byDefault)],
+    imports,
+    resolved: all(RESOLVE),
+    texts: all(LITERAL),
+  };
+}
+
+function byDefault(name: string): NamedPath {
+  return { parts: [name], isFromModule: false, isGuess: false };
+}
+
+function pathsIn(code: string): readonly NamedPath[] {
+  const paths: NamedPath[] = [];
+  let joined: (NamedPath & { parts: string[] }) | undefined;
+  let end = 0;
+  for (const { 0: whole, 2: text = '', index } of code.matchAll(LITERAL)) {
+    const before = code.slice(Math.max(0, index - CONTEXT_CHARS), index);
+    if (!JOINED.test(code.slice(end, index))) joined = undefined;
+    end = index + whole.length;
+    const path = fixedPart(text, before);
+    const isWord = !/[./]/.test(path);
+    if (path === '' || (isWord && joined === undefined && !ABOUT_FILES.test(before))) {
+      joined = undefined;
+      continue;
+    }
+    const isFromModule =
+      text.startsWith('${__dirname}') ||
+      FROM_MODULE.test(`${before}\0${code.slice(end, end + CONTEXT_CHARS)}`);
+    const named = {
+      parts: [path],
+      isFromModule,
+      isGuess: isWord && !isFromModule && !FOR_FILES.test(before),
+    };
+    // `['../a', '../b']` is a list.
+    if (joined === undefined || (path.startsWith('../') && joined.parts.some((part) => /\w/.test(part))))
+      paths.push((joined = named));
+    else {
+      if (joined.parts.length < MAX_PARTS) joined.parts.push(path);
+      // It may be another argument, or another element of a list.
+      if (!joined.isFromModule) paths.push(named);
+    }
+  }
+  return paths;
+}
+
+/** `${here}/data/${name}.json` → `./data/`. Empty for an absolute path or a route. */
+function fixedPart(text: string, before: string): string {
+  const isAppended = text.startsWith('/') && /[\w)]\s*[+,]\s*$/.test(before);
+  const path = isAppended ? `.${text}` : text.replace(/^\$?\{[^}]*\}\//, './');
+  return path.startsWith('/') || path.includes('\0') ? '' : path.replace(/[^/]*[{*].*$/, '');
+}

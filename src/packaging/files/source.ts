@@ -1,0 +1,58 @@
+/** The file or directory that a user named, and the text of modules. */
+import { closeSync, openSync, readFileSync, readSync, statSync, type Stats } from 'node:fs';
+import { resolve } from 'node:path';
+import { BatonError } from '../../lib/errors.ts';
+
+export interface Source {
+  /** Absolute; the last part may be a link. */
+  readonly path: string;
+  readonly stat: Stats;
+}
+
+export function invalidPath(message: string, hint: string): BatonError {
+  return new BatonError('invalid-argument', message, { fields: { path: 'path' }, hint });
+}
+
+/** @throws BatonError `invalid-argument` if there is neither a file nor a directory */
+export function locate(shown: string): Source {
+  const path = resolve(shown);
+  const stat = statOf(path);
+  if (stat === undefined)
+    throw invalidPath(
+      `${shown}: no such file or directory`,
+      shown.includes('\\') ? 'write / in place of \\' : 'give a module, a program or a directory',
+    );
+  if (!stat.isFile() && !stat.isDirectory())
+    throw invalidPath(`${shown}: neither a file nor a directory`, 'give a module, a program or a directory');
+  return { path, stat };
+}
+
+/** Undefined for any error, since any text may be tried as a path. */
+export function statOf(path: string): Stats | undefined {
+  try {
+    return statSync(path, { throwIfNoEntry: false });
+  } catch {
+    return undefined;
+  }
+}
+
+/** Without lines that are comments, whose examples would be taken for code. Empty for a file in one of Yarn's zip archives. */
+export function codeOf(file: string): string {
+  if (statOf(file) === undefined) return '';
+  return readFileSync(file, 'utf8').replaceAll(/^[ \t]*(?:\*|\/\/|\/\*).*$/gm, '');
+}
+
+export function headOf(file: string, bytes = 256): string {
+  const buffer = Buffer.alloc(bytes);
+  const handle = openSync(file, 'r');
+  try {
+    return buffer.toString('latin1', 0, readSync(handle, buffer));
+  } finally {
+    closeSync(handle);
+  }
+}
+
+/** The text as one word of a shell command. */
+export function shellWord(text: string): string {
+  return /^[\w@./-]+$/.test(text) ? text : `'${text.replaceAll("'", String.raw`'\''`)}'`;
+}

@@ -1,0 +1,52 @@
+/** Warns of a project that keeps state in files. Each sandbox has its own files, and they end with it. */
+import { basename, join, relative } from 'node:path';
+import { listed } from './file-choice.ts';
+import { manifestOf } from '../node/installed-packages.ts';
+import { ownFiles } from './own-files.ts';
+import { isForDevelopment, referencesIn } from './references.ts';
+import { headOf, statOf } from './source.ts';
+
+const MAX_READ_FILES = 300;
+/** Packages and modules of Node and Python. */
+const STORES = new Set([
+  ...['sqlite3', 'sqlite', 'better-sqlite3', 'node:sqlite', 'lowdb', 'nedb', 'level', 'session-file-store'],
+  ...['aiosqlite', 'shelve', 'tinydb'],
+]);
+const GO_STORES = /github\.com\/mattn\/go-sqlite3|modernc\.org\/sqlite|go\.etcd\.io\/bbolt/g;
+const DATABASE_PATH = /^[\w./-]*\w\.sqlite3?$(?<!backends\.sqlite3)|^sqlite(?:\+\w+)?:\/\/\/[^:]/;
+const UPLOADS = /^(?:\.\/)?(?:(?:public|static)\/)?uploads?\/?$/;
+
+/** @param path a function's directory, or its only file */
+export function stateWarnings(path: string): readonly string[] {
+  const isDirectory = statOf(path)?.isDirectory() === true;
+  const { files, directories } = isDirectory ? ownFiles(path) : { files: [path], directories: [] };
+  const own = files.filter((file) => !isForDevelopment(relative(path, file)));
+  const code = own
+    .filter((file) => /\.(?:py|[cm]?[jt]s)$/.test(file))
+    .slice(0, MAX_READ_FILES)
+    .map(referencesIn);
+  const goModule = join(path, 'go.mod');
+  const signs = new Set([
+    ...[
+      ...Object.keys(manifestOf(path).dependencies ?? {}),
+      ...code.flatMap(({ imports }) => imports),
+    ].filter((name) => STORES.has(name)),
+    ...(own.includes(goModule)
+      ? (headOf(goModule, 65_536)
+          .replaceAll(/.*\/\/ indirect/g, '')
+          .match(GO_STORES) ?? [])
+      : []),
+    ...own
+      .filter((file) => /\.(?:db|sqlite3?)$/.test(file) && headOf(file).startsWith('SQLite format 3'))
+      .map((file) => basename(file)),
+    ...code
+      .flatMap(({ paths }) => paths.flatMap(({ parts }) => parts))
+      .filter((part) => DATABASE_PATH.test(part) || /^(?:\.\/)?uploads\/?$/.test(part))
+      .map((part) => part.replace(/^(?:\.\.?\/)+/, '')),
+    ...directories.map((directory) => `${relative(path, directory)}/`).filter((name) => UPLOADS.test(name)),
+  ]);
+  if (signs.size === 0) return [];
+  return [
+    `warning: it seems to keep state in files (${listed([...signs])}); each sandbox has its own copy, which is lost when the sandbox stops; keep data that changes in a database server or an object store`,
+  ];
+}

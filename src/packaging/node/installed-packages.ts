@@ -1,0 +1,180 @@
+/**
+ * Installed packages that are copied beside the bundle, because they need their own files: those with native addons, those that read files next
+ * to themselves, and those that are loaded by a name made at run time. Node finds them there as it did in the project.
+ */
+import { existsSync, readFileSync, realpathSync } from 'node:fs';
+import { basename, dirname, join } from 'node:path';
+import { ancestorsOf, contains } from '../files/left-out.ts';
+import { mayHoldSecrets } from '../files/secrets.ts';
+import type { Filter, Tree } from '../artifact/tree.ts';
+
+/** The last `node_modules/NAME` or `node_modules/@SCOPE/NAME` of a path. */
+const PACKAGE = /^.*[\\/]node_modules[\\/]((?:@[^\\/]+[\\/])?[^\\/]+)/;
+/** They install addons, and are not loaded at run time. */
+const INSTALLERS = ['prebuild-install', 'node-addon-api', 'node-gyp'];
+/** They find addons. */
+const FINDERS = ['bindings', 'node-gyp-build', '@mapbox/node-pre-gyp'];
+/** Sources and intermediate files of addons, declarations, source maps and texts for people. */
+const NOT_LOADED = /\.(?:[acdho]|cc|cpp|hpp|gypi?|map|md|markdown|d\.[cm]?ts)$/i;
+
+export interface Package {
+  readonly directory: string;
+  readonly name: string;
+}
+
+export interface Manifest {
+  readonly name?: string;
+  readonly bin?: string | Readonly<Record<string, string>>;
+  readonly scripts?: Readonly<Record<string, string>>;
+  readonly workspaces?: unknown;
+  readonly packageManager?: string;
+  readonly exports?: unknown;
+  readonly type?: string;
+  readonly cpu?: readonly string[];
+  readonly dependencies?: Readonly<Record<string, string>>;
+  readonly devDependencies?: Readonly<Record<string, string>>;
+  readonly optionalDependencies?: Readonly<Record<string, string>>;
+  readonly peerDependencies?: Readonly<Record<string, string>>;
+  readonly peerDependenciesMeta?: Readonly<Record<string, unknown>>;
+}
+
+/** @returns the directory and the name of the package that the file belongs to; undefined for the function's own files */
+export function packageOf(file: string): Package | undefined {
+  const match = PACKAGE.exec(file);
+  return match === null ? undefined : { directory: match[0], name: (match[1] ?? '').replaceAll('\\', '/') };
+}
+
+export function manifestOf(directory: string): Manifest {
+  try {
+    const text = readFileSync(join(directory, 'package.json'), 'utf8');
+    return (JSON.parse(text.replace(/^\uFEFF/, '')) as Manifest | null) ?? {};
+  } catch {
+    return {};
+  }
+}
+
+/** As Node looks for a package, from the directory of who needs it. @returns the path in a node_modules, which may be a link */
+export function locatePackage(name: string, from: string): string | undefined {
+  return ancestorsOf(from)
+    .map((at) => join(at, 'node_modules', name))
+    .find((path) => existsSync(path));
+}
+
+/** The same without links. */
+export function findPackage(name: string, from: string): string | undefined {
+  const path = locatePackage(name, from);
+  return path === undefined ? undefined : realpathSync(path);
+}
+
+export function hasAddon(directory: string): boolean {
+  if (existsSync(join(directory, 'binding.gyp'))) return true;
+  const { dependencies = {}, optionalDependencies = {} } = manifestOf(directory);
+  if ([...INSTALLERS, ...FINDERS].some((name) => name in dependencies)) return true;
+  // One package for each platform: https://docs.npmjs.com/cli/configuring-npm/package-json#cpu
+  return Object.keys(optionalDependencies).some((name) => {
+    const found = findPackage(name, directory);
+    return found !== undefined && manifestOf(found).cpu !== undefined;
+  });
+}
+
+/** Whether Node loads the file as an ES module. */
+export function isModule(file: string): boolean {
+  if (/\.[cm]js$/.test(file)) return file.endsWith('.mjs');
+  for (let at = dirname(file); packageOf(at) !== undefined; at = dirname(at))
+    if (existsSync(join(at, 'package.json'))) return manifestOf(at).type === 'module';
+  return false;
+}
+
+export class InstalledPackages {
+  /** By package: the packages that its files import, which it may not declare. */
+  readonly #imports = new Map<string, Map<string, string>>();
+  /** Path in the artifact → directory. */
+  #places: ReadonlyMap<string, string> = new Map();
+  readonly #copied = new Set<string>();
+
+  addImport(from: string, name: string, to: string): void {
+    const known = this.#imports.get(from) ?? new Map<string, string>();
+    this.#imports.set(from, known.set(name, to));
+  }
+
+  isImport(from: string, name: string): boolean {
+    return this.#imports.get(from)?.has(name) === true;
+  }
+
+  /** @returns whether any of them is new */
+  copy(directories: Iterable<string>): boolean {
+    const { size } = this.#copied;
+    // Those in Yarn's zip archives stay in the bundle.
+    for (const directory of directories) if (existsSync(directory)) this.#copied.add(directory);
+    if (this.#copied.size === size) return false;
+    this.#places = this.#placed();
+    return true;
+  }
+
+  /** Those that the bundle finds. */
+  get names(): readonly string[] {
+    return [...this.#places.keys()].flatMap((place) => packageOf(`/${place}`)?.name ?? []);
+  }
+
+  get isEmpty(): boolean {
+    return this.#copied.size === 0;
+  }
+
+  /** Whether the bundle finds exactly this directory under the package's name. */
+  has({ directory, name }: Package): boolean {
+    return this.#places.get(join('node_modules', name)) === directory;
+  }
+
+  /** Adds them at the tree's root, where all its modules find them. */
+  addTo(tree: Tree): void {
+    for (const [place, directory] of this.#places) {
+      // A package of a workspace is a directory in which people work.
+      const isInstalled = packageOf(directory) !== undefined;
+      const parentsOf = (path: string): readonly string[] =>
+        ancestorsOf(dirname(path)).filter((at) => !contains(at, directory));
+      const filter: Filter = (path, stat, source) =>
+        basename(path) !== 'node_modules' &&
+        (stat.isDirectory() || !NOT_LOADED.test(path)) &&
+        (isInstalled || stat.isSymbolicLink() || !mayHoldSecrets(source, stat, parentsOf(source)));
+      if (existsSync(directory)) tree.add(directory, { at: join(tree.root, place), filter, isLenient: true });
+    }
+  }
+
+  /** Like npm: as high as possible, and below its dependent if another version has that place. Breadth first, so that nothing found before is hidden. */
+  #placed(): ReadonlyMap<string, string> {
+    const places = new Map<string, string>();
+    const queue: { readonly place: string; readonly directory: string }[] = [];
+    const put = (name: string, directory: string, dependent: string): void => {
+      const visible = ancestors(dependent)
+        .map((at) => places.get(join(at, 'node_modules', name)))
+        .find((found) => found !== undefined);
+      if (visible === directory) return;
+      const place = join(visible === undefined ? '' : dependent, 'node_modules', name);
+      places.set(place, directory);
+      queue.push({ place, directory });
+    };
+    for (const directory of [...this.#copied].sort())
+      put(packageOf(directory)?.name ?? manifestOf(directory).name ?? basename(directory), directory, '');
+    for (const { place, directory } of queue)
+      for (const [name, found] of this.#dependencies(directory)) put(name, found, place);
+    return places;
+  }
+
+  #dependencies(directory: string): ReadonlyMap<string, string> {
+    const { dependencies, optionalDependencies } = manifestOf(directory);
+    const found = new Map(this.#imports.get(directory));
+    for (const name of Object.keys({ ...dependencies, ...optionalDependencies })) {
+      if (INSTALLERS.includes(name)) continue;
+      const at = findPackage(name, directory);
+      if (at !== undefined) found.set(name, at);
+    }
+    return new Map([...found].sort(([one], [other]) => (one < other ? -1 : 1)));
+  }
+}
+
+/** Where Node looks from a place in the artifact, nearest first. */
+function ancestors(place: string): readonly string[] {
+  const found = [place];
+  for (let at = place; at !== '.' && at !== '';) found.push((at = dirname(at)));
+  return found;
+}

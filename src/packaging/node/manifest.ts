@@ -1,0 +1,59 @@
+/** The first module of a directory, by Node's rules for package.json: https://nodejs.org/api/modules.html#all-together */
+import { existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { invalidPath, statOf } from '../files/source.ts';
+
+export const MODULE_EXTENSIONS: readonly string[] = ['.ts', '.mts', '.tsx', '.js', '.mjs', '.cjs', '.jsx'];
+const CONDITIONS = ['node', 'import', 'require', 'default'];
+
+export interface ProjectManifest {
+  readonly main?: unknown;
+  readonly exports?: unknown;
+  readonly scripts?: Readonly<Record<string, unknown>>;
+  readonly engines?: { readonly node?: unknown };
+}
+
+/** @throws BatonError `invalid-argument` if package.json is not JSON */
+export function readManifest(shown: string, directory: string): ProjectManifest {
+  const file = join(directory, 'package.json');
+  if (!existsSync(file)) return {};
+  try {
+    const content = JSON.parse(readFileSync(file, 'utf8').replace(/^\uFEFF/, '')) as ProjectManifest | null;
+    return content ?? {};
+  } catch (error) {
+    throw invalidPath(
+      `${join(shown, 'package.json')}: not JSON: ${(error as Error).message}`,
+      (error as Error).message.includes('\ufffd')
+        ? 'save the file as UTF-8'
+        : 'correct package.json and deploy again',
+    );
+  }
+}
+
+/** @returns undefined if "main" names nothing, or a file that is missing */
+export function mainOf(directory: string, { main }: ProjectManifest): string | undefined {
+  return typeof main === 'string' && main !== '' ? findModule(join(directory, main)) : undefined;
+}
+
+/** What the package gives to others. Node does not run it by that. */
+export function exportOf(directory: string, { exports }: ProjectManifest): string | undefined {
+  const named = target(exports);
+  return named === undefined ? undefined : findModule(join(directory, named));
+}
+
+/** A file with or without its extension, or a directory with an index. */
+export function findModule(path: string): string | undefined {
+  const files = [path, ...MODULE_EXTENSIONS.map((extension) => path + extension)];
+  const indexes = MODULE_EXTENSIONS.map((extension) => join(path, `index${extension}`));
+  return [...files, ...indexes].find((file) => statOf(file)?.isFile() === true);
+}
+
+/** https://nodejs.org/api/packages.html#conditional-exports */
+function target(exports: unknown): string | undefined {
+  if (typeof exports === 'string') return exports;
+  if (Array.isArray(exports)) return target(exports[0]);
+  if (typeof exports !== 'object' || exports === null) return undefined;
+  const known = exports as Record<string, unknown>;
+  if ('.' in known) return target(known['.']);
+  return target(CONDITIONS.map((name) => known[name]).find((value) => value !== undefined));
+}

@@ -1,0 +1,215 @@
+/**
+ * The Node packages that a program uses from outside its directory: hoisted by npm or Yarn, in the store of pnpm or Bun, or other members of
+ * its workspace. They keep their places and links, so Node finds them as it does here.
+ */
+import { existsSync, realpathSync } from 'node:fs';
+import { basename, join, relative } from 'node:path';
+import { listed, type FileChoice } from '../files/file-choice.ts';
+import { locatePackage, manifestOf, packageOf } from './installed-packages.ts';
+import { ancestorsOf, contains, IGNORE_FILE, ignoreRules } from '../files/left-out.ts';
+import { codeIn, NamedFiles } from '../files/named-files.ts';
+import { entriesOf } from '../files/own-files.ts';
+import type { Needs } from '../artifact/plan.ts';
+import { workspaceOf } from '../files/project-root.ts';
+import { shellWord } from '../files/source.ts';
+import type { Filter, Tree } from '../artifact/tree.ts';
+
+/** @returns undefined if the directory has all that it needs, once its links are replaced by their targets */
+export function packagesOutside(
+  home: string,
+  command: readonly string[],
+  named: NamedFiles,
+): Needs | undefined {
+  const own = join(home, 'node_modules');
+  const workspace = workspaceOf(home);
+  // A build such as .next/standalone has the manifest of its project, and exactly the packages that it needs.
+  const looksAbove = workspace !== undefined || !existsSync(own);
+  const words = commandWords(home, command);
+  const search = new PackageSearch(home, looksAbove);
+  const { dependencies = {}, optionalDependencies = {}, devDependencies = {} } = manifestOf(home);
+  const linked = linksIn(own)
+    .map((link) => relative(own, link))
+    .filter((name) => !name.startsWith('.'));
+  const shared = manifestOf(workspace ?? home);
+  const ofRoot = workspace === undefined ? [] : Object.keys(shared.dependencies ?? {});
+  const tools = Object.keys({ ...shared.dependencies, ...shared.devDependencies, ...devDependencies });
+  const rules = ignoreRules(home, IGNORE_FILE);
+  const names = [
+    ...(looksAbove ? Object.keys({ ...dependencies, ...optionalDependencies }) : []),
+    ...linked.filter((name) => name in dependencies || !(name in devDependencies)),
+    ...(looksAbove ? tools : linked).filter(
+      (name) =>
+        ((name in devDependencies || ofRoot.includes(name)) && named.texts.has(name)) ||
+        isRun(name, home, words),
+    ),
+  ];
+  const isWanted = (name: string): boolean => rules.of(join(own, name), true) !== 'ignored';
+  for (const name of names.filter(isWanted)) search.need(name, home);
+  for (const [directory, imports] of named.imports)
+    for (const name of [...imports].filter(isWanted)) search.need(name, directory);
+  if (search.isSelfContained) return undefined;
+  const programs = join(workspace ?? home, 'node_modules/.bin');
+  const path = [...new Set([join(own, '.bin'), programs])]
+    .map((at) => `"$PWD"/${shellWord(relative(home, at))}`)
+    .join(':');
+  return {
+    sources: [...search.outside].filter((directory) => packageOf(directory) === undefined),
+    setup: [`export PATH=${path}:"$PATH"`],
+    addTo(tree, choice) {
+      search.addTo(tree, choice);
+      // pnpm writes scripts there, the others links.
+      for (const entry of entriesOf(programs))
+        if (entry.isFile() && words.has(entry.name)) tree.add(join(programs, entry.name));
+      const unused = (all: readonly string[], kind: string): readonly string[] => {
+        const left = all.filter((name) => !search.has(name));
+        return left.length === 0
+          ? []
+          : [`not packaged: ${listed(left)} (${kind} that neither the code nor the command names)`];
+      };
+      return [
+        ...unused(Object.keys(devDependencies), 'devDependencies'),
+        ...unused(ofRoot, 'dependencies of the workspace’s root'),
+      ];
+    },
+  };
+}
+
+class PackageSearch {
+  /** Directories without links. */
+  readonly outside = new Set<string>();
+  /** Path in a node_modules → directory. */
+  readonly #links = new Map<string, string>();
+  readonly #visited = new Set<string>();
+  readonly #home: string;
+  /** The program's directory, and the target of its node_modules if that is a link. */
+  readonly #inside: readonly string[];
+  readonly #looksAbove: boolean;
+  #isSelfContained = true;
+
+  constructor(home: string, looksAbove: boolean) {
+    const own = join(home, 'node_modules');
+    this.#home = home;
+    this.#inside = existsSync(own) ? [home, realpathSync(own)] : [home];
+    this.#looksAbove = looksAbove;
+  }
+
+  /** Whether each package outside has a link in the program's directory, and has its own dependencies inside itself. */
+  get isSelfContained(): boolean {
+    return this.#isSelfContained;
+  }
+
+  /** Also true for a package that is not installed. */
+  has(name: string): boolean {
+    const path = locatePackage(name, this.#home);
+    return path === undefined || this.#visited.has(realpathSync(path)) || this.#isInside(realpathSync(path));
+  }
+
+  /** Adds a package and, in turn, its dependencies. One that is not installed is skipped: it may be optional. */
+  need(wanted: string, directory: string): void {
+    const queue: (readonly [name: string, from: string])[] = [[wanted, directory]];
+    for (const [name, from] of queue) {
+      const path = locatePackage(name, from);
+      if (path === undefined) continue;
+      const found = realpathSync(path);
+      const isInside = this.#isInside(found);
+      if (!contains(this.#home, path) && (this.#isInside(from) || !contains(from, found)))
+        this.#isSelfContained &&= isInside;
+      if (!isInside && path !== found) this.#links.set(path, found);
+      if (this.#visited.has(found) || contains(found, this.#home) || (isInside && !this.#looksAbove))
+        continue;
+      this.#visited.add(found);
+      if (!isInside) this.outside.add(found);
+      for (const dependency of dependenciesOf(found)) queue.push([dependency, found]);
+    }
+  }
+
+  addTo(tree: Tree, choice: FileChoice): void {
+    const ownLinks = new Set(
+      [...this.#links].flatMap(([path, found]) => (contains(this.#home, path) ? found : [])),
+    );
+    for (const directory of this.outside) {
+      const rules = ignoreRules(directory, IGNORE_FILE);
+      const filter: Filter = (place, stat) =>
+        place !== join(directory, 'node_modules') && rules.of(place, stat.isDirectory()) !== 'ignored';
+      if (packageOf(directory) !== undefined)
+        tree.add(directory, { isLenient: true, keepsPackageLinks: true });
+      // As with any link in the program's directory, all of its target is packaged.
+      else if (ownLinks.has(directory)) tree.add(directory, { filter, isLenient: true });
+      else choice.addNamed(directory);
+    }
+    for (const [path, found] of this.#links) tree.addLink(path, found);
+    // Links that no manifest declares: programs, and the packages that pnpm and Bun hoist within their stores.
+    const above = new Set(
+      [this.#home, ...this.outside].flatMap(ancestorsOf).filter((at) => contains(tree.root, at)),
+    );
+    for (const link of [...above].flatMap((at) => linksIn(join(at, 'node_modules'))))
+      if (existsSync(link)) tree.offerLink(link, realpathSync(link));
+  }
+
+  #isInside(path: string): boolean {
+    return this.#inside.some((directory) => contains(directory, path));
+  }
+}
+
+function dependenciesOf(directory: string): readonly string[] {
+  const {
+    name,
+    dependencies,
+    optionalDependencies,
+    peerDependencies,
+    devDependencies = {},
+  } = manifestOf(directory);
+  const declared = Object.keys({ ...dependencies, ...optionalDependencies, ...peerDependencies });
+  // `prisma generate` writes the client there.
+  if (name === '@prisma/client') declared.push('.prisma');
+  if (packageOf(directory) === undefined) {
+    // The members of a workspace often rely on packages that its root declares.
+    const named = new NamedFiles({ home: directory, isLoaded: false, isOutsideOnly: true });
+    named.scan(codeIn(directory));
+    return [
+      ...declared,
+      ...[...named.imports.values()]
+        .flatMap((names) => [...names])
+        .filter((one) => !(one in devDependencies)),
+    ];
+  }
+  // In a store, the links next to a package are its dependencies: https://pnpm.io/symlinked-node-modules-structure
+  const store = /^.*\/node_modules\/\.\w+\/[^/]+\/node_modules(?=\/)/.exec(directory)?.[0];
+  return store === undefined
+    ? declared
+    : [
+        ...declared,
+        ...linksIn(store)
+          .map((link) => relative(store, link))
+          .filter((one) => !one.startsWith('.')),
+      ];
+}
+
+/** The links in a node_modules, in its scopes and in its .bin. */
+function linksIn(directory: string): readonly string[] {
+  return entriesOf(directory).flatMap((entry) => {
+    const path = join(directory, entry.name);
+    if (entry.isSymbolicLink()) return path;
+    return basename(directory) === 'node_modules' && /^(?:@|\.bin$)/.test(entry.name) ? linksIn(path) : [];
+  });
+}
+
+/** The words of a command, and of the scripts in package.json that it names. */
+export function commandWords(home: string, command: readonly string[]): ReadonlySet<string> {
+  const { scripts = {} } = manifestOf(home);
+  const split = (text: string): readonly string[] => text.split(/[\s=;&|'"]+/);
+  const words = new Set(command.flatMap(split));
+  for (const word of words)
+    for (const script of [word, `pre${word}`])
+      if (typeof scripts[script] === 'string') for (const next of split(scripts[script])) words.add(next);
+  return words;
+}
+
+/** Whether a word names the package, as in `--import tsx/esm`, or one of its programs. */
+export function isRun(name: string, home: string, words: ReadonlySet<string>): boolean {
+  const path = locatePackage(name, home);
+  if (path === undefined) return false;
+  const { bin } = manifestOf(path);
+  const programs = typeof bin === 'string' ? [basename(name)] : Object.keys(bin ?? {});
+  return [...words].some((word) => contains(name, word) || programs.includes(basename(word)));
+}

@@ -1,0 +1,153 @@
+/** Packages a program: its directory as it is, and the files and packages that it uses from outside. */
+import { existsSync, realpathSync } from 'node:fs';
+import { basename, dirname, join, relative } from 'node:path';
+import { pythonNeeds } from '../python/editable.ts';
+import { FileChoice, listed } from '../files/file-choice.ts';
+import { ancestorsOf, contains, holdsCluster, IGNORE_FILE, ignoreRules } from '../files/left-out.ts';
+import { codeIn, NamedFiles } from '../files/named-files.ts';
+import { entriesOf } from '../files/own-files.ts';
+import { sourcesOf, type Code, type Needs, type Plan } from '../artifact/plan.ts';
+import { plugAndPlay } from '../node/plug-n-play.ts';
+import { pythonEnvironment } from '../python/python.ts';
+import { isPython } from '../files/references.ts';
+import { sizeNotices } from '../artifact/sizes.ts';
+import { invalidPath, shellWord, statOf } from '../files/source.ts';
+import { demandInterpreter } from './start-command.ts';
+import { Tree } from '../artifact/tree.ts';
+import { namesApp } from '../files/variable-files.ts';
+import { packagesOutside } from '../node/workspace.ts';
+
+const RUNS_NODE = /\b(?:node|npm|npx|tsx)\b|\.[cm]?[jt]s\b/;
+/** Node and tsx read these in the directories above a module. */
+const INHERITED = /^(?:package|tsconfig.*)\.json$/;
+/** The packages that a build has installed. */
+const INSTALLED = /^(?:node_modules|\.venv)(?:\/|$)/;
+
+interface Program {
+  readonly home: string;
+  readonly needs: readonly Needs[];
+  readonly named: NamedFiles;
+}
+
+/** @param isInPlace it runs in its own directory, so its files are not listed */
+export function planProgram(
+  shown: string,
+  source: Code,
+  command: readonly string[],
+  isInPlace: boolean,
+): Plan {
+  const { home, needs, named } = source.stat.isFile()
+    ? fileProgram(shown, source)
+    : directoryProgram(shown, source, command);
+  const setup = needs.flatMap((need) => need.setup);
+  const plan = {
+    runtime: 'program',
+    entry: '',
+    sources: sourcesOf([...needs.flatMap(({ sources }) => sources), ...named.paths]),
+  } as const;
+  if (isInPlace)
+    return { ...plan, command: after(setup, command), notices: [], entries: [], directory: home };
+  const tree = new Tree(shown, home);
+  const choice = new FileChoice(tree, source.settingFiles);
+  const notices = needs.flatMap((need) => need.addTo(tree, choice));
+  for (const [name, text] of Object.entries(source.generated ?? {})) tree.write(join(home, name), text);
+  const usesApp = [...command, ...source.variables].some(namesApp);
+  notices.push(...addNamed(tree, choice, named, usesApp));
+  const outside = ancestorsOf(dirname(home)).filter((at) => contains(tree.root, at) && at !== home);
+  const others = outside.flatMap((at) => entriesOf(at).map(({ name }) => join(at, name)));
+  if (existsSync(join(tree.root, 'package.json')))
+    for (const file of others.filter((path) => INHERITED.test(basename(path)))) choice.addNamed(file);
+  const entries = tree.entries();
+  const beside = others.filter((path) => tree.has(path) && path !== home && !INHERITED.test(basename(path)));
+  const added = beside.filter((path) => !contains(path, home)).map((path) => relative(home, path));
+  if (added.length > 0) notices.push(`also packaged, as far as it is used: ${listed(added.sort())}`);
+  if (tree.root !== home)
+    notices.push(`in a jail its directory is /app/${relative(tree.root, home)}, not /app`);
+  const isOptional = (name: string): boolean =>
+    source.isBuilt !== true || !(INSTALLED.test(name) || command.some((word) => word.includes(`${name}/`)));
+  const enter = tree.root === home ? [] : [`cd ${shellWord(`./${relative(tree.root, home)}`)}`];
+  return {
+    ...plan,
+    command: after([...enter, ...setup], command),
+    notices: [...notices, ...choice.notices, ...sizeNotices(home, tree.contents, isOptional)],
+    entries,
+  };
+}
+
+/** A file from outside moves the program below /app. A mere text in the code is no reason to break paths that start with /app. */
+function addNamed(tree: Tree, choice: FileChoice, named: NamedFiles, usesApp: boolean): readonly string[] {
+  const { home } = tree;
+  const stays = usesApp && !named.isOutsideNeeded && tree.root === home;
+  const left: string[] = [];
+  for (const path of [...named.paths].sort())
+    if (stays && !contains(home, path)) left.push(relative(home, path));
+    else choice.addFoundOutside(path, named.isGuess(path));
+  const notice = `not packaged: ${listed(left)} (the program would move out of /app, which its command or a variable names); to include one, write those paths relative to the program’s directory`;
+  return [...(left.length > 0 ? [notice] : []), ...named.notices];
+}
+
+function after(setup: readonly string[], command: readonly string[]): readonly string[] {
+  return setup.length === 0 ? command : ['sh', '-c', [...setup, 'exec "$@"'].join(' && '), 'sh', ...command];
+}
+
+/** A single file comes with the files and modules that it names. */
+function fileProgram(shown: string, { path, beside }: Code): Program {
+  demandInterpreter(shown, path);
+  const home = realpathSync(dirname(path));
+  const file = join(home, basename(path));
+  const named = new NamedFiles({ home, isLoaded: true });
+  named.scan([file]);
+  const environment = isPython(file) ? pythonEnvironment(home) : undefined;
+  const installed = environment ?? (named.imports.size > 0 ? 'node_modules' : undefined);
+  const own: Needs = {
+    sources: [path, realpathSync(path)],
+    setup: [],
+    addTo(tree, choice) {
+      for (const one of [file, ...beside.paths.map((other) => join(home, other))]) tree.add(one);
+      choice.addIncluded();
+      const alone = `not packaged with a single file: ${installed}; to include it, deploy the directory`;
+      return installed === undefined ? [] : [alone];
+    },
+  };
+  return { home, named, needs: [own] };
+}
+
+function directoryProgram(
+  shown: string,
+  { path, isLeftOut, isBuilt }: Code,
+  command: readonly string[],
+): Program {
+  const home = realpathSync(path);
+  if (holdsCluster(home))
+    throw invalidPath(
+      `${shown}: this is a local cluster's directory and contains its secrets`,
+      'move the function to a directory of its own',
+    );
+  const [program = ''] = command;
+  if (program.includes('/') && statOf(join(home, program))?.isFile() === true)
+    demandInterpreter(join(shown, program), join(home, program));
+  const python = pythonNeeds(home);
+  const line = command.join(' ').replaceAll('node_modules', '');
+  const isNode = RUNS_NODE.test(line) || (existsSync(join(home, 'package.json')) && !/\bpython/.test(line));
+  const named = new NamedFiles({ home, isLoaded: true, isOutsideOnly: true });
+  named.scan(codeIn(home).filter((file) => isNode || isPython(file)));
+  for (const [word] of line.matchAll(/(?<=^|[\s='"])\.\.\/[^\s'":;]+/g))
+    if (!word.includes('.venv/')) named.addPath(word);
+  const packages = isNode ? (plugAndPlay(home) ?? packagesOutside(home, command, named)) : undefined;
+  const rules = ignoreRules(home, IGNORE_FILE);
+  const own: Needs = {
+    sources: [home],
+    setup: [],
+    addTo(tree) {
+      tree.add(home, {
+        filter: (place, stat) =>
+          (rules.of(place, stat.isDirectory()) !== 'ignored' ||
+            (isBuilt === true && INSTALLED.test(relative(home, place)))) &&
+          isLeftOut?.(place) !== true,
+        keepsPackageLinks: packages !== undefined,
+      });
+      return [];
+    },
+  };
+  return { home, named, needs: [own, packages, python].filter((need) => need !== undefined) };
+}

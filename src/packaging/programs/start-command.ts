@@ -1,0 +1,126 @@
+/** The commands that projects name themselves: a Procfile, and the start script of package.json. */
+import { existsSync, readdirSync, statSync } from 'node:fs';
+import { basename, extname, join, resolve } from 'node:path';
+import { readTextFile } from '../../config/text.ts';
+import { LISTEN_ON_PORT, listeningModule } from '../node/listening-module.ts';
+import { MODULE_EXTENSIONS } from '../node/manifest.ts';
+import { workspaceOf } from '../files/project-root.ts';
+import { pythonEnvironment } from '../python/python.ts';
+import { headOf, invalidPath } from '../files/source.ts';
+
+/** Programs that workers have. */
+const SYSTEM = new Set(['node', 'npm', 'npx', 'sh', 'bash', 'env', 'python', 'python3']);
+/** The first word of each command in a line of the shell, after its variables. */
+const PROGRAM = /(?<=(?:^|&&|;)\s*(?:exec\s+|\w+=\S*\s+)*)[\w./-]+(?=\s|$)/g;
+const SINGLE_COMMAND = /^(?!exec\s|\w+=)[\w./](?:'[^']*'|[^;&|\n'])*$/;
+/** pip writes the second form where the path is long or has a space. */
+const PYTHON_SCRIPT = /^#!(?:.*python|\/bin\/sh\n'''exec')/;
+const BYTE_ORDER_MARK = '\u00EF\u00BB\u00BF';
+
+/** Heroku's format: https://devcenter.heroku.com/articles/procfile#procfile-format */
+export function procfileLine(directory: string): string | undefined {
+  const file = join(directory, 'Procfile');
+  return existsSync(file) ? /^web:[ \t]*(.*\S)/m.exec(readTextFile(file))?.[1] : undefined;
+}
+
+export function procfileProcesses(directory: string): readonly string[] {
+  return readTextFile(join(directory, 'Procfile')).match(/^[\w-]+(?=:)/gm) ?? [];
+}
+
+/** False if the line's program is neither on workers nor in the directory, as in a build without development tools. */
+export function isRunnable(directory: string, line: string): boolean {
+  const program = line.split(/\s+/).find((word) => !word.includes('=')) ?? '';
+  const places = [directory, workspaceOf(directory) ?? directory];
+  return (
+    SYSTEM.has(program) ||
+    program.includes('/') ||
+    places.some((at) => existsSync(join(at, 'node_modules/.bin', program)))
+  );
+}
+
+export function isModuleFile(file: string): boolean {
+  return MODULE_EXTENSIONS.includes(extname(file));
+}
+
+/** @param path below the directory that it is run in */
+export function fileCommand(path: string): readonly string[] {
+  return extname(path) === '.py' ? ['python3', path] : [`./${path}`];
+}
+
+/** Finds installed programs as npm does, and as an activated Python environment does. */
+function searchPath(directory: string): string {
+  const scripts = `${pythonEnvironment(directory) ?? '.venv'}/bin`;
+  return `PATH="$PWD/node_modules/.bin:$PWD/${scripts}:$PATH"; export PATH`;
+}
+
+export function withInstalledPrograms(directory: string, command: readonly string[]): readonly string[] {
+  return ['sh', '-c', `${searchPath(directory)}; exec "$@"`, 'sh', ...command];
+}
+
+/** The command for a line of a Procfile or a script. */
+export function shell(directory: string, line: string): readonly string[] {
+  const path = searchPath(directory);
+  const run =
+    onPort(directory, line) ??
+    line.replace(PROGRAM, (program) => inEnvironment(directory, [program]).join(' '));
+  // A single command takes the shell's place, so that the sandbox ends when it does, and not at a signal to the shell.
+  return ['sh', '-c', `${path}; ${SINGLE_COMMAND.test(run) ? 'exec ' : ''}${run}`];
+}
+
+/** @returns undefined unless the line is `node FILE`, and that module listens without reading $PORT */
+function onPort(directory: string, line: string): string | undefined {
+  const name = /^node +([\w./-]+\.[cm]?js)$/.exec(line)?.[1];
+  if (name === undefined || !existsSync(join(directory, name))) return undefined;
+  if (listeningModule(join(directory, name))?.readsPort !== false) return undefined;
+  return `node ${LISTEN_ON_PORT.map((word) => `'${word}'`).join(' ')} ${name}`;
+}
+
+/** A script of a Python environment names the place where it was installed in its first line, so the environment's Python is put before it. */
+export function inEnvironment(directory: string, command: readonly string[]): readonly string[] {
+  const environment = pythonEnvironment(directory);
+  if (environment === undefined) return command;
+  const [program = '', ...args] = command;
+  const script = join(environment, 'bin', basename(program));
+  const file = join(directory, script);
+  const isMeant = !program.includes('/') || resolve(directory, program) === file;
+  const isFile = isMeant && statSync(file, { throwIfNoEntry: false })?.isFile() === true;
+  return isFile && PYTHON_SCRIPT.test(headOf(file))
+    ? [`${environment}/bin/python`, script, ...args]
+    : command;
+}
+
+/** The only compiled program in a directory, such as what `go build` makes. */
+export function onlyProgram(directory: string): string | undefined {
+  const programs = readdirSync(directory).filter((name) => {
+    const file = join(directory, name);
+    const stat = statSync(file, { throwIfNoEntry: false });
+    return (
+      stat?.isFile() === true &&
+      (stat.mode & 0o111) !== 0 &&
+      /^(?:\x7FELF|\u00CF\u00FA\u00ED\u00FE)/.test(headOf(file))
+    );
+  });
+  return programs.length === 1 ? programs[0] : undefined;
+}
+
+/**
+ * The system takes everything in the first line for the interpreter's name.
+ * @throws BatonError `invalid-argument`
+ */
+export function demandInterpreter(shown: string, file: string): void {
+  const head = headOf(file);
+  const [line = ''] = head.split('\n', 1);
+  const refuse = (why: string, hint: string): never => {
+    throw invalidPath(`${shown}: its first line ${why}`, hint);
+  };
+  if (line.startsWith(`${BYTE_ORDER_MARK}#!`))
+    refuse(
+      'begins with a byte order mark, so its interpreter is not found',
+      `remove it: sed -i '1s/^\\xEF\\xBB\\xBF//' ${shown}`,
+    );
+  if (line.startsWith('#!') && line.endsWith('\r'))
+    refuse(
+      `${JSON.stringify(line.slice(0, -1))} ends in a carriage return: no interpreter has that name`,
+      `save it with Unix line endings: sed -i 's/\\r$//' ${shown}`,
+    );
+}

@@ -1,0 +1,124 @@
+/**
+ * Makes a Python environment independent of this machine's paths. An editable install names its sources by an absolute path: in a .pth file
+ * (https://docs.python.org/3/library/site.html), in an .egg-link, or in a finder module (https://peps.python.org/pep-0660/). The artifact
+ * gets these files with relative paths, and the sources if they are outside the function's directory.
+ */
+import { existsSync, readFileSync, realpathSync } from 'node:fs';
+import { basename, dirname, join, relative, resolve } from 'node:path';
+import { contains } from '../files/left-out.ts';
+import { entriesOf, isDependencies } from '../files/own-files.ts';
+import type { Needs } from '../artifact/plan.ts';
+import { projectRoot } from '../files/project-root.ts';
+import { pythonEnvironment } from './python.ts';
+import type { Filter } from '../artifact/tree.ts';
+
+const PATH_FILE = /\.(?:pth|egg-link)$/;
+/** setuptools writes `__editable___NAME_finder.py`; Hatch and PDM write `_editable_impl_NAME.py`. */
+const FINDER = /^_.*editable.*\.py$/;
+const PATH_LINE = /^(?!#|import[ \t]).*\S/gm;
+const ABSOLUTE_LITERAL = /'(\/[^'\\\n]+)'|"(\/[^"\\\n]+)"/g;
+/** Workers have their own. */
+const SYSTEM = /^\/(?:usr|lib|lib64|nix|opt)\//;
+
+/** @returns undefined if the directory has no Python environment */
+export function pythonNeeds(home: string): Needs | undefined {
+  const name = pythonEnvironment(home);
+  if (name === undefined) return undefined;
+  const environment = join(home, name);
+  const root = projectRoot(home);
+  const targets = new Set<string>();
+  const missing = new Map<string, string>();
+  const texts = new Map<string, string>();
+  for (const file of sitePackages(environment).flatMap(installFiles)) {
+    const text = relocated(file, (path) => {
+      const suffix = PATH_FILE.test(file) || existsSync(path) ? '' : moduleSuffix(path);
+      if (!existsSync(path + suffix)) return void missing.set(path, file);
+      const real = suffix === '' ? realpathSync(path) : join(realpathSync(dirname(path)), basename(path));
+      const target = contains(environment, path) ? path : real;
+      if (SYSTEM.test(target) && !contains(root, target)) return undefined;
+      if (!contains(home, target) && !contains(environment, target)) targets.add(target + suffix);
+      return relative(dirname(file), target) || '.';
+    });
+    if (text !== undefined) texts.set(file, text);
+  }
+  return {
+    sources: [...targets],
+    setup: [],
+    addTo(tree, choice) {
+      if (!contains(home, environment)) tree.add(environment);
+      // .batonignore excludes it.
+      if (!tree.has(environment)) return [];
+      for (const [file, text] of texts) if (tree.has(file)) tree.write(file, text);
+      for (const target of targets) choice.addNamed(target, importable(target, home));
+      const lost = [...missing].map(
+        ([path, file]) =>
+          `${basename(file)} in ${name} points to ${path}, which does not exist; install that package again`,
+      );
+      return [...lost, ...interpreterNotices(environment, name)];
+    },
+  };
+}
+
+/** The finder of setuptools names a single module without its suffix. Empty if there is no such module. */
+function moduleSuffix(path: string): string {
+  const stem = basename(path);
+  const module = entriesOf(dirname(path)).find(
+    ({ name }) => name.startsWith(`${stem}.`) && /\.(?:py|so)$/.test(name),
+  );
+  return module?.name.slice(stem.length) ?? '';
+}
+
+export function sitePackages(environment: string): readonly string[] {
+  return entriesOf(join(environment, 'lib'))
+    .map(({ name }) => join(environment, 'lib', name, 'site-packages'))
+    .filter((directory) => existsSync(directory));
+}
+
+function installFiles(directory: string): readonly string[] {
+  return entriesOf(directory)
+    .filter((entry) => entry.isFile() && (PATH_FILE.test(entry.name) || FINDER.test(entry.name)))
+    .map(({ name }) => join(directory, name));
+}
+
+/**
+ * @param relativeOf gives the path from the file's directory; undefined: the path stays
+ * @returns the file's new text; undefined: it is unchanged
+ */
+function relocated(file: string, relativeOf: (path: string) => string | undefined): string | undefined {
+  const text = readFileSync(file, 'utf8');
+  const changed = PATH_FILE.test(file)
+    ? // The second line of an .egg-link is relative to its first.
+      text.replace(
+        file.endsWith('.pth') ? PATH_LINE : /^.*\S/,
+        (line) => relativeOf(resolve(dirname(file), line)) ?? line,
+      )
+    : text.replaceAll(ABSOLUTE_LITERAL, (literal, single: string | undefined, double: string) => {
+        const path = relativeOf(resolve(single ?? double));
+        return path === undefined
+          ? literal
+          : `__import__('os').path.normpath(__import__('os').path.join(__file__, '..', ${JSON.stringify(path)}))`;
+      });
+  return changed === text ? undefined : changed;
+}
+
+/** Of a project's directory that contains the function, only its modules and packages are wanted. */
+function importable(target: string, home: string): Filter {
+  return (place, stat, source) => {
+    if (place === target) return true;
+    if (place === home || basename(place).startsWith('.')) return false;
+    if (stat.isDirectory() && basename(place) !== '__pycache__' && isDependencies(source)) return false;
+    if (dirname(place) !== target || !contains(target, home)) return true;
+    return /\.(?:py|so|egg-info)$/.test(place) || entriesOf(source).some(({ name }) => name.endsWith('.py'));
+  };
+}
+
+/** uv downloads an interpreter if the system has none that fits: https://docs.astral.sh/uv/concepts/python-versions/ */
+function interpreterNotices(environment: string, name: string): readonly string[] {
+  const programs = /^home *= *(.*\/uv\/python\/.*)$/m.exec(
+    readFileSync(join(environment, 'pyvenv.cfg'), 'utf8'),
+  )?.[1];
+  if (programs === undefined) return [];
+  return [
+    `${name} uses the Python in ${programs}, which is not packaged; put that directory on the workers' PATH, or create the environment with uv venv --no-managed-python`,
+  ];
+}

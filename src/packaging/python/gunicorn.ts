@@ -1,0 +1,37 @@
+/** The gunicorn command that baton chooses, and its capacity: https://docs.gunicorn.org/en/stable/settings.html#worker-processes */
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { readSourceText } from '../../config/text.ts';
+
+/** The arguments of Python, up to the application. */
+export const GUNICORN = '-m gunicorn --timeout 0 --bind "$HOST:$PORT"';
+
+const CONFIG_FILE = 'gunicorn.conf.py';
+const WORKER_SETTINGS = /^[^#\n]*\b(?:workers|threads|worker_class|import \*)/m;
+
+/**
+ * The number of requests that it serves at once: its workers times their threads.
+ * @param directory the function's; undefined: it is not at hand, and is taken to have no configuration file
+ * @returns undefined for another command, for asynchronous workers, and if a configuration file decides
+ */
+export function gunicornCapacity(
+  document: Readonly<Record<string, unknown>>,
+  directory?: string,
+): number | undefined {
+  const command = (document['command'] ?? []) as readonly string[];
+  if (!command.some((word) => word.includes(GUNICORN)) || configuresWorkers(directory)) return undefined;
+  const env = (document['env'] ?? {}) as Readonly<Record<string, string | number | undefined>>;
+  const flags = String(env['GUNICORN_CMD_ARGS'] ?? '');
+  const option = (names: string): string | undefined =>
+    [...flags.matchAll(new RegExp(`(?:^|\\s)(?:${names})[=\\s]*['"]?([^\\s'"]+)`, 'g'))].at(-1)?.[1];
+  const workerClass = option('-k|--worker-class') ?? 'sync';
+  if (option('-c|--config') !== undefined || !['sync', 'gthread'].includes(workerClass)) return undefined;
+  const capacity =
+    Number(option('-w|--workers') ?? env['WEB_CONCURRENCY'] ?? 1) * Number(option('--threads') ?? 1);
+  return Number.isInteger(capacity) && capacity > 0 ? capacity : undefined;
+}
+
+function configuresWorkers(directory: string | undefined): boolean {
+  const file = directory && join(directory, CONFIG_FILE);
+  return file !== undefined && existsSync(file) && WORKER_SETTINGS.test(readSourceText(file));
+}

@@ -1,0 +1,99 @@
+/** Detects WSGI applications. They read only as much of a request body as its Content-Length announces (PEP 3333), so it is buffered for them. */
+import { readFileSync, statSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import type { Packaged } from '../packaged.ts';
+
+const BUFFER_BODY_MIB = 16;
+const MAX_FILES = 32;
+const MAX_FILE_BYTES = 1_048_576;
+
+const ASGI_COMMAND = /\b(?:uvicorn|hypercorn|daphne|asgi\b|aiohttp)/;
+const WSGI_COMMAND =
+  /\b(?:gunicorn|uwsgi|waitress|cheroot|flask|bottle|pserve|django-admin|manage\.py|mod_wsgi|wsgi)\b/;
+const ASGI_MODULE = /^(?:uvicorn|hypercorn|daphne|fastapi|starlette|quart|litestar|aiohttp\.web)\b/;
+/** `http.server` is not WSGI, but cannot read a chunked body either. */
+const WSGI_MODULE =
+  /^(?:wsgiref|flask|django|bottle|werkzeug|pyramid|falcon|cherrypy|cheroot|waitress|gunicorn|dash|gevent\.pywsgi|http\.server)\b/;
+const IMPORT = /^[ \t]*(?:from[ \t]+([\w.]+)[ \t]+import[ \t]+([\w, ]*)|import[ \t]+([\w., ]+))/gm;
+
+export interface WsgiDefaults {
+  readonly bufferBodyMiB?: number;
+}
+
+/**
+ * The keys that packaging adds to a function's document. Empty if the document has them, or is not a WSGI application.
+ * @param path the packaged file or directory
+ */
+export function wsgiDefaults(
+  document: Readonly<Record<string, unknown>>,
+  { keys, imageCommand = [] }: Pick<Packaged, 'keys' | 'imageCommand'>,
+  path: string | undefined,
+): WsgiDefaults {
+  if (document['bufferBodyMiB'] !== undefined || keys.runtime === 'javascript') return {};
+  const args = (document['args'] ?? []) as readonly string[];
+  const words = [keys.command.length > 0 ? keys.command : imageCommand, args].flat();
+  const directory = path === undefined || statSync(path).isDirectory() ? path : dirname(path);
+  return isWsgi(words.join(' '), directory) ? { bufferBodyMiB: BUFFER_BODY_MIB } : {};
+}
+
+/**
+ * Whether a deployed function's `bufferBodyMiB` is the default for its earlier code, so that the new code is judged afresh.
+ * The cluster does not store who set a key, so any other value counts as the user's.
+ */
+export function hasWsgiDefault(inForce: Readonly<Record<string, unknown>>, runtime: string): boolean {
+  if (inForce['bufferBodyMiB'] !== BUFFER_BODY_MIB) return false;
+  const command = (inForce['command'] ?? []) as readonly string[];
+  return inForce['runtime'] !== runtime || isWsgi(command.join(' '), undefined);
+}
+
+/** Follows the scripts that the command names, and their local imports, to the first sign of either interface. */
+function isWsgi(command: string, directory: string | undefined): boolean {
+  const files = new Set<string>();
+  const judgeCommand = (text: string): boolean | undefined => {
+    if (ASGI_COMMAND.test(text)) return false;
+    if (WSGI_COMMAND.test(text)) return true;
+    for (const [, module = ''] of text.matchAll(/-m +([\w.]+)/g)) addModule(files, '.', module);
+    for (const [file] of text.matchAll(/[\w./-]+\.(?:py|sh)\b|\.\/[\w./-]+/g)) files.add(file);
+    return undefined;
+  };
+  let verdict = judgeCommand(command);
+  let read = 0;
+  for (const file of files) {
+    if (verdict !== undefined || directory === undefined || read === MAX_FILES) break;
+    const text = textOf(join(directory, file));
+    if (text === undefined) continue;
+    read++;
+    if (file.endsWith('.py') || /^#!.*python/.test(text)) verdict = judgePython(text, dirname(file), files);
+    else if (file.endsWith('.sh') || text.startsWith('#!')) verdict = judgeCommand(text.replace(/#.*/g, ''));
+  }
+  return verdict === true;
+}
+
+/** @param files gets the files that the imports may name */
+function judgePython(text: string, folder: string, files: Set<string>): boolean | undefined {
+  const modules = [...text.matchAll(IMPORT)].flatMap(([, from, names = '', plain = '']) =>
+    from === undefined ? firstWords(plain) : [from, ...firstWords(names).map((name) => `${from}.${name}`)],
+  );
+  if (modules.some((module) => ASGI_MODULE.test(module))) return false;
+  if (modules.some((module) => WSGI_MODULE.test(module))) return true;
+  for (const module of modules) for (const base of [folder, '.']) addModule(files, base, module);
+  return undefined;
+}
+
+const firstWords = (list: string): string[] =>
+  list.split(',').flatMap((item) => /[\w.]+/.exec(item)?.[0] ?? []);
+
+function addModule(files: Set<string>, base: string, module: string): void {
+  const path = join(base, ...module.split('.'));
+  for (const file of [`${path}.py`, join(path, '__init__.py'), join(path, '__main__.py')]) files.add(file);
+}
+
+function textOf(file: string): string | undefined {
+  try {
+    const stat = statSync(file);
+    return stat.isFile() && stat.size <= MAX_FILE_BYTES ? readFileSync(file, 'latin1') : undefined;
+  } catch {
+    // Most imports name installed packages.
+    return undefined;
+  }
+}
