@@ -9,6 +9,7 @@ import { statOf } from '../files/source.ts';
 import { CacheEntry, digestOf } from './cache.ts';
 import { Mirror } from './mirror.ts';
 import { runCommand } from './run-command.ts';
+import { runStep } from './run-step.ts';
 import type { Step, Steps, WorkCopy } from './step.ts';
 
 const PROGRESS_CHARS = 100;
@@ -99,7 +100,7 @@ async function bringUpToDate(
   const run = async (step: Step): Promise<void> => {
     onLine(`running ${step.shown}`);
     begin(step.shown);
-    await step.run(copy);
+    await runStep(step, copy);
   };
   if (!isInstalled) {
     for (const step of steps.install) await run(step);

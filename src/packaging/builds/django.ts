@@ -2,7 +2,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { GUNICORN } from '../python/gunicorn.ts';
-import type { Step } from './step.ts';
+import type { Step, WorkCopy } from './step.ts';
 
 const SERVER = 'baton_wsgi';
 
@@ -27,24 +27,23 @@ if apps.is_installed("django.contrib.staticfiles") and settings.STATIC_URL:
             file.write(f"application = WhiteNoise(inner, root={root!r}, prefix={settings.STATIC_URL!r})\\n")
 `;
 
-export const collectStaticStep: Step = {
-  shown: 'python manage.py collectstatic',
-  async run(copy) {
-    const file = join(copy.scratch, 'hosts');
-    await copy.run(
-      ['.venv/bin/python', 'manage.py', 'shell', '-c', 'import os; exec(os.environ["COLLECT"], {})'],
-      {
-        env: { COLLECT, HOSTS_FILE: file },
-        hint: 'the settings must load on this machine and without secrets; to skip this step, pass --build-command true',
-      },
+export const collectStaticStep: Step = { action: 'collect-static', shown: 'python manage.py collectstatic' };
+
+export async function collectStatic(copy: WorkCopy): Promise<void> {
+  const file = join(copy.scratch, 'hosts');
+  await copy.run(
+    ['.venv/bin/python', 'manage.py', 'shell', '-c', 'import os; exec(os.environ["COLLECT"], {})'],
+    {
+      env: { COLLECT, HOSTS_FILE: file },
+      hint: 'the settings must load on this machine and without secrets; to skip this step, pass --build-command true',
+    },
+  );
+  const hosts = readFileSync(file, 'utf8').split(' ').filter(Boolean);
+  if (!hosts.includes('*'))
+    copy.notify(
+      `warning: Django returns 400 unless the host name is in ALLOWED_HOSTS, which has ${hosts.join(', ') || 'none'}; add the names by which the function is called`,
     );
-    const hosts = readFileSync(file, 'utf8').split(' ').filter(Boolean);
-    if (!hosts.includes('*'))
-      copy.notify(
-        `warning: Django returns 400 unless the host name is in ALLOWED_HOSTS, which has ${hosts.join(', ') || 'none'}; add the names by which the function is called`,
-      );
-  },
-};
+}
 
 /** @returns undefined unless `collectStaticStep` wrote the module */
 export function djangoCommand(directory: string): readonly string[] | undefined {

@@ -7,7 +7,7 @@ import { findPackage, locatePackage, manifestOf } from '../node/installed-packag
 import { ancestorsOf, contains } from '../files/left-out.ts';
 import { entriesOf } from '../files/own-files.ts';
 import { invalidPath } from '../files/source.ts';
-import type { Step } from './step.ts';
+import type { ForeignPackagesStep, Step, WorkCopy } from './step.ts';
 
 /** The directories of the installed packages that a project needs at run time, without links. @param others names of further packages that it needs */
 export function productionPackages(directory: string, others: readonly string[] = []): ReadonlySet<string> {
@@ -32,35 +32,33 @@ export function productionPackages(directory: string, others: readonly string[] 
  * needs: https://docs.npmjs.com/cli/configuring-npm/package-json#optionaldependencies
  */
 export function foreignPackagesStep(platform: string): Step {
+  return { action: 'foreign-packages', shown: `add the optional packages for ${platform}`, platform };
+}
+
+export async function addForeignPackages({ platform }: ForeignPackagesStep, copy: WorkCopy): Promise<void> {
   const [system = '', architecture = ''] = platform.replace('amd64', 'x64').split('/');
   const isForWorkers = new RegExp(`(?:^|[/-])${system}-${architecture}(?:-gnu|-glibc)?$`);
-  return {
-    shown: `add the optional packages for ${platform}`,
-    async run(copy) {
-      const wanted = [...productionPackages(copy.directory)].flatMap((owner) =>
-        Object.entries(manifestOf(owner).optionalDependencies ?? {})
-          .filter(([name]) => isForWorkers.test(name) && locatePackage(name, owner) === undefined)
-          .map(([name, version]) => ({ owner, name, version })),
-      );
-      if (wanted.length === 0) return;
-      const cwd = join(copy.scratch, 'foreign');
-      rmSync(cwd, { recursive: true, force: true });
-      mkdirSync(cwd);
-      // Aliases, because two owners may need different versions.
-      const aliases = wanted.map(({ name, version }, i) => [`package-${i}`, `npm:${name}@${version}`]);
-      writeFileSync(join(cwd, 'package.json'), JSON.stringify({ dependencies: Object.fromEntries(aliases) }));
-      if (existsSync(join(copy.root, '.npmrc'))) cpSync(join(copy.root, '.npmrc'), join(cwd, '.npmrc'));
-      await copy.run(['npm', 'install', '--force', '--ignore-scripts', '--omit=optional', '--no-audit'], {
-        cwd,
-      });
-      for (const [i, { owner, name }] of wanted.entries()) {
-        const beside = ancestorsOf(dirname(owner)).find((at) => at.endsWith('/node_modules'));
-        const place =
-          beside !== undefined && contains(copy.root, beside) ? beside : join(owner, 'node_modules');
-        cpSync(join(cwd, `node_modules/package-${i}`), join(place, name), { recursive: true });
-      }
-    },
-  };
+  const wanted = [...productionPackages(copy.directory)].flatMap((owner) =>
+    Object.entries(manifestOf(owner).optionalDependencies ?? {})
+      .filter(([name]) => isForWorkers.test(name) && locatePackage(name, owner) === undefined)
+      .map(([name, version]) => ({ owner, name, version })),
+  );
+  if (wanted.length === 0) return;
+  const cwd = join(copy.scratch, 'foreign');
+  rmSync(cwd, { recursive: true, force: true });
+  mkdirSync(cwd);
+  // Aliases, because two owners may need different versions.
+  const aliases = wanted.map(({ name, version }, i) => [`package-${i}`, `npm:${name}@${version}`]);
+  writeFileSync(join(cwd, 'package.json'), JSON.stringify({ dependencies: Object.fromEntries(aliases) }));
+  if (existsSync(join(copy.root, '.npmrc'))) cpSync(join(copy.root, '.npmrc'), join(cwd, '.npmrc'));
+  await copy.run(['npm', 'install', '--force', '--ignore-scripts', '--omit=optional', '--no-audit'], {
+    cwd,
+  });
+  for (const [i, { owner, name }] of wanted.entries()) {
+    const beside = ancestorsOf(dirname(owner)).find((at) => at.endsWith('/node_modules'));
+    const place = beside !== undefined && contains(copy.root, beside) ? beside : join(owner, 'node_modules');
+    cpSync(join(cwd, `node_modules/package-${i}`), join(place, name), { recursive: true });
+  }
 }
 
 /** @throws BatonError `invalid-argument` if the installation compiled an addon that the workers cannot load */

@@ -66,16 +66,13 @@ export async function nodeSteps(project: Project, build: NodeBuild = {}): Promis
     lock === undefined
       ? undefined
       : `fix the cause in its output below; if ${lock} is outdated, run ${program} install in the project`;
-  const installStep: Step = {
-    shown: commandText(install),
-    run: (copy) => copy.run(install, { cwd: copy.root, env: { ...INSTALL_ENV, ...YARN_ENV }, hint }),
-  };
+  const installStep = commandStep(install, { place: '.', env: { ...INSTALL_ENV, ...YARN_ENV }, hint });
   const env = { NODE_ENV: 'production', ...YARN_ENV };
   const memberSteps = needed
     .filter((at) => at !== directory && manifestOf(at).scripts?.['build'])
     .map((at): Step => ({
+      ...commandStep([...tool, 'run', 'build'], { place: relative(root, at), env }),
       shown: `${commandText([...tool, 'run', 'build'])}, in ${relative(directory, at)}`,
-      run: (copy) => copy.run([...tool, 'run', 'build'], { cwd: join(copy.root, relative(root, at)), env }),
     }));
   const own = buildCommands(project, tool, build.usual).map((command) =>
     commandStep(command, { env: { ...env, ...build.env } }),

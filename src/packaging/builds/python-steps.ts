@@ -21,7 +21,15 @@ import {
   pythonVersion,
   requirementsOf,
 } from './python-requirements.ts';
-import { NO_STEPS, type Step, type Steps, type WorkCopy } from './step.ts';
+import {
+  NO_STEPS,
+  type PythonPackagesStep,
+  type PythonServersStep,
+  type PythonTarget,
+  type Step,
+  type Steps,
+  type WorkCopy,
+} from './step.ts';
 
 const UV_PLATFORMS: Readonly<Record<string, string>> = {
   'linux/amd64': 'x86_64-manylinux_2_28',
@@ -64,42 +72,25 @@ export async function pythonSteps(
     note === undefined
       ? HINT
       : `${note}; put it on their PATH and restart them, or fix the cause in the output below`;
-  const installer = new Installer(version, workers.platform, requirements.source === 'uv.lock', hint);
+  const target = targetOf(version, workers.platform, requirements.source === 'uv.lock', hint);
+  const tool = target.usesUv ? 'uv pip' : 'pip';
   const added = servers.filter((name) => !names.includes(name));
   const { source, lines, constraints, locals } = requirements;
   const isFile = source === 'requirements.txt';
   const main: Step = {
-    shown: `${installer.name} install ${isFile ? '-r' : 'the packages of'} ${source}, for Python ${version}`,
-    async run(copy) {
-      await rm(join(copy.directory, '.venv'), { recursive: true, force: true });
-      const [file, pins] = [join(copy.scratch, 'requirements.txt'), join(copy.scratch, 'constraints.txt')];
-      writeFileSync(file, lines.join('\n'));
-      writeFileSync(pins, constraints.join('\n'));
-      if (source === 'uv.lock')
-        await installer.uv(copy, [
-          'export',
-          '--quiet',
-          '--frozen',
-          '--no-dev',
-          '--no-emit-project',
-          '--no-editable',
-          '-o',
-          file,
-        ]);
-      await installer.install(copy, [
-        '-r',
-        isFile ? source : file,
-        ...(constraints.length > 0 ? ['-c', pins] : []),
-      ]);
-      writeEnvironment(copy.directory, version, version === workers.pythons[0]);
-    },
+    action: 'python-packages',
+    shown: `${tool} install ${isFile ? '-r' : 'the packages of'} ${source}, for Python ${version}`,
+    target,
+    source,
+    lines,
+    constraints,
+    isUsual: version === workers.pythons[0],
   };
   const server: Step = {
-    shown: `${installer.name} install ${added.join(' ')}`,
-    async run(copy) {
-      const missing = added.filter((name) => !existsSync(join(siteOf(copy.directory, version), name)));
-      if (missing.length > 0) await installer.install(copy, missing);
-    },
+    action: 'python-servers',
+    shown: `${tool} install ${added.join(' ')}`,
+    target,
+    packages: added,
   };
   return {
     install: added.length === 0 ? [main] : [main, server],
@@ -116,41 +107,68 @@ export async function pythonSteps(
   };
 }
 
+export async function installPythonPackages(step: PythonPackagesStep, copy: WorkCopy): Promise<void> {
+  const { target, source, lines, constraints, isUsual } = step;
+  const installer = new Installer(target);
+  await rm(join(copy.directory, '.venv'), { recursive: true, force: true });
+  const [file, pins] = [join(copy.scratch, 'requirements.txt'), join(copy.scratch, 'constraints.txt')];
+  writeFileSync(file, lines.join('\n'));
+  writeFileSync(pins, constraints.join('\n'));
+  if (source === 'uv.lock')
+    await installer.uv(copy, [
+      'export',
+      '--quiet',
+      '--frozen',
+      '--no-dev',
+      '--no-emit-project',
+      '--no-editable',
+      '-o',
+      file,
+    ]);
+  await installer.install(copy, [
+    '-r',
+    source === 'requirements.txt' ? source : file,
+    ...(constraints.length > 0 ? ['-c', pins] : []),
+  ]);
+  writeEnvironment(copy.directory, target.version, isUsual);
+}
+
+export async function installPythonServers(
+  { target, packages }: PythonServersStep,
+  copy: WorkCopy,
+): Promise<void> {
+  const missing = packages.filter((name) => !existsSync(join(siteOf(copy.directory, target.version), name)));
+  if (missing.length > 0) await new Installer(target).install(copy, missing);
+}
+
 /** pip where it can install for the workers, and else uv, which can for any platform. */
+function targetOf(version: string, platform: string, hasUvLock: boolean, hint: string): PythonTarget {
+  const probe = ['-c', 'import importlib.util as u; print(bool(u.find_spec("pip")))'];
+  const { status, stdout } = spawnSync(`python${version}`, probe, { cwd: '/', encoding: 'utf8' });
+  const isNative = platform === OWN_PLATFORM && status === 0;
+  return { version, platform, isNative, usesUv: hasUvLock || !isNative || !stdout.startsWith('True'), hint };
+}
+
 class Installer {
-  readonly #version: string;
-  readonly #platform: string;
-  readonly #isNative: boolean;
-  readonly #usesUv: boolean;
-  readonly #hint: string;
+  readonly #target: PythonTarget;
 
-  constructor(version: string, platform: string, hasUvLock: boolean, hint: string) {
-    const probe = ['-c', 'import importlib.util as u; print(bool(u.find_spec("pip")))'];
-    const { status, stdout } = spawnSync(`python${version}`, probe, { cwd: '/', encoding: 'utf8' });
-    this.#hint = hint;
-    this.#version = version;
-    this.#platform = platform;
-    this.#isNative = platform === OWN_PLATFORM && status === 0;
-    this.#usesUv = hasUvLock || !this.#isNative || !stdout.startsWith('True');
-  }
-
-  get name(): string {
-    return this.#usesUv ? 'uv pip' : 'pip';
+  constructor(target: PythonTarget) {
+    this.#target = target;
   }
 
   install(copy: WorkCopy, words: readonly string[]): Promise<void> {
-    const install = ['install', ...words, '--target', siteOf('.', this.#version)];
-    if (!this.#usesUv)
-      return copy.run([this.#python, '-m', 'pip', ...install], { env: PIP_ENV, hint: this.#hint });
-    const platform = UV_PLATFORMS[this.#platform] ?? this.#platform;
-    const target = this.#isNative
+    const install = ['install', ...words, '--target', siteOf('.', this.#target.version)];
+    if (!this.#target.usesUv)
+      return copy.run([this.#python, '-m', 'pip', ...install], { env: PIP_ENV, hint: this.#target.hint });
+    const platform = UV_PLATFORMS[this.#target.platform] ?? this.#target.platform;
+    const target = this.#target.isNative
       ? ['--python', this.#python, '--compile-bytecode']
       : [
           '--python',
           'python3',
           '--python-version',
-          this.#version,
-          ...(this.#platform === OWN_PLATFORM ? [] : ['--python-platform', platform]),
+          this.#target.version,
+          ...(this.#target.platform === OWN_PLATFORM ? [] : ['--python-platform', platform]),
         ];
     return this.uv(copy, ['pip', ...install, ...target]);
   }
@@ -165,11 +183,11 @@ class Installer {
         env: PIP_ENV,
         hint: 'install uv: https://docs.astral.sh/uv/',
       });
-    await copy.run([program, ...words], { env: UV_ENV, hint: this.#hint });
+    await copy.run([program, ...words], { env: UV_ENV, hint: this.#target.hint });
   }
 
   get #python(): string {
-    return `python${this.#version}`;
+    return `python${this.#target.version}`;
   }
 }
 

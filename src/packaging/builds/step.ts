@@ -23,11 +23,78 @@ export interface WorkCopy {
   run(command: readonly string[], options?: RunOptions): Promise<void>;
 }
 
-export interface Step {
+interface Shown {
   /** As the plan shows it. */
   readonly shown: string;
-  run(copy: WorkCopy): Promise<void> | void;
 }
+
+export interface CommandStep extends Shown, Omit<RunOptions, 'cwd'> {
+  readonly action: 'command';
+  readonly command: readonly string[];
+  /** Its working directory, as a path from `Steps.root`. Default: the function's directory. */
+  readonly place?: string;
+}
+
+export interface ForeignPackagesStep extends Shown {
+  readonly action: 'foreign-packages';
+  readonly platform: string;
+}
+
+/** The interpreter that packages are installed for, and the tool that installs them. */
+export interface PythonTarget {
+  readonly version: string;
+  readonly platform: string;
+  /** This machine has that interpreter and that platform. */
+  readonly isNative: boolean;
+  readonly usesUv: boolean;
+  readonly hint: string;
+}
+
+export interface PythonPackagesStep extends Shown {
+  readonly action: 'python-packages';
+  readonly target: PythonTarget;
+  /** The name of the file that lists the packages. */
+  readonly source: string;
+  readonly lines: readonly string[];
+  readonly constraints: readonly string[];
+  /** The target is the workers' `python3`. */
+  readonly isUsual: boolean;
+}
+
+export interface PythonServersStep extends Shown {
+  readonly action: 'python-servers';
+  readonly target: PythonTarget;
+  readonly packages: readonly string[];
+}
+
+export interface CollectStaticStep extends Shown {
+  readonly action: 'collect-static';
+}
+
+export interface GoStep extends Shown {
+  readonly action: 'go';
+  /** The absolute path of the project. */
+  readonly directory: string;
+  readonly source: string;
+  readonly file: string;
+  readonly platform: string;
+}
+
+export interface ImageStep extends Shown {
+  readonly action: 'image';
+  /** The builder and its arguments, without the tag and the context. */
+  readonly command: readonly string[];
+}
+
+/** Plain data, which ./run-step.ts carries out. */
+export type Step =
+  | CommandStep
+  | ForeignPackagesStep
+  | PythonPackagesStep
+  | PythonServersStep
+  | CollectStaticStep
+  | GoStep
+  | ImageStep;
 
 export interface Steps {
   /** They run again only if they or the inputs have changed. */
@@ -59,6 +126,9 @@ export function commandText(command: readonly string[]): string {
   return command.map((word) => (/^[\w@./=:,-]+$/.test(word) ? word : shellWord(word))).join(' ');
 }
 
-export function commandStep(command: readonly string[], options?: RunOptions): Step {
-  return { shown: commandText(command), run: (copy) => copy.run(command, options) };
+export function commandStep(
+  command: readonly string[],
+  options: Pick<CommandStep, 'env' | 'hint' | 'place'> = {},
+): CommandStep {
+  return { action: 'command', shown: commandText(command), command, ...options };
 }

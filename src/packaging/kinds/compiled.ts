@@ -1,10 +1,10 @@
 /** Go modules, and directories that hold a compiled program. */
 import { basename, join } from 'node:path';
-import { OWN_PLATFORM } from '../../os/machine.ts';
-import { NO_STEPS, type Step } from '../builds/step.ts';
+import { goStep } from '../builds/go-step.ts';
+import { NO_STEPS } from '../builds/step.ts';
 import { entriesOf } from '../files/own-files.ts';
 import { pythonRun } from '../python/python.ts';
-import { invalidPath, shellWord } from '../files/source.ts';
+import { invalidPath } from '../files/source.ts';
 import { onlyProgram, procfileLine, shell } from '../programs/start-command.ts';
 import { program, type Kind } from './kind.ts';
 import type { Project } from './project.ts';
@@ -33,20 +33,13 @@ export const goModule: Kind = async (project) => {
   const file = isNamed && named.includes('/') ? named : `bin/${isNamed ? named : 'server'}`;
   const start = isNamed ? `${file}${line?.slice(named.length)}` : file;
   const { platform } = (await project.surroundings()).workers;
-  const [GOOS = '', GOARCH = ''] = platform.split('/');
-  // With these tags a program needs no C library, unless one of its packages does.
-  const flags = ['-trimpath', '-buildvcs=false', '-tags=netgo,osusergo'];
-  const step: Step = {
-    shown: `${platform === OWN_PLATFORM ? '' : `GOOS=${GOOS} GOARCH=${GOARCH} `}go build -o ${file} ${shellWord(source)}`,
-    // In the project itself, where go.work and replaced modules are found. Go writes nothing there.
-    run: (copy) =>
-      copy.run(['go', 'build', ...flags, '-o', join(copy.directory, file), source], {
-        cwd: directory,
-        env: { GOOS, GOARCH },
-      }),
-  };
   return {
-    ...{ name: 'Go', reason: 'there is a go.mod', steps: { ...NO_STEPS, build: [step] }, start },
+    ...{
+      name: 'Go',
+      reason: 'there is a go.mod',
+      steps: { ...NO_STEPS, build: [goStep(directory, source, file, platform)] },
+      start,
+    },
     result: (built) => program(isNamed ? shell(built.directory, start) : [`./${file}`]),
   };
 };

@@ -1,11 +1,11 @@
 /** Google's Functions Framework has its own server: https://github.com/GoogleCloudPlatform/functions-framework */
+import { stepsIfUnprepared } from '../builds/needed-steps.ts';
 import { namesOf, requirementsOf } from '../builds/python-requirements.ts';
 import { pythonSteps } from '../builds/python-steps.ts';
 import { pythonEnvironment, pythonRun } from '../python/python.ts';
 import { shellWord } from '../files/source.ts';
 import { shell } from '../programs/start-command.ts';
 import { program, type Kind, type Recipe } from './kind.ts';
-import { stepsIfUnprepared } from './node.ts';
 import type { Project } from './project.ts';
 
 /** Starts the server. Without $FUNCTION_TARGET, the target is the only function that main.py registers, or else defines. */

@@ -1,12 +1,13 @@
 /** Handlers of AWS Lambda. One in Node that is a directory's first module needs no row: ../formats/plan-start.ts recognizes it by its exports. */
 import { basename, dirname } from 'node:path';
+import { stepsIfUnprepared } from '../builds/needed-steps.ts';
 import { nodeSteps } from '../builds/node-steps.ts';
 import { pythonSteps } from '../builds/python-steps.ts';
 import { NO_STEPS } from '../builds/step.ts';
 import { findHandler, namedHandler, pythonHandler, type LambdaHandler } from '../formats/lambda-handler.ts';
 import { pythonEnvironment, pythonRun } from '../python/python.ts';
 import { program, type Kind, type Recipe, type Start } from './kind.ts';
-import { firstFileOf, stepsIfUnprepared } from './node.ts';
+import { firstFileOf } from './node.ts';
 import type { Project } from './project.ts';
 
 export const namedLambda: Kind = (project) => {

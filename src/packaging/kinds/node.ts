@@ -1,12 +1,12 @@
 /** Node projects without a framework that builds them: handlers, servers and start scripts. */
 import { realpathSync } from 'node:fs';
 import { dirname, extname, join, relative } from 'node:path';
-import { build, type BuildFailure } from 'esbuild';
+import { stepsForLine, stepsIfUnprepared } from '../builds/needed-steps.ts';
 import { hasNodePackages, nodeSteps } from '../builds/node-steps.ts';
 import { hasSteps, NO_STEPS, type Steps } from '../builds/step.ts';
 import { findPackage } from '../node/installed-packages.ts';
 import { LISTEN_ON_PORT, listeningModule, selfListening } from '../node/listening-module.ts';
-import { exportOf, findModule, mainOf, MODULE_EXTENSIONS } from '../node/manifest.ts';
+import { exportOf, mainOf, MODULE_EXTENSIONS } from '../node/manifest.ts';
 import { ModuleSyntax } from '../node/module-syntax.ts';
 import { statOf } from '../files/source.ts';
 import { fileCommand, isModuleFile, isRunnable, shell } from '../programs/start-command.ts';
@@ -18,8 +18,6 @@ import { builtSite, siteInPlace, siteRecipe } from './site.ts';
 const FIRST_MODULES = ['index', 'main', 'handler', 'src/index', 'src/main'];
 /** Modules that mostly listen by themselves. */
 const SERVERS = ['server', 'app', 'src/server', 'src/app'];
-const RUNS_FILE = /^(?:\w+=\S* +)*node +(?:--\S+ +)*([\w./-]+)(?: [^;&|]*)?$/;
-const NAMES_OUTPUT = /^[^;&|]* (?:\.\/)?(dist|build|out|\.output)(?:[/ ][^;&|]*)?$/;
 
 /** The file that package.json or a usual name makes the directory's first. */
 export function firstFileOf(project: Project): string | undefined {
@@ -31,29 +29,6 @@ export function firstFileOf(project: Project): string | undefined {
 export function hasListeningModule(project: Project): boolean {
   const modules = [firstFileOf(project), moduleNamed(project, SERVERS)];
   return modules.some((file) => file !== undefined && listeningModule(file) !== undefined);
-}
-
-/**
- * No steps for a project that runs as it is: its packages are installed, or its module imports none.
- * @param entry the module that is started, if that is known
- */
-export async function stepsIfUnprepared(project: Project, entry?: string): Promise<Steps> {
-  if (!project.mayBuild || !project.has('package.json')) return NO_STEPS;
-  if (project.isBuildAsked) return nodeSteps(project);
-  if (hasNodePackages(project)) return NO_STEPS;
-  const imports = entry === undefined ? undefined : await missingImports(entry);
-  return imports?.length === 0 ? NO_STEPS : nodeSteps(project, { imports });
-}
-
-/** The same for a line of the shell. It needs a build if it names a module or a build's output that does not exist. */
-export function stepsForLine(project: Project, line: string): Promise<Steps> {
-  const name = RUNS_FILE.exec(line)?.[1];
-  const entry = name === undefined ? undefined : findModule(join(project.directory, name));
-  const output = name ?? NAMES_OUTPUT.exec(line)?.[1];
-  const isMissing =
-    output !== undefined && entry === undefined && (name !== undefined || !project.has(output));
-  const isUnbuilt = isMissing && project.script('build') !== undefined;
-  return isUnbuilt && project.mayBuild ? nodeSteps(project) : stepsIfUnprepared(project, entry);
 }
 
 export const firstModule: Kind = async (project) => {
@@ -160,19 +135,4 @@ function moduleNamed({ directory }: Project, names: readonly string[]): string |
 function hasOwnPackages({ directory }: Project): boolean {
   const nearest = findPackage('.', directory);
   return nearest === undefined || dirname(nearest) === realpathSync(directory);
-}
-
-/** The imports of a module that the bundler does not find. */
-async function missingImports(entry: string): Promise<readonly string[]> {
-  const options = {
-    bundle: true,
-    write: false,
-    platform: 'node',
-    format: 'esm',
-    logLevel: 'silent',
-  } as const;
-  const { errors = [] } = await build({ entryPoints: [entry], ...options }).catch(
-    (error: unknown) => error as Partial<BuildFailure>,
-  );
-  return errors.flatMap(({ text }) => /^Could not resolve "(.+)"$/.exec(text)?.[1] ?? []);
 }

@@ -1,13 +1,13 @@
 /** Cloudflare Workers: wrangler's file gives the entry, the variables, the crons and the assets. */
 import { existsSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
+import { stepsIfUnprepared } from '../builds/needed-steps.ts';
 import { nodeSteps } from '../builds/node-steps.ts';
 import { commandStep, NO_STEPS, type Steps } from '../builds/step.ts';
 import { builtWrangler, readWrangler, triggerOf, wranglerFile, type Wrangler } from '../formats/wrangler.ts';
 import { findModule } from '../node/manifest.ts';
 import { invalidPath, statOf } from '../files/source.ts';
 import type { Kind, Start } from './kind.ts';
-import { stepsIfUnprepared } from './node.ts';
 import type { Project } from './project.ts';
 
 /** Their own rows build them for Node, whatever wrangler's file says. */

@@ -1,0 +1,23 @@
+/** Compiles a Go module for the workers' platform. */
+import { join } from 'node:path';
+import { OWN_PLATFORM } from '../../os/machine.ts';
+import { shellWord } from '../files/source.ts';
+import type { GoStep, WorkCopy } from './step.ts';
+
+/** With these tags a program needs no C library, unless one of its packages does. */
+const FLAGS = ['-trimpath', '-buildvcs=false', '-tags=netgo,osusergo'];
+
+/** @param source the main package. @param file the program's path in the work copy */
+export function goStep(directory: string, source: string, file: string, platform: string): GoStep {
+  const [system, architecture] = platform.split('/');
+  const variables = platform === OWN_PLATFORM ? '' : `GOOS=${system} GOARCH=${architecture} `;
+  const shown = `${variables}go build -o ${file} ${shellWord(source)}`;
+  return { action: 'go', shown, directory, source, file, platform };
+}
+
+/** Runs in the project itself, where go.work and replaced modules are found. Go writes nothing there. */
+export function buildGo({ directory, source, file, platform }: GoStep, copy: WorkCopy): Promise<void> {
+  const [GOOS = '', GOARCH = ''] = platform.split('/');
+  const command = ['go', 'build', ...FLAGS, '-o', join(copy.directory, file), source];
+  return copy.run(command, { cwd: directory, env: { GOOS, GOARCH } });
+}

@@ -1,0 +1,62 @@
+/** Decides whether a project runs as it is, or needs an installation and a build first. */
+import { join } from 'node:path';
+import { build, type BuildFailure } from 'esbuild';
+import type { Project } from '../kinds/project.ts';
+import { findModule } from '../node/manifest.ts';
+import { isRunnable } from '../programs/start-command.ts';
+import { hasNodePackages, nodeSteps } from './node-steps.ts';
+import { pythonSteps } from './python-steps.ts';
+import { hasSteps, NO_STEPS, type Steps } from './step.ts';
+
+const RUNS_FILE = /^(?:\w+=\S* +)*node +(?:--\S+ +)*([\w./-]+)(?: [^;&|]*)?$/;
+const NAMES_OUTPUT = /^[^;&|]* (?:\.\/)?(dist|build|out|\.output)(?:[/ ][^;&|]*)?$/;
+const RUNS_NODE = /\b(?:node|npm|npx|yarn|pnpm|tsx)\b/;
+
+/**
+ * No steps for a project that runs as it is: its packages are installed, or its module imports none.
+ * @param entry the module that is started, if that is known
+ */
+export async function stepsIfUnprepared(project: Project, entry?: string): Promise<Steps> {
+  if (!project.mayBuild || !project.has('package.json')) return NO_STEPS;
+  if (project.isBuildAsked) return nodeSteps(project);
+  if (hasNodePackages(project)) return NO_STEPS;
+  const imports = entry === undefined ? undefined : await missingImports(entry);
+  return imports?.length === 0 ? NO_STEPS : nodeSteps(project, { imports });
+}
+
+/** The same for a line of the shell. It needs a build if it names a module or a build's output that does not exist. */
+export function stepsForLine(project: Project, line: string): Promise<Steps> {
+  const name = RUNS_FILE.exec(line)?.[1];
+  const entry = name === undefined ? undefined : findModule(join(project.directory, name));
+  const output = name ?? NAMES_OUTPUT.exec(line)?.[1];
+  const isMissing =
+    output !== undefined && entry === undefined && (name !== undefined || !project.has(output));
+  const isUnbuilt = isMissing && project.script('build') !== undefined;
+  return isUnbuilt && project.mayBuild ? nodeSteps(project) : stepsIfUnprepared(project, entry);
+}
+
+/** A command that runs a file of the project, such as ./serve, needs no packages unless a build is asked for. */
+export async function stepsForCommand(project: Project, line: string): Promise<Steps> {
+  if (RUNS_NODE.test(line)) return stepsForLine(project, line);
+  if (!project.isBuildAsked && /^\S*\/\S*(?<!\.sh|\.py)(?: |$)/.test(line)) return NO_STEPS;
+  const python = await pythonSteps(project, { line });
+  if (hasSteps(python)) return python;
+  const isOfPython = project.has('requirements.txt') || project.has('pyproject.toml');
+  const needsNothing = isOfPython || isRunnable(project.directory, line);
+  return needsNothing && !project.isBuildAsked ? NO_STEPS : stepsForLine(project, line);
+}
+
+/** The imports of a module that the bundler does not find. */
+async function missingImports(entry: string): Promise<readonly string[]> {
+  const options = {
+    bundle: true,
+    write: false,
+    platform: 'node',
+    format: 'esm',
+    logLevel: 'silent',
+  } as const;
+  const { errors = [] } = await build({ entryPoints: [entry], ...options }).catch(
+    (error: unknown) => error as Partial<BuildFailure>,
+  );
+  return errors.flatMap(({ text }) => /^Could not resolve "(.+)"$/.exec(text)?.[1] ?? []);
+}

@@ -1,0 +1,34 @@
+/** Carries out one step of a plan. */
+import { join } from 'node:path';
+import { collectStatic } from './django.ts';
+import { buildGo } from './go-step.ts';
+import { buildImage } from './image-step.ts';
+import { addForeignPackages } from './native-packages.ts';
+import { installPythonPackages, installPythonServers } from './python-steps.ts';
+import type { Step, WorkCopy } from './step.ts';
+
+/** @throws BatonError `invalid-argument` with the command that failed */
+export function runStep(step: Step, copy: WorkCopy): Promise<void> {
+  switch (step.action) {
+    case 'command': {
+      const { command, place, env = {}, hint } = step;
+      return copy.run(command, {
+        cwd: place === undefined ? copy.directory : join(copy.root, place),
+        env,
+        hint,
+      });
+    }
+    case 'foreign-packages':
+      return addForeignPackages(step, copy);
+    case 'python-packages':
+      return installPythonPackages(step, copy);
+    case 'python-servers':
+      return installPythonServers(step, copy);
+    case 'collect-static':
+      return collectStatic(copy);
+    case 'go':
+      return buildGo(step, copy);
+    case 'image':
+      return buildImage(step, copy);
+  }
+}
