@@ -1,8 +1,15 @@
 /** A step of `npm run build`: writes `dist/processes`, which holds all code of the package, including that of its dependencies. */
-import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { build, type BuildOptions, type Plugin } from 'esbuild';
+import {
+  cycloneDxText,
+  dashboardPackages,
+  IN_PACKAGE,
+  licensesText,
+  packagesOf,
+} from './bundled-packages.ts';
 import { PREBUILT } from './prebuilt.ts';
 
 const compiledFile = (path: string): string => fileURLToPath(new URL(`../${path}.js`, import.meta.url));
@@ -32,8 +39,7 @@ export const PYTHON_MODULES: readonly string[] = [
   'src/runtime/formats/lambda.py',
 ];
 
-/** The directory of the innermost package, and the path from its name on. */
-const IN_PACKAGE = /^(.*node_modules\/)((?:@[^/]+\/)?[^/]+)(\/.*)$/;
+const ADAPTER = 'dist/processes/formats.cjs';
 
 const COMMON = {
   outdir: PREBUILT,
@@ -56,13 +62,17 @@ export async function writeBundles(root: string): Promise<void> {
       absWorkingDir: root,
       entryPoints: [...ENTRIES, ...ON_DEMAND],
       define: { 'import.meta.url': 'ownUrl' },
-      // Its default build hides its imports from bundlers.
-      alias: { 'jsonc-parser': 'jsonc-parser/lib/esm/main.js' },
+      // Their default builds hide their imports from bundlers, and so from the list of bundled packages.
+      alias: {
+        'jsonc-parser': 'jsonc-parser/lib/esm/main.js',
+        tar: 'tar/raw',
+        tldts: 'tldts/dist/es6/index.js',
+      },
       supported: { 'dynamic-import': false },
       // esbuild looks for its own package only to explain why its program is missing.
       logOverride: { 'require-resolve-not-external': 'silent' },
       banner: { js: 'const PREBUILT = __dirname;' },
-      plugins: [onDemand, ownPlaces(root)],
+      plugins: [onDemand, englishOnly, ownPlaces(root)],
     }),
     // The program inside JavaScript sandboxes is one file, which is all that a jail needs to hold. So is the adapter that artifacts
     // contain. ws works without its native helpers.
@@ -75,13 +85,22 @@ export async function writeBundles(root: string): Promise<void> {
   ]);
   rmSync(PREBUILT, { recursive: true, force: true });
   mkdirSync(PREBUILT);
+  const adapterInputs = Object.keys(results[1].metafile.outputs[ADAPTER]?.inputs ?? {});
   for (const { path, text } of results.flatMap(({ outputFiles }) => outputFiles))
-    writeFileSync(path, inAscii(text));
+    writeFileSync(
+      path,
+      inAscii(path === join(root, ADAPTER) ? withNotices(root, text, adapterInputs) : text),
+    );
   for (const path of PYTHON_MODULES) cpSync(join(root, path), join(PREBUILT, basename(path)));
   for (const path of PACKAGE_FILES)
     cpSync(join(root, 'node_modules', path), join(PREBUILT, 'packages', path), { recursive: true });
   const inputs = results.flatMap(({ metafile }) => Object.keys(metafile.inputs));
-  writeFileSync(join(PREBUILT, 'licenses.md'), licenses(root, inputs));
+  const packages = packagesOf(root, inputs);
+  writeFileSync(join(PREBUILT, 'licenses.md'), licensesText(packages));
+  writeFileSync(
+    join(PREBUILT, 'baton.cdx.json'),
+    cycloneDxText(root, [...packages, ...dashboardPackages(root)]),
+  );
 }
 
 const onDemand: Plugin = {
@@ -92,6 +111,16 @@ const onDemand: Plugin = {
         ? { path: `./${basename(path, '.js')}.cjs`, external: true }
         : undefined,
     );
+  },
+};
+
+/** `z.locales` would put zod's messages in all languages into every bundle and its compiled code. zod imports the English ones itself. */
+const englishOnly: Plugin = {
+  name: 'english-only',
+  setup(bundler) {
+    bundler.onLoad({ filter: /[\\/]zod[\\/]v4[\\/]locales[\\/]index\.js$/ }, () => ({
+      contents: 'export {};',
+    }));
   },
 };
 
@@ -128,27 +157,9 @@ function inAscii(code: string): string {
   );
 }
 
-/** The name, version, licence and notices of each bundled package. */
-function licenses(root: string, inputs: readonly string[]): string {
-  const directories = new Set(inputs.flatMap((path) => IN_PACKAGE.exec(path)?.slice(1, 3).join('') ?? []));
-  const sections = [...directories].sort().map((directory) => {
-    const read = (file: string): string => readFileSync(join(root, directory, file), 'utf8');
-    const { name, version, license } = JSON.parse(read('package.json')) as Record<string, string>;
-    const all = readdirSync(join(root, directory));
-    const files = all.filter((file) => /^(licen[cs]e|notice)/i.test(file));
-    const modules = inputs.filter((path) => path.startsWith(`${directory}/`));
-    const readmes = all.filter((file) => /^readme/i.test(file)).map(read);
-    const inReadme = readmes.flatMap((text) => /^Copyright .*?SOFTWARE\.$/ms.exec(text) ?? []);
-    const notices = files.length > 0 ? files.map(read) : [...inReadme, ...headersOf(root, modules)];
-    return [`## ${name}@${version} (${license ?? 'see below'})`, ...notices].join('\n\n');
-  });
-  return `${['# Bundled packages', ...sections].join('\n\n')}\n`;
-}
-
-/** A package without a licence file has its notices in its README or at the top of its modules, and the bundler drops comments. */
-function headersOf(root: string, modules: readonly string[]): string[] {
-  const headers = modules.flatMap(
-    (path) => /^\/\/ Copyright.*(?:\n\/\/.*)*/m.exec(readFileSync(join(root, path), 'utf8')) ?? [],
-  );
-  return [...new Set(headers)].map((header) => header.replaceAll(/^\/\/ ?/gm, '')).sort();
+/** The adapter is copied into users' artifacts, where licenses.md does not follow it. */
+function withNotices(root: string, code: string, inputs: readonly string[]): string {
+  const own = 'Part of baton, under the Apache License 2.0 (https://www.apache.org/licenses/LICENSE-2.0).';
+  const lines = `${own}\n\n${licensesText(packagesOf(root, inputs))}`.trimEnd().split(/\r?\n/);
+  return `${code}\n${lines.map((line) => `// ${line}`.trimEnd()).join('\n')}\n`;
 }

@@ -45,6 +45,7 @@ function isFresh(): boolean {
   const changed = [
     COMPILED,
     ...PYTHON_MODULES.map((path) => ROOT + path),
+    `${ROOT}package.json`,
     `${ROOT}node_modules/.package-lock.json`,
   ].map(modifiedMs);
   const bundles = [COMMAND_LINE, ...PROCESSES].map((name) => `${PREBUILT}${name}.cjs`);

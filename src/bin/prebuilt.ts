@@ -43,9 +43,10 @@ export function codeFile(name: string): string {
 
 /** Wraps the file as Node does for CommonJS modules. V8 compiles it at once unless `code` is valid. */
 export function compiled(name: string, code: Buffer | undefined): Script {
-  const filename = `${PREBUILT}${name}.cjs`;
+  // V8 stores this name in the compiled code, which is installed on other machines.
+  const filename = `baton/dist/processes/${name}.cjs`;
   return new Script(
-    `(function (exports, require, module, __filename, __dirname) {${readFileSync(filename, 'ascii')}\n})`,
+    `(function (exports, require, module, __filename, __dirname) {${readFileSync(`${PREBUILT}${name}.cjs`, 'ascii')}\n})`,
     { filename, cachedData: code, importModuleDynamically: constants.USE_MAIN_CONTEXT_DEFAULT_LOADER },
   );
 }

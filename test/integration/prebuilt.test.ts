@@ -26,35 +26,65 @@ it.each([
 });
 
 const ROOT = packageRoot();
+const OWN = (manifestOf(ROOT).files ?? []).map((path) => join(ROOT, path));
+const read = (path: string): string => readFileSync(join(ROOT, path), 'utf8');
 
 it('an installation has under 80 MB in under 500 files', () => {
   const dependencies = planDependencies(ROOT, resolver());
   if (typeof dependencies === 'string') throw new Error(`${dependencies} is not installed`);
-  const own = (manifestOf(ROOT).files ?? []).map((path) => join(ROOT, path));
-  const sizes = [...own, ...dependencies.values()].flatMap(fileSizes);
+  const sizes = [...OWN, ...dependencies.values()].flatMap(filesIn).map((file) => statSync(file).size);
   expect(sizes.length).toBeLessThan(500);
   expect(sizes.reduce((sum, size) => sum + size)).toBeLessThan(80e6);
 });
 
-function fileSizes(path: string): number[] {
+function filesIn(path: string): string[] {
   const stat = statSync(path, { throwIfNoEntry: false });
   if (stat === undefined) return [];
-  return stat.isDirectory() ? readdirSync(path).flatMap((name) => fileSizes(join(path, name))) : [stat.size];
+  return stat.isDirectory() ? readdirSync(path).flatMap((name) => filesIn(join(path, name))) : [path];
 }
 
-it('every bundled package has its licence in the package, and none requires a Node above 20', () => {
-  const read = (path: string): string => readFileSync(join(ROOT, path), 'utf8');
+it('no file of the package has the path of the checkout', () => {
+  const paths = [join(ROOT, 'dist'), join(ROOT, 'node_modules')];
+  const hasPath = (content: Buffer): boolean => paths.some((path) => content.includes(path));
+  expect(OWN.flatMap(filesIn).filter((file) => hasPath(readFileSync(file)))).toEqual([]);
+});
+
+/** esbuild writes the path of each module in a comment. */
+const directoriesIn = (bundle: string): string[] =>
+  read(`dist/processes/${bundle}`).match(/(?<=^\/\/ ).*node_modules\/(@[^/]+\/)?[^/]+/gm) ?? [];
+
+it('the adapter that enters artifacts has the notices of its packages', () => {
+  const adapter = read('dist/processes/formats.cjs');
+  const sections = adapter.split(/^\/\/ ## /m);
+  const directories = new Set(directoriesIn('formats.cjs'));
+  expect(directories).toContain('node_modules/fresh');
+  for (const directory of directories) {
+    const { name, version } = manifestOf(join(ROOT, directory));
+    expect(
+      sections.find((one) => one.startsWith(`${name}@${version} `)),
+      directory,
+    ).toContain('Copyright');
+  }
+});
+
+it('every bundled package has its licence and its CycloneDX entry in the package, and none requires a Node above 20', () => {
   const licenses = read('dist/processes/licenses.md');
   const bundled = readdirSync(join(ROOT, 'dist/processes'))
     .filter((name) => name.endsWith('.cjs'))
-    // esbuild writes the path of each module in a comment.
-    .flatMap(
-      (name) => read(`dist/processes/${name}`).match(/(?<=^\/\/ ).*node_modules\/(@[^/]+\/)?[^/]+/gm) ?? [],
-    );
+    .flatMap(directoriesIn);
   expect(bundled).toContain('node_modules/@opentelemetry/exporter-trace-otlp-grpc');
+  // The default builds of tar and tldts hide these.
+  expect(bundled).toEqual(expect.arrayContaining(['node_modules/minizlib', 'node_modules/tldts-core']));
+  const { components } = JSON.parse(read('dist/processes/baton.cdx.json')) as {
+    components: { purl: string }[];
+  };
+  const listed = components.map(({ purl }) => decodeURIComponent(purl));
+  expect(new Set(listed).size).toBe(listed.length);
+  expect(listed).toContainEqual(expect.stringContaining('pkg:npm/preact@'));
   for (const directory of new Set(bundled)) {
     const { name, version, engines } = manifestOf(join(ROOT, directory));
     const section = licenses.split(/^## (?=\S+@\d)/m).find((one) => one.startsWith(`${name}@${version} `));
+    expect(listed).toContain(`pkg:npm/${name}@${version}`);
     // The first line names the licence, and the rest is its text.
     expect(section?.trim(), directory).toContain('\n');
     expect(Number(/\d+/.exec(engines?.node ?? '0')?.[0] ?? 0), directory).toBeLessThanOrEqual(20);

@@ -2,6 +2,8 @@
 
 It is packaged with the function, and needs only the standard library. lambda.ts and lambda-events.ts do the same
 for Node, and cite the formats.
+
+Part of baton, under the Apache License 2.0 (https://www.apache.org/licenses/LICENSE-2.0).
 """
 
 import base64
