@@ -88,6 +88,7 @@ export class DrivenDataPlane {
       loads: [...this.#waiting.keys()].slice(0, reportBounds.loads).map(queued),
       withdrawing: [],
       refused: [],
+      failing: 0,
       quarantined: [],
       owned: [],
       unfollowed: [],

@@ -23,6 +23,7 @@ import { recovery } from './recovery.ts';
 import { mixedVersions } from './mixed-versions.ts';
 import { rollingRestart } from './rolling-restart.ts';
 import { sandboxCrash } from './sandbox-crash.ts';
+import { sickSandboxes } from './sick-sandboxes.ts';
 import { workerKill } from './worker-kill.ts';
 import { clockSkew } from './clock-skew.ts';
 import { dataPlanePartition } from './data-plane-partition.ts';
@@ -46,6 +47,7 @@ export const scenarios: readonly Scenario[] = [
   dataPlaneKill,
   workerKill,
   sandboxCrash,
+  sickSandboxes,
   pausedSandboxes,
   asyncCalls,
   neighbours,

@@ -182,6 +182,30 @@ tests:
           values: '0+20x20',
         }
     alert_rule_test: [{ eval_time: 20m, alertname: BatonFunctionErrors }]
+  - name: BatonFunctionAbandoned fires
+    interval: 1m
+    input_series:
+      - {
+          series: 'baton_function_requests_total{function="shop",revision="2",status="4xx"}',
+          values: '0+100x20',
+        }
+      - { series: 'baton_function_abandoned_total{function="shop",revision="2"}', values: '0+80x20' }
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: BatonFunctionAbandoned
+        exp_alerts:
+          - exp_labels: { severity: warning, function: shop, revision: '2' }
+            exp_annotations:
+              summary: Most callers of revision 2 of shop leave before the response.
+  - name: BatonFunctionAbandoned stays quiet
+    interval: 1m
+    input_series:
+      - {
+          series: 'baton_function_requests_total{function="shop",revision="2",status="4xx"}',
+          values: '0+100x20',
+        }
+      - { series: 'baton_function_abandoned_total{function="shop",revision="2"}', values: '0+20x20' }
+    alert_rule_test: [{ eval_time: 20m, alertname: BatonFunctionAbandoned }]
   - name: BatonFunctionQueueing fires
     interval: 1m
     input_series:

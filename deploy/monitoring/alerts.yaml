@@ -65,6 +65,15 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: Revision {{ $labels.revision }} of {{ $labels.function }} fails more than 5 % of its requests.
+      - alert: BatonFunctionAbandoned
+        expr: |
+          sum by (function, revision) (rate(baton_function_abandoned_total[5m]))
+            / sum by (function, revision) (rate(baton_function_requests_total[5m])) > 0.5
+          and sum by (function, revision) (increase(baton_function_abandoned_total[5m])) >= 5
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: Most callers of revision {{ $labels.revision }} of {{ $labels.function }} leave before the response.
       - alert: BatonFunctionQueueing
         expr: sum by (function) (baton_function_queued) > 0
         for: 5m

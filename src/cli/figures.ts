@@ -9,6 +9,11 @@ export function errorRateText(figures: Partial<RequestFigures> | undefined): str
   return requests === 0 ? undefined : percentText(errorRate);
 }
 
+export function abandonedText(figures: Partial<RequestFigures> | undefined): string | undefined {
+  const { requests = 0, abandoned } = figures ?? {};
+  return requests === 0 || abandoned === undefined ? undefined : percentText(abandoned / requests);
+}
+
 export function latencyText(
   figures: Partial<RequestFigures> | undefined,
   key: 'p50Ms' | 'p99Ms',

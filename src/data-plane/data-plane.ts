@@ -26,6 +26,8 @@ import { ForwardedCalls } from './invocation/forwarded-calls.ts';
 import { DemandSender } from './leader/demand.ts';
 import { EffectRunner } from './invocation/effect-runner.ts';
 import { Endings } from './invocation/endings.ts';
+import { AbandonedRequests } from './invocation/abandoned-requests.ts';
+import { SandboxChecks } from './invocation/sandbox-check.ts';
 import { withFaults } from './monitoring/condition.ts';
 import { ConnectionChecks } from './monitoring/connection-checks.ts';
 import { countColdStart, countRequest, type Counters } from './monitoring/counting.ts';
@@ -70,6 +72,8 @@ export class DataPlane {
   readonly #calls: Calls;
   readonly #requests: RequestLog;
   readonly #checks: ConnectionChecks;
+  readonly #sandboxChecks: SandboxChecks;
+  readonly #abandoned: AbandonedRequests;
   readonly #endings: Endings;
   readonly #startupGate: StartupGate;
   #askedAnew = false;
@@ -106,6 +110,17 @@ export class DataPlane {
       perform: (effect) => this.#perform(effect),
       run: () => this.#run(),
     });
+    this.#sandboxChecks = new SandboxChecks({
+      clock,
+      health: this.#dispatcher.health,
+      upstream: ports.upstream,
+      run: () => this.#run(),
+      onEjected: ({ phase }) => {
+        this.#metrics.ejections.inc(phase);
+        this.#reporter?.soon();
+      },
+    });
+    this.#abandoned = new AbandonedRequests(clock, this.#sandboxChecks);
     const malformed = new MalformedMessages(logger, this.#metrics.malformed);
     this.#requests = new RequestLog(config, ports, malformed);
     this.#checks = new ConnectionChecks({
@@ -232,7 +247,9 @@ export class DataPlane {
         this.#tables.refuse(endpoint.sandbox);
         this.#reporter?.soon();
       },
-      onSilent: () => this.#reporter?.soon(),
+      onQuarantined: () => this.#reporter?.soon(),
+      checks: this.#sandboxChecks,
+      abandoned: this.#abandoned,
       logBadAnswer: throttledWarning(clock, logger, 'a sandbox sent an invalid HTTP response'),
     };
   }
@@ -315,6 +332,7 @@ export class DataPlane {
     await Promise.all([closed, drained, peerFront.close(endMs - clock.now())]);
     lastWord.cancel();
     this.#effects.stop();
+    this.#abandoned.stop();
     this.#calls.close();
     this.#requests.stop();
     this.#lookups.stop();

@@ -246,6 +246,10 @@ export const limits = {
   sandboxCheckMs: 5_000,
   /** Timeouts without a response in between, after which a sandbox is replaced. */
   timeoutsInARow: 3,
+  /** A sandbox that fails while its siblings succeed gets no requests for this long. */
+  outlierPauseMs: 5_000,
+  /** It is replaced if it still fails this long after its first ejection. */
+  outlierRecoveryMs: 10_000,
   /** Retries after a lost sandbox. If a worker fails, all its sandboxes are lost within milliseconds, so the first retry may meet another one. */
   crashRetries: 2,
   /** A larger message closes its connection with code 1009. */
@@ -319,7 +323,7 @@ export const limits = {
   metricsSlotMs: 5_000,
   metricsSlots: 60,
   metricsWindowMs: 60_000,
-  /** A data plane's history of requests: its length, and the functions that have one. Each takes about 10 KB. */
+  /** A data plane's history of requests: its length, and the functions that have one. Each takes about 12 KB. */
   historyMs: 86_400_000,
   historyFunctions: 4_096,
   /** Revisions without recent requests for which a data plane still exports the count of errors. */

@@ -48,6 +48,8 @@ export interface UpstreamHandlers {
   onInterim?(status: number, headers: HeaderList): void;
   /** The exchange outlasts `headTimeoutMs`, because its body is slow to arrive. May be called repeatedly. */
   onSlowBody?(): void;
+  /** The sandbox has sent more of the response body, or has reacted to {@link Exchange.abandon}. */
+  onActivity?(): void;
   /** Whether the request would be sent again now. If not, it waits for an unreachable host until `headTimeoutMs`. */
   readonly isRepeatable?: (() => boolean) | undefined;
   /** Headers without framing other than content-length. */
@@ -64,6 +66,11 @@ export interface UpstreamHandlers {
 export interface Exchange {
   /** The caller left: abort. Neither onResponse nor onFailure is called after it; onDone is. */
   cancel(): void;
+  /**
+   * Like `cancel`, without a linger. But if the request was sent in full and has no response yet, the sandbox only sees its caller's side
+   * close, and the exchange lasts until the sandbox reacts or `cancel` is called. Undefined: the protocol shows no reaction.
+   */
+  readonly abandon?: () => void;
 }
 
 export interface Upstream {

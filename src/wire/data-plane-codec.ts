@@ -108,6 +108,7 @@ function reportFrom(report: wire.DataPlaneReport): Extract<DataPlaneMessage, { k
       inFlight,
     })),
     refused: report.refused.map((id) => sandboxId(id)),
+    failing: report.failing,
     quarantined: report.quarantined.map((id) => sandboxId(id)),
     owned: report.owned.map((id) => revisionId(id)),
     unfollowed: report.unfollowed.map(functionUid),

@@ -3,6 +3,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import type { ListMetricsReply } from '../../src/api/client/client.ts';
 import { baton, http, TestCluster, until } from './harness.ts';
 
 const cluster = new TestCluster();
@@ -22,16 +23,20 @@ const PROGRAM = `require('node:http').createServer(({ url }, response) => {
   response.end('ok');
 }).listen(process.env.PORT, process.env.HOST);`;
 
-it.concurrent.each([
-  ['module', MODULE, []],
-  ['program', PROGRAM, ['--', 'node', 'index.js']],
-])('a %s answers again after one call that hung, and an event says why', async (name, source, command) => {
+async function deploy(name: string, source: string, command: string[]): Promise<string> {
   const folder = join(scratch, name);
   mkdirSync(folder);
   writeFileSync(join(folder, 'index.js'), source);
   const flags = ['--timeout', '500', '--dir', cluster.dir, '-o', 'json', ...command];
   const { urls } = JSON.parse((await baton('deploy', folder, ...flags)).stdout) as { urls: string[] };
-  const [url = ''] = urls;
+  return urls[0] ?? '';
+}
+
+it.concurrent.each([
+  ['module', MODULE, []],
+  ['program', PROGRAM, ['--', 'node', 'index.js']],
+])('a %s answers again after one call that hung, and an event says why', async (name, source, command) => {
+  const url = await deploy(name, source, command);
   expect((await http(`${url}/loop`)).status).toBe(504);
   for (let call = 0; call < 3; call++) expect((await http(url)).body).toBe('ok');
   await until('the event', async () => {
@@ -39,3 +44,18 @@ it.concurrent.each([
     return stdout.includes('it is unreachable');
   });
 });
+
+it.concurrent(
+  'a sandbox that hangs is replaced although every caller gives up first, and top shows them',
+  async () => {
+    const url = await deploy('impatient', MODULE, []);
+    await until('a first response', async () => (await http(url)).body === 'ok');
+    const call = (path: string) => http(`${url}${path}`, { timeoutMs: 300 }).catch(() => undefined);
+    expect(await call('/loop')).toBeUndefined();
+    await until('a new sandbox', async () => (await call('/'))?.body === 'ok');
+    await until('abandoned requests', async () => {
+      const { rows } = JSON.parse((await cluster.baton('top', '--json')).stdout) as ListMetricsReply;
+      return rows.some(({ name, metrics }) => name === 'impatient' && (metrics?.recent?.abandoned ?? 0) > 0);
+    });
+  },
+);

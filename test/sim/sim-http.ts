@@ -106,6 +106,8 @@ export interface Scripted {
   readonly isEndless?: boolean;
   /** The request times out if `takesMs` is too long, and the sandbox works on. */
   readonly mayTimeOut?: boolean;
+  /** The server does not notice that the request was cancelled before `takesMs` is over, as with a blocked event loop. */
+  readonly isBlocked?: boolean;
 }
 
 /** A sandbox that listens. */
@@ -177,6 +179,10 @@ class SimExchange implements Exchange {
   readonly #handlers: UpstreamHandlers;
   readonly #find: (address: string) => SimTarget;
   #over = false;
+  /** Undefined: the request has reached no sandbox. */
+  #isBlocked: boolean | undefined = undefined;
+  /** It was cancelled, and lasts until the sandbox reacts. */
+  #isAbandoned = false;
   #onCancel: () => void = () => undefined;
 
   constructor(
@@ -220,9 +226,13 @@ class SimExchange implements Exchange {
       headers = [],
       isEndless,
       mayTimeOut,
+      isBlocked = false,
     } = served.arrive(this.#request);
+    this.#isBlocked = isBlocked;
     if (mayTimeOut === true)
-      this.#clock.after(this.#request.headTimeoutMs, () => this.#fail('timeout', false));
+      this.#clock.after(this.#request.headTimeoutMs, () => {
+        if (!this.#isAbandoned) this.#fail('timeout', false);
+      });
     this.#clock.after(takesMs, () => {
       served.leave();
       this.#hear(deadlineMs, () => this.#respond(status, headers, oneChunk(served.body, isEndless)));
@@ -256,13 +266,14 @@ class SimExchange implements Exchange {
 
   #respond(status: number, headers: HeaderList, body: ByteSource): void {
     if (this.#over) return;
-    this.#handlers.onResponse(status, headers, body);
+    if (this.#isAbandoned) this.#handlers.onActivity?.();
+    else this.#handlers.onResponse(status, headers, body);
     this.#finish(true);
   }
 
   #fail(how: UpstreamFailure, finished = true): void {
     if (this.#over) return;
-    this.#handlers.onFailure(how, new Error(how));
+    if (!this.#isAbandoned) this.#handlers.onFailure(how, new Error(how));
     this.#finish(finished);
   }
 
@@ -276,6 +287,12 @@ class SimExchange implements Exchange {
     if (this.#over) return;
     this.#onCancel();
     this.#clock.soon(() => this.#finish(false));
+  }
+
+  abandon(): void {
+    if (this.#isBlocked === undefined) return this.cancel();
+    this.#isAbandoned = true;
+    if (!this.#isBlocked) this.#clock.soon(() => this.#respond(0, [], oneChunk('')));
   }
 }
 

@@ -38,3 +38,9 @@ export function relative(at: number | string): string {
 }
 
 export const inTheLast = (ms: number): string => `in the last ${ms === 60_000 ? 'minute' : duration(ms)}`;
+
+export function failures(errors: number, abandoned = 0): string {
+  return abandoned === 0
+    ? counted(errors, 'error')
+    : `${counted(errors, 'error')}, ${count(abandoned)} abandoned`;
+}

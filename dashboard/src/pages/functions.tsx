@@ -2,7 +2,7 @@
 import type { VNode } from 'preact';
 import { useRef } from 'preact/hooks';
 import { withQuery, type api } from '../lib/api.ts';
-import { count, counted, duration, inTheLast, percent, rate } from '../lib/format.ts';
+import { count, counted, duration, failures, inTheLast, percent, rate } from '../lib/format.ts';
 import { trendOf } from '../lib/history.ts';
 import { usePoll } from '../lib/poll.ts';
 import { href, hrefWith, usePlace } from '../lib/router.ts';
@@ -84,7 +84,7 @@ function Summary({ reply }: { reply: api.ListMetricsReply | undefined }): VNode 
       <Stat
         label="Error rate"
         value={percent(errors / (requests || 1))}
-        note={`${counted(errors, 'error')} ${period}`}
+        note={`${failures(errors, reply.summary.abandoned)} ${period}`}
       />
     </dl>
   );
@@ -94,12 +94,16 @@ function Row({ row, reply }: { row: api.FunctionMetrics; reply: api.ListMetricsR
   const { name, state, backlog, deadLetters = 0, metrics } = row;
   const serving = row.revisions.filter(({ traffic }) => traffic > 0);
   const { recent, history, waiting, ready = 0, desired = 0, paused = 0 } = metrics ?? {};
+  const abandoned = recent?.abandoned ?? 0;
   const figures = recent?.requests ? recent : undefined;
   return (
     <tr class="function">
       <th scope="row">
         <a href={href(['functions', name])}>{name}</a> <StateBadge state={state} />
         {waiting && <small class="warn">{waiting}</small>}
+        {abandoned > 0 && (
+          <small class={state === 'failing' ? 'bad' : ''}>{counted(abandoned, 'abandoned request')}</small>
+        )}
         {backlog > 0 && <small>{counted(backlog, 'queued call')}</small>}
         {deadLetters > 0 && <small class="bad">{counted(deadLetters, 'dead letter')}</small>}
       </th>

@@ -74,6 +74,7 @@ function leadersSlots(
     const counts = {
       requests: figure('requests'),
       errors: figure('errors'),
+      abandoned: figure('abandoned'),
       coldStarts: figure('coldStarts'),
     };
     return { knownMs: slotMs, p50Ms: figure('p50Ms'), p99Ms: figure('p99Ms'), ...counts };

@@ -12,8 +12,8 @@ import type { Call, CallContext } from './call.ts';
 import { flag, text } from './http-input.ts';
 
 /** Upper bounds for an encoded `Metrics` without its `waiting`, and for a history. */
-const METRICS_BYTES = 300;
-const HISTORY_BYTES = 32 * limits.metricsSlots;
+const METRICS_BYTES = 320;
+const HISTORY_BYTES = 37 * limits.metricsSlots;
 
 export const listMetrics: Call<'listMetrics'> = {
   role: 'view',
@@ -90,7 +90,7 @@ async function selected(
 
 function summaryOf(records: readonly FunctionRecord[], activities: Activities): api.MetricsSummary {
   const summary = { functions: records.length, failing: 0, waiting: 0, active: 0, idle: 0 };
-  const sums = { rate: 0, requests: 0, errors: 0 };
+  const sums = { rate: 0, requests: 0, errors: 0, abandoned: 0 };
   for (const { uid } of records) {
     summary[FUNCTION_STATES[groupOf(uid, activities)] ?? 'idle']++;
     const activity = activities.activity.get(uid);
@@ -98,6 +98,7 @@ function summaryOf(records: readonly FunctionRecord[], activities: Activities): 
     sums.rate += activity.rate;
     sums.requests += activity.requests;
     sums.errors += activity.errors;
+    sums.abandoned += activity.abandoned;
   }
   return { ...summary, ...sums };
 }

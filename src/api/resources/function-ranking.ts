@@ -1,7 +1,7 @@
 /** The order of functions in a list of metrics. Only active functions are sorted: the others arrive in order of their names. */
 import type { FunctionActivity } from '../../core/leader/activity.ts';
 import type { FunctionRecord } from '../../core/model/function.ts';
-import { errorRateOf } from '../../core/model/request-counts.ts';
+import { isFailing, type CallerOutcomes } from '../../core/model/request-counts.ts';
 import type { FunctionUid } from '../../lib/ids.ts';
 import { invalidField } from './invalid.ts';
 
@@ -27,7 +27,7 @@ export interface Activities {
 /** @returns an index of {@link FUNCTION_STATES} */
 export function groupOf(uid: FunctionUid, { activity, backlogs }: Activities): number {
   const found = activity.get(uid);
-  if (found !== undefined && found.errors > 0) return 0;
+  if (found !== undefined && isFailing(found)) return 0;
   if (found?.isWaiting === true) return 1;
   return found !== undefined || backlogs.has(uid) ? 2 : IDLE;
 }
@@ -51,7 +51,7 @@ export function* ranked(
     if (group === IDLE) idle.push(record);
     else {
       const found = activities?.activity.get(record.uid);
-      const score = found === undefined ? 0 : group === 0 ? errorRateOf(found) : found.requests;
+      const score = found === undefined ? 0 : group === 0 ? unservedShareOf(found) : found.requests;
       active.push({ group, score, name: record.name, record });
     }
   }
@@ -61,6 +61,9 @@ export function* ranked(
     if (isNext(rank)) yield rank;
   }
 }
+
+const unservedShareOf = ({ requests, errors, abandoned }: CallerOutcomes): number =>
+  (errors + abandoned) / requests;
 
 function compare(a: Rank, b: Rank): number {
   return a.group - b.group || b.score - a.score || (a.name < b.name ? -1 : Number(a.name > b.name));

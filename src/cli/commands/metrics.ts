@@ -14,6 +14,7 @@ const columns: readonly Column<MetricsPeriod>[] = [
   { title: 'RATE', value: ({ rate }) => (rate === undefined ? undefined : `${amount(rate)}/s`) },
   { title: 'REQUESTS', value: ({ requests }) => requests },
   { title: 'ERRORS', value: ({ errors }) => errors },
+  { title: 'ABANDONED', value: ({ abandoned }) => abandoned },
   { title: 'COLD STARTS', value: ({ coldStarts }) => coldStarts },
   { title: 'P50', value: ({ p50Ms }) => p50Ms && millis(p50Ms) },
   { title: 'P99', value: ({ p99Ms }) => p99Ms && millis(p99Ms) },

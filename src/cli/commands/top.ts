@@ -4,7 +4,7 @@ import type { ApiClient, FunctionMetrics, ListMetricsReply } from '../../api/cli
 import { BatonError, isBatonError } from '../../lib/errors.ts';
 import { percentText } from '../../lib/quantities.ts';
 import type { Context } from '../context.ts';
-import { errorRateText, latencyText, rateText } from '../figures.ts';
+import { abandonedText, errorRateText, latencyText, rateText } from '../figures.ts';
 import { duration, usage, wholeNumber } from '../flags.ts';
 import { follow, NO_LEADER, polled, streamed, untilStopped } from '../follow.ts';
 import type { LiveScreen } from '../live-screen.ts';
@@ -141,6 +141,7 @@ const columns: readonly Column<FunctionMetrics>[] = [
   { title: 'NAME', value: ({ name }) => name },
   { title: 'RATE', value: ({ metrics }) => `${rateText(metrics?.rate ?? 0)}/s` },
   { title: 'ERRORS', value: ({ metrics }) => errorRateText(metrics?.recent) },
+  { title: 'ABANDONED', value: ({ metrics }) => abandonedText(metrics?.recent) },
   { title: 'P50', value: ({ metrics }) => latencyText(metrics?.recent, 'p50Ms') },
   { title: 'P99', value: ({ metrics }) => latencyText(metrics?.recent, 'p99Ms') },
   { title: 'COLD', value: ({ metrics }) => metrics?.recent?.coldStarts, wide: true },

@@ -13,6 +13,7 @@ import { Deadlines } from './deadlines.ts';
 import type { DispatchEffect, RejectReason } from './effects.ts';
 import { EjectedEndpoints } from './ejected.ts';
 import { EndpointState } from './endpoint.ts';
+import { Health } from './health.ts';
 import type { DispatcherOptions, SubmitOptions } from './options.ts';
 import { isSelf, LOCAL, ownershipUnder } from './ownership.ts';
 import { RetryBudgets } from './retry-budgets.ts';
@@ -25,6 +26,8 @@ import { WithdrawnEndpoints } from './withdrawn.ts';
 export class Dispatcher<T> {
   /** Filled by every call; the caller takes and empties it. */
   readonly effects: DispatchEffect<T>[] = [];
+  /** Its calls may have effects too. */
+  readonly health: Health;
   readonly #options: DispatcherOptions;
   readonly #revisions: Revisions<T>;
   readonly #sandboxes = new Map<SandboxId, EndpointState>();
@@ -44,6 +47,10 @@ export class Dispatcher<T> {
     this.#suspects = new SuspectOwners(options.suspectOwnerMs);
     this.#withdrawn = new WithdrawnEndpoints(options.streamGraceMs);
     this.#ejected = new EjectedEndpoints(options.refusedRetryMs, options.refusedRetryMaxMs);
+    this.health = new Health(this.#ejected, {
+      endpointsBeside: (endpoint) => this.#stateOf(endpoint).endpoints,
+      refresh: (endpoint, nowMs) => this.#refresh(endpoint, nowMs),
+    });
   }
 
   // --- updates from the leader ----------------------------------------------------------------------------------
@@ -183,19 +190,6 @@ export class Dispatcher<T> {
     this.#eject(endpoint, 'quarantined', nowMs);
   }
 
-  /** The request timed out, and its endpoint has answered none since it was sent. @returns true: check that, and call {@link checked} */
-  suspect(ticket: Ticket<T>, nowMs: number): boolean {
-    const { endpoint } = ticket;
-    ticket.setSlowBody(false);
-    const isDue = endpoint !== undefined && this.#ejected.beginCheck(endpoint);
-    if (isDue) this.#refresh(endpoint, nowMs);
-    return isDue;
-  }
-
-  checked(endpoint: EndpointState, isAlive: boolean, nowMs: number): void {
-    if (this.#ejected.endCheck(endpoint, isAlive, nowMs)) this.#refresh(endpoint, nowMs);
-  }
-
   /** Only the function and its caller decide now how long the request takes. */
   streams(ticket: Ticket<T>, nowMs: number): void {
     ticket.beginStream(nowMs);
@@ -258,7 +252,7 @@ export class Dispatcher<T> {
 
   sweep(nowMs: number): void {
     this.#rejectDue(nowMs, () => 'no-capacity', nowMs);
-    for (const endpoint of this.#ejected.takeDue(nowMs)) this.#refresh(endpoint, nowMs);
+    this.health.sweep(nowMs);
     for (const state of this.#suspects.takeDue(nowMs)) this.#pump(state, nowMs);
   }
 
@@ -298,16 +292,6 @@ export class Dispatcher<T> {
   /** Withdrawn endpoints that are in use. The leader takes a withdrawn endpoint that is missing here as drained. */
   withdrawing(nowMs: number): { readonly sandbox: SandboxId; readonly inFlight: number }[] {
     return this.#withdrawn.inUse(nowMs);
-  }
-
-  /** Endpoints that refused a connection or are silent, and will be tried again. */
-  refusedEndpoints(): SandboxId[] {
-    return this.#ejected.ids(false);
-  }
-
-  /** Endpoints that are never used again. */
-  quarantinedEndpoints(): SandboxId[] {
-    return this.#ejected.ids(true);
   }
 
   /** Revisions with a concurrency limit that this data plane dispatches for. */

@@ -1,12 +1,12 @@
 /**
- * Endpoints that this data plane does not use, without an instruction from the leader. `refused` ones are tried again with growing pauses,
- * `silent` ones after the longest pause or when they answer, `quarantined` ones never. These are reported to the leader; one that
- * is being checked is not.
+ * Endpoints that this data plane does not use, without an instruction from the leader. {@link EndpointPhase} has the reasons. All but
+ * quarantined ones are tried again after a pause.
  */
 import type { SandboxId } from '../../lib/ids.ts';
-import type { EndpointState } from './endpoint.ts';
+import { limits } from '../../lib/limits.ts';
+import type { EndpointPhase, EndpointState } from './endpoint.ts';
 
-type Phase = 'refused' | 'silent' | 'quarantined';
+export type EjectedPhase = Exclude<EndpointPhase, 'serving' | 'withdrawing' | 'checking'>;
 
 export class EjectedEndpoints {
   readonly #states = new Set<EndpointState>();
@@ -19,11 +19,10 @@ export class EjectedEndpoints {
   }
 
   /** @returns false if the endpoint is already withdrawn or quarantined */
-  eject(state: EndpointState, phase: Phase, nowMs: number): boolean {
+  eject(state: EndpointState, phase: EjectedPhase, nowMs: number): boolean {
     if (state.phase === 'withdrawing' || state.phase === 'quarantined') return false;
-    if (phase === 'quarantined' || state.phase === 'serving' || state.phase === 'checking') {
-      const pauseMs = state.backoffMs === 0 ? this.#retryMs : state.backoffMs * 2;
-      state.backoffMs = phase === 'silent' ? this.#retryMaxMs : Math.min(pauseMs, this.#retryMaxMs);
+    if (state.phase === 'serving' || state.phase === 'checking' || phase === 'failing') {
+      state.backoffMs = this.#pauseMs(state, phase);
       state.retryAtMs = nowMs + state.backoffMs;
     }
     state.phase = phase;
@@ -31,9 +30,15 @@ export class EjectedEndpoints {
     return true;
   }
 
-  /** The leader published the endpoint again: it serves, unless it is quarantined. That its worker has it says nothing about a hanging one. */
+  #pauseMs({ backoffMs }: EndpointState, phase: EjectedPhase): number {
+    if (phase === 'outlier') return limits.outlierPauseMs;
+    if (phase !== 'refused') return this.#retryMaxMs;
+    return Math.min(backoffMs === 0 ? this.#retryMs : backoffMs * 2, this.#retryMaxMs);
+  }
+
+  /** The leader published the endpoint again. Its worker has confirmed that it runs, which says nothing about its responses. */
   putAgain(state: EndpointState): void {
-    if (state.phase === 'silent' || state.phase === 'checking') return;
+    if (state.phase !== 'refused' && state.phase !== 'withdrawing') return;
     state.phase = state.isQuarantined ? 'quarantined' : 'serving';
     if (state.isQuarantined) this.#states.add(state);
     else this.#states.delete(state);
@@ -43,18 +48,18 @@ export class EjectedEndpoints {
   answered(state: EndpointState): boolean {
     state.answers++;
     state.backoffMs = 0;
-    state.checks = 0;
+    state.timeouts = 0;
     if (state.phase !== 'silent' && state.phase !== 'checking') return false;
     this.#states.delete(state);
     state.phase = 'serving';
     return true;
   }
 
-  /** @returns false if the endpoint does not serve, or may be blocked by a slow upload */
+  /** @returns false if the endpoint needs no check, or may be blocked by a slow upload */
   beginCheck(state: EndpointState): boolean {
-    if (state.phase !== 'serving' || state.slowBodies > 0) return false;
+    if ((state.phase !== 'serving' && state.phase !== 'outlier') || state.slowBodies > 0) return false;
+    this.#states.delete(state);
     state.phase = 'checking';
-    state.checks++;
     return true;
   }
 
@@ -62,8 +67,6 @@ export class EjectedEndpoints {
   endCheck(state: EndpointState, isAlive: boolean, nowMs: number): boolean {
     if (state.phase !== 'checking') return false;
     if (!isAlive && state.slowBodies === 0) return this.eject(state, 'silent', nowMs);
-    // Other requests that were sent before the check cause no further one.
-    state.answers++;
     state.phase = 'serving';
     return true;
   }
@@ -92,8 +95,8 @@ export class EjectedEndpoints {
     return due;
   }
 
-  ids(isQuarantined: boolean): SandboxId[] {
-    const wanted = [...this.#states].filter(({ phase }) => (phase === 'quarantined') === isQuarantined);
+  ids(phases: readonly EndpointPhase[]): SandboxId[] {
+    const wanted = [...this.#states].filter(({ phase }) => phases.includes(phase));
     return wanted.map(({ endpoint }) => endpoint.sandbox);
   }
 }

@@ -3,14 +3,17 @@ import { limits } from '../../lib/limits.ts';
 import { prng } from '../../lib/prng.ts';
 import type { Endpoint } from '../model/sandbox.ts';
 import type { StartTimes } from '../model/timing.ts';
+import { Outcomes } from './outliers.ts';
 
 /**
  * `serving`: takes requests. `withdrawing`: takes no new requests; those in flight finish. `refused`: refused a connection and is tried again
- * later. `checking`: let a request time out and has answered none since that was sent; others are used until its check ends. `silent`: failed
- * the check; others are used while its replacement starts.
+ * later. `checking`: left a request unanswered for its timeout; others are used until its check ends. `silent`: failed the check; others are
+ * used while its replacement starts. `outlier`: fails while its siblings succeed (outliers.ts); only its sessions reach it during a pause.
+ * `failing`: an outlier that has not recovered; others are used while its replacement starts.
  * `quarantined`: has a slot that can never be freed and is not used again, even if it is withdrawn and published once more.
  */
-export type EndpointPhase = 'serving' | 'withdrawing' | 'refused' | 'checking' | 'silent' | 'quarantined';
+export type EndpointPhase =
+  'serving' | 'withdrawing' | 'refused' | 'checking' | 'silent' | 'outlier' | 'failing' | 'quarantined';
 
 export class EndpointState {
   endpoint: Endpoint;
@@ -30,10 +33,15 @@ export class EndpointState {
   readyIndex = -1;
   freeIndex = -1;
   isQuarantined = false;
-  /** How many requests and checks it has answered. */
+  /** Grows with each response, and with each counted timeout. */
   answers = 0;
-  /** Checks since it last answered a request: timeouts in a row, with those of concurrent requests counted once. */
-  checks = 0;
+  /** When it last sent a response or a piece of its body, or reacted to a check or to an abandoned request. */
+  activeMs: number = Number.NEGATIVE_INFINITY;
+  /** When the latest request or check was sent that it has responded to. Earlier ones do not block it. */
+  servedUntilMs: number = Number.NEGATIVE_INFINITY;
+  /** Timeouts since its last response, with those of concurrent requests counted once. */
+  timeouts = 0;
+  readonly outcomes: Outcomes = new Outcomes();
   retryAtMs = 0;
   backoffMs = 0;
 

@@ -45,7 +45,7 @@ export class RevisionDispatch<T> {
   readonly #ready: EndpointState[] = [];
   readonly #free: EndpointState[] = [];
   readonly #candidates: Candidates;
-  /** DI6: endpoints that are ready or being checked. Undefined without session affinity. */
+  /** DI6: endpoints that are ready, being checked or outliers. Undefined without session affinity. */
   #byToken: Map<string, EndpointState> | undefined = undefined;
 
   constructor(id: RevisionId, routing: RoutingSpec | undefined, random: Prng, nowMs: number) {
@@ -90,11 +90,8 @@ export class RevisionDispatch<T> {
   refresh(state: EndpointState): void {
     const { isLimited, routing } = this;
     state.slots = routing !== undefined && isLimited ? routing.concurrency : limits.requestsPerSandbox;
-    const isReady =
-      state.phase === 'serving' &&
-      this.endpoints.has(state) &&
-      routing !== undefined &&
-      (!isLimited || state.isOwn);
+    const isUsable = this.endpoints.has(state) && routing !== undefined && (!isLimited || state.isOwn);
+    const isReady = isUsable && state.phase === 'serving';
     if (isReady && state.readyIndex === -1) {
       state.readyIndex = this.#ready.length;
       this.#ready.push(state);
@@ -110,7 +107,8 @@ export class RevisionDispatch<T> {
     this.#refreshFree(state);
     if (routing === undefined || !keepsCallers(routing)) return;
     this.#byToken ??= new Map();
-    if (isReady || state.phase === 'checking') this.#byToken.set(state.token, state);
+    const keepsSessions = isReady || state.phase === 'checking' || (isUsable && state.phase === 'outlier');
+    if (keepsSessions) this.#byToken.set(state.token, state);
     else this.#byToken.delete(state.token);
   }
 
@@ -168,7 +166,7 @@ export class RevisionDispatch<T> {
       const ticket = next;
       next = ticket.next;
       const named = this.#namedBy(ticket);
-      const isFull = named?.freeIndex === -1;
+      const isFull = named !== undefined && (named.phase === 'checking' || named.inFlight >= named.slots);
       if (isFull && ++waiters <= limits.affinityWaiters) continue;
       const endpoint = named === undefined || isFull ? this.#pick(ticket) : named;
       this.leave(ticket, deadlines);

@@ -14,6 +14,7 @@ const HISTORY_MS = (limits.metricsSlots + 1) * limits.metricsSlotMs;
 export interface FunctionActivity {
   requests: number;
   errors: number;
+  abandoned: number;
   rate: number;
   /** It has queued requests, or lacks sandboxes because of an obstacle. */
   isWaiting: boolean;
@@ -57,7 +58,7 @@ export function countRequests(s: LeaderState, reported: readonly RequestCounts[]
 export function functionActivity(s: LeaderState, nowMs: number): Map<FunctionUid, FunctionActivity> {
   const all = new Map<FunctionUid, FunctionActivity>();
   const of = ({ record: { uid } }: RevisionNode): FunctionActivity => {
-    const activity = all.get(uid) ?? { requests: 0, errors: 0, rate: 0, isWaiting: false };
+    const activity = all.get(uid) ?? { requests: 0, errors: 0, abandoned: 0, rate: 0, isWaiting: false };
     all.set(uid, activity);
     return activity;
   };
@@ -71,6 +72,7 @@ export function functionActivity(s: LeaderState, nowMs: number): Map<FunctionUid
     const activity = of(node);
     activity.requests += recent.requests;
     activity.errors += recent.errors;
+    activity.abandoned += recent.abandoned;
     activity.rate += recent.rate;
   }
   return all;

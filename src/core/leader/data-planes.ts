@@ -195,10 +195,10 @@ export function onReport(s: LeaderState, id: DataPlaneId, report: DataPlaneRepor
     if (revision !== undefined) (revision.times ??= new TimesOfRevision()).add(times, s.nowMs);
   }
   countRequests(s, report.counted?.rows ?? []);
-  for (const sandbox of report.refused) {
+  for (const [at, sandbox] of report.refused.entries()) {
     const placed = s.placed.get(sandbox);
     if (placed?.state !== 'ready') continue;
-    noteRefused(s, node, placed);
+    noteRefused(s, node, placed, at < report.failing);
     recheck(s, placed);
   }
   // Not before reconciliation closes (SC1). The next report repeats it.

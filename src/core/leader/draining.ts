@@ -19,6 +19,10 @@ import { withdraw } from './withdrawal.ts';
 
 const NONE: readonly Placed[] = [];
 
+const FAILING = 'its requests fail while those of other sandboxes succeed';
+
+const isFailing = (s: LeaderState, placed: Placed): boolean => s.refusing.get(placed)?.isFailing === true;
+
 const isStarting = ({ state }: Placed): boolean => state === 'pending' || state === 'starting';
 
 export const isToMove = (s: LeaderState, placed: Placed): boolean =>
@@ -68,7 +72,7 @@ export function withdrawUseless(s: LeaderState, node: RevisionNode, leaving: rea
   if (s.refusing.size === 0) return false;
   const callers = s.liveDataPlanes().filter(({ loads }) => loads.has(node.id));
   const useless = leaving.find((placed) => {
-    const refusedBy = s.refusing.get(placed);
+    const refusedBy = s.refusing.get(placed)?.reporters;
     return refusedBy !== undefined && callers.every(({ id }) => refusedBy.has(id));
   });
   if (useless === undefined) return false;
@@ -76,7 +80,7 @@ export function withdrawUseless(s: LeaderState, node: RevisionNode, leaving: rea
     s,
     useless,
     node.spec.routing.timeoutMs,
-    'it is unreachable, and no worker has capacity for a replacement',
+    `${isFailing(s, useless) ? FAILING : 'it is unreachable'}, and no worker has capacity for a replacement`,
   );
   return true;
 }
@@ -89,16 +93,15 @@ export function release(s: LeaderState, node: RevisionNode, leaving: readonly Pl
   const superfluous = leaving.length - Math.max(0, node.desired - readyElsewhere);
   if (superfluous <= 0) return;
   const inOrder = [...leaving.filter(isStarting), ...leaving.filter((placed) => !isStarting(placed))];
-  for (const placed of inOrder.slice(0, superfluous)) {
-    const { id, view } = placed.worker;
-    const why = view.draining ? `worker ${id} is draining` : `it is unreachable on worker ${id}`;
-    withdraw(
-      s,
-      placed,
-      node.spec.routing.timeoutMs,
-      s.outdated.has(placed) ? 'its secrets have changed' : why,
-    );
-  }
+  for (const placed of inOrder.slice(0, superfluous))
+    withdraw(s, placed, node.spec.routing.timeoutMs, whyMoved(s, placed));
+}
+
+function whyMoved(s: LeaderState, placed: Placed): string {
+  const { id, view } = placed.worker;
+  if (s.outdated.has(placed)) return 'its secrets have changed';
+  if (view.draining) return `worker ${id} is draining`;
+  return isFailing(s, placed) ? FAILING : `it is unreachable on worker ${id}`;
 }
 
 /** To be called after a report: the worker's drain may have begun or ended. */

@@ -1,7 +1,8 @@
 /**
  * Sandboxes that refuse a data plane's connections. The leader asks their workers for an inventory; a sandbox that is missing there is
  * withdrawn. One that is there and refuses again has lost its listener, or that data plane cannot reach it. It is replaced like one on a
- * drained worker (draining.ts), on another worker if possible, and serves the other data planes until then.
+ * drained worker (draining.ts), on another worker if possible, and serves the other data planes until then. Data planes report a sandbox
+ * that hangs or keeps failing in the same way (dispatch/health.ts).
  */
 import { compareFence } from '../model/fence.ts';
 import { avoid } from './failures.ts';
@@ -23,9 +24,14 @@ export function confirm(s: LeaderState, placed: Placed): void {
   s.confirmed.set(placed, { atMs: s.nowMs, seq: s.writer.pendingSeq });
 }
 
-export function noteRefused(s: LeaderState, dataPlane: DataPlaneNode, placed: Placed): void {
-  const refusedBy = s.refusing.get(placed);
-  if (refusedBy !== undefined) return void refusedBy.add(dataPlane.id);
+export function noteRefused(
+  s: LeaderState,
+  dataPlane: DataPlaneNode,
+  placed: Placed,
+  isFailing: boolean,
+): void {
+  const known = s.refusing.get(placed);
+  if (known !== undefined) return void known.reporters.add(dataPlane.id);
   const confirmed = s.confirmed.get(placed);
   const node = s.revisions.get(placed.revision);
   if (!s.closed || node === undefined || confirmed === undefined) return;
@@ -34,7 +40,7 @@ export function noteRefused(s: LeaderState, dataPlane: DataPlaneNode, placed: Pl
   if (compareFence(dataPlane.fence, s.options.fence) !== 0 || dataPlane.endpointSeq < confirmed.seq) return;
   if (!isDue(node, placed, s.nowMs)) return;
   avoid(s, node, placed.worker);
-  s.refusing.set(placed, new Set([dataPlane.id]));
+  s.refusing.set(placed, { reporters: new Set([dataPlane.id]), isFailing });
   s.deciding.add(placed.revision);
 }
 

@@ -84,8 +84,9 @@ export class LeaderState {
   readonly moves: Set<Placed> = new Set();
   /** Sandboxes that refused a data plane and were confirmed by their workers since: when, and with which seq. */
   readonly confirmed: Map<Placed, { readonly atMs: number; readonly seq: number }> = new Map();
-  /** Sandboxes that refused again after that, and whom: to be replaced. */
-  readonly refusing: Map<Placed, Set<DataPlaneId>> = new Map();
+  /** Sandboxes that refused again after that: to be replaced. `isFailing`: it responds, but with errors. */
+  readonly refusing: Map<Placed, { readonly reporters: Set<DataPlaneId>; readonly isFailing: boolean }> =
+    new Map();
   /** Sandboxes with earlier secrets: to be replaced (outdated.ts). */
   readonly outdated: Set<Placed> = new Set();
   /** Those of them that this leader found on a worker, and that no data plane has reported: they are not published. */

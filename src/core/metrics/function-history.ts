@@ -6,6 +6,7 @@
  */
 import type { FunctionUid } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
+import { CLIENT_LEFT } from '../requests/ended-request.ts';
 import { Durations } from '../timing/durations.ts';
 
 export interface Resolution {
@@ -33,24 +34,27 @@ export interface HistorySlot {
   readonly knownMs: number;
   readonly requests: number;
   readonly errors: number;
+  readonly abandoned: number;
   readonly coldStarts: number;
   readonly p50Ms: number;
   readonly p99Ms: number;
 }
 
-const FIGURES = 5;
+const FIGURES = 6;
 /** A query may end before the current slot. */
 const SPARE_SLOTS = 2;
 
 class Counts {
   requests = 0;
   errors = 0;
+  abandoned = 0;
   coldStarts = 0;
   readonly latencies = new Durations(Number.POSITIVE_INFINITY);
 
-  add({ requests, errors, coldStarts, latencies }: Counts): void {
+  add({ requests, errors, abandoned, coldStarts, latencies }: Counts): void {
     this.requests += requests;
     this.errors += errors;
+    this.abandoned += abandoned;
     this.coldStarts += coldStarts;
     for (const [bucket, count] of latencies.entries()) this.latencies.addTo(bucket, count);
   }
@@ -83,8 +87,15 @@ class Ring {
   }
 
   storeLatest(): void {
-    const { requests, errors, coldStarts, latencies } = this.#latest;
-    const figures = [requests, errors, coldStarts, latencies.percentile(0.5), latencies.percentile(0.99)];
+    const { requests, errors, abandoned, coldStarts, latencies } = this.#latest;
+    const figures = [
+      requests,
+      errors,
+      abandoned,
+      coldStarts,
+      latencies.percentile(0.5),
+      latencies.percentile(0.99),
+    ];
     this.#figures.set(figures, this.#offsetOf(this.#index));
   }
 
@@ -122,10 +133,11 @@ export class FunctionHistory {
   }
 
   /** @param ms from the request's arrival to the response headers */
-  ended(uid: FunctionUid, isError: boolean, ms: number, nowMs: number): void {
+  ended(uid: FunctionUid, status: number, ms: number, nowMs: number): void {
     const counts = this.#pendingOf(uid, nowMs + this.#offsetMs);
     counts.requests++;
-    if (isError) counts.errors++;
+    if (status >= 500) counts.errors++;
+    else if (status === CLIENT_LEFT) counts.abandoned++;
     counts.latencies.add(ms);
   }
 
@@ -146,8 +158,9 @@ export class FunctionHistory {
     return Array.from({ length: slots }, (_slot, at): HistorySlot => {
       const startMs = (first + at) * slotMs;
       const knownMs = Math.max(0, Math.min(startMs + slotMs, atMs) - Math.max(startMs, knownSinceMs));
-      const [requests = 0, errors = 0, coldStarts = 0, p50Ms = 0, p99Ms = 0] = ring?.at(first + at) ?? [];
-      return { knownMs, requests, errors, coldStarts, p50Ms, p99Ms };
+      const [requests = 0, errors = 0, abandoned = 0, coldStarts = 0, p50Ms = 0, p99Ms = 0] =
+        ring?.at(first + at) ?? [];
+      return { knownMs, requests, errors, abandoned, coldStarts, p50Ms, p99Ms };
     });
   }
 

@@ -15,6 +15,7 @@ export interface Period {
   readonly rate?: number;
   readonly requests?: number;
   readonly errors?: number;
+  readonly abandoned?: number;
   readonly coldStarts?: number;
   readonly p50Ms?: number;
   readonly p99Ms?: number;
@@ -51,6 +52,7 @@ export function periodOf(parts: readonly (HistorySlot | undefined)[], slotMs: nu
     rate: (1_000 * requests) / durationMs,
     requests,
     errors: sum((slot) => slot.errors),
+    abandoned: sum((slot) => slot.abandoned),
     coldStarts: sum((slot) => slot.coldStarts),
     ...(requests > 0 && {
       p50Ms: rounded(sum((slot) => slot.p50Ms * slot.requests) / requests),

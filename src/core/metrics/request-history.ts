@@ -1,6 +1,6 @@
 /** The leader's record of one revision's requests: totals of its term, and the last minutes in slots. */
 import { limits } from '../../lib/limits.ts';
-import type { Outcomes, RequestCounts } from '../model/request-counts.ts';
+import type { CallerOutcomes, RequestCounts } from '../model/request-counts.ts';
 import { Durations } from '../timing/durations.ts';
 
 const { metricsSlotMs: SLOT_MS, metricsSlots: SLOTS } = limits;
@@ -8,7 +8,7 @@ const WINDOW_SLOTS = limits.metricsWindowMs / SLOT_MS;
 /** A rate over less time would be mostly noise. */
 const MIN_SPAN_MS = 1_000;
 
-export interface RequestFigures extends Outcomes {
+export interface RequestFigures extends CallerOutcomes {
   readonly coldStarts: number;
   readonly p50Ms: number;
   readonly p99Ms: number;
@@ -21,6 +21,7 @@ interface Slot {
   readonly index: number;
   requests: number;
   errors: number;
+  abandoned: number;
   coldStarts: number;
   /** Once the slot has left the window, only its percentiles are kept. */
   latencies: Durations | Pick<RequestFigures, 'p50Ms' | 'p99Ms'>;
@@ -30,7 +31,7 @@ const ZEROES: readonly number[] = Array.from({ length: SLOTS }, () => 0);
 
 const slotAt = (nowMs: number): number => Math.floor(nowMs / SLOT_MS);
 
-export class RequestHistory implements Outcomes {
+export class RequestHistory implements CallerOutcomes {
   requests = 0;
   errors = 0;
   abandoned = 0;
@@ -49,11 +50,11 @@ export class RequestHistory implements Outcomes {
   ): void {
     const slot = this.#slotAt(nowMs);
     this.lastMs = nowMs;
-    this.abandoned += abandoned;
     this.declined += declined;
     for (const sum of [this, slot]) {
       sum.requests += requests;
       sum.errors += errors;
+      sum.abandoned += abandoned;
       sum.coldStarts += coldStarts;
       if (!(sum.latencies instanceof Durations)) continue;
       for (const [i, bucket] of buckets.entries()) sum.latencies.addTo(bucket, counts[i] ?? 0);
@@ -66,18 +67,20 @@ export class RequestHistory implements Outcomes {
   }
 
   /** Counts of the window, and requests per second: over the window, or since the first request if that is later. */
-  recent(nowMs: number): Outcomes & { readonly rate: number } {
+  recent(nowMs: number): CallerOutcomes & { readonly rate: number } {
     const first = slotAt(nowMs) - WINDOW_SLOTS + 1;
     let requests = 0;
     let errors = 0;
+    let abandoned = 0;
     for (let at = this.#slots.length - 1; at >= 0; at--) {
       const slot = this.#slots[at];
       if (slot === undefined || slot.index < first) break;
       requests += slot.requests;
       errors += slot.errors;
+      abandoned += slot.abandoned;
     }
     const spanMs = Math.max(MIN_SPAN_MS, nowMs - Math.max(first * SLOT_MS, this.#sinceMs));
-    return { requests, errors, rate: (1_000 * requests) / spanMs };
+    return { requests, errors, abandoned, rate: (1_000 * requests) / spanMs };
   }
 
   static total(histories: readonly RequestHistory[]): RequestFigures {
@@ -95,13 +98,19 @@ export class RequestHistory implements Outcomes {
     const slots = histories.flatMap((history) => history.#slots.filter(({ index }) => index >= first));
     if (slots.length === 0) return undefined;
     const zeroes = (): number[] => ZEROES.slice();
-    const [requests, errors, coldStarts] = [zeroes(), zeroes(), zeroes()];
-    const series = { requests, errors, coldStarts, p50Ms: zeroes(), p99Ms: zeroes() };
+    const series = {
+      requests: zeroes(),
+      errors: zeroes(),
+      abandoned: zeroes(),
+      coldStarts: zeroes(),
+      p50Ms: zeroes(),
+      p99Ms: zeroes(),
+    };
     for (const slot of slots) {
       const at = slot.index - first;
       if (at >= SLOTS) continue;
       const percentiles = percentilesOf(slot.latencies);
-      for (const key of ['requests', 'errors', 'coldStarts'] as const)
+      for (const key of ['requests', 'errors', 'abandoned', 'coldStarts'] as const)
         series[key][at] = (series[key][at] ?? 0) + slot[key];
       for (const key of ['p50Ms', 'p99Ms'] as const)
         series[key][at] = Math.max(series[key][at] ?? 0, percentiles[key]);
@@ -117,7 +126,7 @@ export class RequestHistory implements Outcomes {
     if (this.#slots.length === 0) this.#sinceMs = nowMs;
     for (const slot of this.#slots)
       if (slot.index <= index - WINDOW_SLOTS) slot.latencies = percentilesOf(slot.latencies);
-    const slot = { index, requests: 0, errors: 0, coldStarts: 0, latencies: new Durations() };
+    const slot = { index, requests: 0, errors: 0, abandoned: 0, coldStarts: 0, latencies: new Durations() };
     this.#slots.push(slot);
     return slot;
   }
@@ -131,11 +140,12 @@ function percentilesOf(latencies: Slot['latencies']): Pick<RequestFigures, 'p50M
 }
 
 function sumOf(parts: readonly Omit<Slot, 'index'>[]): RequestFigures {
-  const sum = { requests: 0, errors: 0, coldStarts: 0 };
+  const sum = { requests: 0, errors: 0, abandoned: 0, coldStarts: 0 };
   const merged = new Durations(Number.POSITIVE_INFINITY);
-  for (const { requests, errors, coldStarts, latencies } of parts) {
+  for (const { requests, errors, abandoned, coldStarts, latencies } of parts) {
     sum.requests += requests;
     sum.errors += errors;
+    sum.abandoned += abandoned;
     sum.coldStarts += coldStarts;
     if (!(latencies instanceof Durations) || latencies.total === 0) continue;
     // A full histogram has halved its counts, so each is weighted by its requests.

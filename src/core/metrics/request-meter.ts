@@ -7,6 +7,7 @@
 import type { RevisionId } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
 import type { RequestCounts } from '../model/request-counts.ts';
+import { CLIENT_LEFT } from '../requests/ended-request.ts';
 import { bucketOf } from '../timing/durations.ts';
 
 /** Upper bounds of the exported histogram. */
@@ -16,7 +17,6 @@ export const LATENCY_BOUNDS_MS: readonly number[] = [
 
 const ERROR_CLASS = 4;
 const NOT_MODIFIED = 304;
-const CLIENT_LEFT = 499;
 const EXPIRE_EVERY_MS = 10_000;
 /** Older increments were counted without a leader, and would distort the next one's rates. */
 const STALE_MS = 30_000;
@@ -27,6 +27,7 @@ export class Totals {
   /** Not cumulative. The last one has no upper bound. */
   readonly byLatency: Float64Array = new Float64Array(LATENCY_BOUNDS_MS.length + 1);
   sumMs = 0;
+  abandoned = 0;
   coldStarts = 0;
 }
 
@@ -65,6 +66,7 @@ export class RequestMeter {
     addOne(totals.byLatency, at);
     addOne(totals.byClass, classOf(status));
     totals.sumMs += ms;
+    if (status === CLIENT_LEFT) totals.abandoned++;
     const increment = metered.increment ?? this.#begin(revision, metered);
     const bucket = bucketOf(ms);
     increment.latencies.set(bucket, (increment.latencies.get(bucket) ?? 0) + 1);

@@ -35,8 +35,10 @@ export interface DataPlaneReport {
   readonly loads: readonly RevisionLoad[];
   /** Requests in flight on endpoints being withdrawn. An endpoint that is missing here has none, once its withdrawal was applied. */
   readonly withdrawing: readonly { readonly sandbox: SandboxId; readonly inFlight: number }[];
-  /** Endpoints ejected here because they refused a connection, or let a request time out and have answered none since. */
+  /** Endpoints ejected here because they refused a connection, failed a check, or kept failing while their siblings succeeded. */
   readonly refused: readonly SandboxId[];
+  /** How many of them kept failing. They come first. */
+  readonly failing: number;
   /** Endpoints with a slot that can never be freed. This data plane does not use them again, and the leader replaces them. */
   readonly quarantined: readonly SandboxId[];
   /** Revisions with a concurrency limit that this data plane owns. */

@@ -7,11 +7,14 @@ export interface Outcomes {
   readonly errors: number;
 }
 
-/** The requests of one revision that have ended since the last report that named it. */
-export interface RequestCounts extends Outcomes {
-  readonly revision: RevisionId;
+export interface CallerOutcomes extends Outcomes {
   /** Requests whose callers left before the response. They are not among the errors. */
   readonly abandoned: number;
+}
+
+/** The requests of one revision that have ended since the last report that named it. */
+export interface RequestCounts extends CallerOutcomes {
+  readonly revision: RevisionId;
   /** Requests with a redirect or a 4xx status. They are not among the errors. */
   readonly declined: number;
   readonly coldStarts: number;
@@ -22,3 +25,15 @@ export interface RequestCounts extends Outcomes {
 
 export const errorRateOf = ({ requests, errors }: Outcomes): number =>
   requests === 0 ? 0 : errors / requests;
+
+/** As in the alert `BatonFunctionErrors`. */
+const FAILING_ERROR_RATE = 0.05;
+/** Some callers always leave, so only a majority of them shows that a function does not respond. */
+const FAILING_ABANDONED_RATE = 0.5;
+const MIN_ABANDONED = 5;
+
+export function isFailing(outcomes: CallerOutcomes): boolean {
+  const { requests, abandoned } = outcomes;
+  if (errorRateOf(outcomes) > FAILING_ERROR_RATE) return true;
+  return abandoned >= MIN_ABANDONED && abandoned > FAILING_ABANDONED_RATE * requests;
+}

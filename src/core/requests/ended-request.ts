@@ -10,6 +10,9 @@ import type { RequestTrace } from './trace-context.ts';
  */
 export type RequestKind = 'request' | 'submission' | 'status' | 'attempt';
 
+/** nginx's status for a caller that has closed its connection. */
+export const CLIENT_LEFT = 499;
+
 /** The stages of a request follow each other without gaps. docs/operate/requests.md explains their names. */
 export interface Stage {
   readonly name: string;
@@ -86,6 +89,8 @@ export interface EndedRequest {
 /** The gRPC statuses that OpenTelemetry's conventions count as errors of a server: UNKNOWN, DEADLINE_EXCEEDED, and UNIMPLEMENTED to DATA_LOSS. */
 const GRPC_FAULTS: ReadonlySet<number> = new Set([2, 4, 12, 13, 14, 15]);
 
+export const isGrpcFault = (status: number): boolean => GRPC_FAULTS.has(status);
+
 /** The function or the platform has failed, as opposed to a refusal or a caller that left. */
 export function isServerError({
   status,
@@ -93,5 +98,5 @@ export function isServerError({
   grpcStatus,
 }: Pick<EndedRequest, 'status' | 'reason' | 'grpcStatus'>): boolean {
   if (status >= 500 || reason === 'broken-response') return true;
-  return reason === undefined && grpcStatus !== undefined && GRPC_FAULTS.has(grpcStatus);
+  return reason === undefined && grpcStatus !== undefined && isGrpcFault(grpcStatus);
 }

@@ -7,6 +7,7 @@
  *        loss of a host does not count against the budget: it takes all requests in flight at once;
  *   IV3  each attempt frees its slot once: by `done` when the HTTP exchange is over, or by returning to the queue.
  */
+import type { AbandonedRequests } from './abandoned-requests.ts';
 import type { Endings } from './endings.ts';
 import { unreachable } from '../../lib/assert.ts';
 import { takeColdStart } from '../../core/dispatch/cold-start.ts';
@@ -32,7 +33,7 @@ import type { RequestObserver } from '../requests/observed-request.ts';
 import { REPORT_HEADER } from '../requests/owner-report.ts';
 import type { ForwardedCalls } from './forwarded-calls.ts';
 import { Reply, type ReplyContext } from './reply.ts';
-import { checkSandbox, reactionMs, untilStopped } from './sandbox-check.ts';
+import { outcomeOf, reactionMs, type SandboxChecks, type SentRequest } from './sandbox-check.ts';
 import { timingWish } from '../http/server-timing.ts';
 import type { Warning } from './warnings.ts';
 
@@ -60,19 +61,19 @@ export interface InvocationContext extends RequestObserver, ReplyContext {
   /** Carries out the dispatcher's effects. */
   readonly run: () => void;
   readonly onRefused: (endpoint: EndpointState) => void;
-  readonly onSilent: () => void;
+  readonly onQuarantined: () => void;
+  readonly checks: SandboxChecks;
+  readonly abandoned: AbandonedRequests;
   readonly logBadAnswer: Warning;
 }
 
-interface Attempt {
+interface Attempt extends SentRequest {
   slotTaken: boolean;
   again: boolean;
   /** It is a call's attempt, and its timeout is reported once the sandbox has stopped working on it. */
   isOverdue: boolean;
   /** Before it is sent again. */
   pauseMs: number;
-  /** How many requests the sandbox had answered when this one was sent. */
-  readonly answersBefore: number;
 }
 
 export class Invocation {
@@ -84,6 +85,8 @@ export class Invocation {
   readonly #isBackground: boolean;
   #ticket: Ticket<Invocation> | undefined;
   #exchange: Exchange | undefined;
+  /** Undefined: it does not wait for a sandbox's response. */
+  #awaited: SentRequest | undefined;
   #unsent = 0;
   /** Retries after a sandbox or the owner was lost. If it is not 0, a later failure is reported as that crash. */
   #repeated = 0;
@@ -124,8 +127,23 @@ export class Invocation {
     if (this.#left) return;
     this.#left = true;
     this.#reply.gone(how);
-    if (this.#ticket !== undefined && dispatcher.cancel(this.#ticket, clock.now())) this.#context.run();
-    else this.#exchange?.cancel();
+    if (this.#ticket !== undefined && dispatcher.cancel(this.#ticket, clock.now()))
+      return this.#context.run();
+    if (this.#exchange === undefined) return;
+    if (how !== 'left' || this.#awaited === undefined || this.#isBackground) this.#exchange.cancel();
+    else this.#abandon(this.#awaited, this.#exchange);
+  }
+
+  #abandon(sent: SentRequest, exchange: Exchange): void {
+    const { checks, abandoned } = this.#context;
+    const { request, revision } = this.#options;
+    const { timeoutMs, concurrency } = revision.routing;
+    checks.record(sent, 'abandoned');
+    // With a concurrency limit the slot is watched instead (`quarantine`).
+    if (concurrency > 0) return exchange.cancel();
+    // At an outlier the request runs on: its response or timeout shows whether the sandbox is broken (OL3). A gRPC call has no timeout.
+    if (!sent.endpoint.outcomes.isOutlier || request.isGrpc === true)
+      abandoned.add(sent, exchange, timeoutMs);
   }
 
   // ---- effects of the dispatcher ------------------------------------------------------------------------------------
@@ -158,7 +176,7 @@ export class Invocation {
     this.#ticket = ticket;
     if (this.#options.holds?.(() => this.dispatch(ticket, endpoint)) === true) return;
     const { request, target, revision, observed } = this.#options;
-    const { upstream, clock, metrics, dispatcher } = this.#context;
+    const { upstream, clock, metrics, dispatcher, checks } = this.#context;
     const { timeoutMs, concurrency } = revision.routing;
     const nowMs = clock.now();
     this.#reply.dispatchedMs = nowMs;
@@ -175,12 +193,16 @@ export class Invocation {
     const isLimited = concurrency > 0;
     // IV3: the slot belongs to the attempt, not to the request.
     const attempt: Attempt = {
+      ticket,
+      endpoint,
+      sentMs: nowMs,
       slotTaken: true,
       again: false,
       isOverdue: false,
       pauseMs: 0,
       answersBefore: endpoint.answers,
     };
+    this.#awaited = attempt;
     forwarded?.began(attempt, nowMs + timeoutMs);
     this.#exchange = upstream.send(
       {
@@ -200,18 +222,23 @@ export class Invocation {
         onInterim: (status, headers) => this.#reply.inform(status, headers, false),
         isRepeatable: () => this.#isRepeatable(ticket),
         onSlowBody: () => dispatcher.slowBody(ticket, clock.now()),
+        onActivity: () => void (endpoint.activeMs = clock.now()),
         onResponse: (status, headers, body) => {
+          this.#awaited = undefined;
           if (dispatcher.answered(ticket, clock.now())) this.#context.run();
+          checks.responded(attempt, outcomeOf(status, headers, request.isGrpc));
           this.#reply.respond(ticket, status, headers, body, false);
         },
         onFailure: (failure, error) => {
           send.failure = { why: failure, atMs: clock.now() };
+          this.#awaited = undefined;
           this.#onFailure(failure, error, ticket, endpoint, attempt);
         },
         onDone: (finished) => {
           if (!attempt.slotTaken) return;
           attempt.slotTaken = false;
           forwarded?.ended(attempt);
+          if (this.#left) this.#context.abandoned.ended(attempt, finished);
           // The sandbox may still be working on the request, and its end cannot be observed.
           if (!finished && isLimited) dispatcher.quarantine(ticket, clock.now());
           if (attempt.isOverdue) this.#endOverdue(ticket, endpoint, finished && isLimited);
@@ -318,7 +345,7 @@ export class Invocation {
     endpoint: EndpointState,
     attempt: Attempt,
   ): void {
-    const { dispatcher, clock, metrics, endings, run, onRefused } = this.#context;
+    const { dispatcher, clock, metrics, endings, run, onRefused, checks } = this.#context;
     const { request, revision, callId, name, observed } = this.#options;
     switch (failure) {
       case 'refused':
@@ -350,6 +377,8 @@ export class Invocation {
         dispatcher.refused(ticket, clock.now());
         return run();
       case 'lost':
+        // An upload that its caller has broken off is lost too.
+        if (!this.#left) checks.record(attempt, 'failed');
         if (this.#repeats(ticket)) {
           metrics.retries.inc(failure);
           attempt.again = true;
@@ -361,16 +390,18 @@ export class Invocation {
           this.#fail('sandbox-crashed', why && `the sandbox exited before it responded: ${why}`),
         );
       case 'timeout':
+        checks.record(attempt, 'failed');
         attempt.isOverdue = this.#isBackground;
         if (attempt.isOverdue) return observed.gaveUp();
         // With a concurrency limit the slot is watched instead (`quarantine`).
-        if (revision.routing.concurrency === 0 && endpoint.answers === attempt.answersBefore)
-          checkSandbox(this.#context, ticket, revision.routing.timeoutMs, request.isGrpc === true);
+        if (revision.routing.concurrency === 0 && !this.#left)
+          checks.timedOut(attempt, revision.routing.timeoutMs, request.isGrpc === true);
         observed.gaveUp();
         return this.#fail('function-timeout');
       case 'unsupported':
         return this.#fail('unsupported', error.message);
       case 'protocol':
+        checks.record(attempt, 'failed');
         this.#context.logBadAnswer({ callId, function: name, why: error.message });
         observed.gaveUp();
         return this.#fail('bad-response', `the sandbox sent an invalid HTTP response: ${error.message}`);
@@ -382,10 +413,10 @@ export class Invocation {
   /** The next attempt must not run beside this one, and only the end of its sandbox stops a handler that ignores its signal. */
   #endOverdue(ticket: Ticket<Invocation>, { endpoint }: EndpointState, hasEnded: boolean): void {
     if (hasEnded) return this.#fail('function-timeout');
-    const { dispatcher, clock, onSilent } = this.#context;
+    const { dispatcher, clock, onQuarantined, checks } = this.#context;
     dispatcher.quarantine(ticket, clock.now());
-    onSilent();
-    const stopped = untilStopped(this.#context, endpoint.address, this.#options.revision);
+    onQuarantined();
+    const stopped = checks.untilStopped(endpoint.address, this.#options.revision);
     void stopped.then(() => this.#fail('function-timeout'));
   }
 

@@ -1,17 +1,21 @@
 /**
- * Checks a sandbox that let a request time out and has responded to none since. Any reaction shows that only the request was slow.
+ * Checks a sandbox that has left a request unanswered for `timeoutMs`, whether or not the caller has waited that long.
  *
  * The check is for the sandbox's HTTP server: those of Node and Go reject an unknown expectation without calling the application
- * (RFC 9110, section 10.1.1), and routers have no route for `*`. An application may be deadlocked behind a working server, so a sandbox
- * fails without a check after `timeoutsInARow`.
+ * (RFC 9110, section 10.1.1), and routers have no route for `*`. core/dispatch/health.ts judges the result.
  */
-import type { Dispatcher } from '../../core/dispatch/dispatcher.ts';
+import type { EndpointState } from '../../core/dispatch/endpoint.ts';
+import type { CheckResult, Health } from '../../core/dispatch/health.ts';
+import type { Outcome } from '../../core/dispatch/outliers.ts';
 import type { Ticket } from '../../core/dispatch/ticket.ts';
 import type { RoutedRevision } from '../../core/model/function.ts';
+import { isGrpcFault } from '../../core/requests/ended-request.ts';
 import { limits } from '../../lib/limits.ts';
 import { holdsWithin, sleep } from '../../lib/waiting.ts';
+import type { HeaderList } from '../../ports/http-front.ts';
 import type { Clock } from '../../ports/system.ts';
-import type { Upstream } from '../../ports/upstream.ts';
+import type { Upstream, UpstreamFailure } from '../../ports/upstream.ts';
+import { headerOf } from '../http/headers.ts';
 
 const CHECK = {
   method: 'OPTIONS',
@@ -32,74 +36,112 @@ const STOP_POLL_MS = 500;
 /** For the leader to withdraw a sandbox, possibly after a failover. */
 const WITHDRAWAL_MS = 10_000;
 
-interface CheckContext<T> {
+interface CheckOptions {
   readonly clock: Clock;
-  readonly dispatcher: Pick<Dispatcher<T>, 'suspect' | 'checked'>;
+  readonly health: Health;
   readonly upstream: Upstream;
+  /** Carries out the dispatcher's effects. */
   readonly run: () => void;
-  readonly onSilent: () => void;
+  readonly onEjected: (endpoint: EndpointState) => void;
+}
+
+/** A request that was sent to a sandbox. */
+export interface SentRequest {
+  readonly ticket: Ticket<unknown>;
+  readonly endpoint: EndpointState;
+  readonly sentMs: number;
+  /** How many requests the sandbox had answered by then. */
+  readonly answersBefore: number;
 }
 
 /** Time for a sandbox to react after a timeout. A synchronous server must finish the slow request first. */
 export const reactionMs = (timeoutMs: number): number => Math.max(timeoutMs, limits.sandboxCheckMs);
 
-/**
- * @param ticket of the request that timed out
- * @param isGrpc such a call times out only if its sandbox does not even acknowledge a frame, which is a failed check already
- */
-export function checkSandbox<T>(
-  context: CheckContext<T>,
-  ticket: Ticket<T>,
-  timeoutMs: number,
-  isGrpc: boolean,
-): void {
-  const { clock, dispatcher, upstream, run, onSilent } = context;
-  const { endpoint } = ticket;
-  if (endpoint === undefined || !dispatcher.suspect(ticket, clock.now())) return;
-  const onResult = (isAlive: boolean): void => {
-    dispatcher.checked(endpoint, isAlive, clock.now());
-    if (!isAlive) onSilent();
-    run();
-  };
-  if (isGrpc || endpoint.checks >= limits.timeoutsInARow) return onResult(false);
-  upstream.send(
-    {
-      ...CHECK,
-      address: endpoint.endpoint.address,
-      headTimeoutMs: Math.min(reactionMs(timeoutMs), MAX_CHECK_MS),
-    },
-    {
-      onResponse: (_status, _headers, body) => {
-        body.cancel();
-        onResult(true);
-      },
-      onFailure: (failure) => onResult(failure !== 'timeout' && failure !== 'refused'),
-      onDone: () => undefined,
-    },
-  );
+/** A gRPC call that fails before its first message has its status in the headers. */
+export function outcomeOf(status: number, headers: HeaderList, isGrpc: boolean | undefined): Outcome {
+  const isFault = status >= 500 || (isGrpc === true && isGrpcFault(Number(headerOf(headers, 'grpc-status'))));
+  return isFault ? 'failed' : 'succeeded';
 }
 
-/** Waits for the end of a quarantined sandbox. The leader stops it after its other requests, which take up to `timeoutMs`. */
-export async function untilStopped(
-  { clock, upstream }: Pick<CheckContext<unknown>, 'clock' | 'upstream'>,
-  address: string,
-  { routing: { timeoutMs }, isProgram }: RoutedRevision,
-): Promise<void> {
-  const isRefused = (): Promise<boolean> =>
-    new Promise((resolve) => {
-      upstream.send(
-        { ...CHECK, address, headTimeoutMs: limits.sandboxCheckMs },
-        {
-          onResponse: (_status, _headers, body) => {
-            body.cancel();
-            resolve(false);
-          },
-          onFailure: (failure) => resolve(failure === 'refused'),
-          onDone: () => undefined,
-        },
-      );
+export class SandboxChecks {
+  readonly #options: CheckOptions;
+
+  constructor(options: CheckOptions) {
+    this.#options = options;
+  }
+
+  responded(sent: SentRequest, outcome: Outcome): void {
+    this.#noteResponse(sent.endpoint, sent.sentMs);
+    this.record(sent, outcome);
+  }
+
+  record({ ticket, endpoint, sentMs }: SentRequest, outcome: Outcome): void {
+    const { health, clock, onEjected } = this.#options;
+    if (health.record(ticket, outcome, sentMs, clock.now())) onEjected(endpoint);
+  }
+
+  /** @param isGrpc such a call times out only if its sandbox does not even acknowledge a frame, which is a failed check already */
+  timedOut(sent: SentRequest, timeoutMs: number, isGrpc: boolean): void {
+    const { health, clock } = this.#options;
+    const { ticket, endpoint, sentMs, answersBefore } = sent;
+    if (endpoint.answers !== answersBefore || !health.timedOut(ticket, clock.now())) return;
+    if (isGrpc) this.#end(endpoint, 'silent');
+    else this.#check(endpoint, sentMs, timeoutMs, () => undefined);
+  }
+
+  /** It has shown no activity since `sinceMs`, a whole timeout ago. @returns false: no check is possible now, and `onEnd` is not called */
+  inactive(endpoint: EndpointState, sinceMs: number, timeoutMs: number, onEnd: () => void): boolean {
+    const { health, clock } = this.#options;
+    const isDue = health.beginCheck(endpoint, clock.now());
+    if (isDue) this.#check(endpoint, sinceMs, timeoutMs, onEnd);
+    return isDue;
+  }
+
+  /** Waits for the end of a quarantined sandbox. The leader stops it after its other requests, which take up to `timeoutMs`. */
+  async untilStopped(address: string, { routing: { timeoutMs }, isProgram }: RoutedRevision): Promise<void> {
+    const { clock } = this.#options;
+    const isRefused = (): Promise<boolean> =>
+      new Promise((resolve) => {
+        this.#send(address, limits.sandboxCheckMs, (failure) => resolve(failure === 'refused'));
+      });
+    await holdsWithin(clock, isRefused, { everyMs: STOP_POLL_MS, timeoutMs: timeoutMs + WITHDRAWAL_MS });
+    // A program may close its listener and work on until it is killed, after a grace of `timeoutMs`.
+    await sleep(clock, STOP_POLL_MS + (isProgram ? timeoutMs : 0));
+  }
+
+  #check(endpoint: EndpointState, sinceMs: number, timeoutMs: number, onEnd: () => void): void {
+    const sentMs = this.#options.clock.now();
+    this.#send(endpoint.endpoint.address, Math.min(reactionMs(timeoutMs), MAX_CHECK_MS), (failure) => {
+      const hasResponded = failure !== 'timeout' && failure !== 'refused';
+      if (hasResponded) this.#noteResponse(endpoint, sentMs);
+      this.#end(endpoint, hasResponded ? 'responded' : endpoint.activeMs > sinceMs ? 'busy' : 'silent');
+      onEnd();
     });
-  await holdsWithin(clock, isRefused, { everyMs: STOP_POLL_MS, timeoutMs: timeoutMs + WITHDRAWAL_MS });
-  // A program may close its listener and work on until it is killed, after a grace of `timeoutMs`.
-  await sleep(clock, STOP_POLL_MS + (isProgram ? timeoutMs : 0));
+  }
+
+  #noteResponse(endpoint: EndpointState, sentMs: number): void {
+    endpoint.activeMs = this.#options.clock.now();
+    endpoint.servedUntilMs = Math.max(endpoint.servedUntilMs, sentMs);
+  }
+
+  #end(endpoint: EndpointState, result: CheckResult): void {
+    const { health, clock, onEjected, run } = this.#options;
+    if (health.endCheck(endpoint, result, clock.now())) onEjected(endpoint);
+    run();
+  }
+
+  /** @param onEnd gets undefined for a response */
+  #send(address: string, headTimeoutMs: number, onEnd: (failure: UpstreamFailure | undefined) => void): void {
+    this.#options.upstream.send(
+      { address, headTimeoutMs, ...CHECK },
+      {
+        onResponse: (_status, _headers, body) => {
+          body.cancel();
+          onEnd(undefined);
+        },
+        onFailure: onEnd,
+        onDone: () => undefined,
+      },
+    );
+  }
 }

@@ -28,10 +28,7 @@ export interface ReporterOptions {
   readonly clock: Clock;
   readonly bus: Bus;
   readonly link: LeaderLink;
-  readonly dispatcher: Pick<
-    Dispatcher<unknown>,
-    'loads' | 'withdrawing' | 'refusedEndpoints' | 'quarantinedEndpoints' | 'owned'
-  >;
+  readonly dispatcher: Pick<Dispatcher<unknown>, 'loads' | 'withdrawing' | 'health' | 'owned'>;
   readonly endpoints: () => EndpointReplica;
   readonly specs: Pick<SpecReplica, 'specIndex'>;
   readonly routes: Pick<Routes, 'unfollowed'>;
@@ -190,8 +187,9 @@ export class Reporter {
       ...this.#followed(),
       loads: loads.slice(0, reportBounds.loads),
       withdrawing: withdrawing.slice(0, reportBounds.withdrawing),
-      refused: dispatcher.refusedEndpoints().slice(0, reportBounds.refused),
-      quarantined: dispatcher.quarantinedEndpoints().slice(0, reportBounds.quarantined),
+      refused: dispatcher.health.refused().slice(0, reportBounds.refused),
+      failing: dispatcher.health.failing(),
+      quarantined: dispatcher.health.quarantined().slice(0, reportBounds.quarantined),
       owned: this.#owned(),
       times: this.#options.times.take(reportBounds.times),
       counted: rows.length === 0 ? undefined : { rows },

@@ -23,7 +23,7 @@ export function countRequest({ meter, history, specs }: Counters, ended: EndedRe
   const ms = ended.headMs - ended.arrivedMs;
   meter.ended(revision.id, status, ms, endMs);
   const uid = specs.uidOf(revision.id);
-  if (uid !== undefined) history.ended(uid, status >= 500, ms, endMs);
+  if (uid !== undefined) history.ended(uid, status, ms, endMs);
 }
 
 export function countColdStart(

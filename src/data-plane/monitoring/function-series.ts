@@ -38,6 +38,12 @@ export function functionSeries(sources: SeriesSources, nowMs: number): string {
       rows.flatMap(histogramOf),
     ),
     family(
+      'baton_function_abandoned_total',
+      'counter',
+      'Requests whose callers left before the response',
+      each(({ totals }) => totals.abandoned),
+    ),
+    family(
       'baton_function_cold_starts_total',
       'counter',
       'Starts of sandboxes that a request waited for',

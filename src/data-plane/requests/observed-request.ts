@@ -6,7 +6,12 @@
  */
 import type { RoutedRevision } from '../../core/model/function.ts';
 import type { ColdStart } from '../../core/model/timing.ts';
-import type { EndedRequest, RequestKind, Send } from '../../core/requests/ended-request.ts';
+import {
+  CLIENT_LEFT,
+  type EndedRequest,
+  type RequestKind,
+  type Send,
+} from '../../core/requests/ended-request.ts';
 import type { RequestTrace } from '../../core/requests/trace-context.ts';
 import type { FunctionName, SandboxId } from '../../lib/ids.ts';
 import type { ByteSink, ByteSource, Trailers } from '../../ports/byte-stream.ts';
@@ -25,8 +30,6 @@ export interface RequestObserver {
   readonly onEnded: (ended: EndedRequest) => void;
 }
 
-/** nginx's status for a caller that has closed its connection. */
-const CLIENT_LEFT = 499;
 const HSTS = 'strict-transport-security';
 const BROKEN = 'the connection to the sandbox was lost during the response';
 

@@ -6,7 +6,7 @@
  *   EX2  `unsent` and `refused` mean that the kernel took not one byte of the request;
  *   EX3  a connection is reused only when the request was written in full, the response was read in full by its own framing
  *        and nothing followed it; bytes on an idle connection destroy it;
- *   EX4  after `cancel` the handlers hear nothing but onDone.
+ *   EX4  after `cancel` or `abandon` only onActivity and onDone are called.
  */
 import type { Socket } from 'node:net';
 import { assert } from '../../lib/assert.ts';
@@ -21,6 +21,7 @@ import { RequestWriter } from './h1-request.ts';
 import { Outbox } from '../common/outbox.ts';
 import { type Framing, parseResponseHead, type ResponseHead } from './h1-response-head.ts';
 import { connectFailure } from './sandbox-socket.ts';
+import { StreamPace } from './stream-pace.ts';
 
 export interface ConnectionOptions extends DialOptions {
   readonly connectTimeoutMs: number;
@@ -40,7 +41,7 @@ const LEAST_EXTENSION_MS = 20;
 /** After a pause of this process, timers run before sockets are read. */
 const afterReading = (judge: () => void): void => void setImmediate(judge);
 
-type Phase = 'connecting' | 'idle' | 'head' | 'body' | 'lingering' | 'closed';
+type Phase = 'connecting' | 'idle' | 'head' | 'body' | 'abandoned' | 'lingering' | 'closed';
 
 export class H1Connection implements Exchange {
   readonly #socket: Socket;
@@ -56,6 +57,8 @@ export class H1Connection implements Exchange {
   #left = 0;
   #decoder: ChunkedDecoder | undefined = undefined;
   #keepAlive = true;
+  /** Only with `hidesLeaving`. */
+  #pace: StreamPace | undefined = undefined;
   readonly #parser = new HeadParser('response');
   #timer: NodeJS.Timeout | undefined = undefined;
   #error: Error | undefined = undefined;
@@ -108,7 +111,17 @@ export class H1Connection implements Exchange {
   }
 
   cancel(): void {
-    this.#giveUp();
+    // The request keeps the time that it would have had with a patient caller.
+    if (this.#hidesLeaving() && this.#timer !== undefined) this.#silence();
+    else this.#giveUp();
+  }
+
+  abandon(): void {
+    if (this.#phase !== 'head' || this.#writer?.finished !== true) return this.#giveUp();
+    this.#silence();
+    this.#disarm();
+    this.#phase = 'abandoned';
+    this.#socket.end();
   }
 
   destroy(): void {
@@ -162,9 +175,16 @@ export class H1Connection implements Exchange {
           this.#onHeadBytes(bytes);
           return;
         case 'body':
+          this.#handlers?.onActivity?.();
+          this.#pace?.onBytes();
           this.#onBodyBytes(bytes, 0);
           return;
+        case 'abandoned':
+          this.#onReaction();
+          return;
         case 'lingering':
+          this.#onUnwantedBytes();
+          return;
         case 'closed':
           return;
         case 'idle':
@@ -196,6 +216,7 @@ export class H1Connection implements Exchange {
     this.#phase = 'body';
     this.#framing = head.framing;
     this.#keepAlive = head.keepAlive;
+    if (this.#request?.hidesLeaving === true) this.#pace = new StreamPace();
     this.#left = head.framing.kind === 'length' ? head.framing.bytes : 0;
     this.#decoder = head.framing.kind === 'chunked' ? new ChunkedDecoder() : undefined;
     this.saysItStays = head.saysItStays;
@@ -320,9 +341,8 @@ export class H1Connection implements Exchange {
   #giveUp(): void {
     if (this.#phase === 'closed' || this.#phase === 'lingering' || this.#phase === 'idle') return;
     this.#silence();
-    const { lingerMs = 0, hidesLeaving = false } = this.#request ?? {};
-    if (hidesLeaving && this.#phase === 'head' && this.#writer?.finished === true)
-      return this.#arm(lingerMs, () => this.#finish(false));
+    const { lingerMs = 0 } = this.#request ?? {};
+    if (this.#hidesLeaving()) return this.#arm(lingerMs, () => this.#finish(false));
     this.#writer?.stop();
     const body = this.#body;
     this.#body = undefined;
@@ -333,13 +353,35 @@ export class H1Connection implements Exchange {
       return;
     }
     this.#phase = 'lingering';
+    this.#pace?.onCallerLeft();
     this.#socket.resume();
     this.#socket.end();
     this.#arm(lingerMs, () => this.#finish(false));
   }
 
+  #hidesLeaving(): boolean {
+    return this.#request?.hidesLeaving === true && this.#phase === 'head' && this.#writer?.finished === true;
+  }
+
+  #onUnwantedBytes(): void {
+    const pace = this.#pace;
+    pace?.onBytes();
+    if (pace?.ignoresLeaving !== true) return;
+    const holdMs = Math.min(pace.twoWritesMs, this.#request?.lingerMs ?? 0);
+    const handlers = this.#clear();
+    breakOff(this.#socket);
+    this.#finish(true);
+    setTimeout(() => handlers?.onDone(true), holdMs).unref();
+  }
+
+  #onReaction(): void {
+    this.#handlers?.onActivity?.();
+    this.#finish(true);
+  }
+
   #onEnd(): void {
-    if (this.#phase === 'lingering') this.#finish(true);
+    if (this.#phase === 'abandoned') this.#onReaction();
+    else if (this.#phase === 'lingering') this.#finish(true);
     else if (this.#phase === 'body' && this.#framing.kind === 'close') this.#complete(0);
     else if (this.#phase === 'body' && this.#framing.kind === 'tunnel') this.#body?.end();
     // Anything else ends in `close`, because the socket is not half-open.
@@ -407,6 +449,7 @@ export class H1Connection implements Exchange {
     this.#handlers = undefined;
     this.#request = undefined;
     this.#writer = undefined;
+    this.#pace = undefined;
     this.#silenced = undefined;
     return handlers;
   }

@@ -81,7 +81,7 @@ export class SocketUpstream implements Upstream {
     const waiting: Waiting = { request, handlers, canceled: false, connection: undefined };
     // Handlers never run within the call of `send`, even if the socket fails at once.
     queueMicrotask(() => this.#start(waiting));
-    return { cancel: () => this.#cancel(waiting) };
+    return { cancel: () => this.#cancel(waiting, 'cancel'), abandon: () => this.#cancel(waiting, 'abandon') };
   }
 
   forget(address: SandboxAddress): void {
@@ -154,6 +154,7 @@ export class SocketUpstream implements Upstream {
     connection.begin(waiting.request, {
       onInterim: (status, headers) => handlers.onInterim?.(status, headers),
       onSlowBody: () => handlers.onSlowBody?.(),
+      onActivity: () => handlers.onActivity?.(),
       isRepeatable: handlers.isRepeatable,
       onResponse: (status, headers, body) => handlers.onResponse(status, headers, body),
       onFailure: (failure, error) => {
@@ -166,13 +167,9 @@ export class SocketUpstream implements Upstream {
     });
   }
 
-  #cancel(waiting: Waiting): void {
-    if (waiting.canceled) return;
+  #cancel(waiting: Waiting, how: 'cancel' | 'abandon'): void {
     waiting.canceled = true;
-    if (waiting.connection !== undefined) {
-      waiting.connection.cancel();
-      return;
-    }
+    if (waiting.connection !== undefined) return waiting.connection[how]();
     const pool = this.#pools.get(waiting.request.address);
     const at = pool?.waiting.indexOf(waiting) ?? -1;
     if (pool === undefined || at === -1) return;

@@ -133,8 +133,8 @@ export const followers: readonly Mutant[] = [
     edits: [
       {
         file: 'src/core/dispatch/revision-dispatch.ts',
-        find: '      (!isLimited || state.isOwn);\n',
-        replace: '      (!isLimited || state.isOwn || !state.isQuarantined);\n',
+        find: ' && (!isLimited || state.isOwn);\n',
+        replace: ' && (!isLimited || state.isOwn || !state.isQuarantined);\n',
       },
     ],
     checks: ['tests', 'sim'],

@@ -126,7 +126,7 @@ export class World {
     bench.nowMs += ms;
     bench.dispatcher.sweep(bench.nowMs);
     const { dispatcher } = bench;
-    const ejected = new Set([...dispatcher.refusedEndpoints(), ...dispatcher.quarantinedEndpoints()]);
+    const ejected = new Set([...dispatcher.health.refused(), ...dispatcher.health.quarantined()]);
     for (const [name, state] of this.endpoints)
       if (state.phase === 'out' && !ejected.has(sandboxId(name))) state.phase = 'serving';
   }

@@ -284,8 +284,9 @@ export class DataPlaneProcess implements ExchangingDataPlane {
       times: [],
       loads,
       withdrawing: this.dispatcher.withdrawing(nowMs),
-      refused: this.dispatcher.refusedEndpoints(),
-      quarantined: this.dispatcher.quarantinedEndpoints(),
+      refused: this.dispatcher.health.refused(),
+      failing: this.dispatcher.health.failing(),
+      quarantined: this.dispatcher.health.quarantined(),
       owned: this.dispatcher.owned(),
     };
     this.#world.promises.onReport(this, report);

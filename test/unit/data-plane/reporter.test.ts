@@ -43,8 +43,7 @@ function reporting(
     dispatcher: {
       loads: () => loads,
       withdrawing: () => [],
-      refusedEndpoints: () => [],
-      quarantinedEndpoints: () => [],
+      health: { refused: () => [], failing: () => 0, quarantined: () => [] },
       owned: () => owned,
     },
     endpoints: () => table,

@@ -163,13 +163,13 @@ describe('endpoints', () => {
     bench.submit('b');
     bench.take();
     bench.dispatcher.refused(a, 0);
-    expect(bench.dispatcher.refusedEndpoints()).toEqual(['s-1']);
+    expect(bench.dispatcher.health.refused()).toEqual(['s-1']);
     expect(bench.said()).toEqual(['demand 7']);
     bench.dispatcher.putEndpoint(endpoint('s-2'), 0);
     expect(bench.said()).toEqual(['a→s-2']);
     bench.dispatcher.sweep(bench.dispatcher.nextWakeMs() ?? 0);
     expect(bench.said()).toEqual(['b→s-1']);
-    expect(bench.dispatcher.refusedEndpoints()).toEqual([]);
+    expect(bench.dispatcher.health.refused()).toEqual([]);
   });
 
   it.each(['two-choices', 'least-loaded', 'round-robin', 'random'] as const)(
@@ -204,14 +204,14 @@ describe('endpoints', () => {
       bench.submit('d'),
     ];
     assert(blocked.endpoint !== undefined, 'it is dispatched');
-    expect(dispatcher.suspect(blocked, 0)).toBe(true);
+    expect(dispatcher.health.timedOut(blocked, 0)).toBe(true);
     for (const upload of [left, left, answered, late]) dispatcher.slowBody(upload, 1);
-    dispatcher.checked(blocked.endpoint, false, 2);
-    expect([dispatcher.refusedEndpoints(), dispatcher.suspect(blocked, 2)]).toEqual([[], false]);
+    dispatcher.health.endCheck(blocked.endpoint, 'silent', 2);
+    expect([dispatcher.health.refused(), dispatcher.health.timedOut(blocked, 2)]).toEqual([[], false]);
     dispatcher.done(left, 3);
     dispatcher.answered(answered, 3);
-    expect(dispatcher.suspect(blocked, 3)).toBe(false);
-    expect(dispatcher.suspect(late, 4), 'the last upload itself times out').toBe(true);
+    expect(dispatcher.health.timedOut(blocked, 3)).toBe(false);
+    expect(dispatcher.health.timedOut(late, 4), 'the last upload itself times out').toBe(true);
   });
 
   it('prefers others to an endpoint that is silent, until that answers or a long pause is over', () => {
@@ -220,24 +220,24 @@ describe('endpoints', () => {
     const [a, b] = [bench.submit('a'), bench.submit('b')];
     bench.take();
     const failCheck = (nowMs: number): void => {
-      assert(a.endpoint !== undefined && bench.dispatcher.suspect(a, nowMs), 'it is checked');
-      bench.dispatcher.checked(a.endpoint, false, nowMs);
+      assert(a.endpoint !== undefined && bench.dispatcher.health.timedOut(a, nowMs), 'it is checked');
+      bench.dispatcher.health.endCheck(a.endpoint, 'silent', nowMs);
     };
     failCheck(0);
     // Its worker has confirmed it, which says nothing about its handler.
     bench.dispatcher.putEndpoint(endpoint('s-1'), 1);
-    expect(bench.dispatcher.refusedEndpoints(), 'so that the leader replaces it').toEqual(['s-1']);
+    expect(bench.dispatcher.health.refused(), 'so that the leader replaces it').toEqual(['s-1']);
     bench.submit('c');
     expect(bench.said()).toEqual(['demand 7']);
     bench.dispatcher.putEndpoint(endpoint('s-2'), 1);
     expect(bench.said()).toEqual(['c→s-2']);
 
     bench.dispatcher.answered(b, 1);
-    expect(bench.dispatcher.refusedEndpoints()).toEqual([]);
+    expect(bench.dispatcher.health.refused()).toEqual([]);
     failCheck(10);
     expect(bench.dispatcher.nextWakeMs()).toBe(10 + DISPATCHER_DEFAULTS.refusedRetryMaxMs);
     bench.dispatcher.sweep(10 + DISPATCHER_DEFAULTS.refusedRetryMaxMs);
-    expect(bench.dispatcher.refusedEndpoints()).toEqual([]);
+    expect(bench.dispatcher.health.refused()).toEqual([]);
   });
 
   it('leaves a quarantined endpoint alone for good', () => {
@@ -251,7 +251,7 @@ describe('endpoints', () => {
     bench.dispatcher.done(a, 0);
     bench.dispatcher.sweep(60_000);
     expect(bench.said()).toEqual(['b rejected no-capacity']);
-    expect(bench.dispatcher.quarantinedEndpoints()).toEqual(['s-1']);
+    expect(bench.dispatcher.health.quarantined()).toEqual(['s-1']);
   });
 
   it('leaves a quarantined endpoint alone also when it is withdrawn and published once more', () => {
@@ -269,7 +269,7 @@ describe('endpoints', () => {
       bench.take();
       bench.submit('b');
       expect(bench.said(), order).toEqual(['demand 7']);
-      expect(bench.dispatcher.quarantinedEndpoints()).toEqual([sandboxId('s-1')]);
+      expect(bench.dispatcher.health.quarantined()).toEqual([sandboxId('s-1')]);
       bench.dispatcher.sweep(60_000);
       expect(bench.said(), order).toEqual(['b rejected no-capacity']);
     }

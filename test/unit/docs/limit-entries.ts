@@ -154,6 +154,12 @@ export const LIMIT_ENTRIES: Readonly<Record<keyof typeof limits, LimitEntry>> = 
     'Time to respond to the check after a `function-timeout`; up to 20 s with a longer `timeoutMs`',
     'The sandbox is replaced.',
   ],
+  outlierPauseMs: [
+    SANDBOXES,
+    'Ejection of a sandbox that fails while its siblings succeed',
+    'It gets requests again.',
+  ],
+  outlierRecoveryMs: [SANDBOXES, 'Time for an ejected sandbox to recover', 'The sandbox is replaced.'],
   timeoutsInARow: [
     SANDBOXES,
     'Timeouts of a sandbox without a response in between',

@@ -94,6 +94,7 @@ class Watch {
           loads: [],
           withdrawing: [],
           refused: [],
+          failing: 0,
           quarantined: [],
           unfollowed: [],
           times: [],

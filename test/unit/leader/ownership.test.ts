@@ -29,6 +29,7 @@ function reports(stage: Stage, incarnation: Incarnation, revision: RevisionId, p
     loads: [{ revision, inFlight: 0, queued: 5 }],
     withdrawing: [],
     refused: [],
+    failing: 0,
     quarantined: [],
     unfollowed: [],
     times: [],

@@ -18,6 +18,7 @@ const report = (more: Pick<DataPlaneReport, 'seq' | 'specIndex'>): DataPlaneRepo
   loads: [],
   withdrawing: [],
   refused: [],
+  failing: 0,
   quarantined: [],
   owned: [],
   unfollowed: [],

@@ -359,6 +359,7 @@ export class Stage {
               .map(({ id }) => id)
           : [],
         owned: [],
+        failing: 0,
         quarantined: [],
         unfollowed: this.unfollowed,
         times: this.times,

@@ -1,6 +1,6 @@
 /** Servers that close their side as soon as their caller's closes, with the request still running: a slot must not be free before its end. */
 import { createServer, type RequestListener, type Server, type ServerResponse } from 'node:http';
-import type { AddressInfo } from 'node:net';
+import { createServer as createTcpServer, type AddressInfo } from 'node:net';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { SocketUpstream } from '../../../src/proxy/client/upstream.ts';
 import type { Exchange, UpstreamRequest } from '../../../src/ports/upstream.ts';
@@ -76,4 +76,31 @@ it('a stream is told that its caller has left when it begins', async () => {
 it('a request that never ends is given up after the linger', async () => {
   send({ headTimeoutMs: 20, lingerMs: 50 });
   await expect.poll(() => told, soon).toEqual(['timeout', 'perhaps still running']);
+});
+
+it('a request whose caller has left keeps its whole timeout before the linger begins', async () => {
+  const exchange = send({ headTimeoutMs: LONG_MS, lingerMs: 1 });
+  await runs(1);
+  exchange.cancel();
+  send({ headTimeoutMs: 20, lingerMs: 50 });
+  await expect.poll(() => told, soon).toEqual(['timeout', 'perhaps still running']);
+  running[0]?.end();
+  await expect.poll(() => told, soon).toEqual(['timeout', 'perhaps still running', 'finished']);
+});
+
+it('a stream that goes on without its caller is reset, and is over after its next write', async () => {
+  const synchronous = createTcpServer({ allowHalfOpen: true, pauseOnConnect: true }, (socket) => {
+    socket.write('HTTP/1.1 200 OK\r\n\r\n');
+    const writing = setInterval(() => socket.write('an event'), 50);
+    socket.on('error', () => {
+      clearInterval(writing);
+      told.push('a write failed');
+    });
+  });
+  await new Promise<void>((ready) => synchronous.listen(0, '127.0.0.1', ready));
+  const exchange = send({ address: `tcp:127.0.0.1:${(synchronous.address() as AddressInfo).port}` });
+  await expect.poll(() => told, soon).toEqual(['answered']);
+  exchange.cancel();
+  await expect.poll(() => told, soon).toEqual(['answered', 'a write failed', 'finished']);
+  synchronous.close();
 });

@@ -224,6 +224,7 @@ describe('a report', () => {
         })),
         withdrawing: sandboxes(withdrawn).map((sandbox) => ({ sandbox, inFlight: 10_000 })),
         refused: sandboxes(reportBounds.refused),
+        failing: reportBounds.refused,
         quarantined: sandboxes(reportBounds.quarantined),
         owned: Array.from({ length: reportBounds.owned }, () => revision),
         unfollowed: Array.from({ length: reportBounds.unfollowed }, () => uid),

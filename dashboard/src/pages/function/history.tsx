@@ -69,7 +69,10 @@ function Charts({ reply, marks: all }: { reply: api.GetMetricsHistoryReply; mark
   const { rows, slotMs, unanswered } = reply;
   const timesMs = rows.map(({ startMs }) => startMs + slotMs);
   const marks = all.filter(({ atMs }) => atMs >= (timesMs[0] ?? 0));
-  const perSecond = (key: 'requests' | 'errors' | 'coldStarts', coverage?: string): Series['values'] =>
+  const perSecond = (
+    key: 'requests' | 'errors' | 'abandoned' | 'coldStarts',
+    coverage?: string,
+  ): Series['values'] =>
     rows.map((row) =>
       row.durationMs === undefined || (coverage ?? row.coverage) !== row.coverage
         ? null
@@ -81,6 +84,12 @@ function Charts({ reply, marks: all }: { reply: api.GetMetricsHistoryReply; mark
     isDashed: true,
     values: perSecond('requests', 'partial'),
   } as const;
+  const abandoned = {
+    label: 'Abandoned',
+    tone: 'bad',
+    isDashed: true,
+    values: perSecond('abandoned'),
+  } as const;
   return (
     <>
       {unanswered.length > 0 && (
@@ -91,7 +100,7 @@ function Charts({ reply, marks: all }: { reply: api.GetMetricsHistoryReply; mark
       <div class="columns">
         <Card title="Requests per second">
           <Chart
-            label="Requests, errors and cold starts per second"
+            label="Requests, errors, abandoned requests and cold starts per second"
             timesMs={timesMs}
             marks={marks}
             format={rate}
@@ -99,6 +108,7 @@ function Charts({ reply, marks: all }: { reply: api.GetMetricsHistoryReply; mark
               { label: 'Requests', tone: 'accent', values: perSecond('requests', 'complete') },
               ...(partial.values.some((value) => value !== null) ? [partial] : []),
               { label: 'Cold starts', tone: 'warn', values: perSecond('coldStarts') },
+              ...(abandoned.values.some(Boolean) ? [abandoned] : []),
               { label: 'Errors', tone: 'bad', values: perSecond('errors') },
             ]}
           />

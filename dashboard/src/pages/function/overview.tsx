@@ -1,6 +1,16 @@
 import type { VNode } from 'preact';
 import type { api } from '../../lib/api.ts';
-import { count, counted, duration, inTheLast, memory, percent, rate, sentence } from '../../lib/format.ts';
+import {
+  count,
+  counted,
+  duration,
+  failures,
+  inTheLast,
+  memory,
+  percent,
+  rate,
+  sentence,
+} from '../../lib/format.ts';
 import { href } from '../../lib/router.ts';
 import { Events } from '../../parts/events.tsx';
 import { Card, Facts, Stat } from '../../parts/layout.tsx';
@@ -55,7 +65,15 @@ function Figures({ reply }: { reply: api.ListMetricsReply }): VNode {
     starting = 0,
     memoryMib = 0,
   } = reply.rows[0]?.metrics ?? {};
-  const { requests = 0, errors = 0, errorRate = 0, p50Ms = 0, p99Ms = 0, coldStarts = 0 } = recent ?? {};
+  const {
+    requests = 0,
+    errors = 0,
+    abandoned = 0,
+    errorRate = 0,
+    p50Ms = 0,
+    p99Ms = 0,
+    coldStarts = 0,
+  } = recent ?? {};
   return (
     <dl class="stats">
       <Stat
@@ -66,8 +84,8 @@ function Figures({ reply }: { reply: api.ListMetricsReply }): VNode {
       <Stat
         label="Error rate"
         value={percent(errorRate)}
-        tone={errors > 0 ? 'bad' : 'plain'}
-        note={`${counted(errors, 'error')} ${inTheLast(reply.windowMs)}`}
+        tone={reply.rows[0]?.state === 'failing' ? 'bad' : 'plain'}
+        note={`${failures(errors, abandoned)} ${inTheLast(reply.windowMs)}`}
       />
       <Stat
         label="Latency, p99"

@@ -184,6 +184,7 @@ export const dataPlaneMessage: Arbitrary<DataPlaneMessage> = fc.oneof(
     loads: few(load),
     withdrawing: few(fc.record({ sandbox, inFlight: uint32 })),
     refused: few(sandbox),
+    failing: uint32,
     quarantined: few(sandbox),
     owned: few(revision),
     unfollowed: few(uid),

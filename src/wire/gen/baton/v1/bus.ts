@@ -385,6 +385,8 @@ export interface DataPlaneReport {
   readonly unfollowed: readonly number[];
   /** Only revisions that had requests; a report holds a limited number. */
   readonly times: readonly RevisionTimes[];
+  /** The first this many of `refused` kept failing while their siblings succeeded. */
+  readonly failing: number;
   /** Its version (core/model/capabilities.ts), which decides the function settings that it enforces. Absent: none. */
   readonly settingsVersion?:
     | number
@@ -4048,6 +4050,7 @@ function createBaseDataPlaneReport(): DataPlaneReport {
     quarantined: [],
     unfollowed: [],
     times: [],
+    failing: 0,
     settingsVersion: undefined,
     domain: undefined,
     counted: undefined,
@@ -4110,6 +4113,9 @@ export const DataPlaneReport: MessageFns<DataPlaneReport> = {
     }
     for (const v of message.times) {
       RevisionTimes.encode(v!, writer.uint32(130).fork()).join();
+    }
+    if (message.failing !== 0) {
+      writer.uint32(136).uint32(message.failing);
     }
     if (message.settingsVersion !== undefined) {
       writer.uint32(800).uint32(message.settingsVersion);
@@ -4285,6 +4291,14 @@ export const DataPlaneReport: MessageFns<DataPlaneReport> = {
             }
 
             message.times.push(RevisionTimes.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 17: {
+            if (tag !== 136) {
+              break;
+            }
+
+            message.failing = reader.uint32();
             continue;
           }
           case 100: {

@@ -41,6 +41,7 @@ export interface HistorySlot {
   readonly coldStarts: number;
   readonly p50Ms: number;
   readonly p99Ms: number;
+  readonly abandoned: number;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -341,7 +342,7 @@ export const HistoryQuery: MessageFns<HistoryQuery> = {
 };
 
 function createBaseHistorySlot(): HistorySlot {
-  return { knownMs: 0, requests: 0, errors: 0, coldStarts: 0, p50Ms: 0, p99Ms: 0, _unknownFields: {} };
+  return { knownMs: 0, requests: 0, errors: 0, coldStarts: 0, p50Ms: 0, p99Ms: 0, abandoned: 0, _unknownFields: {} };
 }
 
 export const HistorySlot: MessageFns<HistorySlot> = {
@@ -363,6 +364,9 @@ export const HistorySlot: MessageFns<HistorySlot> = {
     }
     if (message.p99Ms !== 0) {
       writer.uint32(49).double(message.p99Ms);
+    }
+    if (message.abandoned !== 0) {
+      writer.uint32(57).double(message.abandoned);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -434,6 +438,14 @@ export const HistorySlot: MessageFns<HistorySlot> = {
             }
 
             message.p99Ms = reader.double();
+            continue;
+          }
+          case 7: {
+            if (tag !== 57) {
+              break;
+            }
+
+            message.abandoned = reader.double();
             continue;
           }
         }

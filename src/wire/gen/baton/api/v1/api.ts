@@ -1047,12 +1047,16 @@ export interface MetricsSummary {
   /** Within the window. */
   readonly requests: number;
   readonly errors: number;
+  readonly abandoned?: number | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
 export interface FunctionMetrics {
   readonly name: string;
-  /** failing: it had an error within the window; waiting: for sandboxes; active: it has requests, sandboxes or a backlog; idle. */
+  /**
+   * failing: within the window, over 5 % of its requests were errors, or over half (and at least five) were abandoned;
+   * waiting: for sandboxes; active: it has requests, sandboxes or a backlog; idle.
+   */
   readonly state: string;
   /** Number of the revision with the most traffic. */
   readonly revision: number;
@@ -1119,10 +1123,11 @@ export interface RequestFigures {
   /** From a request's arrival to the response headers, including cold starts. Within 10 %; 0 without requests. */
   readonly p50Ms: number;
   readonly p99Ms: number;
+  /** Requests whose callers left before the response. They are not among the errors. Absent before release 0.5. */
+  readonly abandoned?: number | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
-/** Lists of equal length with one value per slot, oldest first. */
 export interface GetMetricsHistoryRequest {
   readonly name: string;
   /** Up to a day. 0: five minutes. */
@@ -1161,10 +1166,15 @@ export interface MetricsPeriod {
     | number
     | undefined;
   /** Of the slowest data plane. Absent without requests. */
-  readonly p99Ms?: number | undefined;
+  readonly p99Ms?:
+    | number
+    | undefined;
+  /** Requests whose callers left before the response. */
+  readonly abandoned?: number | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
+/** Lists of equal length with one value per slot, oldest first. */
 export interface MetricsHistory {
   readonly requests: readonly number[];
   readonly errors: readonly number[];
@@ -1172,6 +1182,7 @@ export interface MetricsHistory {
   /** For a function: of its slowest revision. 0 without requests. */
   readonly p50Ms: readonly number[];
   readonly p99Ms: readonly number[];
+  readonly abandoned: readonly number[];
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -11078,6 +11089,7 @@ function createBaseMetricsSummary(): MetricsSummary {
     rate: 0,
     requests: 0,
     errors: 0,
+    abandoned: undefined,
     _unknownFields: {},
   };
 }
@@ -11107,6 +11119,9 @@ export const MetricsSummary: MessageFns<MetricsSummary> = {
     }
     if (message.errors !== 0) {
       writer.uint32(64).uint64(message.errors);
+    }
+    if (message.abandoned !== undefined) {
+      writer.uint32(72).uint64(message.abandoned);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -11194,6 +11209,14 @@ export const MetricsSummary: MessageFns<MetricsSummary> = {
             }
 
             message.errors = longToNumber(reader.uint64());
+            continue;
+          }
+          case 9: {
+            if (tag !== 72) {
+              break;
+            }
+
+            message.abandoned = longToNumber(reader.uint64());
             continue;
           }
         }
@@ -11648,7 +11671,16 @@ export const Metrics: MessageFns<Metrics> = {
 };
 
 function createBaseRequestFigures(): RequestFigures {
-  return { requests: 0, errors: 0, errorRate: 0, coldStarts: 0, p50Ms: 0, p99Ms: 0, _unknownFields: {} };
+  return {
+    requests: 0,
+    errors: 0,
+    errorRate: 0,
+    coldStarts: 0,
+    p50Ms: 0,
+    p99Ms: 0,
+    abandoned: undefined,
+    _unknownFields: {},
+  };
 }
 
 export const RequestFigures: MessageFns<RequestFigures> = {
@@ -11670,6 +11702,9 @@ export const RequestFigures: MessageFns<RequestFigures> = {
     }
     if (message.p99Ms !== 0) {
       writer.uint32(49).double(message.p99Ms);
+    }
+    if (message.abandoned !== undefined) {
+      writer.uint32(56).uint64(message.abandoned);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -11741,6 +11776,14 @@ export const RequestFigures: MessageFns<RequestFigures> = {
             }
 
             message.p99Ms = reader.double();
+            continue;
+          }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.abandoned = longToNumber(reader.uint64());
             continue;
           }
         }
@@ -11932,6 +11975,7 @@ function createBaseMetricsPeriod(): MetricsPeriod {
     coldStarts: undefined,
     p50Ms: undefined,
     p99Ms: undefined,
+    abandoned: undefined,
     _unknownFields: {},
   };
 }
@@ -11964,6 +12008,9 @@ export const MetricsPeriod: MessageFns<MetricsPeriod> = {
     }
     if (message.p99Ms !== undefined) {
       writer.uint32(73).double(message.p99Ms);
+    }
+    if (message.abandoned !== undefined) {
+      writer.uint32(81).double(message.abandoned);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -12061,6 +12108,14 @@ export const MetricsPeriod: MessageFns<MetricsPeriod> = {
             message.p99Ms = reader.double();
             continue;
           }
+          case 10: {
+            if (tag !== 81) {
+              break;
+            }
+
+            message.abandoned = reader.double();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -12083,7 +12138,7 @@ export const MetricsPeriod: MessageFns<MetricsPeriod> = {
 };
 
 function createBaseMetricsHistory(): MetricsHistory {
-  return { requests: [], errors: [], coldStarts: [], p50Ms: [], p99Ms: [], _unknownFields: {} };
+  return { requests: [], errors: [], coldStarts: [], p50Ms: [], p99Ms: [], abandoned: [], _unknownFields: {} };
 }
 
 export const MetricsHistory: MessageFns<MetricsHistory> = {
@@ -12120,6 +12175,13 @@ export const MetricsHistory: MessageFns<MetricsHistory> = {
       writer.uint32(42).fork();
       for (const v of message.p99Ms) {
         writer.double(v);
+      }
+      writer.join();
+    }
+    if (message.abandoned.length !== 0) {
+      writer.uint32(50).fork();
+      for (const v of message.abandoned) {
+        writer.uint32(v);
       }
       writer.join();
     }
@@ -12230,6 +12292,24 @@ export const MetricsHistory: MessageFns<MetricsHistory> = {
               const end2 = reader.uint32() + reader.pos;
               while (reader.pos < end2) {
                 message.p99Ms.push(reader.double());
+              }
+
+              continue;
+            }
+
+            break;
+          }
+          case 6: {
+            if (tag === 48) {
+              message.abandoned.push(reader.uint32());
+
+              continue;
+            }
+
+            if (tag === 50) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.abandoned.push(reader.uint32());
               }
 
               continue;

@@ -1,0 +1,110 @@
+/** The dispatcher's decisions about sandboxes that run but do not work: checks of silent ones, and the ejection of outliers. */
+import type { SandboxId } from '../../lib/ids.ts';
+import { limits } from '../../lib/limits.ts';
+import type { EjectedEndpoints } from './ejected.ts';
+import type { EndpointState } from './endpoint.ts';
+import type { Outcome, Outcomes } from './outliers.ts';
+import type { Ticket } from './ticket.ts';
+
+/**
+ * `responded`: it reacted to the check. `busy`: it did not, but has made progress with other requests, as a single-threaded server does.
+ * `silent`: neither.
+ */
+export type CheckResult = 'responded' | 'busy' | 'silent';
+
+interface Owner {
+  /** All endpoints of the same revision. */
+  endpointsBeside(endpoint: EndpointState): Iterable<EndpointState>;
+  /** Its phase has changed. */
+  refresh(endpoint: EndpointState, nowMs: number): void;
+}
+
+export class Health {
+  readonly #ejected: EjectedEndpoints;
+  readonly #owner: Owner;
+
+  constructor(ejected: EjectedEndpoints, owner: Owner) {
+    this.#ejected = ejected;
+    this.#owner = owner;
+  }
+
+  /** Records the outcome of a dispatched request. @returns true: its endpoint is ejected for it */
+  record({ endpoint, affinity }: Ticket<unknown>, outcome: Outcome, sentMs: number, nowMs: number): boolean {
+    if (endpoint === undefined) return false;
+    if (outcome === 'succeeded') {
+      endpoint.outcomes.succeeded(sentMs);
+      return false;
+    }
+    // A caller with a session chooses its sandbox.
+    if (outcome === 'abandoned' && affinity !== undefined) return false;
+    const verdict = endpoint.outcomes.failed(outcome, this.#siblingsOf(endpoint), nowMs);
+    const { phase } = endpoint;
+    const isDue = phase === 'serving' ? verdict !== 'keep' : phase === 'outlier' && verdict === 'replace';
+    if (!isDue) return false;
+    this.#ejected.eject(endpoint, verdict === 'replace' ? 'failing' : 'outlier', nowMs);
+    this.#owner.refresh(endpoint, nowMs);
+    return true;
+  }
+
+  /** The request timed out, and its endpoint has answered none since it was sent. @returns as {@link beginCheck} */
+  timedOut(ticket: Ticket<unknown>, nowMs: number): boolean {
+    const { endpoint } = ticket;
+    ticket.setSlowBody(false);
+    if (endpoint === undefined || !this.beginCheck(endpoint, nowMs)) return false;
+    endpoint.timeouts++;
+    // Concurrent requests count once.
+    endpoint.answers++;
+    return true;
+  }
+
+  /** @returns true: it gets no requests until {@link endCheck} is called */
+  beginCheck(endpoint: EndpointState, nowMs: number): boolean {
+    const isDue = this.#ejected.beginCheck(endpoint);
+    if (isDue) this.#owner.refresh(endpoint, nowMs);
+    return isDue;
+  }
+
+  /** @returns true: it is ejected */
+  endCheck(endpoint: EndpointState, result: CheckResult, nowMs: number): boolean {
+    if (result === 'busy') endpoint.timeouts = 0;
+    const isAlive = result !== 'silent' && !this.#isDeadlocked(endpoint);
+    if (!this.#ejected.endCheck(endpoint, isAlive, nowMs)) return false;
+    this.#owner.refresh(endpoint, nowMs);
+    return endpoint.phase === 'silent';
+  }
+
+  /** Returns the endpoints whose pause is over to service. */
+  sweep(nowMs: number): void {
+    for (const endpoint of this.#ejected.takeDue(nowMs)) {
+      endpoint.outcomes.resume(this.#siblingsOf(endpoint));
+      this.#owner.refresh(endpoint, nowMs);
+    }
+  }
+
+  /** Endpoints that are reported, so that the leader replaces them. They are tried again if it does not. */
+  refused(): SandboxId[] {
+    return [...this.#ejected.ids(['failing']), ...this.#ejected.ids(['refused', 'silent'])];
+  }
+
+  /** How many outliers {@link refused} begins with. */
+  failing(): number {
+    return this.#ejected.ids(['failing']).length;
+  }
+
+  /** Endpoints that are never used again. */
+  quarantined(): SandboxId[] {
+    return this.#ejected.ids(['quarantined']);
+  }
+
+  /** Its server works, and its application does not. If its siblings fail too, they wait for a dependency, and a restart would not help. */
+  #isDeadlocked(endpoint: EndpointState): boolean {
+    const { timeouts, outcomes } = endpoint;
+    return timeouts >= limits.timeoutsInARow && !outcomes.sharesFailure(this.#siblingsOf(endpoint));
+  }
+
+  *#siblingsOf(endpoint: EndpointState): Generator<Outcomes> {
+    for (const other of this.#owner.endpointsBeside(endpoint))
+      if (other !== endpoint && (other.phase === 'serving' || other.phase === 'checking'))
+        yield other.outcomes;
+  }
+}

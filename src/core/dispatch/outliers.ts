@@ -1,0 +1,138 @@
+/**
+ * Outlier detection: finds a sandbox that fails while the other sandboxes of its revision succeed. The model is Envoy's, with one test
+ * instead of its thresholds: the difference between the failure rates must be too large for chance (docs/internals/adr/0053-health.md).
+ *
+ *   OL1  a sandbox is an outlier only if a sibling has succeeded with a request that was sent after its failures began;
+ *   OL2  so sandboxes that fail alike are no outliers, and neither is the last one that serves;
+ *   OL3  an abandoned request can eject a sandbox for a while, but only a failed one can have it replaced;
+ *   OL4  if the siblings fail while it is ejected, the requests are the cause, and its failures are forgotten.
+ */
+import { limits } from '../../lib/limits.ts';
+
+/** `failed`: a server error, a timeout or a broken connection. `abandoned`: the caller left before the response. */
+export type Outcome = 'succeeded' | 'failed' | 'abandoned';
+
+/** `eject`: use the siblings for a while. `replace`: it has not recovered. */
+export type Verdict = 'keep' | 'eject' | 'replace';
+
+/** Counts are halved at this size, so that recent requests decide. */
+const SAMPLE_SIZE = 64;
+const MIN_FAILURES = 5;
+/** Successes in a row that end an episode of failures. */
+const RECOVERY_SUCCESSES = 8;
+/** Bounds the work for each failure in a large revision. */
+const MAX_SIBLINGS = 32;
+/** Of the log-likelihood ratio. Sandboxes with equal failure rates reach it with a probability of about 1e-8. */
+const MIN_EVIDENCE = 16;
+
+interface Counts {
+  requests: number;
+  failures: number;
+}
+
+/** The requests from a failure until the sandbox has recovered. */
+interface Episode extends Counts {
+  /** For OL1: its beginning, or its latest ejection. */
+  sinceMs: number;
+  firstEjectedMs: number | undefined;
+}
+
+interface Siblings extends Counts {
+  /** When the latest request was sent that succeeded at one of them. */
+  succeededMs: number;
+  /** At least half of them have failed repeatedly, and not recovered. */
+  areFailing: boolean;
+}
+
+/** The recent outcomes of one sandbox at one data plane. */
+export class Outcomes {
+  readonly #recent: Counts = { requests: 0, failures: 0 };
+  #episode: Episode | undefined = undefined;
+  #successesInARow = 0;
+  /** When its latest successful request was sent. */
+  #succeededMs = Number.NEGATIVE_INFINITY;
+
+  /** It was ejected, and has not recovered. */
+  get isOutlier(): boolean {
+    return this.#episode?.firstEjectedMs !== undefined;
+  }
+
+  succeeded(sentMs: number): void {
+    count(this.#recent, 0);
+    this.#succeededMs = Math.max(this.#succeededMs, sentMs);
+    if (++this.#successesInARow >= RECOVERY_SUCCESSES) this.#episode = undefined;
+    else if (this.#episode !== undefined) count(this.#episode, 0);
+  }
+
+  /** @param siblings the other sandboxes that serve the revision */
+  failed(outcome: 'failed' | 'abandoned', siblings: Iterable<Outcomes>, nowMs: number): Verdict {
+    const episode = (this.#episode ??= {
+      requests: 0,
+      failures: 0,
+      sinceMs: nowMs,
+      firstEjectedMs: undefined,
+    });
+    count(this.#recent, 1);
+    count(episode, 1);
+    this.#successesInARow = 0;
+    if (episode.failures < MIN_FAILURES) return 'keep';
+    const others = Outcomes.#pool(siblings);
+    if (evidence(episode, others) < MIN_EVIDENCE) {
+      episode.firstEjectedMs = undefined;
+      return 'keep';
+    }
+    if (others.succeededMs < episode.sinceMs) return 'keep';
+    episode.sinceMs = nowMs;
+    episode.firstEjectedMs ??= nowMs;
+    const isOverdue = nowMs - episode.firstEjectedMs >= limits.outlierRecoveryMs;
+    return isOverdue && outcome === 'failed' ? 'replace' : 'eject';
+  }
+
+  /** Its ejection has ended (OL4). */
+  resume(siblings: Iterable<Outcomes>): void {
+    if (this.isOutlier && Outcomes.#pool(siblings).areFailing) this.#episode = undefined;
+  }
+
+  /** Its siblings are failing too, and none has succeeded since this sandbox began to fail. */
+  sharesFailure(siblings: Iterable<Outcomes>): boolean {
+    const { areFailing, succeededMs } = Outcomes.#pool(siblings);
+    return areFailing && this.#episode !== undefined && succeededMs < this.#episode.sinceMs;
+  }
+
+  /** Other outliers are left out: they would hide this one. */
+  static #pool(siblings: Iterable<Outcomes>): Siblings {
+    const pool = { requests: 0, failures: 0, succeededMs: Number.NEGATIVE_INFINITY, areFailing: false };
+    let size = 0;
+    let failing = 0;
+    for (const sibling of siblings) {
+      if (sibling.isOutlier) continue;
+      pool.requests += sibling.#recent.requests;
+      pool.failures += sibling.#recent.failures;
+      pool.succeededMs = Math.max(pool.succeededMs, sibling.#succeededMs);
+      if ((sibling.#episode?.failures ?? 0) > 1) failing++;
+      if (++size === MAX_SIBLINGS) break;
+    }
+    pool.areFailing = failing > 0 && failing >= size / 2;
+    return pool;
+  }
+}
+
+function count(counts: Counts, failures: 0 | 1): void {
+  counts.requests++;
+  counts.failures += failures;
+  if (counts.requests < SAMPLE_SIZE) return;
+  counts.requests /= 2;
+  counts.failures /= 2;
+}
+
+/** The log-likelihood ratio of two failure rates against a common one, as in the G-test. 0 unless `own` has the higher rate. */
+function evidence(own: Counts, others: Counts): number {
+  if (own.failures * others.requests <= others.failures * own.requests) return 0;
+  const both = { requests: own.requests + others.requests, failures: own.failures + others.failures };
+  return logLikelihood(own) + logLikelihood(others) - logLikelihood(both);
+}
+
+function logLikelihood({ requests, failures }: Counts): number {
+  const term = (part: number): number => (part > 0 ? part * Math.log(part / requests) : 0);
+  return term(failures) + term(requests - failures);
+}

@@ -1,0 +1,89 @@
+/**
+ * Requests whose callers left before the response. The sandbox sees the caller leave, and most servers close the connection at once. Until
+ * then the request keeps its slot, because a blocked server still has it to do.
+ *
+ *   AB1  a sandbox is checked when it has had such a request for a whole timeout without any activity, as if the caller had waited;
+ *   AB2  a single-threaded server that works through such requests is active, however long that takes;
+ *   AB3  after its timeout, a request loses its slot if the sandbox has responded to a later one, or is not active.
+ */
+import type { EndpointState } from '../../core/dispatch/endpoint.ts';
+import type { Clock, Timer } from '../../ports/system.ts';
+import type { Exchange } from '../../ports/upstream.ts';
+import type { SandboxChecks, SentRequest } from './sandbox-check.ts';
+
+interface Watch {
+  readonly endpoint: EndpointState;
+  readonly timeoutMs: number;
+  readonly requests: Map<SentRequest, Exchange>;
+  timer: Timer | undefined;
+}
+
+export class AbandonedRequests {
+  readonly #clock: Clock;
+  readonly #checks: Pick<SandboxChecks, 'inactive'>;
+  readonly #watches = new Map<EndpointState, Watch>();
+
+  constructor(clock: Clock, checks: Pick<SandboxChecks, 'inactive'>) {
+    this.#clock = clock;
+    this.#checks = checks;
+  }
+
+  add(sent: SentRequest, exchange: Exchange, timeoutMs: number): void {
+    const { endpoint } = sent;
+    let watch = this.#watches.get(endpoint);
+    if (watch === undefined) {
+      watch = { endpoint, timeoutMs, requests: new Map(), timer: undefined };
+      this.#watches.set(endpoint, watch);
+      this.#wakeAfter(watch, sent.sentMs);
+    }
+    watch.requests.set(sent, exchange);
+    if (exchange.abandon === undefined) exchange.cancel();
+    else exchange.abandon();
+  }
+
+  /** @param finished false: no reaction can be seen, as after an incomplete upload or a gRPC call. One such request is kept for AB1 */
+  ended(sent: SentRequest, finished: boolean): void {
+    const watch = this.#watches.get(sent.endpoint);
+    if (watch === undefined || (!finished && watch.requests.size === 1)) return;
+    watch.requests.delete(sent);
+    if (watch.requests.size === 0) this.#remove(watch);
+  }
+
+  stop(): void {
+    for (const watch of this.#watches.values()) this.#remove(watch);
+  }
+
+  #wakeAfter(watch: Watch, sinceMs: number): void {
+    const waitMs = Math.max(1, sinceMs + watch.timeoutMs - this.#clock.now());
+    watch.timer = this.#clock.after(waitMs, () => this.#review(watch));
+  }
+
+  #review(watch: Watch): void {
+    const { endpoint, timeoutMs, requests } = watch;
+    if (this.#watches.get(endpoint) !== watch) return;
+    const overdueMs = this.#clock.now() - timeoutMs;
+    const isUsed = endpoint.phase !== 'silent' && endpoint.phase !== 'withdrawing';
+    this.#release(watch, isUsed ? Math.min(overdueMs, endpoint.servedUntilMs) : overdueMs);
+    if (requests.size === 0) return this.#remove(watch);
+    const oldestMs = Math.min(...Array.from(requests.keys(), ({ sentMs }) => sentMs));
+    const sinceMs = Math.max(oldestMs, endpoint.activeMs);
+    if (sinceMs > overdueMs) return this.#wakeAfter(watch, sinceMs);
+    if (this.#checks.inactive(endpoint, sinceMs, timeoutMs, () => this.#review(watch))) return;
+    this.#release(watch, overdueMs);
+    this.#review(watch);
+  }
+
+  /** AB3. */
+  #release({ requests }: Watch, sentUntilMs: number): void {
+    for (const [sent, exchange] of requests) {
+      if (sent.sentMs > sentUntilMs) continue;
+      requests.delete(sent);
+      exchange.cancel();
+    }
+  }
+
+  #remove({ endpoint, timer }: Watch): void {
+    timer?.cancel();
+    this.#watches.delete(endpoint);
+  }
+}
