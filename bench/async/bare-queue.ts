@@ -2,7 +2,7 @@
 import { jetstream, jetstreamManager, type Consumer, type JetStreamClient } from '@nats-io/jetstream';
 import { connect, type NatsConnection } from 'nats';
 import type { LocalCluster } from '../../src/config/cluster.ts';
-import { concurrently } from '../lib/concurrently.ts';
+import { concurrently } from '../../cluster/testbed/concurrently.ts';
 import { BODY, NATS_SERVERS, RUNS_IN_FLIGHT, SUBMITS_IN_FLIGHT } from './queue.ts';
 
 const NAME = 'bare';

@@ -5,7 +5,7 @@ import { Obstacle, until } from '../../src/lib/waiting.ts';
 import { failoverPlan } from '../failover/cluster.ts';
 import type { Answer } from '../../cluster/testbed/caller.ts';
 import { BenchCluster } from '../lib/cluster.ts';
-import { concurrently } from '../lib/concurrently.ts';
+import { concurrently } from '../../cluster/testbed/concurrently.ts';
 import type { Bench } from '../lib/program.ts';
 
 export const NATS_SERVERS = 3;

@@ -1,5 +1,4 @@
 /** Leaves the files of two data planes: one has stopped after the first certificate, the other after all. */
-import { createPrivateKey, generateKeyPairSync, sign, X509Certificate, type KeyObject } from 'node:crypto';
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { down, start, stop, up } from '../../cluster/local/local-cluster.ts';
@@ -9,8 +8,8 @@ import { ApiClient } from '../../src/api/client/client.ts';
 import { BatonError, isBatonError } from '../../src/lib/errors.ts';
 import { limits } from '../../src/lib/limits.ts';
 import { until } from '../../src/lib/waiting.ts';
-import { certify, newAuthority } from '../../src/tls/authority.ts';
-import { concurrently } from '../lib/concurrently.ts';
+import { siteCertificates } from '../../cluster/testbed/site-certificates.ts';
+import { concurrently } from '../../cluster/testbed/concurrently.ts';
 import type { Bench } from '../lib/program.ts';
 
 export interface Subject {
@@ -21,26 +20,6 @@ export interface Subject {
 }
 
 const IN_FLIGHT = 32;
-const DAY_MS = 86_400_000;
-
-export const hostOf = (index: number): string => `site-${`${index}`.padStart(5, '0')}.example.com`;
-
-/** From the end of the signed part to the signature: its algorithm, and the header of its bit string (RFC 5280, section 4.1). */
-const SIGNATURE_HEADER_BYTES = 15;
-
-/** The certificate of the first host, signed again for another. Issuing each one would take minutes. @returns PEM */
-function copyFor(index: number, first: Buffer, signer: KeyObject): string {
-  const der = Buffer.from(first);
-  der.write(hostOf(index), der.indexOf(hostOf(0)));
-  const signed = der.subarray(4, 8 + der.readUInt16BE(6));
-  const signature = der.subarray(4 + signed.length + SIGNATURE_HEADER_BYTES);
-  // The length of an ECDSA signature varies.
-  let next: Buffer;
-  do next = sign('sha256', signed, signer);
-  while (next.length !== signature.length);
-  next.copy(signature);
-  return `-----BEGIN CERTIFICATE-----\n${der.toString('base64').replaceAll(/.{1,64}/g, '$&\n')}-----END CERTIFICATE-----\n`;
-}
 
 export async function fillDataPlanes(bench: Bench, count: number): Promise<Subject[]> {
   const directory = join(bench.directory, 'cluster');
@@ -53,20 +32,10 @@ export async function fillDataPlanes(bench: Bench, count: number): Promise<Subje
     timeoutMs: 60_000,
   });
   bench.atEnd(() => Promise.resolve(client.close()));
-  const authority = await newAuthority('bench');
-  // A data plane parses each key anew, so one key serves for all.
-  const { publicKey, privateKey: key } = generateKeyPairSync('ec', {
-    namedCurve: 'P-256',
-    publicKeyEncoding: { type: 'spki', format: 'pem' },
-    privateKeyEncoding: { type: 'pkcs8', format: 'pem' },
-  });
-  const holder = { id: 'site', role: 'data-plane', hosts: [hostOf(0)] } as const;
-  const first = await certify(authority, holder, publicKey, { fromMs: Date.now(), lifetimeMs: DAY_MS });
-  const [{ raw }, signer] = [new X509Certificate(first), createPrivateKey(authority.key)];
+  const { ca, key, chainOf } = await siteCertificates();
   const upload = async (index: number): Promise<readonly string[]> => {
-    const cert = copyFor(index, raw, signer);
     if (index % 1_000 === 0) bench.say(`uploading certificate ${index} of ${count}`);
-    return (await client.mutate('setCertificate', { cert: cert + authority.cert, key })).laggards;
+    return (await client.mutate('setCertificate', { cert: chainOf(index), key })).laggards;
   };
   await upload(0);
   await stop(directory, ['dp1', 'dp2']);
@@ -98,6 +67,6 @@ export async function fillDataPlanes(bench: Bench, count: number): Promise<Subje
     certificates: i === 0 ? 1 : count,
     config: join(dir, 'config.json'),
     port: Number(new URL(httpsUrl).port),
-    ca: authority.cert,
+    ca,
   }));
 }

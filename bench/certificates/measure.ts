@@ -9,7 +9,8 @@ import { sleep, until } from '../../src/lib/waiting.ts';
 import { median } from '../lib/figures.ts';
 import { cpuUs, rssMiB } from '../lib/machine.ts';
 import type { Bench } from '../lib/program.ts';
-import { hostOf, type Subject } from './fill.ts';
+import { hostOf } from '../../cluster/testbed/site-certificates.ts';
+import type { Subject } from './fill.ts';
 
 export interface Row {
   readonly certificates: number;

@@ -14,7 +14,7 @@ import type { Replica } from '../../src/api/client/client.ts';
 import { BatonError } from '../../src/lib/errors.ts';
 import type { Packaged } from '../../src/packaging/packaged.ts';
 import { ARTIFACT, ARTIFACT_DIGEST } from '../replica/registrations.ts';
-import { concurrently } from './concurrently.ts';
+import { concurrently } from '../../cluster/testbed/concurrently.ts';
 import type { Bench } from './program.ts';
 
 /** Concurrent registrations. */

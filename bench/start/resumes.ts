@@ -4,7 +4,7 @@ import { BatonError } from '../../src/lib/errors.ts';
 import { sleep } from '../../src/lib/waiting.ts';
 import type { Packaged } from '../../src/packaging/packaged.ts';
 import { nodeBurst } from '../burst/baselines.ts';
-import { concurrently } from '../lib/concurrently.ts';
+import { concurrently } from '../../cluster/testbed/concurrently.ts';
 import type { Bench } from '../lib/program.ts';
 import type { Sample, Starter } from './starts.ts';
 

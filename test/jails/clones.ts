@@ -1,5 +1,5 @@
 /** Functions that return their pid and a value of each source of random numbers. They use each source while they load, which fills its cache. */
-import { concurrently } from '../../bench/lib/concurrently.ts';
+import { concurrently } from '../../cluster/testbed/concurrently.ts';
 import type { SandboxSpec } from '../../src/core/model/function.ts';
 import { callOnce, hasPython, program, type Bench } from '../integration/drivers/harness.ts';
 

@@ -1,7 +1,7 @@
 /** Starts and ends many jails, and counts what their worker holds of the host. */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { readdirSync, readlinkSync } from 'node:fs';
-import { concurrently } from '../../bench/lib/concurrently.ts';
+import { concurrently } from '../../cluster/testbed/concurrently.ts';
 import { pidsWhere, textOf } from '../../src/sandbox/process/proc.ts';
 import { until } from '../e2e/harness.ts';
 import { SERVER } from '../fixtures/container-image.ts';
