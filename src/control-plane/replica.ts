@@ -37,6 +37,7 @@ export class Replica {
   readonly #servicesOf: ServicesOf;
   #raft: RaftDriver | undefined;
   #leadership: Leadership | undefined;
+  #hasLoadedAcme = false;
   #isStopped = false;
 
   constructor(config: ControlPlaneConfig, ports: ControlPlanePorts, servicesOf: ServicesOf) {
@@ -148,8 +149,16 @@ export class Replica {
 
   #endOfTurn(): void {
     this.#raft?.pump();
+    this.#loadAcme();
     this.#beginLeadership();
     for (const service of this.#services) service.endOfTurn?.();
+  }
+
+  /** Loading the library cannot be split into steps, so followers do it before they lead. The leader reports a failure. */
+  #loadAcme(): void {
+    if (this.#hasLoadedAcme || this.#raft?.state.tables.https.account?.isEnabled !== true) return;
+    this.#hasLoadedAcme = true;
+    this.#ports.acme?.().catch(() => undefined);
   }
 
   /** A failed assertion is a bug with unknown damage: this replica stops, the others continue. */

@@ -181,7 +181,7 @@ export function decodeSpecBatch(bytes: Uint8Array): SpecBatch {
 /** A cache of records, each encoded as a snapshot with this one record. Records are immutable and are part of many snapshots. */
 const alone = new WeakMap<RoutedFunction, Uint8Array>();
 
-function encodeAlone(record: RoutedFunction): Uint8Array {
+export function encodeAlone(record: RoutedFunction): Uint8Array {
   const known = alone.get(record);
   if (known !== undefined) return known;
   const bytes = encode(wire.SpecSnapshot, {

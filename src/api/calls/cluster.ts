@@ -32,7 +32,10 @@ export const getStatus: Call<'getStatus'> = {
   isLocal: ({ pageToken = '' }, backend) =>
     pageToken === '' && backend.leader().kind === 'none' && !backend.raft().isRemoved,
   async handle(request, context) {
-    const { backend } = context;
+    const { backend, clock, options } = context;
+    // A leader that was busy may act again after one round of heartbeats.
+    const isSettled = (): boolean => backend.raft().role !== 'leader' || backend.leader().kind === 'self';
+    await holdsWithin(clock, isSettled, { everyMs: RETRY_MS, timeoutMs: options.peerTimeoutMs });
     const raft = backend.raft();
     const leads = backend.leader().kind === 'self';
     const [queue, replicas] = await Promise.all([
@@ -42,10 +45,20 @@ export const getStatus: Call<'getStatus'> = {
       ),
     ]);
     const term = leads ? backend.term() : undefined;
-    const scales = leads && request.brief !== true ? await functionScales(context) : [];
     const others = leads
       ? { workers: backend.leading().workers(), dataPlanes: backend.leading().dataPlanes() }
       : undefined;
+    const failingTriggers = leads ? backend.triggers().failing((name) => reaches(context.by, name)) : [];
+    const problems = findProblems({
+      replicas,
+      others,
+      ofHosts: leads ? backend.hosts.problems() : [],
+      ofHttps: leads ? httpsProblems(context) : undefined,
+      isQueueWell: queue?.state === 'ok',
+      mayShow: (name) => reaches(context.by, name),
+    });
+    // Last: on a slow machine, a pass over all functions can outlast the time for which the leader may act.
+    const scales = leads && request.brief !== true ? await functionScales(context) : [];
     const { rows, nextPageToken } = pageOf(
       [...(others?.workers ?? []), ...scales],
       request,
@@ -65,17 +78,10 @@ export const getStatus: Call<'getStatus'> = {
       nextPageToken,
       queue,
       earliestCertificate: earliestInCluster(replicas, others),
-      ...findProblems({
-        replicas,
-        others,
-        ofHosts: leads ? backend.hosts.problems() : [],
-        ofHttps: leads ? httpsProblems(context) : undefined,
-        isQueueWell: queue?.state === 'ok',
-        mayShow: (name) => reaches(context.by, name),
-      }),
+      ...problems,
       storedVersion: leads ? releaseOfVersion(backend.clusterVersion()) : undefined,
       reconstruction: term && reconstructionOf(term),
-      failingTriggers: leads ? backend.triggers().failing((name) => reaches(context.by, name)) : [],
+      failingTriggers,
     };
   },
 };

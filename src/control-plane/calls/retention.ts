@@ -9,6 +9,7 @@ import { KEPT_KINDS, type Eviction, type KeptKind, type QueueUsage } from '../..
 import { isOpen, uidOfCall, type CallHead } from '../../core/model/call.ts';
 import { explain } from '../../lib/errors.ts';
 import type { FunctionUid } from '../../lib/ids.ts';
+import type { FollowedHead } from '../../ports/call-store.ts';
 import type { Timer } from '../../ports/system.ts';
 import { callFilter, decodeCallHead, isEndKey } from '../../wire/call-codec.ts';
 import type { Leadership } from '../leader/leadership.ts';
@@ -167,24 +168,31 @@ export class Retention {
   }
 
   #countAfter(pauseMs: number, afterSeq: number, untilSeq: number): void {
-    const { host, records } = this.#options;
     if (this.#isStopped) return;
-    let [seq, left] = [afterSeq, INVENTORY.records as number];
-    const scan = (): Promise<void> =>
-      records.scan('>', afterSeq, (record) => {
-        if (record.seq > untilSeq || this.#isStopped) return 'stop';
-        seq = record.seq;
-        if (isEndKey(record.key))
-          host.drops.guard('call', 'the call store', () => this.record(decodeCallHead(record)));
-        return --left === 0 ? 'stop' : undefined;
-      });
     this.isComplete = afterSeq >= untilSeq;
-    this.#inventory = host.ports.clock.after(pauseMs, () => {
-      if (this.isComplete) return;
-      scan().then(
-        () => this.#countAfter(INVENTORY.pauseMs, left === 0 ? seq : untilSeq, untilSeq),
-        () => this.#countAfter(RETRY_MS, seq, untilSeq),
-      );
+    this.#inventory = this.#options.host.ports.clock.after(pauseMs, () => {
+      if (!this.isComplete)
+        this.#countBatch(afterSeq, untilSeq).catch(() => this.#countAfter(RETRY_MS, afterSeq, untilSeq));
+    });
+  }
+
+  async #countBatch(afterSeq: number, untilSeq: number): Promise<void> {
+    const { host, records } = this.#options;
+    const { clock } = host.ports;
+    const beganMs = clock.now();
+    const batch: FollowedHead[] = [];
+    await records.scan('>', afterSeq, (record) => {
+      if (record.seq > untilSeq || this.#isStopped) return 'stop';
+      return batch.push(record) === INVENTORY.records ? 'stop' : undefined;
+    });
+    const count = (record: FollowedHead): void => {
+      if (isEndKey(record.key) && !this.#isStopped)
+        host.drops.guard('call', 'the call store', () => this.record(decodeCallHead(record)));
+    };
+    host.forEach(batch, count, () => {
+      const seq = batch[INVENTORY.records - 1]?.seq ?? untilSeq;
+      // A leader that is short of CPU keeps half of its time for other work.
+      this.#countAfter(Math.max(INVENTORY.pauseMs, clock.now() - beganMs), seq, untilSeq);
     });
   }
 }

@@ -72,7 +72,8 @@ export class PreviewExpiry implements LeaderService {
   }
 
   start(): void {
-    for (const record of this.#term.raft.state.tables.functions.records()) this.#note(record.uid, record);
+    const { state } = this.#term.raft;
+    this.#term.forEach(state.records(), ({ uid }) => this.#note(uid, state.byUid(uid)));
   }
 
   stop(): void {
@@ -91,12 +92,14 @@ export class PreviewExpiry implements LeaderService {
 
   #poll(): void {
     const { clock } = this.#term.ports;
-    this.#timer = this.#previews.size === 0 ? undefined : clock.after(POLL_MS, () => this.#poll());
     const wallMs = clock.wall();
-    for (const record of this.#previews.values()) {
+    const expire = (record: FunctionRecord): void => {
       const isDue = (record.settings?.preview?.expiresMs ?? Infinity) <= wallMs;
       if (isDue && !this.#deleting.has(record.uid) && this.#deleting.size < BATCH) void this.#delete(record);
-    }
+    };
+    this.#term.forEach(this.#previews.values(), expire, () => {
+      this.#timer = this.#previews.size === 0 ? undefined : clock.after(POLL_MS, () => this.#poll());
+    });
   }
 
   /** A deployment that renews the preview meanwhile changes the generation, and wins. The next poll repeats a failure. */

@@ -4,6 +4,7 @@ import { Steps, type Action, type Facts, type HostCheck } from '../../core/https
 import { WantedHosts } from '../../core/https/wanted-hosts.ts';
 import type { Applied } from '../../core/metadata/metadata-state.ts';
 import type { ReadonlyTables } from '../../core/metadata/tables.ts';
+import type { FunctionRecord } from '../../core/model/function.ts';
 import type { AcmeAccount } from '../../core/model/https.ts';
 import { explain } from '../../lib/errors.ts';
 import { hostAndPort } from '../../lib/host-port.ts';
@@ -31,6 +32,8 @@ export class CertificateOrders implements LeaderService {
   readonly #running = new Map<string, Action>();
   /** Built on first use: most clusters never need it. */
   #wanted: WantedHosts | undefined;
+  /** Plans consume it in steps, and a caller that cannot wait consumes the rest. */
+  #unindexed: IterableIterator<FunctionRecord> = [].values();
   #acme: Acme | undefined;
   #requests: AuthorityRequests | undefined;
   #timer: { readonly timer: Timer; readonly atMs: number } | undefined;
@@ -85,13 +88,25 @@ export class CertificateOrders implements LeaderService {
     return [...new Set(all)].filter(Boolean).sort();
   }
 
-  #facts(): Facts & { readonly wanted: WantedHosts } {
+  /** It is complete once all of `#unindexed` are added. */
+  #index(): WantedHosts {
     const domains = this.domains();
-    if (this.#wanted?.domains.join() !== domains.join())
-      this.#wanted = new WantedHosts(domains, this.#term.raft.state.records());
+    if (this.#wanted?.domains.join() === domains.join()) return this.#wanted;
+    this.#wanted = new WantedHosts(domains, []);
+    this.#unindexed = this.#term.raft.state.records().values();
+    return this.#wanted;
+  }
+
+  #add({ uid }: FunctionRecord): void {
+    this.#wanted?.put(uid, this.#term.raft.state.byUid(uid));
+  }
+
+  #facts(): Facts & { readonly wanted: WantedHosts } {
+    const wanted = this.#index();
+    for (const record of this.#unindexed) this.#add(record);
     return {
       table: this.#table,
-      wanted: this.#wanted,
+      wanted,
       checks: this.#checks,
       registeredDomain: this.#acme?.registeredDomain ?? ((host) => host),
       wallMs: Math.floor(this.#term.ports.clock.wall()),
@@ -110,8 +125,15 @@ export class CertificateOrders implements LeaderService {
       return;
     this.#timer?.timer.cancel();
     const timer = clock.after(delayMs, () => {
-      this.#timer = undefined;
-      this.#plan();
+      this.#index();
+      this.#term.forEach(
+        this.#unindexed,
+        (record) => this.#add(record),
+        () => {
+          this.#timer = undefined;
+          this.#plan();
+        },
+      );
     });
     this.#timer = { timer, atMs };
   }

@@ -9,7 +9,12 @@ import type { Fence } from '../../core/model/fence.ts';
 import { routedFunction, type FunctionRecord, type RoutedFunction } from '../../core/model/function.ts';
 import type { FunctionChange, MetadataState } from '../../core/metadata/metadata-state.ts';
 import type { FunctionName, FunctionUid } from '../../lib/ids.ts';
-import { encodeSpecBatch, encodeSpecSnapshot, fitsSpecBatch } from '../../wire/broadcast-codec.ts';
+import {
+  encodeAlone,
+  encodeSpecBatch,
+  encodeSpecSnapshot,
+  fitsSpecBatch,
+} from '../../wire/broadcast-codec.ts';
 import { encodeLookupReply } from '../../wire/data-plane-codec.ts';
 
 export class FunctionFeed {
@@ -64,6 +69,11 @@ export class FunctionFeed {
     this.#specIndex = specIndex;
     if (!fitsSpecBatch(put, keyChanges.length)) return undefined;
     return encodeSpecBatch({ fence: this.#fence, prevSpecIndex, specIndex, put, deleted, keyChanges });
+  }
+
+  /** Caches the record's part of {@link snapshot}. */
+  prepare(record: FunctionRecord): void {
+    encodeAlone(this.#routedOf(record));
   }
 
   snapshot(): Uint8Array {

@@ -1,5 +1,6 @@
 /** Receives the messages under a term's subjects: passes reports and demand to the leader state, and serves lookups and snapshots. */
 import { unreachable } from '../../lib/assert.ts';
+import type { Pull } from '../../core/model/data-plane-report.ts';
 import { dataPlaneId, workerId } from '../../lib/ids.ts';
 import type { BusMessage, BusSubscription } from '../../ports/bus.ts';
 import { encodeEndpointSnapshot } from '../../wire/broadcast-codec.ts';
@@ -162,6 +163,17 @@ export class Inbox implements LeaderService {
     if (certificates !== undefined)
       return this.#reply(message, encodeCertificatePage(this.#certificates.page(certificates, from)));
     const pull = decodePull(message.payload);
+    if (pull.stream !== 'specs' || pull.bound !== 0) return this.#servePull(message, pull);
+    this.#term.forEach(
+      this.#term.raft.state.records(),
+      (record) => this.#publisher.functions.prepare(record),
+      () => this.#term.drops.guard('pull', from, () => this.#servePull(message, pull)),
+    );
+  }
+
+  #servePull(message: BusMessage, pull: Pull): void {
+    if (!this.#term.raft.mayAct()) return;
+    const from = senderOf(message.subject);
     // A pull that begins gets a snapshot as of the last batch, so pending changes are published first.
     if (pull.bound === 0) this.#publisher.publish();
     this.#calls.index?.greet();

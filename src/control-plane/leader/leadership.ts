@@ -9,7 +9,7 @@ import type { TrialResult } from '../../core/leader/types.ts';
 import type { Fence } from '../../core/model/fence.ts';
 import type { Subjects } from '../../wire/subjects.ts';
 import type { ControlPlaneConfig, ControlPlanePorts } from '../config.ts';
-import type { TurnLoop } from '../loop/turn-loop.ts';
+import type { Steps, TurnLoop } from '../loop/turn-loop.ts';
 import type { DropCounter } from '../monitoring/drop-counter.ts';
 import type { EventLog } from '../monitoring/event-log.ts';
 import { CAUSES, type FailoverTimeline } from '../monitoring/failover-timeline.ts';
@@ -89,6 +89,23 @@ export class Leadership {
   /** Work that continues after an `await` checks this, also if the replica leads again in a later term. */
   get isOver(): boolean {
     return this.#isOver;
+  }
+
+  /**
+   * Visits the rows within the loop's budget of time, over as many turns as that takes. Tables may change between two rows.
+   * @param then runs after the last row. Neither function is called once the term is over
+   */
+  forEach<Row>(rows: Iterable<Row>, visit: (row: Row) => void, then?: () => void): void {
+    this.loop.inSteps(this.#visit(rows, visit, then));
+  }
+
+  *#visit<Row>(rows: Iterable<Row>, visit: (row: Row) => void, then: (() => void) | undefined): Steps {
+    for (const row of rows) {
+      if (this.#isOver) return;
+      visit(row);
+      yield;
+    }
+    if (!this.#isOver) then?.();
   }
 
   /** @throws BatonError `not-leader` if the term is over, or another replica may have been elected */

@@ -1,7 +1,7 @@
 /** The life cycle of work that only the leader does. ../leader-services.ts lists the services. */
 import type { Applied } from '../../core/metadata/metadata-state.ts';
 
-/** A service is created for one term and never reused. No method may block: all run in the replica's turn. */
+/** A service is created for one term and never reused. All methods run in the replica's turn, so a pass over a table uses `Leadership.forEach`. */
 export interface LeaderService {
   /** The first entry of the term is applied. */
   start?(): void;

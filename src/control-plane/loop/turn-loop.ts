@@ -1,11 +1,14 @@
 /**
  * The order of work on a replica's one thread: in every turn Raft input first, then either prompt work (a caller waits for it) or bulk work,
- * for at most `sliceMs`. Heartbeats come from the same loop, so a replica that is stuck cannot appear healthy.
+ * for at most `sliceMs`. Passes over tables share that budget ({@link TurnLoop.inSteps}).
  */
 import { assert } from '../../lib/assert.ts';
 import type { Clock } from '../../ports/system.ts';
 
 export type Work = () => void;
+
+/** Long work as a generator that yields wherever it may be interrupted, such as after each row. */
+export type Steps = Iterator<void, void>;
 
 export interface TurnLoopOptions {
   readonly sliceMs: number;
@@ -97,6 +100,10 @@ export class TurnLoop {
   #raft: Work[] = [];
   readonly #prompt = new Queue();
   readonly #bulk = new Alternating();
+  /** Long work that continues in a later turn. */
+  readonly #unfinished: Steps[] = [];
+  /** The end of the present turn's budget. */
+  #untilMs = Number.NEGATIVE_INFINITY;
   #isPromptsTurn = false;
   #scheduled = false;
   #stopped = false;
@@ -129,6 +136,17 @@ export class TurnLoop {
     return this.#admit(this.#prompt, work);
   }
 
+  /** Begins at once if the present turn has time left, and continues in later turns. It is never refused. */
+  inSteps(steps: Steps): void {
+    this.#advance(steps);
+    if (this.#unfinished.length > 0) this.#schedule();
+  }
+
+  #advance(steps: Steps): void {
+    while (this.#clock.now() < this.#untilMs) if (steps.next().done === true) return;
+    this.#unfinished.push(steps);
+  }
+
   #admit(queue: Queue, work: Work): boolean {
     if (queue.size >= this.#options.maxBulk) {
       this.#refused++;
@@ -144,6 +162,7 @@ export class TurnLoop {
     this.#raft = [];
     this.#prompt.clear();
     this.#bulk.clear();
+    this.#unfinished.length = 0;
   }
 
   #schedule(): void {
@@ -157,11 +176,15 @@ export class TurnLoop {
     this.#scheduled = false;
     if (this.#stopped) return;
     this.#drainRaft();
-    this.#isPromptsTurn = this.#prompt.size > 0 && (!this.#isPromptsTurn || this.#bulk.size === 0);
+    const hasOther = this.#bulk.size + this.#unfinished.length > 0;
+    this.#isPromptsTurn = this.#prompt.size > 0 && (!this.#isPromptsTurn || !hasOther);
+    const untilMs = this.#clock.now() + this.#options.sliceMs;
+    if (!this.#isPromptsTurn) this.#continueLongWork();
+    this.#untilMs = untilMs;
     const queue = this.#isPromptsTurn ? this.#prompt : this.#bulk;
     let now = this.#clock.now();
-    const until = now + this.#options.sliceMs;
-    while (now < until && !this.#stopped) {
+    // Long work may have used up the budget, and must not starve the queue.
+    do {
       const work = queue.shift();
       if (work === undefined) break;
       this.#run(work);
@@ -171,11 +194,22 @@ export class TurnLoop {
       if (this.#raft.length === 0) continue;
       this.#drainRaft();
       now = this.#clock.now();
-    }
+    } while (now < untilMs && !this.#stopped);
     this.#run(this.#options.endOfTurn);
-    const isIdle = this.#prompt.size + this.#bulk.size === 0;
+    this.#untilMs = Number.NEGATIVE_INFINITY;
+    const isIdle = this.#prompt.size + this.#bulk.size + this.#unfinished.length === 0;
     if (isIdle) this.#isPromptsTurn = false;
     if (!isIdle || this.#raft.length > 0) this.#schedule();
+  }
+
+  /** One piece of long work in each turn, in rotation. It gets half of the budget while bulk work waits, and at least one step. */
+  #continueLongWork(): void {
+    const steps = this.#unfinished.shift();
+    if (steps === undefined) return;
+    this.#untilMs = this.#clock.now() + this.#options.sliceMs / (this.#bulk.size > 0 ? 2 : 1);
+    this.#run(() => {
+      if (steps.next().done !== true) this.#advance(steps);
+    });
   }
 
   #drainRaft(): void {

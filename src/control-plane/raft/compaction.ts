@@ -9,7 +9,7 @@ import type { Snapshot } from '../../core/raft/types.ts';
 import { membershipCodec } from '../../wire/membership-codec.ts';
 import { encodeMetadataSnapshotInParts } from '../../wire/metadata-codec.ts';
 import type { ControlPlaneConfig, ControlPlanePorts } from '../config.ts';
-import type { TurnLoop } from '../loop/turn-loop.ts';
+import type { Steps, TurnLoop } from '../loop/turn-loop.ts';
 
 /** Entries kept behind a snapshot, so that a follower that is a little behind needs no snapshot. */
 const KEEP_ENTRIES = 1_000;
@@ -22,8 +22,8 @@ export interface CompactionEvents {
 }
 
 export class Compaction {
-  readonly #config: Pick<ControlPlaneConfig, 'snapshotEvery' | 'tickMs'>;
-  readonly #ports: Pick<ControlPlanePorts, 'clock' | 'store' | 'logger'>;
+  readonly #config: Pick<ControlPlaneConfig, 'snapshotEvery'>;
+  readonly #ports: Pick<ControlPlanePorts, 'store' | 'logger'>;
   readonly #loop: TurnLoop;
   readonly #events: CompactionEvents;
   /** Index of the last snapshot that was taken or restored. */
@@ -31,8 +31,8 @@ export class Compaction {
   #running = false;
 
   constructor(
-    config: Pick<ControlPlaneConfig, 'snapshotEvery' | 'tickMs'>,
-    ports: Pick<ControlPlanePorts, 'clock' | 'store' | 'logger'>,
+    config: Pick<ControlPlaneConfig, 'snapshotEvery'>,
+    ports: Pick<ControlPlanePorts, 'store' | 'logger'>,
     loop: TurnLoop,
     events: CompactionEvents,
   ) {
@@ -58,13 +58,15 @@ export class Compaction {
     const parts = encodeMetadataSnapshotInParts(state.snapshot());
     const membership = this.#events.membershipAt(index);
     const encoded = membership.index > 0 ? [membershipCodec.encode(membership)] : [];
-    const step = (): void => {
-      const { value, done } = parts.next();
-      if (done === true) return this.#store({ index, term, data: Buffer.concat(encoded) });
-      encoded.push(value);
-      if (!this.#loop.bulk(step)) this.#ports.clock.after(this.#config.tickMs, step);
-    };
-    step();
+    this.#loop.inSteps(this.#encode({ index, term }, encoded, parts));
+  }
+
+  *#encode(at: Omit<Snapshot, 'data'>, encoded: Uint8Array[], parts: Iterable<Uint8Array>): Steps {
+    for (const part of parts) {
+      encoded.push(part);
+      yield;
+    }
+    this.#store({ ...at, data: Buffer.concat(encoded) });
   }
 
   #store(snapshot: Snapshot): void {

@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { invalidField } from '../../api/resources/invalid.ts';
 import { doubtsAbout } from '../../api/resources/schedule-dialects.ts';
 import type { TriggerBackend, TriggerView } from '../../api/server/backend.ts';
-import type { Applied } from '../../core/metadata/metadata-state.ts';
+import type { Applied, FunctionChange } from '../../core/metadata/metadata-state.ts';
 import type { FunctionRecord } from '../../core/model/function.ts';
 import { identityOf, isSchedule, positionOf, triggerText, type Trigger } from '../../core/model/trigger.ts';
 import { holdReason, holdWarnings, streamWarnings } from '../../core/triggers/changes.ts';
@@ -48,6 +48,8 @@ export class Triggers implements LeaderService, TriggerBackend {
   readonly #running = new Map<FunctionUid, readonly RunningTrigger[]>();
   /** The last steps of removed schedules, which may still enqueue a tick. */
   readonly #lastSteps = new Set<Promise<unknown>>();
+  /** Changes that wait until the triggers of the earlier term run again, so that removed ones are forgotten. */
+  #deferred: FunctionChange[] | undefined = [];
   #sweepTimer: Timer | undefined;
 
   constructor(host: TriggerHost, sources: MessageSources = NO_SOURCES) {
@@ -57,10 +59,16 @@ export class Triggers implements LeaderService, TriggerBackend {
   }
 
   start(): void {
-    for (const record of this.#host.term.raft.state.records())
+    const { term, clock } = this.#host;
+    const resume = (record: FunctionRecord): void => {
       if (record.settings?.triggers !== undefined) this.#changed(record.uid, record);
-    if (this.#running.size > 0)
-      this.#sweepTimer = this.#host.clock.after(SWEEP_MS, () => void this.#sweep().catch(() => undefined));
+    };
+    term.forEach(term.raft.state.records(), resume, () => {
+      for (const { uid, record } of this.#deferred ?? []) this.#changed(uid, record);
+      this.#deferred = undefined;
+      if (this.#running.size > 0)
+        this.#sweepTimer = clock.after(SWEEP_MS, () => void this.#sweep().catch(() => undefined));
+    });
   }
 
   stop(): void {
@@ -71,7 +79,9 @@ export class Triggers implements LeaderService, TriggerBackend {
   }
 
   applied({ change }: Applied): void {
-    if (change !== undefined) this.#changed(change.uid, change.record);
+    if (change === undefined) return;
+    if (this.#deferred === undefined) this.#changed(change.uid, change.record);
+    else this.#deferred.push(change);
   }
 
   /** @param record undefined: the function was deleted */
@@ -153,7 +163,8 @@ export class Triggers implements LeaderService, TriggerBackend {
   }
 
   async #started(uid: FunctionUid): Promise<void> {
-    const haveStarted = (): boolean => this.#running.get(uid)?.every(({ hasStarted }) => hasStarted) ?? true;
+    const haveStarted = (): boolean =>
+      this.#deferred === undefined && (this.#running.get(uid) ?? []).every(({ hasStarted }) => hasStarted);
     await holdsWithin(this.#host.clock, haveStarted, { everyMs: START_POLL_MS, timeoutMs: START_MS });
   }
 

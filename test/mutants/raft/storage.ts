@@ -84,12 +84,10 @@ export const storage: readonly Mutant[] = [
     edits: [
       {
         file: COMPACTION,
-        find: '      if (done === true) return this.#store({ index, term, data: Buffer.concat(encoded) });\n',
-        replace: `      if (done === true) {
-        const data = this.#dataOfSnapshot;
-        this.#dataOfSnapshot = Buffer.concat(encoded);
-        return this.#store({ index, term, data });
-      }
+        find: '    this.#store({ ...at, data: Buffer.concat(encoded) });\n',
+        replace: `    const data = this.#dataOfSnapshot;
+    this.#dataOfSnapshot = Buffer.concat(encoded);
+    this.#store({ ...at, data });
 `,
       },
       {

@@ -31,8 +31,8 @@ beforeEach(() => {
   const onError = (error: unknown): void => void told.push(String(error));
   const loop = new TurnLoop(clock, { sliceMs: 5, maxBulk: 100, endOfTurn: () => undefined, onError });
   compaction = new Compaction(
-    { snapshotEvery: EVERY, tickMs: 10 },
-    { clock, store: store as unknown as LogStore, logger: quiet },
+    { snapshotEvery: EVERY },
+    { store: store as unknown as LogStore, logger: quiet },
     loop,
     {
       membershipAt: () => foundedBy([]),

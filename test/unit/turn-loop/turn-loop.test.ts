@@ -1,6 +1,6 @@
 /** The order of work on a replica's one thread. */
 import { beforeEach, describe, expect, it } from 'vitest';
-import { TurnLoop } from '../../../src/control-plane/loop/turn-loop.ts';
+import { TurnLoop, type Steps } from '../../../src/control-plane/loop/turn-loop.ts';
 import { ManualClock } from './manual-clock.ts';
 
 let clock: ManualClock;
@@ -209,5 +209,35 @@ describe('stopping', () => {
     loop.bulk(work('2'));
     clock.settle();
     expect(log.join('')).toBe('1|');
+  });
+});
+
+describe('long work', () => {
+  function* rows(name: string, count: number, takesMs: number): Steps {
+    for (let row = 0; row < count; row++) yield work(name, takesMs)();
+  }
+
+  it('shares one budget in each turn, however many pieces there are', () => {
+    loop.inSteps(rows('a', 4, 2));
+    loop.inSteps(rows('b', 4, 2));
+    clock.settle();
+    expect(log.join('')).toBe('aaa|bbb|a|b|');
+  });
+
+  it('begins at once in a turn that has time left', () => {
+    loop.bulk(() => {
+      work('m', 2)();
+      loop.inSteps(rows('a', 3, 2));
+    });
+    clock.settle();
+    expect(log.join('')).toBe('maa|a|');
+  });
+
+  it('neither starves messages nor is starved by them', () => {
+    loop.inSteps(rows('a', 2, 9));
+    for (const name of 'xyz') loop.bulk(work(name, 9));
+    loop.prompt(work('p'));
+    clock.settle();
+    expect(log.join('')).toBe('p|ax|ay|z|');
   });
 });

@@ -1,0 +1,118 @@
+/**
+ * No service of the leader works too long in one turn. Replicas of the production role run in the simulator, where reading a row of a large
+ * table costs a fixed time. A pass that does not use `Leadership.forEach` reads its whole table at once, and fails this test.
+ */
+import { beforeAll, expect, it, vi } from 'vitest';
+import { Leadership } from '../../../src/control-plane/leader/leadership.ts';
+import { FunctionTable } from '../../../src/core/metadata/function-table.ts';
+import type { HostCrypto } from '../../../src/ports/host-crypto.ts';
+import * as callCodec from '../../../src/wire/call-codec.ts';
+import { CallCluster } from '../../sim/calls/cluster.ts';
+import type { SimProcess } from '../../sim/process.ts';
+
+const ROWS = 120;
+/** A turn's budget of 2.5 ms pays for 25 rows. */
+const ROW_MS = 0.1;
+const MOST_ROWS = ROWS / 2;
+
+const cluster = new CallCluster(1, { dataPlanes: 1, workers: 1 });
+const { world } = cluster;
+
+/** Counts the rows that one process reads without returning to its event loop, and charges its clock for them. */
+class Meter {
+  readonly everRead = new Set<unknown>();
+  /** Where a turn exceeded its rows. */
+  readonly excesses: string[] = [];
+  #isRunning = false;
+  #rows = new Set<unknown>();
+  #spentMs = 0;
+
+  watch(process: SimProcess): void {
+    const now = process.clock.now.bind(process.clock);
+    process.clock.now = () => now() + this.#spentMs;
+    const enter = process.enter.bind(process);
+    process.enter = (run) => {
+      this.beginTurn();
+      enter(run);
+    };
+  }
+
+  beginTurn(): void {
+    this.#rows = new Set();
+  }
+
+  start(): void {
+    this.#isRunning = true;
+  }
+
+  read(row: unknown): void {
+    if (!this.#isRunning || this.#rows.has(row)) return;
+    this.everRead.add(row);
+    this.#spentMs += ROW_MS;
+    if (this.#rows.add(row).size === MOST_ROWS) this.excesses.push(new Error('too many rows').stack ?? '');
+  }
+}
+
+const meter = new Meter();
+
+function meterTables(): void {
+  const proxies = new WeakMap<object, object>();
+  const metered = <Row extends { readonly uid: number }>(row: Row): Row => {
+    const get = (target: Row, key: string | symbol): unknown => {
+      meter.read(row.uid);
+      return Reflect.get(target, key);
+    };
+    if (!proxies.has(row)) proxies.set(row, new Proxy(row, { get }));
+    return proxies.get(row) as Row;
+  };
+  for (const method of ['records', 'list'] as const) {
+    const own = Reflect.get(FunctionTable.prototype, method);
+    vi.spyOn(FunctionTable.prototype, method).mockImplementation(function (this: FunctionTable) {
+      return own.call(this).map(metered);
+    });
+  }
+  const { decodeCallHead } = callCodec;
+  vi.spyOn(callCodec, 'decodeCallHead').mockImplementation((record) => {
+    meter.read(record.key);
+    return decodeCallHead(record);
+  });
+}
+
+beforeAll(async () => {
+  // A cluster without a table of hosts uses no cryptography.
+  world.hostCrypto = {} as HostCrypto;
+  await cluster.run(async () => {
+    const names = Array.from({ length: ROWS }, (_, index) => `f${index}`);
+    await Promise.all(names.map((name) => cluster.deploy(name, { triggers: [{ every: '24h' }] })));
+    const ids = await Promise.all(names.map(() => cluster.submit('f0')));
+    await Promise.all(ids.map((id) => cluster.status(id, 30)));
+    await cluster.sleep(6_000);
+    const next = world.replicas.find((replica) => replica !== world.leader());
+    if (next?.process === undefined) throw new Error('no follower');
+    meter.watch(next.process);
+    meterTables();
+    // The leader state is built before, in one pass.
+    const start = Reflect.get(Leadership.prototype, 'start');
+    vi.spyOn(Leadership.prototype, 'start').mockImplementation(function (this: Leadership, services) {
+      meter.start();
+      start.call(this, services);
+    });
+    await cluster.api('transferLeadership', { to: next.id });
+    await cluster.sleep(5_000);
+    // Without its files, it pulls all functions.
+    const [plane] = world.planes;
+    plane?.process?.kill();
+    cluster.startAll();
+    await cluster.sleep(5_000);
+  });
+});
+
+it('reads every function and every result in a new term', () => {
+  const rows = [...meter.everRead];
+  expect(rows.filter((row) => typeof row === 'number')).toHaveLength(ROWS);
+  expect(rows.filter((row) => String(row).endsWith('.done'))).toHaveLength(ROWS);
+});
+
+it('reads no large part of a table in one turn', () => {
+  expect(meter.excesses).toEqual([]);
+});
