@@ -23,6 +23,7 @@ const ENTRIES = [
   'bin/processes/worker',
   'bin/processes/sweep',
   'sandbox/jail/kernel/keeper-thread',
+  'adapters/keep-alive/keep-alive-thread',
 ].map(compiledFile);
 
 /** These import large libraries that few runs need. The other bundles load them on demand, instead of containing them. */

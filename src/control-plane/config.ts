@@ -8,6 +8,7 @@ import type { ArtifactStore } from '../ports/artifact-store.ts';
 import type { Bus } from '../ports/bus.ts';
 import type { CallStore } from '../ports/call-store.ts';
 import type { HostCrypto } from '../ports/host-crypto.ts';
+import type { KeepAlive } from '../ports/keep-alive.ts';
 import type { LogStore } from '../ports/log-store.ts';
 import type { QueueServers, ServerHealth } from '../ports/queue-servers.ts';
 import type { SecretCipher } from '../ports/secret-crypto.ts';
@@ -60,6 +61,8 @@ export interface ControlPlanePorts {
   readonly random: Random;
   /** Raft's own connection, so that nothing bulky delays an election. */
   readonly raftBus: Bus;
+  /** Undefined: a replica that is blocked for an election timeout loses its term. */
+  readonly keepAlive?: KeepAlive | undefined;
   readonly bus: Bus;
   /** Without it, asynchronous calls are refused. */
   readonly callStore?: CallStore | undefined;

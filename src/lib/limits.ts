@@ -408,6 +408,8 @@ export const limits = {
   raftInflightAppends: 4,
   raftAppendBytes: 393_216,
   raftProposals: 4_096,
+  /** In election timeouts: how long keep-alives preserve the term of a blocked replica. */
+  stallTimeouts: 20,
 } as const;
 
 assert(limits.chunkBytes + 64 * 1024 <= limits.messageBytes, 'a chunk and its framing must fit a message');

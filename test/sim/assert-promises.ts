@@ -1,15 +1,16 @@
 import { expect } from 'vitest';
+import { drawOptions, type Length } from './options.ts';
 import { simulate } from './run.ts';
 
 const FIRST_SEED = 20_000;
 
-/** Runs that many quick seeds. Each must break no promise, and must have had a killed leader and traffic. */
-export async function assertPromisesKept(runs: number): Promise<void> {
+/** Runs that many seeds. Each must break no promise, and must have had a killed leader and traffic. */
+export async function assertPromisesKept(runs: number, length: Length = 'quick'): Promise<void> {
   for (let seed = FIRST_SEED; seed < FIRST_SEED + runs; seed++) {
-    const result = await simulate(seed);
+    const result = await simulate(seed, drawOptions(seed, length));
     expect(
       result.violations,
-      `npm run sim -- --length quick --seed ${seed}\n${result.story.join('\n')}`,
+      `npm run sim -- --length ${length} --seed ${seed}\n${result.story.join('\n')}`,
     ).toEqual([]);
     expect(result.leaderCrashes).toBeGreaterThan(0);
     expect(result.leaderChanges).toBeGreaterThan(0);

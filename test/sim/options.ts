@@ -75,6 +75,8 @@ export interface SimOptions {
   readonly lyingDisks: boolean;
   /** Replicas are added and removed (membership/). There are no workers and no data planes. */
   readonly changesMembers?: true;
+  /** A replica's pause blocks only its main thread, and its keep-alives continue. */
+  readonly hasKeepAlives?: true;
 }
 
 const OTHERS: readonly FaultKind[] = [
@@ -110,9 +112,20 @@ const OTHERS: readonly FaultKind[] = [
 
 const OF_REPLICAS: readonly FaultKind[] = OTHERS.filter((kind) => !/worker|data-plane/.test(kind));
 
-export type Length = 'quick' | 'long' | 'membership';
+const LENGTHS = ['quick', 'long', 'membership', 'blocked'] as const;
 
-export const isLength = (text: string): text is Length => ['quick', 'long', 'membership'].includes(text);
+export type Length = (typeof LENGTHS)[number];
+
+export const isLength = (text: string): text is Length => LENGTHS.some((length) => length === text);
+
+/** The faults of a quick run, and as many that block a replica's main thread or change the leader. */
+function drawBlockedOptions(seed: number): SimOptions {
+  const quick = drawOptions(seed);
+  const kinds: FaultKind[] = ['pause-leader', 'pause-replica', 'pause-replica', 'transfer'];
+  const blocks = drawSchedule(prng(`blocked/${seed}`), kinds, quick.faultyMs, 800);
+  const schedule = [...quick.schedule, ...blocks].sort((a, b) => a.atMs - b.atMs);
+  return { ...quick, hasKeepAlives: true, schedule };
+}
 
 function drawMembershipOptions(seed: number): SimOptions {
   const quick = drawOptions(seed);
@@ -143,6 +156,7 @@ function drawMembershipOptions(seed: number): SimOptions {
 
 export function drawOptions(seed: number, length: Length = 'quick'): SimOptions {
   if (length === 'membership') return drawMembershipOptions(seed);
+  if (length === 'blocked') return drawBlockedOptions(seed);
   const random = prng(`options/${seed}`);
   const isLong = length === 'long';
   const faultyMs = isLong ? 300_000 : 3_000 + random.below(2_500);

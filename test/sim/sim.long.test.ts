@@ -10,6 +10,10 @@ describe('simulated clusters', () => {
     await assertPromisesKept(50);
   });
 
+  it('keep them in 50 runs with blocked replicas and keep-alives', { timeout: 300_000 }, async () => {
+    await assertPromisesKept(50, 'blocked');
+  });
+
   it('notice a disk that calls a write durable before it is', { timeout: 120_000 }, async () => {
     const found: string[] = [];
     for (let seed = 1; seed <= 60 && found.length === 0; seed++)

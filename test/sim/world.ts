@@ -1,5 +1,6 @@
 /** The simulated cluster: production roles, simulated ports. What outlives a process (disks, files) lives here. */
 import { FenceWitness } from '../../chaos/verifiers/fence.ts';
+import { Repeater } from '../../src/adapters/keep-alive/repeater.ts';
 import { KeyFileCipher, secretOpener } from '../../src/adapters/secret-crypto/secret-crypto.ts';
 import { ApiService } from '../../src/api/server/service.ts';
 import { controlPlaneDefaults } from '../../src/control-plane/config.ts';
@@ -8,8 +9,10 @@ import { DATA_PLANE_DEFAULTS } from '../../src/data-plane/config.ts';
 import { DataPlane } from '../../src/data-plane/data-plane.ts';
 import { BatonError, explain } from '../../src/lib/errors.ts';
 import { clusterId, dataPlaneId, replicaId, workerId, type ClusterId } from '../../src/lib/ids.ts';
+import { limits } from '../../src/lib/limits.ts';
 import { prng, type Prng } from '../../src/lib/prng.ts';
 import type { HostCrypto } from '../../src/ports/host-crypto.ts';
+import type { KeepAlive } from '../../src/ports/keep-alive.ts';
 import type { SaveBatch } from '../../src/ports/log-store.ts';
 import type { Logger } from '../../src/ports/system.ts';
 import { VoucherSigner } from '../../src/wire/voucher.ts';
@@ -229,6 +232,20 @@ export class World {
     );
   }
 
+  #keepAlive(main: SimProcess): KeepAlive {
+    const { heartbeatMs, electionTimeoutMs } = this.options.timing;
+    const thread = new SimProcess(main.id, this.scheduler, this.#skewOf(main.id));
+    main.onExit(() => thread.kill());
+    let sentMs = 0;
+    const repeater = new Repeater(
+      { everyMs: heartbeatMs, limitMs: limits.stallTimeouts * electionTimeoutMs },
+      thread.clock,
+      this.network.connect(thread, `replica-${main.id}`),
+      () => sentMs,
+    );
+    return { set: (messages) => repeater.set(messages), postpone: () => void (sentMs = main.clock.now()) };
+  }
+
   startReplica(replica: SimReplica): void {
     if (replica.process?.alive === true || replica.disk.drive.full) return;
     const { process, random, nonce } = this.#begin(replica.id);
@@ -249,6 +266,7 @@ export class World {
         clock: process.clock,
         random,
         raftBus,
+        keepAlive: this.options.hasKeepAlives && this.#keepAlive(process),
         bus,
         callStore: this.callStore?.connect(process),
         store: this.#store(replica, process, random.fork('disk')),

@@ -7,6 +7,7 @@ import { HttpServer } from '../../api/server/http-server.ts';
 import { FileArtifactStore } from '../../adapters/artifact-file/artifact-file.ts';
 import { artifactHttp } from '../../adapters/artifact-http/artifact-http.ts';
 import { NatsSources } from '../../adapters/jetstream/sources.ts';
+import { ThreadKeepAlive } from '../../adapters/keep-alive/keep-alive.ts';
 import { FileLogStore } from '../../adapters/log-file/log-file.ts';
 import { natsBus } from '../../adapters/nats/nats-bus.ts';
 import { watchServerCertificates } from '../../adapters/nats/server-certificates.ts';
@@ -22,6 +23,7 @@ import {
 } from '../../control-plane/config.ts';
 import { ControlPlane } from '../../control-plane/control-plane.ts';
 import type { ProcessFacts } from '../../core/model/process-info.ts';
+import { limits } from '../../lib/limits.ts';
 import type { HostCrypto } from '../../ports/host-crypto.ts';
 import type { Logger } from '../../ports/system.ts';
 import type { Identity } from '../../tls/identity.ts';
@@ -30,7 +32,7 @@ import { watchCondition } from './condition.ts';
 import { artifactDirectory, logDirectory } from './data-directory.ts';
 import { processFacts, watchExpiry } from './facts.ts';
 import { beginProcess } from './lifecycle.ts';
-import { followServers } from './nats-servers.ts';
+import { followServers, type ServerLists } from './nats-servers.ts';
 import { callStoreOf, queueServersOf, serverHealthOf } from './queue.ts';
 import { identityOf } from './tls.ts';
 
@@ -65,6 +67,7 @@ export async function runControlPlane(path: string): Promise<void> {
     logger,
   );
   const bus = natsBus({ ...connection, name: file.replica, system: undefined }, systemClock, logger);
+  const keepAlive = keepAliveOf(file, lists, logger);
   const artifacts = artifactHttp(file.tokens.replica, identity);
   const callStore = callStoreOf(file, lists, identity, logger, file.queue);
   const queueServers = queueServersOf(file, lists, identity, logger);
@@ -82,6 +85,7 @@ export async function runControlPlane(path: string): Promise<void> {
       clock: systemClock,
       random: systemRandom(),
       raftBus,
+      keepAlive,
       bus,
       callStore,
       queueServers,
@@ -102,6 +106,7 @@ export async function runControlPlane(path: string): Promise<void> {
     await replica.stop();
     await Promise.allSettled([
       raftBus.close(),
+      keepAlive.close(),
       bus.close(),
       callStore.close(),
       queueServers?.close(),
@@ -110,6 +115,13 @@ export async function runControlPlane(path: string): Promise<void> {
     ]);
   });
   process.exit(0);
+}
+
+function keepAliveOf(file: ControlPlaneFile, lists: ServerLists, logger: Logger): ThreadKeepAlive {
+  const { nats, raft, tls } = file;
+  const login = { user: nats.user, password: nats.password, name: `${file.replica} keep-alive` };
+  const timing = { everyMs: raft.heartbeatMs, limitMs: limits.stallTimeouts * raft.electionTimeoutMs };
+  return new ThreadKeepAlive({ ...lists.bus, login, tls, timing }, logger);
 }
 
 /** The file is read when a key is needed, so a replica notices a new key without a restart. */

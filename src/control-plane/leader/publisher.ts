@@ -32,6 +32,7 @@ export class Publisher implements LeaderService {
   readonly #alarm: Alarm;
   #tickedMs = 0;
   #nextBeaconMs = 0;
+  #resumedMs = 0;
   /** The first sandbox that was created in this term, until its endpoint is published. */
   #firstCreated: SandboxId | undefined;
 
@@ -77,10 +78,25 @@ export class Publisher implements LeaderService {
 
   #tick(): void {
     const { ports, loop, leader } = this.#term;
+    this.#noticeStall();
     this.#tickedMs = ports.clock.now();
     if (this.#tickedMs >= this.#nextBeaconMs) this.#beacon();
-    loop.bulk(() => leader.tick(ports.clock.now()));
+    loop.bulk(() => {
+      this.#noticeStall();
+      leader.tick(ports.clock.now());
+    });
     this.#alarm.set(this.#nextBeaconMs);
+  }
+
+  /** Keep-alives preserve the term of a blocked leader, which must not take its own silence for that of its workers. */
+  #noticeStall(): void {
+    const { ports, config, leader, isOver } = this.#term;
+    const nowMs = ports.clock.now();
+    const lateMs = Math.round(nowMs - Math.max(this.#nextBeaconMs, this.#resumedMs));
+    if (isOver || lateMs < config.electionTimeoutMs) return;
+    this.#resumedMs = nowMs;
+    leader.resumed(nowMs);
+    ports.logger.warn({ lateMs }, 'the leader was blocked or short of CPU; cold starts were delayed');
   }
 
   #carryOut(effect: LeaderEffect): void {

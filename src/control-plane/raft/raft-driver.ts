@@ -30,6 +30,7 @@ import type {
 } from '../../core/raft/types.ts';
 import type { ReplicaId } from '../../lib/ids.ts';
 import type { BusSubscription } from '../../ports/bus.ts';
+import type { KeepAliveMessage } from '../../ports/keep-alive.ts';
 import {
   decodeMetadataCommand,
   decodeMetadataSnapshot,
@@ -49,6 +50,7 @@ import { refusal } from './proposal-errors.ts';
 import { RaftWaiters } from './raft-waiters.ts';
 import { RaftWarnings } from './raft-warnings.ts';
 import type { ReplicaIdentity } from './replica-identity.ts';
+import { tickAfterReading } from './tick.ts';
 import type { TurnLoop } from '../loop/turn-loop.ts';
 
 const NO_PAYLOAD: Uint8Array = new Uint8Array(0);
@@ -92,6 +94,7 @@ export class RaftDriver {
   #subscription: BusSubscription | undefined;
   readonly #alarm: Alarm;
   #tickedMs = 0;
+  #areKeepAlivesStale = false;
   #stopped = false;
 
   private constructor(
@@ -166,10 +169,8 @@ export class RaftDriver {
   }
 
   #tick(): void {
-    const { clock } = this.#ports;
-    this.#tickedMs = clock.now();
-    // Ticks after the messages that wait in the socket: otherwise a replica that was paused would take its own pause for the leader's silence.
-    clock.soon(() => this.#loop.raft(() => this.#raft.tick(clock.now())));
+    this.#tickedMs = this.#ports.clock.now();
+    tickAfterReading(this.#config, this.#ports.clock, this.#loop, (nowMs) => this.#raft.tick(nowMs));
   }
 
   /** At the end of each turn: carry out what the core wants, until it wants nothing. */
@@ -177,6 +178,7 @@ export class RaftDriver {
     if (this.#stopped) return;
     this.#raft.heartbeatIfDue(this.#ports.clock.now());
     for (let ready; (ready = this.#raft.takeReady()) !== undefined;) this.#carryOut(ready);
+    if (this.#areKeepAlivesStale) this.#renewKeepAlives();
     this.#alarm.set(Math.max(this.#raft.nextDueMs, this.#tickedMs + this.#config.tickMs));
   }
 
@@ -187,6 +189,7 @@ export class RaftDriver {
     for (const entry of ready.committed) if (!this.#apply(entry)) return;
     for (const { ctx, index } of ready.reads) this.#finishRead(ctx, index);
     if (ready.probe !== undefined) this.#probe(ready.probe);
+    if (ready.changed || ready.persist?.identity !== undefined) this.#areKeepAlivesStale = true;
     if (ready.changed) this.#onChanged(this.#raft.status());
     this.#compaction.consider(this.#state, this.#lastAppliedTerm);
   }
@@ -202,9 +205,22 @@ export class RaftDriver {
   }
 
   #send(message: RaftMessage): void {
-    const { raftBus } = this.#ports;
-    const payload = encodeRaftMessage(message, raftBus.status().server);
-    raftBus.publish(this.#peers.get(message.to) ?? this.#subjects.raft(message.to, message.from), payload);
+    const { subject, payload } = this.#encode(message);
+    this.#ports.raftBus.publish(subject, payload);
+    this.#ports.keepAlive?.postpone();
+  }
+
+  #encode(message: RaftMessage): KeepAliveMessage {
+    return {
+      subject: this.#peers.get(message.to) ?? this.#subjects.raft(message.to, message.from),
+      payload: encodeRaftMessage(message, this.#ports.raftBus.status().server),
+    };
+  }
+
+  #renewKeepAlives(): void {
+    const messages = this.#raft.keepAlives();
+    this.#areKeepAlivesStale = messages === undefined;
+    this.#ports.keepAlive?.set((messages ?? []).map((message) => this.#encode(message)));
   }
 
   #persist(persist: Persist, after: readonly RaftMessage[]): void {
@@ -387,6 +403,7 @@ export class RaftDriver {
   async stop(): Promise<void> {
     this.#stopped = true;
     this.#alarm.stop();
+    this.#ports.keepAlive?.set([]);
     this.#subscription?.unsubscribe();
     this.#detector.stop();
     this.#waiters.stop();

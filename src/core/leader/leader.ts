@@ -160,6 +160,11 @@ export class Leader {
     if (up) s.busUpSinceMs = nowMs;
   }
 
+  /** The replica was blocked, so reports wait in its socket. No process counts as silent until they are read. */
+  resumed(nowMs: number): void {
+    this.#at(nowMs).nextLivenessMs = nowMs + this.#s.options.overdueMs;
+  }
+
   /** When the tick after one at `tickedMs` is due. Every input may change it. */
   nextTickMs(tickedMs: number): number {
     const s = this.#s;

@@ -59,17 +59,12 @@ export function startVote(s: RaftState): void {
 }
 
 function ask(s: RaftState, pre: boolean): void {
+  for (const { id } of s.otherVoters) s.send(id, voteRequest(s, pre));
+}
+
+export function voteRequest(s: RaftState, pre: boolean): RaftBody {
   const { lastIndex, lastTerm } = s.log;
-  for (const { id } of s.otherVoters) {
-    s.send(id, {
-      kind: 'vote-request',
-      pre,
-      lastIndex,
-      lastTerm,
-      hint: s.campaignHint,
-      force: s.campaignForce,
-    });
-  }
+  return { kind: 'vote-request', pre, lastIndex, lastTerm, hint: s.campaignHint, force: s.campaignForce };
 }
 
 /** Our own vote became durable. */

@@ -33,6 +33,8 @@ export class Peer {
   lastHeardMs: number = Number.NEGATIVE_INFINITY;
   /** Highest confirmation round that this peer echoed in the leader's term. */
   ackedRound = 0;
+  /** When it last echoed no new round, as in a keep-alive or in the reply to one. */
+  repeatedMs: number = Number.NEGATIVE_INFINITY;
 
   constructor(id: ReplicaId) {
     this.id = id;

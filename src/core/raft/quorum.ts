@@ -3,8 +3,10 @@
  *
  *   QU1  an entry commits when a majority of voters holds it durably and it is of the leader's own term (Raft, figure 8);
  *   QU2  every message of the leader carries a confirmation round; CheckQuorum and ReadIndex count echoes of rounds;
- *   QU3  a learner, or a replica without a vote, counts for nothing here.
+ *   QU3  a learner, or a replica without a vote, counts for nothing here;
+ *   QU4  keep-alives show that a round is late because a replica is busy, not because of the network. They delay the step-down, for a limited time.
  */
+import { limits } from '../../lib/limits.ts';
 import { announceRemoval } from './changes.ts';
 import type { Peer } from './progress.ts';
 import { serveConfirmedReads } from './reads.ts';
@@ -21,10 +23,18 @@ const QUORUM_PATIENCE = 2;
 
 export function tickLeader(s: RaftState): void {
   if (s.quorum === 1) s.quorumContactMs = s.nowMs;
-  const patienceMs = QUORUM_PATIENCE * s.backoff.timeoutMs(s.nowMs);
+  const patienceMs = patienceMsOf(s);
   if (s.nowMs - s.quorumContactMs > patienceMs) return becomeFollower(s, s.term, '');
   if (s.transfer !== undefined && s.nowMs >= s.transfer.deadlineMs) s.transfer = undefined;
   if (s.nowMs >= s.nextHeartbeatMs) s.wantHeartbeat = true;
+}
+
+/** QU4. */
+function patienceMsOf(s: RaftState): number {
+  const usualMs = QUORUM_PATIENCE * s.backoff.timeoutMs(s.nowMs);
+  if (s.nowMs - s.quorumContactMs <= usualMs) return usualMs;
+  const waiting = s.otherVoters.filter((peer) => peer.voter && s.nowMs - peer.repeatedMs <= usualMs);
+  return waiting.length + 1 >= s.quorum ? limits.stallTimeouts * s.config.electionTimeoutMs : usualMs;
 }
 
 export function beginRound(s: RaftState): void {
@@ -37,7 +47,10 @@ export function beginRound(s: RaftState): void {
 
 /** QU2: a peer that answers in our term followed us at the moment the round began. */
 export function noteRound(s: RaftState, peer: Peer, round: number): void {
-  if (round <= peer.ackedRound) return;
+  if (round <= peer.ackedRound) {
+    peer.repeatedMs = s.nowMs;
+    return;
+  }
   peer.ackedRound = Math.min(round, s.round);
   confirmRounds(s);
 }

@@ -17,6 +17,7 @@ import {
   tickElection,
 } from './election.ts';
 import { continueTransfer, flushLeader } from './feeding.ts';
+import { keepAlives } from './keep-alive.ts';
 import type { Address, Membership, MembershipChange } from './membership.ts';
 import type { Peer } from './progress.ts';
 import { maybeCommit, tickLeader } from './quorum.ts';
@@ -242,6 +243,11 @@ export class Raft {
   /** The shell stored a snapshot of applied state and dropped entries below `keepFrom`. */
   compacted(snapshot: Snapshot, keepFrom: number): void {
     this.#s.log.compact(snapshot, keepFrom);
+  }
+
+  /** They change only with `Ready.changed` or a new identity. Undefined: ask again after the next write. */
+  keepAlives(): RaftMessage[] | undefined {
+    return keepAlives(this.#s);
   }
 
   takeReady(): Ready | undefined {

@@ -279,8 +279,18 @@ export class RaftState {
     this.#appliedTo = snapshot.index;
   }
 
+  /** ST1: messages need not wait for a write. */
+  get maySend(): boolean {
+    return this.isHardDurable && !this.#identityDirty;
+  }
+
   send(to: ReplicaId, body: RaftBody): void {
-    const message: RaftMessage = {
+    const waits = !this.maySend || body.kind === 'snapshot-reply';
+    (waits ? this.#afterPersist : this.#messages).push(this.message(to, body));
+  }
+
+  message(to: ReplicaId, body: RaftBody): RaftMessage {
+    return {
       cluster: this.config.cluster,
       epoch: this.epoch,
       memberHash: this.membership.foundersHash,
@@ -293,8 +303,6 @@ export class RaftState {
       body,
       ...(this.membership.index > 0 && { hasMembership: true }),
     };
-    const waits = !this.isHardDurable || this.#identityDirty || body.kind === 'snapshot-reply';
-    (waits ? this.#afterPersist : this.#messages).push(message);
   }
 
   /** Takes what the shell has to do next; undefined when there is nothing. */

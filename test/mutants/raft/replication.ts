@@ -258,8 +258,8 @@ export const replication: readonly Mutant[] = [
     edits: [
       {
         file: STATE,
-        find: " || this.#identityDirty || body.kind === 'snapshot-reply';",
-        replace: ' || this.#identityDirty;',
+        find: "!this.maySend || body.kind === 'snapshot-reply';",
+        replace: '!this.maySend;',
       },
     ],
     checks: ['golden', 'sim'],

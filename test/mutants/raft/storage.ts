@@ -37,8 +37,8 @@ export const storage: readonly Mutant[] = [
     edits: [
       {
         file: STATE,
-        find: 'const waits = !this.isHardDurable || this.#identityDirty ||',
-        replace: 'const waits = this.#identityDirty ||',
+        find: 'return this.isHardDurable && !this.#identityDirty;',
+        replace: 'return !this.#identityDirty;',
       },
     ],
     checks: ['sim', 'golden'],

@@ -538,6 +538,11 @@ export const LIMIT_ENTRIES: Readonly<Record<keyof typeof limits, LimitEntry>> = 
   replicas: [CLUSTER, 'Replicas, including those that have no vote yet', error('conflict')],
   removedReplicas: [CLUSTER, 'Removed replicas whose ids are refused', 'The oldest id is forgotten.'],
   raftProposals: [CLUSTER, 'Changes waiting to be committed', error('unavailable')],
+  stallTimeouts: [
+    CLUSTER,
+    'Election timeouts for which a blocked replica keeps its term',
+    'Another leader is elected.',
+  ],
   drainMoves: [CLUSTER, 'Sandboxes being moved off draining workers at once', 'Further moves wait.'],
   drainReasons: [CLUSTER, 'Reasons listed for a blocked drain', 'Further reasons are omitted.'],
   tableViewRows: [

@@ -2,29 +2,12 @@
  * A thread of the worker in the keeper's namespaces. It makes the system calls for jails, in the order of their calls: namespaces belong to
  * threads, and the worker's event loop must not wait for the kernel's locks.
  */
-import { existsSync } from 'node:fs';
-import { createRequire } from 'node:module';
-import { fileURLToPath } from 'node:url';
-import { Worker } from 'node:worker_threads';
 import { BatonError } from '../../../lib/errors.ts';
+import { startThread } from '../../../os/thread.ts';
 import type { Call, Calls, Reply } from './calls.ts';
 
-const at = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
-/** Its garbage is small and short-lived. */
-const OPTIONS = { execArgv: [], trackUnmanagedFds: false, resourceLimits: { maxYoungGenerationSizeMb: 3 } };
-
-function startThread(): Worker {
-  const built = ['../../../../processes/keeper-thread.cjs', './keeper-thread.js'].map(at).find(existsSync);
-  if (built !== undefined) return new Worker(built, OPTIONS);
-  // For code that runs from its sources.
-  const source = at('./keeper-thread.ts');
-  const files = [createRequire(source).resolve('tsx/cjs'), source];
-  const code = files.map((file) => `require(${JSON.stringify(file)});`).join('');
-  return new Worker(code, { eval: true, ...OPTIONS });
-}
-
 export class KeeperThread {
-  readonly #thread = startThread();
+  readonly #thread = startThread(new URL('./keeper-thread', import.meta.url));
   readonly #pending = new Map<number, (reply: Reply) => void>();
   #count = 0;
   /** Why it takes no more calls. */

@@ -1,0 +1,51 @@
+/** Decides when keep-alives are sent. */
+import type { Bus } from '../../ports/bus.ts';
+import type { KeepAliveMessage } from '../../ports/keep-alive.ts';
+import type { Clock, Timer } from '../../ports/system.ts';
+
+export interface RepeaterOptions {
+  /** The owner's usual interval between two messages. */
+  readonly everyMs: number;
+  /** An owner that is silent for this long is stuck, and must not appear healthy. */
+  readonly limitMs: number;
+}
+
+/** In intervals: the owner's own message may be a little late. */
+const FIRST_AFTER = 1.5;
+
+export class Repeater {
+  readonly #options: RepeaterOptions;
+  readonly #clock: Pick<Clock, 'now' | 'after'>;
+  readonly #bus: Pick<Bus, 'publish'>;
+  readonly #sentMs: () => number;
+  #messages: readonly KeepAliveMessage[] = [];
+  #timer: Timer | undefined;
+
+  /** @param sentMs when the owner last published a message */
+  constructor(
+    options: RepeaterOptions,
+    clock: Pick<Clock, 'now' | 'after'>,
+    bus: Pick<Bus, 'publish'>,
+    sentMs: () => number,
+  ) {
+    this.#options = options;
+    this.#clock = clock;
+    this.#bus = bus;
+    this.#sentMs = sentMs;
+  }
+
+  set(messages: readonly KeepAliveMessage[]): void {
+    this.#messages = messages;
+    this.#timer?.cancel();
+    if (messages.length > 0) this.#check();
+  }
+
+  #check(): void {
+    const { everyMs, limitMs } = this.#options;
+    const silentMs = this.#clock.now() - this.#sentMs();
+    const leftMs = Math.ceil(FIRST_AFTER * everyMs - silentMs);
+    if (leftMs <= 0 && silentMs < limitMs)
+      for (const { subject, payload } of this.#messages) this.#bus.publish(subject, payload);
+    this.#timer = this.#clock.after(leftMs > 0 ? leftMs : everyMs, () => this.#check());
+  }
+}
