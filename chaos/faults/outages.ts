@@ -53,7 +53,12 @@ export async function suspendLeader(play: Play, random: Prng): Promise<void> {
 }
 
 /** An operator transfers leadership: another replica leads, and the old leader becomes a follower. */
-export async function transferLeader(play: Play): Promise<void> {
+export function transferLeader(play: Play): Promise<void> {
+  return transferLeaderTo(play, '');
+}
+
+/** @param to empty: the leader chooses. With a name, a repeated call cannot transfer it twice */
+export async function transferLeaderTo(play: Play, to: string): Promise<void> {
   const { stage, chronicle, observer } = play;
   const { id, term } = chronicle.leader;
   await play.fault('leader-transfer', id, async () => {
@@ -62,7 +67,7 @@ export async function transferLeader(play: Play): Promise<void> {
       const found = chronicle.leaderAfter(term);
       // A transfer may be refused or time out: an operator repeats it.
       if (found === undefined)
-        await stage.replica(id).client.call('transferLeadership', { to: '' }).catch(orAgain);
+        await stage.replica(id).client.call('transferLeadership', { to }).catch(orAgain);
       return found;
     });
     return `${next.id} leads term ${next.term}`;

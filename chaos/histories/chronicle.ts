@@ -85,8 +85,8 @@ export class Chronicle {
   }
 
   /** The leader of the highest term; term 0: there was none. */
-  get leader(): { readonly id: string; readonly term: number } {
-    return this.#leaders.at(-1) ?? { id: '', term: 0 };
+  get leader(): Omit<LeaderSpan, 'toMs'> {
+    return this.#leaders.at(-1) ?? { id: '', term: 0, fromMs: 0 };
   }
 
   get leaderChanges(): number {

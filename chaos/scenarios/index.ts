@@ -12,6 +12,7 @@ import { leaderPartition } from './leader-partition.ts';
 import { partialPartition } from './partial-partition.ts';
 import { pausedSandboxes } from './paused-sandboxes.ts';
 import { sandboxLink } from './sandbox-link.ts';
+import { slowLeader } from './slow-leader.ts';
 import { slowLink } from './slow-link.ts';
 import { workerPartitionHeal } from './worker-partition-heal.ts';
 import { membership } from './membership.ts';
@@ -42,6 +43,7 @@ export const scenarios: readonly Scenario[] = [
   leaderKill,
   leaderPause,
   leaderTransfer,
+  slowLeader,
   natsKill,
   natsPause,
   dataPlaneKill,
