@@ -28,7 +28,6 @@ export type ThreadUpdate =
 export class ThreadKeepAlive implements KeepAlive {
   readonly #logger: Logger;
   #data: ThreadData;
-  /** Starts with the first message: a single replica needs none. */
   #thread: Worker | undefined;
   #isPostponing = false;
 
@@ -41,8 +40,13 @@ export class ThreadKeepAlive implements KeepAlive {
     });
   }
 
+  /** Otherwise the thread starts with the first message. With little CPU that takes seconds, in which a term could end. */
+  start(): void {
+    this.#thread ??= this.#newThread();
+  }
+
   set(messages: readonly KeepAliveMessage[]): void {
-    if (messages.length > 0) this.#thread ??= this.#start();
+    if (messages.length > 0) this.start();
     // A view would be copied with its whole buffer.
     const copies = messages.map(({ subject, payload }) => ({ subject, payload: Uint8Array.from(payload) }));
     this.#post({ kind: 'messages', messages: copies });
@@ -66,7 +70,7 @@ export class ThreadKeepAlive implements KeepAlive {
     this.#thread?.postMessage(update, []);
   }
 
-  #start(): Worker {
+  #newThread(): Worker {
     const thread = startThread(new URL('./keep-alive-thread', import.meta.url), this.#data);
     thread.once('error', (error) => {
       this.#logger.error(

@@ -121,7 +121,9 @@ function keepAliveOf(file: ControlPlaneFile, lists: ServerLists, logger: Logger)
   const { nats, raft, tls } = file;
   const login = { user: nats.user, password: nats.password, name: `${file.replica} keep-alive` };
   const timing = { everyMs: raft.heartbeatMs, limitMs: limits.stallTimeouts * raft.electionTimeoutMs };
-  return new ThreadKeepAlive({ ...lists.bus, login, tls, timing }, logger);
+  const keepAlive = new ThreadKeepAlive({ ...lists.bus, login, tls, timing }, logger);
+  if (file.members.length > 1) keepAlive.start();
+  return keepAlive;
 }
 
 /** The file is read when a key is needed, so a replica notices a new key without a restart. */
