@@ -48,14 +48,6 @@ def warm_up():
         sys.modules["django.urls"].get_resolver().url_patterns
 
 
-def keep_temporary_directories():
-    """Clones share them, and the first one to exit would remove them."""
-    directory = getattr(sys.modules.get("tempfile"), "TemporaryDirectory", ())
-    for finalizer, entry in list(weakref.finalize._registry.items()):
-        if isinstance(entry.weakref(), directory):
-            finalizer.detach()
-
-
 def become_template(own_files=()):
     """Returns in each clone, and never in the template. Its result continues the application in the process that serves."""
     warm_up()
@@ -66,7 +58,6 @@ def become_template(own_files=()):
     after_resume = find_hooks("after_resume")
     # Libraries such as OpenBLAS stop their threads at the first fork, and start them again on demand.
     os.waitpid(os.fork() or os._exit(0), 0)
-    keep_temporary_directories()
     sys.stdout.flush()
     sys.stderr.flush()
     # The collector of a clone would write to every object, and so copy it (https://docs.python.org/3/library/gc.html#gc.freeze).
@@ -113,10 +104,13 @@ def become_clone(out, err, inbound, outbound, ends):
     for fd in ends:
         if fd not in (inbound, outbound):
             os.close(fd)
+    directory = os.getcwd()
+    os.chroot(begin["root"])
+    os.chdir(directory)
     for file in begin["reopened"]:
-        is_output = "position" not in file
-        own = os.open("/proc/self/fd/%d" % file["from"], os.O_WRONLY if is_output else os.O_RDONLY)
-        if not is_output:
+        path = "/proc/self/fd/%d" % file["from"] if "from" in file else os.readlink("/proc/self/fd/%d" % file["fd"])
+        own = os.open(path, file["flags"])
+        if file["position"] > 0:
             os.lseek(own, file["position"], os.SEEK_SET)
         os.dup2(own, file["fd"], inheritable=False)
         os.close(own)

@@ -25,6 +25,7 @@ const PROTOTYPES = {
   alarm: 'unsigned int alarm(unsigned int)',
   getpid: 'int getpid()',
   setsid: 'int setsid()',
+  chroot: 'int chroot(const char *)',
   waitpid: 'int waitpid(int, void *, int)',
   pipe: 'int pipe2(void *, int)',
   dup: 'int dup3(int, int, int)',
@@ -87,6 +88,15 @@ export class Forker {
         return isHandled;
       },
     });
+  }
+
+  /** The working directory keeps its path. */
+  changeRoot(root: string): void {
+    const directory = process.cwd();
+    this.#checked('chroot', this.#c.chroot(root));
+    process.chdir(directory);
+    // A Node that is installed there is a mount in the jail's /tmp, and the clone's /tmp lacks it.
+    if (process.execPath.startsWith('/tmp/')) process.execPath = `/proc/1/root${process.execPath}`;
   }
 
   exit(code: number): void {

@@ -34,13 +34,14 @@ export type FromTemplate =
   /** From the shell around the template, which keeps the jail alive for the clones. */
   | { readonly kind: 'exited' };
 
-/** A descriptor of the template that each clone opens again, so that they share no position and no log. */
+/** A descriptor of the template that each clone opens again, so that they share no file, no position and no log. */
 export interface Reopened {
   readonly fd: number;
-  /** The clone's descriptor of the file: `fd` itself, or its stdout or stderr. */
-  readonly from: number;
-  /** Undefined: it is an output. */
-  readonly position?: number;
+  /** The clone's descriptor of the file: its stdout or stderr, or `fd` itself for a deleted file. Undefined: the file's path in its root. */
+  readonly from?: number;
+  /** Of open(2). */
+  readonly flags: number;
+  readonly position: number;
 }
 
 /** The first command to a clone, sent once it is in its cgroup. It responds like a shim to a start. */
@@ -48,6 +49,8 @@ export interface BeginClone {
   readonly kind: 'begin';
   readonly sandbox: string;
   readonly listen: { readonly path: string } | { readonly host: string; readonly port: number };
+  /** The directory that becomes its root. */
+  readonly root: string;
   readonly reopened: readonly Reopened[];
 }
 

@@ -2,7 +2,16 @@
  * A shim that loads its function and then only forks (docs/internals/adr/0045-clones.md). While it forks it never returns to the event loop,
  * so no timer of the function runs in it, and all clones begin in the same state.
  */
-import { closeSync, existsSync, openSync, readdirSync, readFileSync, readSync, writeSync } from 'node:fs';
+import {
+  closeSync,
+  existsSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  readlinkSync,
+  readSync,
+  writeSync,
+} from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { devNull } from 'node:os';
 import { setImmediate as nextTurn } from 'node:timers/promises';
@@ -81,13 +90,16 @@ export class Template {
     // Until the worker has moved this process, each page that it writes is charged to the template.
     forker.replace(CHANNEL, commands.reader);
     const [line = ''] = linesOf(CHANNEL);
-    const { sandbox, listen, reopened } = JSON.parse(line) as BeginClone;
+    const { sandbox, listen, root, reopened } = JSON.parse(line) as BeginClone;
     forker.replace(STDOUT, out.writer);
     forker.replace(STDERR, err.writer);
     for (const fd of ends) if (fd !== replies.writer) closeSync(fd);
-    for (const { fd, from, position } of reopened) {
-      const own = openSync(`/proc/self/fd/${from}`, position === undefined ? 'a' : 'r');
-      if (position !== undefined) forker.seek(own, position);
+    forker.changeRoot(root);
+    for (const { fd, from, flags, position } of reopened) {
+      const path =
+        from === undefined ? readlinkSync(`/proc/self/fd/${fd}`, 'buffer') : `/proc/self/fd/${from}`;
+      const own = openSync(path, flags);
+      if (position > 0) forker.seek(own, position);
       forker.replace(fd, own);
       closeSync(own);
     }

@@ -24,14 +24,14 @@ export async function beginClone(
   { clock, beganMs }: { readonly clock: Clock; readonly beganMs: number },
 ): Promise<StartedSandbox> {
   const { lifecycle } = running;
-  const { address, reopened, pid } = clone;
+  const { address, root, reopened, pid } = clone;
   const forkedMs = clock.now();
   const channel = new Shim(clone, clone.replies, clone.commands);
   if (request.spec.runtime === 'javascript') running.shim = channel;
   else running.python = channel;
   if ('port' in address.inside) running.port = address.inside.port;
   if (address.host !== undefined) running.host = address.host;
-  channel.send({ kind: 'begin', sandbox: request.sandbox, listen: address.inside, reopened });
+  channel.send({ kind: 'begin', sandbox: request.sandbox, listen: address.inside, root, reopened });
   const answer = await channel.answered;
   if (answer.kind === 'failed') throw new BatonError('trial-failed', answer.message);
   const isReachable = async (): Promise<boolean> => lifecycle.isEnding || address.isReachable();

@@ -1,4 +1,4 @@
-/** One fork of a template: its process, which is not a child of the worker, and its place, which is a cgroup in the template's jail. */
+/** One fork of a template: its process, which is not a child of the worker, and its place, which is a cgroup and a root directory in the template's jail. */
 import { EventEmitter } from 'node:events';
 import { closeSync, constants, fstatSync, openSync } from 'node:fs';
 import { Socket } from 'node:net';
@@ -19,15 +19,18 @@ export interface CloneParts {
   readonly pipes: readonly number[];
   readonly group: CloneGroup;
   readonly address: CloneAddress;
+  /** As the jail sees it. */
+  readonly root: string;
   readonly reopened: readonly Reopened[];
   readonly memoryLimitMiB: number;
   /** Called once, when its cgroup is removed. */
-  readonly onClosed: () => void;
+  readonly onClosed: () => Promise<void>;
 }
 
 export class Clone extends EventEmitter implements SandboxProcess, Enclosure {
   readonly pid: number;
   readonly address: CloneAddress;
+  readonly root: string;
   readonly reopened: readonly Reopened[];
   readonly stdio: readonly Socket[];
   readonly stdout: Socket;
@@ -48,6 +51,7 @@ export class Clone extends EventEmitter implements SandboxProcess, Enclosure {
     this.#parts = parts;
     this.pid = parts.pid;
     this.address = parts.address;
+    this.root = parts.root;
     this.reopened = parts.reopened;
     [this.stdout, this.stderr, this.commands, this.replies] = openPipes(parts);
     this.stdio = [this.commands, this.stdout, this.stderr, this.replies];
@@ -116,7 +120,7 @@ export class Clone extends EventEmitter implements SandboxProcess, Enclosure {
     for (const output of [this.stdout, this.stderr]) if (output.listenerCount('data') === 0) output.destroy();
     await group.remove();
     address.release();
-    onClosed();
+    await onClosed();
   }
 }
 

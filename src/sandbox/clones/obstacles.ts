@@ -16,6 +16,10 @@ const TCP_ROW = /^ *\d+: \w+:(\w{4}) \w+:(\w{4}) (\w\w)(?: +\S+){5} +(\d+)/gm;
 const [ESTABLISHED, LISTENING] = ['01', '0A'];
 /** A mapping that a fork does not copy (proc_pid_maps(5)). */
 const SHARED_MEMORY = /^\S+ rw.s /m;
+/** Its bit in `CapEff` (capabilities(7)). */
+const CAP_SYS_CHROOT = 1n << 18n;
+/** O_PATH, which Node lacks, and the other flags of open(2) that a clone repeats. */
+const REOPEN_FLAGS = 0o10_000_000 | constants.O_WRONLY | constants.O_RDWR | constants.O_APPEND;
 const CLOSE_IT = 'close it in the hook, or open it at the first request';
 
 /** A script may start Python, so an unknown command is tried. */
@@ -63,6 +67,8 @@ export function examineTemplate(
   for (let one: JailedProcess | undefined = template; one !== undefined; one = parentOf(one, all))
     around.add(one);
   if (all.length > around.size) return 'it has started another process; start it after the clone begins';
+  if (!canChangeRoot(template.pid))
+    return 'it has changed its user or its root directory; do that after the clone begins';
   const reopened: Reopened[] = [];
   for (const fd of readdirSync(`/proc/${template.pid}/fd`).map(Number)) {
     const found = ownFiles.includes(fd) ? undefined : examineFile(template.pid, fd);
@@ -74,6 +80,11 @@ export function examineTemplate(
   return reopened;
 }
 
+function canChangeRoot(pid: number): boolean {
+  const [, effective = '0'] = /^CapEff:\t(\w+)/m.exec(textOf(`/proc/${pid}/status`)) ?? [];
+  return (BigInt(`0x${effective}`) & CAP_SYS_CHROOT) !== 0n && readlinkSync(`/proc/${pid}/root`) === '/';
+}
+
 const parentOf = ({ parent }: JailedProcess, all: readonly JailedProcess[]): JailedProcess | undefined =>
   all.find(({ pid }) => pid === parent);
 
@@ -82,18 +93,20 @@ function examineFile(pid: number, fd: number): string | Reopened | undefined {
   const targetOf = (one: number): string => readlinkSync(`/proc/${pid}/fd/${one}`);
   const target = targetOf(fd);
   const output = [1, 2].find((one) => targetOf(one) === target);
-  if (output !== undefined) return { fd, from: output };
+  if (output !== undefined) return { fd, from: output, flags: constants.O_WRONLY, position: 0 };
   const file = statSync(`/proc/${pid}/fd/${fd}`);
   if (file.isSocket()) return describeSocket(pid, file.ino);
   if (file.isFIFO()) return 'an open pipe';
   if (target.startsWith('anon_inode:')) return `an event loop or a file watcher (${target})`;
-  if (!file.isFile()) return undefined;
+  if (!file.isFile() && !file.isDirectory()) return undefined;
   const [, position = '', flags = ''] =
     /^pos:\t(\d+)\nflags:\t(\d+)/.exec(textOf(`/proc/${pid}/fdinfo/${fd}`)) ?? [];
   const mode = Number.parseInt(flags, 8);
-  if ((mode & constants.O_APPEND) !== 0) return undefined;
-  if ((mode & (constants.O_WRONLY | constants.O_RDWR)) !== 0) return `${target} open for writing`;
-  return { fd, from: fd, position: Number(position) };
+  const isDeleted = target.endsWith(' (deleted)');
+  const isWritten = (mode & (constants.O_WRONLY | constants.O_RDWR)) !== 0;
+  if (isWritten && (isDeleted || (mode & constants.O_APPEND) === 0)) return `${target} open for writing`;
+  const reopened = { fd, flags: mode & REOPEN_FLAGS, position: Number(position) };
+  return isDeleted ? { from: fd, ...reopened } : reopened;
 }
 
 function tcpSockets(pid: number): readonly { local: number; remote: number; state: string; inode: number }[] {

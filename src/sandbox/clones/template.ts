@@ -2,7 +2,7 @@
  * A process that has loaded one revision in a jail, and forks sandboxes (docs/internals/adr/0045-clones.md).
  *
  *   TP1  a pid that the template reports counts only if it is found in the jail's cgroup;
- *   TP2  a clone is in its own cgroup before it runs code of the function;
+ *   TP2  a clone is in its own cgroup and root directory before it runs code of the function;
  *   TP3  the jail lasts until the template and all its clones have ended.
  */
 import { once } from 'node:events';
@@ -22,7 +22,7 @@ import type { Hints, Place, Places } from '../process/place.ts';
 import { send } from '../process/proc.ts';
 import { Clone } from './clone.ts';
 import { examineTemplate, jailedProcesses, NOT_COVERED } from './obstacles.ts';
-import type { CloneSite } from './site.ts';
+import type { CloneRoots, CloneSite } from './site.ts';
 import { templateCommand } from './template-command.ts';
 
 const LISTENING_POLL_MS = 100;
@@ -58,6 +58,7 @@ export class Template {
   #onLoaded: (loaded: Loaded) => void = () => undefined;
   #place: Place | undefined;
   #site: CloneSite | undefined;
+  #roots: CloneRoots | undefined;
   #hints: Hints | undefined;
   #channel: Socket | undefined;
   #exited: Promise<unknown> | undefined;
@@ -101,7 +102,7 @@ export class Template {
       const loaded = new Promise<Loaded>((resolve) => (this.#onLoaded = resolve));
       await this.#launch();
       const outcome = await Promise.race([this.ended, loaded]);
-      if (typeof outcome !== 'string') this.#examine(outcome);
+      if (typeof outcome !== 'string') await this.#examine(outcome);
     } catch (error) {
       this.end(`its template did not start: ${explain(error)}`);
     }
@@ -162,7 +163,7 @@ export class Template {
       this.#channel.write(`${JSON.stringify(message)}\n`);
   }
 
-  #examine(loaded: Loaded): void {
+  async #examine(loaded: Loaded): Promise<void> {
     const { memoryLimitMiB = MEMORY_LIMIT_MIB } = this.#request.spec;
     const all = jailedProcesses(this.#site?.members() ?? []);
     const own = all.find(({ inside }) => inside === loaded.pid);
@@ -173,12 +174,22 @@ export class Template {
     this.#reopened = found;
     this.pid = own.pid;
     if (this.#request.secrets) this.#place?.eraseVariables?.();
+    this.#roots = await this.#site?.openRoots(own.pid);
+    // A failure here is remembered, unlike that of a fork. The kernel stacks at most two overlays, and a clone's is the second.
+    await this.#roots?.make(0).catch((error: unknown) => {
+      this.end(
+        `its clones cannot have their own files, as when the worker's directory is on an overlay: ${explain(error)}`,
+      );
+    });
+    await this.#roots?.remove(0);
   }
 
   /** @returns a clone that waits for its first command @throws if this fork has failed; the template has ended then */
   async fork(): Promise<Clone> {
     const site = this.#site;
-    if (this.#isOver || site === undefined) throw new BatonError('canceled', await this.ended);
+    const roots = this.#roots;
+    if (this.#isOver || site === undefined || roots === undefined)
+      throw new BatonError('canceled', await this.ended);
     const number = ++this.#forked;
     const address = await this.#holding(() => site.takeAddress(number));
     try {
@@ -186,7 +197,7 @@ export class Template {
       const forked = new Promise<Forked | undefined>((resolve) => this.#forks.push(resolve));
       if (this.#isOver) throw new BatonError('canceled', await this.ended);
       this.#send({ kind: 'fork' });
-      const clone = await this.#adopt(site, number, address, forked);
+      const clone = await this.#adopt(site, roots, number, address, forked);
       if (number === limits.clonesPerTemplate) this.end('it has used up its addresses');
       return clone;
     } catch (error) {
@@ -210,12 +221,15 @@ export class Template {
 
   async #adopt(
     site: CloneSite,
+    roots: CloneRoots,
     number: number,
     address: Clone['address'],
     forking: Promise<Forked | undefined>,
   ): Promise<Clone> {
     const group = site.makeGroup(number);
     try {
+      // The template forks meanwhile.
+      const root = await roots.make(number);
       const forked = await within(this.#options.clock, limits.forkMs, forking);
       if (forked === undefined) throw new BatonError('timeout', 'its template does not respond');
       const others = site.members().filter((pid) => pid !== this.pid);
@@ -224,15 +238,16 @@ export class Template {
       );
       if (found === undefined) throw new BatonError('io', 'the clone has exited');
       await group.add(found.pid);
-      const onClosed = (): void => {
+      const onClosed = async (): Promise<void> => {
         this.#send({ kind: 'reap', pid: forked.pid });
+        await roots.remove(number);
         this.#release();
       };
       const { memoryLimitMiB = MEMORY_LIMIT_MIB } = this.#request.spec;
       const [pipes, reopened] = [forked.pipes, this.#reopened];
-      return new Clone({ pid: found.pid, pipes, group, address, reopened, memoryLimitMiB, onClosed });
+      return new Clone({ pid: found.pid, pipes, group, address, root, reopened, memoryLimitMiB, onClosed });
     } catch (error) {
-      await group.remove();
+      await Promise.all([group.remove(), roots.remove(number)]);
       throw error;
     }
   }
@@ -256,6 +271,7 @@ export class Template {
     this.#place?.signal('SIGKILL');
     await this.#exited;
     this.#channel?.destroy();
+    await this.#roots?.close();
     await this.#place?.close(undefined);
     this.#onClosed();
   }

@@ -1,13 +1,18 @@
-/** The cgroups and addresses of a template's clones. Their cgroups are siblings of the jail's, because version 2 allows no process in a parent. */
+/** The cgroups, root directories and addresses of a template's clones. Their cgroups are siblings of the jail's, because version 2 allows no process in a parent. */
+import { closeSync, openSync } from 'node:fs';
 import { rmdir, unlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { systemClock } from '../../adapters/system/clock.ts';
 import { MEMORY_LIMIT_MIB, type SandboxSpec } from '../../core/model/function.ts';
+import { BatonError } from '../../lib/errors.ts';
 import { holdsWithin } from '../../lib/waiting.ts';
-import type { CloneAddress, CloneGroup, CloneSite } from '../clones/site.ts';
+import type { CloneAddress, CloneGroup, CloneRoots, CloneSite } from '../clones/site.ts';
 import { cgroupMembers, moveToCgroup } from '../process/cgroup.ts';
 import { send } from '../process/proc.ts';
 import type { JailCgroups, Limits } from './cgroups.ts';
+import { openCloneRoots } from './clone-roots.ts';
+import { scratchMiBOf } from './jail-folder.ts';
+import type { Keeper } from './keeper.ts';
 import { jailAccepts } from './kernel/probe.ts';
 import type { SandboxNetwork, SandboxNetworks } from './network.ts';
 
@@ -21,6 +26,7 @@ const REMOVAL = { everyMs: 5, timeoutMs: 5_000 };
 export interface TemplateJail {
   readonly id: string;
   readonly cgroups: JailCgroups;
+  readonly keeper: Keeper;
   readonly networks: SandboxNetworks;
   readonly network: SandboxNetwork;
   /** Where data planes of other hosts reach this one. */
@@ -33,9 +39,12 @@ export class JailCloneSite implements CloneSite {
   readonly #jail: TemplateJail;
   readonly #isModule: boolean;
   readonly #limits: Limits;
+  readonly #scratchMiB: number;
   #room = 0;
 
-  constructor(jail: TemplateJail, { runtime, memoryLimitMiB = MEMORY_LIMIT_MIB, resources }: SandboxSpec) {
+  constructor(jail: TemplateJail, spec: SandboxSpec) {
+    const { runtime, memoryLimitMiB = MEMORY_LIMIT_MIB, resources } = spec;
+    this.#scratchMiB = scratchMiBOf(spec);
     this.#jail = jail;
     this.#isModule = runtime === 'javascript';
     this.#limits = { memoryLimitMiB, cpuMillis: resources.cpuMillis };
@@ -44,6 +53,15 @@ export class JailCloneSite implements CloneSite {
   members(): readonly number[] {
     const [folder = ''] = this.#jail.cgroups.foldersOf(this.#jail.id);
     return cgroupMembers(folder);
+  }
+
+  async openRoots(template: number): Promise<CloneRoots> {
+    const namespace = openSync(`/proc/${template}/ns/mnt`, 'r');
+    // The pid may have passed to a process of the host.
+    if (this.members().includes(template))
+      return openCloneRoots(this.#jail.keeper, namespace, this.#scratchMiB);
+    closeSync(namespace);
+    throw new BatonError('io', 'its template has exited');
   }
 
   makeRoomFor(clones: number): void {

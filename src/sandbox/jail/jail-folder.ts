@@ -2,9 +2,16 @@
 import { close, closeSync, mkdirSync, rmdirSync } from 'node:fs';
 import { basename } from 'node:path';
 import { promisify } from 'node:util';
+import { MEMORY_LIMIT_MIB, type SandboxSpec } from '../../core/model/function.ts';
 import { assert } from '../../lib/assert.ts';
+import { limits } from '../../lib/limits.ts';
 import { pathOfDescriptor, type Keeper } from './keeper.ts';
 import type { JailMounts } from './kernel/mounts.ts';
+
+/** The size of all that a sandbox may write. */
+export function scratchMiBOf({ scratchMiB, memoryLimitMiB = MEMORY_LIMIT_MIB }: SandboxSpec): number {
+  return scratchMiB ?? Math.max(limits.jailWritableMiB, Math.floor(memoryLimitMiB / 2));
+}
 
 export class JailFolder {
   readonly #keeper: Keeper;

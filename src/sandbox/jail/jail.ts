@@ -4,7 +4,6 @@ import { constants as system } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { assert } from '../../lib/assert.ts';
 import { BatonError } from '../../lib/errors.ts';
-import { limits } from '../../lib/limits.ts';
 import { MEMORY_LIMIT_MIB } from '../../core/model/function.ts';
 import type { StartRequest } from '../../ports/sandbox-driver.ts';
 import type { CloneSite } from '../clones/site.ts';
@@ -17,7 +16,7 @@ import { bundleOf, type Surroundings } from './bundle.ts';
 import type { JailCgroups } from './cgroups.ts';
 import { JailCloneSite } from './clone-site.ts';
 import type { Freezer } from './freezer.ts';
-import { JailFolder } from './jail-folder.ts';
+import { JailFolder, scratchMiBOf } from './jail-folder.ts';
 import type { Keeper } from './keeper.ts';
 import { FILES } from './kernel/mounts.ts';
 import { jailAccepts } from './kernel/probe.ts';
@@ -123,8 +122,7 @@ export class Jail implements Place {
       this.#site.updateEtc();
       await this.#site.own(files);
     }
-    const { scratchMiB, memoryLimitMiB = MEMORY_LIMIT_MIB } = spec;
-    const sizeMiB = scratchMiB ?? Math.max(limits.jailWritableMiB, Math.floor(memoryLimitMiB / 2));
+    const sizeMiB = scratchMiBOf(spec);
     this.#demandOpen();
     this.#limit(spec);
     await Promise.all([this.#bundle.mountFiles(files, sizeMiB), networks.confine(this.#network, spec)]);
@@ -298,8 +296,16 @@ export class Jail implements Place {
   }
 
   cloneSite(spec: StartRequest['spec']): CloneSite {
-    const { cgroups, networks, host } = this.#site;
-    const jail = { id: this.#id, cgroups, networks, network: this.#network, host, run: this.#own('run') };
+    const { cgroups, networks, host, keeper } = this.#site;
+    const jail = {
+      id: this.#id,
+      cgroups,
+      keeper,
+      networks,
+      network: this.#network,
+      host,
+      run: this.#own('run'),
+    };
     return new JailCloneSite(jail, spec);
   }
 

@@ -7,6 +7,7 @@ import { delimiter, dirname, isAbsolute, join, resolve } from 'node:path';
 import { textOf } from '../process/proc.ts';
 import { quoted } from './keeper.ts';
 import { JAIL_USERS } from './jail-users.ts';
+import { CLONE_ROOTS } from './kernel/clone-mounts.ts';
 import { MOUNTED } from './public-etc.ts';
 
 /** Where distributions keep programs and their libraries. */
@@ -49,7 +50,7 @@ export function makeRoot(root: string, { path, resolvConf, callerHosts }: RootOp
   };
   return [
     `cd ${quoted(root)}`,
-    'mkdir -p app baton dev/shm etc proc run sys tmp var',
+    `mkdir -p app baton .${CLONE_ROOTS} dev/shm etc proc run sys tmp var`,
     'ln -s /tmp var/tmp',
     ...Object.entries(texts).map(([name, text]) => `printf %s ${quoted(text)} > etc/${name}`),
     ...withoutNested([...places, ...etc.map((name) => join('/etc', name))]).map((place) =>

@@ -1,4 +1,5 @@
 /** Sandboxes that are forked from a template. `test:frameworks -- --clone` has uvicorn and gunicorn. */
+import { readdirSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { examineHost } from '../../../src/sandbox/jail/host.ts';
 import { freeRange } from '../../fixtures/free-range.ts';
@@ -10,6 +11,7 @@ import {
   RANDOM_MODULE,
   valuesOf,
 } from '../../jails/clones.ts';
+import { WRITERS } from '../../jails/clone-sharing.ts';
 import { callOnce, hasPython, makeBench, program, type Bench, type Started } from '../drivers/harness.ts';
 
 const WAIT = { timeout: 20_000, interval: 20 };
@@ -105,6 +107,25 @@ describe.runIf(canIsolate)('clones', () => {
     });
   });
 
+  test.each(WRITERS)(
+    'in $language have their own files and scratch space, over those of the load',
+    async ({ files, spec }) => {
+      const start = (): Promise<Started> => bench.start(files, { ...spec, scratchMiB: 4 });
+      const [first, second] = [await start(), await start()];
+      expect(second.template).toEqual(first.template ?? 'a template');
+      const expected = (word: string): string => `load,${word} `.repeat(4) + word;
+      expect(await bodyOf(first, '/ann')).toBe(expected('ann'));
+      expect(await bodyOf(first, '/fill')).toBe('full');
+      expect(await bodyOf(second, '/bob')).toBe(expected('bob'));
+
+      const roots = `/proc/${first.template?.pid}/root/baton/clones`;
+      expect(readdirSync(roots)).toEqual(expect.arrayContaining(['1', '2']));
+      bench.driver.kill(first.id);
+      await expect.poll(() => readdirSync(roots), WAIT).toEqual(['2']);
+      expect(await bodyOf(await start(), '/cy')).toBe(expected('cy'));
+    },
+  );
+
   test.each(LANGUAGES)('share no random value in $language', async ({ files, spec }) => {
     const values = await valuesOf(bench, files, spec, 4);
     expect(new Set(values).size).toBe(values.length);
@@ -139,10 +160,13 @@ describe.runIf(canIsolate)('clones', () => {
       expect(await bodyOf(await bench.start(HOOKED_PYTHON, CLONED_PYTHON))).toBe('frozen resumed');
     });
 
-    test('are replaced by a boot if they would share a lock', async () => {
-      const main = `import multiprocessing; lock = multiprocessing.get_context("fork").Lock()${HOOKED_PYTHON['main.py']}`;
+    test.each([
+      ['import multiprocessing; lock = multiprocessing.get_context("fork").Lock()', /^it has shared memory/],
+      ['import os; os.seteuid(1)', /^it has changed its user/],
+    ])('are replaced by a boot after: %s', async (code, reason) => {
+      const main = `${code}${HOOKED_PYTHON['main.py']}`;
       const booted = await bench.start({ ...HOOKED_PYTHON, 'main.py': main }, CLONED_PYTHON);
-      expect(booted.notCloned).toMatch(/^it has shared memory/);
+      expect(booted.notCloned).toMatch(reason);
     });
   });
 

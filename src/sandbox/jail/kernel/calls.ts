@@ -1,4 +1,5 @@
 /** The work that the keeper's thread does. Arguments and results are copied between threads; descriptors are valid in all of them. */
+import { mountCloneRoot, mountCloneRoots } from './clone-mounts.ts';
 import { makeMounts, mountFiles } from './mounts.ts';
 import { forgetHome, settleWith } from './namespaces.ts';
 import {
@@ -16,6 +17,8 @@ export interface Calls {
   readonly forgetHome: typeof forgetHome;
   readonly makeMounts: typeof makeMounts;
   readonly mountFiles: typeof mountFiles;
+  readonly mountCloneRoots: typeof mountCloneRoots;
+  readonly mountCloneRoot: typeof mountCloneRoot;
   readonly makeNetwork: typeof makeNetwork;
   readonly tryLocalhost: typeof tryLocalhost;
   readonly moveToGroup: typeof moveToGroup;
@@ -38,6 +41,17 @@ export interface Reply {
 }
 
 export const CALLS: Calls = {
-  ...{ settleWith, forgetHome, makeMounts, mountFiles, spawnRuntime },
-  ...{ makeNetwork, tryLocalhost, moveToGroup, restrictHostPorts, redirect, removeNetworks },
+  settleWith,
+  forgetHome,
+  makeMounts,
+  mountFiles,
+  mountCloneRoots,
+  mountCloneRoot,
+  makeNetwork,
+  tryLocalhost,
+  moveToGroup,
+  restrictHostPorts,
+  redirect,
+  removeNetworks,
+  spawnRuntime,
 };

@@ -10,14 +10,17 @@ import { checked, libc } from './libc.ts';
 import { inside, insideNew } from './namespaces.ts';
 
 /** mount(2). */
-const MS = {
+export const MS = {
   RDONLY: 1,
   NOSUID: 2,
   NODEV: 4,
   NOEXEC: 8,
   REMOUNT: 32,
   NOSYMFOLLOW: 256,
-  SHARED: 1 << 20,
+  BIND: 4_096,
+  REC: 16_384,
+  UNBINDABLE: 131_072,
+  SHARED: 1_048_576,
 } as const;
 
 /** Where the function's files are mounted, in the bundle. */
@@ -36,7 +39,7 @@ export interface JailMounts {
   readonly parent: number;
 }
 
-function mount(type: string, target: string, flags: number, options: string | null): void {
+export function mount(type: string, target: string, flags: number, options: string | null): void {
   checked(
     `mount ${type} on ${target}`,
     libc().mount(type === 'sysfs' ? type : 'baton', target, type, flags, options),
