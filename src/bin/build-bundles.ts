@@ -37,6 +37,7 @@ export const PYTHON_MODULES: readonly string[] = [
   'src/runtime/sitecustomize.py',
   'src/runtime/baton_clones.py',
   'src/runtime/baton_hooks.py',
+  'src/runtime/baton_randomness.py',
   'src/runtime/formats/lambda.py',
 ];
 

@@ -1,12 +1,10 @@
 """Makes this process a template, which only forks (docs/internals/adr/0045-clones.md). Its messages are those of protocol-clones.ts."""
-import functools
 import gc
 import json
 import os
-import random
 import sys
-import weakref
 
+import baton_randomness as randomness
 from baton_hooks import find_hooks, run_hooks, tell
 
 CHANNEL = 3
@@ -20,9 +18,8 @@ LATE_IMPORTS = {
 
 # In a clone: its port, and its pipes to the worker.
 port = commands = replies = None
-# Generators that the system has seeded. One with a seed of the application's choice is meant to repeat.
-generators = weakref.WeakValueDictionary()
-numpy_generators = []
+# During a fork for the worker: the clone's stdout, stderr, commands and replies.
+pipes = None
 
 
 def refuse(reason):
@@ -48,6 +45,12 @@ def warm_up():
         sys.modules["django.urls"].get_resolver().url_patterns
 
 
+def prepare() -> None:
+    """Call this before the application loads: callbacks for forks run in the order of their registration."""
+    os.register_at_fork(after_in_child=begin_child)
+    randomness.watch_draws()
+
+
 def become_template(own_files=()):
     """Returns in each clone, and never in the template. Its result continues the application in the process that serves."""
     warm_up()
@@ -56,6 +59,7 @@ def become_template(own_files=()):
     except Exception as error:
         refuse("before_freeze failed: %r" % error)
     after_resume = find_hooks("after_resume")
+    drawers = randomness.stop_watching_draws()
     # Libraries such as OpenBLAS stop their threads at the first fork, and start them again on demand.
     os.waitpid(os.fork() or os._exit(0), 0)
     sys.stdout.flush()
@@ -63,17 +67,13 @@ def become_template(own_files=()):
     # The collector of a clone would write to every object, and so copy it (https://docs.python.org/3/library/gc.html#gc.freeze).
     gc.collect()
     gc.freeze()
-    tell(CHANNEL, kind="loaded", pid=os.getpid(), ownFiles=[0, 1, 2, CHANNEL, *own_files], ownThreads=1)
+    tell(CHANNEL, kind="loaded", pid=os.getpid(), ownFiles=[0, 1, 2, CHANNEL, *own_files], ownThreads=1, drawers=drawers)
     fork_on_command()
-
-    def resume():
-        reseed()
-        run_hooks(after_resume)
-
-    return resume
+    return lambda: run_hooks(after_resume)
 
 
 def fork_on_command():
+    global pipes
     zombies = set()
     for line in lines_of(CHANNEL):
         command = json.loads(line)
@@ -83,14 +83,27 @@ def fork_on_command():
         if command["kind"] != "fork":
             continue
         out, err, inbound, outbound = pipes = [os.pipe() for _ in range(4)]
-        ends = [fd for pipe in pipes for fd in pipe]
         pid = os.fork()
         if pid == 0:
-            return become_clone(out[1], err[1], inbound[0], outbound[1], ends)
-        for fd in ends:
+            return
+        for fd in (*out, *err, *inbound, *outbound):
             os.close(fd)
         tell(CHANNEL, kind="forked", pid=pid, pipes=[out[1], err[1], inbound[0], outbound[1]])
     os._exit(0)
+
+
+def begin_child() -> None:
+    """Precedes the callbacks of libraries, so that they run in the clone's own cgroup and files, with new seeds."""
+    global pipes
+    try:
+        if pipes is not None:
+            (out, err, inbound, outbound), pipes = pipes, None
+            become_clone(out[1], err[1], inbound[0], outbound[1], [*out, *err, *inbound, *outbound])
+        randomness.reseed()
+    except BaseException:
+        # Python would ignore the exception, and the clone would go on with the template's state.
+        sys.excepthook(*sys.exc_info())
+        os._exit(1)
 
 
 def become_clone(out, err, inbound, outbound, ends):
@@ -125,40 +138,3 @@ def close_replies():
     if replies is not None:
         os.close(replies)
     replies = None
-
-
-def reseed():
-    """Python reseeds the generator of `random` itself at each fork."""
-    for generator in list(generators.values()):
-        generator.seed()
-    for generator in numpy_generators:
-        generator.state = type(generator)().state
-    if "numpy.random" in sys.modules:
-        sys.modules["numpy.random"].seed()
-
-
-def track_generators():
-    seed = random.Random.seed
-
-    def tracking_seed(self, a=None, *more, **options):
-        if a is None:
-            generators[id(self)] = self
-        else:
-            generators.pop(id(self), None)
-        return seed(self, a, *more, **options)
-
-    random.Random.seed = tracking_seed
-
-
-def track_numpy_generators(module):
-    create = getattr(module, "default_rng", None)
-
-    @functools.wraps(create)
-    def default_rng(seed=None):
-        generator = create(seed)
-        if seed is None and port is None:
-            numpy_generators.append(generator.bit_generator)
-        return generator
-
-    if create is not None:
-        module.default_rng = default_rng

@@ -17,6 +17,10 @@ def tell(fd, **message):
     os.write(fd, json.dumps(message).encode() + b"\n")
 
 
+def is_application_file(file: str) -> bool:
+    return os.path.abspath(file).startswith(APPLICATION) and "site-packages" not in file
+
+
 def find_hooks(name):
     """A hook is a function of that name in one of the application's own modules, and needs no argument."""
     found = []
@@ -25,7 +29,7 @@ def find_hooks(name):
         hook, file = names.get(name), names.get("__file__") or ""
         if not callable(hook) or hook in found:
             continue
-        if os.path.abspath(file).startswith(APPLICATION) and "site-packages" not in file and needs_no_argument(hook):
+        if is_application_file(file) and needs_no_argument(hook):
             found.append(hook)
     return found
 

@@ -15,6 +15,8 @@ export interface Loaded {
   /** The descriptors that belong to the runtime, and that a clone replaces. */
   readonly ownFiles: readonly number[];
   readonly ownThreads: number;
+  /** The packages, and the function's own files, that have drawn random values and do not draw them again in a clone. */
+  readonly drawers: readonly string[];
 }
 
 /** The clone waits for {@link BeginClone}. The worker opens its pipes through /proc. */
@@ -54,6 +56,18 @@ export interface BeginClone {
   readonly reopened: readonly Reopened[];
 }
 
+/** V8's flags for a JavaScript template. */
+export const NODE_FLAGS: readonly string[] = [
+  // A fork loses all other threads.
+  '--single-threaded',
+  // Node 20 still signals its pool at each major collection. With more than one lost waiter, glibc's condition variable blocks after a few.
+  '--v8-pool-size=1',
+  // Its collections would be overdue in each clone, and copy the whole heap.
+  '--no-memory-reducer',
+  // The bytecode of the warm-up stays.
+  '--no-flush-bytecode',
+];
+
 const PIPES = 4;
 
 /** Undefined for anything that is not a message. */
@@ -65,15 +79,18 @@ export function decodeFromTemplate(line: string): FromTemplate | undefined {
     return undefined;
   }
   if (typeof value !== 'object' || value === null) return undefined;
-  const { kind, pid, ownFiles, ownThreads, pipes, message } = value as Record<string, unknown>;
+  const { kind, pid, ownFiles, ownThreads, drawers, pipes, message } = value as Record<string, unknown>;
   if (kind === 'booted' || kind === 'exited') return { kind };
   if (kind === 'failed' && typeof message === 'string') return { kind, message };
   if (!isCount(pid)) return undefined;
-  if (kind === 'loaded' && areCounts(ownFiles) && isCount(ownThreads))
-    return { kind, pid, ownFiles, ownThreads };
+  if (kind === 'loaded' && areCounts(ownFiles) && isCount(ownThreads) && areTexts(drawers))
+    return { kind, pid, ownFiles, ownThreads, drawers };
   return kind === 'forked' && areCounts(pipes) && pipes.length === PIPES ? { kind, pid, pipes } : undefined;
 }
 
 const isCount = (value: unknown): value is number => Number.isSafeInteger(value) && (value as number) >= 0;
 
 const areCounts = (value: unknown): value is number[] => Array.isArray(value) && value.every(isCount);
+
+const areTexts = (value: unknown): value is string[] =>
+  Array.isArray(value) && value.every((one) => typeof one === 'string');

@@ -1,14 +1,11 @@
 /** Gives each clone its own random numbers. OpenSSL reseeds itself after a fork; V8's generator and Node's caches do not. */
 import crypto from 'node:crypto';
-import { syncBuiltinESMExports } from 'node:module';
 import { Script } from 'node:vm';
+import { noteDraw } from './draws.ts';
 
 /** Node fills a cache for this many calls at once (lib/internal/crypto/random.js). The self-test notices a larger one. */
 const CACHED_UUIDS = 128;
 const CACHED_INTEGERS = 1_024;
-
-/** The pool of uuid has this size, and that of nanoid more. Keys and single ids are smaller. */
-const POOL_BYTES = 256;
 
 const state = new Int32Array(4);
 
@@ -26,7 +23,10 @@ function next32(): number {
   return Math.imul((scaled << 7) | (scaled >>> 25), 9);
 }
 
-const random = (): number => ((next32() >>> 5) * 2 ** 26 + (next32() >>> 6)) / 2 ** 53;
+function random(): number {
+  noteDraw();
+  return ((next32() >>> 5) * 2 ** 26 + (next32() >>> 6)) / 2 ** 53;
+}
 
 /** V8's `Math.random` cannot be seeded again. Call this before the function loads, which may keep a reference to it. */
 export function replaceMathRandom(): void {
@@ -57,26 +57,6 @@ export function reseed(): void {
   randomFillSync(state);
   for (const makeUuid of uuidMakers) for (let i = 0; i < CACHED_UUIDS; i++) makeUuid();
   for (let i = 0; i < CACHED_INTEGERS; i++) randomInt(2);
-}
-
-/**
- * A library that has drawn random bytes in advance would hand out the same ones in each clone. Call this before the function loads.
- * @returns whether a pool has been filled since
- */
-export function watchPools(): () => boolean {
-  let isFilled = false;
-  const watch = (owner: object, name: string): void => {
-    const fill = Reflect.get(owner, name) as (...given: unknown[]) => ArrayBufferView;
-    Reflect.set(owner, name, function (this: unknown, ...given: unknown[]): ArrayBufferView {
-      const filled = fill.apply(this, given);
-      isFilled ||= filled.byteLength >= POOL_BYTES;
-      return filled;
-    });
-  };
-  watch(crypto, 'randomFillSync');
-  watch(Object.getPrototypeOf(crypto.webcrypto) as object, 'getRandomValues');
-  syncBuiltinESMExports();
-  return () => isFilled;
 }
 
 /** One value of each source. */

@@ -113,6 +113,7 @@ async function startTemplate(command: StartModule, addon: string): Promise<void>
   replies = clone.replies;
   process.env['BATON_SANDBOX'] = sandbox;
   const own = { ...command, sandbox, listen, env: { ...command.env, BATON_SANDBOX: sandbox } };
+  template.resume();
   await runHook(module, 'afterResume');
   serve(answererOf(own), own, beganMs);
 }

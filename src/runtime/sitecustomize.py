@@ -11,6 +11,7 @@ import weakref
 
 import baton_clones as clones
 import baton_hooks as hooks
+import baton_randomness as randomness
 
 HERE = os.path.dirname(__file__)
 IS_TEMPLATE = "BATON_TEMPLATE_PORT" in os.environ
@@ -124,7 +125,7 @@ def clone_master(arbiter):
     if any(name in settings.worker_class_str for name in ("gevent", "eventlet")):
         clones.refuse("gunicorn's %s workers must load the application themselves" % settings.worker_class_str)
     application = arbiter.app.wsgi()
-    # Clones share their files.
+    # These files may be in /run, which clones share.
     for name, value in (("pidfile", None), ("control_socket_disable", True)):
         if name in settings.settings:
             settings.set(name, value)
@@ -157,8 +158,8 @@ def run_hidden_sitecustomize():
 
 if has_channel():
     if IS_TEMPLATE:
-        clones.track_generators()
-        Patcher.PATCHES["numpy.random"] = clones.track_numpy_generators
+        clones.prepare()
+        Patcher.PATCHES.update(randomness.PATCHES)
     patch_sockets()
     sys.meta_path.insert(0, Patcher())
 run_hidden_sitecustomize()

@@ -15,17 +15,18 @@ import {
 import { readFile } from 'node:fs/promises';
 import { devNull } from 'node:os';
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { stopWatchingDraws, watchDraws } from './draws.ts';
 import { Forker } from './forking.ts';
+import { NODE_FLAGS } from './protocol-clones.ts';
 import type { BeginClone, FromTemplate, Loaded, ToTemplate } from './protocol-clones.ts';
 import { CHANNEL } from './protocol.ts';
-import { randomSample, replaceMathRandom, reseed, watchPools } from './reseeding.ts';
+import { randomSample, replaceMathRandom, reseed } from './reseeding.ts';
+import { SnapshotCallbacks } from './snapshot-callbacks.ts';
 
 const SELF_TEST_CLONES = 2;
 const SELF_TEST_SECONDS = 5;
 /** For file operations and lookups that the function has begun and not awaited. */
 const SETTLE_MS = 1_000;
-const HAS_POOL =
-  'it has filled a pool of random bytes, as nanoid and uuid do at their first call; generate no id during the load or in beforeFreeze';
 const [STDOUT, STDERR] = [1, 2];
 
 export interface Clone extends Pick<BeginClone, 'sandbox' | 'listen'> {
@@ -35,8 +36,8 @@ export interface Clone extends Pick<BeginClone, 'sandbox' | 'listen'> {
 
 export class Template {
   readonly #forker: Forker;
-  readonly #loaded: Loaded;
-  readonly #hasPool = watchPools();
+  readonly #loaded: Omit<Loaded, 'drawers'>;
+  readonly #callbacks = new SnapshotCallbacks();
 
   private constructor(forker: Forker) {
     this.#forker = forker;
@@ -44,6 +45,10 @@ export class Template {
     const ownFiles = readdirSync('/proc/self/fd').filter((fd) => existsSync(`/proc/self/fd/${fd}`));
     const ownThreads = readdirSync('/proc/self/task').length;
     this.#loaded = { kind: 'loaded', pid: process.pid, ownFiles: ownFiles.map(Number), ownThreads };
+    // `new Worker(file, { execArgv: process.execArgv })` would reject them.
+    process.execArgv = process.execArgv.filter((flag) => !NODE_FLAGS.includes(flag));
+    this.#callbacks.install();
+    watchDraws();
   }
 
   /** Call this before the function loads. @throws if this version of Node cannot be forked */
@@ -59,12 +64,13 @@ export class Template {
   /** Resolves in each clone, and never in the template. */
   async forkOnCommand(): Promise<Clone> {
     const forker = this.#forker;
+    this.#callbacks.runInTemplate();
     await untilSettled(forker);
-    if (this.#hasPool()) throw new Error(HAS_POOL);
+    const drawers = stopWatchingDraws(this.#callbacks.resetting);
     // Compiled here once, instead of in every clone.
     for (let round = 0; round < 8; round++) reseed();
     forker.setBlocking(CHANNEL, true);
-    tell(this.#loaded);
+    tell({ drawers, ...this.#loaded });
     const zombies = new Set<number>();
     for (const line of linesOf(CHANNEL)) {
       const command = JSON.parse(line) as ToTemplate;
@@ -74,6 +80,11 @@ export class Template {
       if (clone !== undefined) return clone;
     }
     return process.exit(0);
+  }
+
+  /** In a clone: runs the callbacks of libraries. */
+  resume(): void {
+    this.#callbacks.runInClone();
   }
 
   /** @returns undefined in the template */

@@ -1,4 +1,4 @@
-/** Functions that return their pid and a value of each source of random numbers. They use each source while they load, which fills its cache. */
+/** Functions that return their pid and a value of each source of random numbers. They use each source while they load, which fills its cache, so they need {@link CLONE}'s second key. */
 import { concurrently } from '../../cluster/testbed/concurrently.ts';
 import type { SandboxSpec } from '../../src/core/model/function.ts';
 import { callOnce, hasPython, program, type Bench } from '../integration/drivers/harness.ts';
@@ -7,7 +7,7 @@ type Files = Readonly<Record<string, string>>;
 
 const AT_ONCE = 4;
 
-export const CLONE: Partial<SandboxSpec> = { clone: true };
+export const CLONE: Partial<SandboxSpec> = { clone: true, allowSharedRandomness: true };
 export const CLONED_PYTHON: Partial<SandboxSpec> = { ...program('python3', 'main.py'), ...CLONE };
 
 export const RANDOM_MODULE: Files = {

@@ -20,6 +20,7 @@ const SHARED_MEMORY = /^\S+ rw.s /m;
 const CAP_SYS_CHROOT = 1n << 18n;
 /** O_PATH, which Node lacks, and the other flags of open(2) that a clone repeats. */
 const REOPEN_FLAGS = 0o10_000_000 | constants.O_WRONLY | constants.O_RDWR | constants.O_APPEND;
+const NAMED_DRAWERS = 3;
 const CLOSE_IT = 'close it in the hook, or open it at the first request';
 
 /** A script may start Python, so an unknown command is tried. */
@@ -28,6 +29,16 @@ export function obstacleInSpec({ runtime, command }: SandboxSpec): string | unde
   return runtime === 'program' && NODE.test(command[0] ?? '')
     ? 'it listens by itself; export the application instead of calling listen()'
     : undefined;
+}
+
+export function obstacleInDraws(
+  { allowSharedRandomness }: SandboxSpec,
+  { drawers }: Loaded,
+): string | undefined {
+  if (drawers.length === 0 || allowSharedRandomness === true) return undefined;
+  const more = drawers.length - NAMED_DRAWERS;
+  const names = drawers.slice(0, NAMED_DRAWERS).join(', ') + (more > 0 ? ` and ${more} more` : '');
+  return `${names} drew random values during the load, and all clones would share them; draw them at the first request, or accept the risk with allowSharedRandomness=true`;
 }
 
 export interface JailedProcess {

@@ -1,22 +1,12 @@
 /** The command of a template: the shim, or the function's own command with a Python module that takes over when its server would listen. */
 import { koffiFile } from '../../os/koffi.ts';
 import type { StartRequest } from '../../ports/sandbox-driver.ts';
+import { NODE_FLAGS } from '../../runtime/protocol-clones.ts';
 import type { StartModule } from '../../runtime/protocol.ts';
 import type { Command, Places } from '../process/place.ts';
 import { environmentOf, moduleOf, programOf } from '../process/program-command.ts';
 import { withPythonModules } from '../process/python-command.ts';
 import { SHIM, shimArgv } from '../process/stem-cells.ts';
-
-const NODE_FLAGS = [
-  // A fork loses all other threads.
-  '--single-threaded',
-  // Node 20 still signals its pool at each major collection. With more than one lost waiter, glibc's condition variable blocks after a few.
-  '--v8-pool-size=1',
-  // Its collections would be overdue in each clone, and copy the whole heap.
-  '--no-memory-reducer',
-  // The bytecode of the warm-up stays.
-  '--no-flush-bytecode',
-];
 
 /** A jail ends with its command. This shell outlives the template, so that its clones do, and ends with the channel. */
 const OUTLIVING = [

@@ -21,7 +21,7 @@ import { CHANNEL, type StartModule } from '../../runtime/protocol.ts';
 import type { Hints, Place, Places } from '../process/place.ts';
 import { send } from '../process/proc.ts';
 import { Clone } from './clone.ts';
-import { examineTemplate, jailedProcesses, NOT_COVERED } from './obstacles.ts';
+import { examineTemplate, jailedProcesses, NOT_COVERED, obstacleInDraws } from './obstacles.ts';
 import type { CloneRoots, CloneSite } from './site.ts';
 import { templateCommand } from './template-command.ts';
 
@@ -171,6 +171,8 @@ export class Template {
     if (this.usedMiB() > memoryLimitMiB) return this.end(`its template exceeds memoryLimitMiB`);
     const found = examineTemplate(own, all, loaded);
     if (typeof found === 'string') return this.end(found);
+    const drawn = obstacleInDraws(this.#request.spec, loaded);
+    if (drawn !== undefined) return this.end(drawn);
     this.#reopened = found;
     this.pid = own.pid;
     if (this.#request.secrets) this.#place?.eraseVariables?.();

@@ -7,7 +7,7 @@ import type { Command, Places } from './place.ts';
 import { SHIM } from './stem-cells.ts';
 
 const PYTHON = /\b(?:python[\d.]*|uvicorn|gunicorn|fastapi|flask|waitress)\b|\.py\b/;
-const MODULES = ['sitecustomize.py', 'baton_clones.py', 'baton_hooks.py'];
+const MODULES = ['sitecustomize.py', 'baton_clones.py', 'baton_hooks.py', 'baton_randomness.py'];
 /** The second path is for code that runs from its sources. */
 const DIRECTORY = existsSync(join(dirname(SHIM), 'sitecustomize.py'))
   ? dirname(SHIM)

@@ -11,7 +11,7 @@ import {
   RANDOM_MODULE,
   valuesOf,
 } from '../../jails/clones.ts';
-import { WRITERS } from '../../jails/clone-sharing.ts';
+import { DRAWERS, RESETTERS, WRITERS } from '../../jails/clone-sharing.ts';
 import { callOnce, hasPython, makeBench, program, type Bench, type Started } from '../drivers/harness.ts';
 
 const WAIT = { timeout: 20_000, interval: 20 };
@@ -27,10 +27,13 @@ const STATEFUL = {
 import { openSync, readFileSync, readSync } from 'node:fs';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
+import { once } from 'node:events';
+import { Worker } from 'node:worker_threads';
 setFlagsFromString('--expose-gc');
 const collect = runInNewContext('gc');
 collect();
 process.on('SIGTERM', () => setTimeout(console.log, 50, 'stopped'));
+await once(new Worker('', { eval: true, execArgv: process.execArgv }), 'exit');
 const digits = openSync('digits');
 const hooks = [];
 console.log('loaded');
@@ -126,6 +129,21 @@ describe.runIf(canIsolate)('clones', () => {
     },
   );
 
+  test.each(DRAWERS)(
+    'in $language are replaced by a boot after any random draw of the load, and the reason names the code',
+    async ({ files, spec, shared }) => {
+      const booted = await bench.start(files, { ...spec, allowSharedRandomness: false });
+      expect(booted.notCloned).toMatch(
+        new RegExp(`^${shared.slice(0, 3).join(', ')} and ${shared.length - 3} more drew random values`),
+      );
+    },
+  );
+
+  test.each(RESETTERS)('in $language run the reset callback of a package', async ({ files, spec }) => {
+    const values = await valuesOf(bench, files, { ...spec, allowSharedRandomness: false }, 3);
+    expect(new Set(values).size).toBe(3);
+  });
+
   test.each(LANGUAGES)('share no random value in $language', async ({ files, spec }) => {
     const values = await valuesOf(bench, files, spec, 4);
     expect(new Set(values).size).toBe(values.length);
@@ -137,8 +155,6 @@ describe.runIf(canIsolate)('clones', () => {
       `await once(new Worker('setInterval(() => {}, 1000)', { eval: true }), 'online');`,
       /^it has started a thread/,
     ],
-    [`(await import('node:crypto')).randomFillSync(new Uint8Array(256));`, /^it has filled a pool/],
-    [`crypto.getRandomValues(new Uint8Array(2688));`, /^it has filled a pool/],
   ])('are replaced by a boot after: %s', async (code, reason) => {
     const imports = `import { once } from 'node:events'; import { createServer } from 'node:net'; import { Worker } from 'node:worker_threads';`;
     const booted = await bench.start(
