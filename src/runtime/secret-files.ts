@@ -1,7 +1,12 @@
-/** Secret files are private to the sandbox's user, so a function that drops its privileges must take them along. */
-import { chownSync, existsSync } from 'node:fs';
+/** Some secret files are private to the sandbox's user, so a function that drops its privileges must take them along. */
+import { chownSync, statSync } from 'node:fs';
 
-/** Makes `process.setuid` and `process.seteuid` give these files to the new user first. */
+function isPrivate(file: string): boolean {
+  const stat = statSync(file, { throwIfNoEntry: false });
+  return stat !== undefined && (stat.mode & 0o004) === 0;
+}
+
+/** Makes `process.setuid` and `process.seteuid` give the private ones of these files to the new user first. */
 export function keepSecretFiles(files: readonly string[]): void {
   const { geteuid, seteuid, setuid } = process;
   if (files.length === 0 || !geteuid || !seteuid || !setuid) return;
@@ -13,7 +18,7 @@ export function keepSecretFiles(files: readonly string[]): void {
         seteuid(user);
         const uid = geteuid();
         seteuid(0);
-        for (const file of files) if (existsSync(file)) chownSync(file, uid, -1);
+        for (const file of files.filter(isPrivate)) chownSync(file, uid, -1);
       }
       change(user);
     };

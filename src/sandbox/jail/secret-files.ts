@@ -6,7 +6,7 @@ import { JAIL_USERS } from './jail-users.ts';
 
 /**
  * Writes them for the user that the jail starts as. Under gVisor a program cannot change its user. A JavaScript handler that does takes
- * its files along (runtime/secret-files.ts).
+ * its private files along (runtime/secret-files.ts).
  * @returns false: there are none
  */
 export function writeJailSecrets(request: StartRequest, directory: string, isGvisor: boolean): boolean {
@@ -17,6 +17,6 @@ export function writeJailSecrets(request: StartRequest, directory: string, isGvi
   return writeSecretFiles(request, directory, {
     uid: JAIL_USERS.first + uid,
     gid: JAIL_USERS.first + gid,
-    mayChange: spec.runtime !== 'javascript' && uid === 0 && !isGvisor,
+    mayChange: uid === 0 && !isGvisor,
   });
 }

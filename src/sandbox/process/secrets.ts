@@ -20,7 +20,7 @@ export function withSecretVariables(request: StartRequest, directory: string): S
 export interface SecretsOwner {
   readonly uid: number;
   readonly gid: number;
-  /** It may continue as another user, which is not known yet: a program or an image that starts as root. */
+  /** It starts as root, so it or its children may continue as a user that is not known yet. */
   readonly mayChange: boolean;
 }
 

@@ -76,7 +76,7 @@ describe.runIf(canIsolate).each(runtimes)('code in a jail of %s', (runtime) => {
     const own = await bench.start(MODULE, {}, secrets);
     expect(await attempt(own, read)).toBe('A!F!');
     const stat = `const { mode, uid } = fs.statSync(process.env.F); return [mode & 0o777, uid === process.getuid()]`;
-    expect(await attempt(own, stat)).toBe([0o400, true].join());
+    expect(await attempt(own, stat)).toBe((runtime === 'runsc' ? [0o400, true] : [0o444, false]).join());
     expect(await attempt(await bench.start(MODULE), read)).toBe('ENOENT');
   });
 
@@ -92,7 +92,10 @@ describe.runIf(canIsolate).each(runtimes)('code in a jail of %s', (runtime) => {
       const { F, PGPASSFILE } = process.env;
       const seen = [process.getuid(), fs.readFileSync(F), fs.readFileSync(PGPASSFILE), fs.statSync(PGPASSFILE).mode & 0o777].join();`;
       const seen = [4321, 'F!', 'PGPASSFILE!', 0o400].join();
-      expect(await attempt(await bench.start(MODULE, {}, secrets), `${drop} return seen`)).toBe(seen);
+      const handler = await bench.start(MODULE, {}, secrets);
+      const child = `process.getBuiltinModule('child_process').execFileSync('cat', [process.env.F], { uid: 99, gid: 99 })`;
+      expect(await attempt(handler, `return ${child}`), 'a child under another user').toBe('F!');
+      expect(await attempt(handler, `${drop} return seen`)).toBe(seen);
       const source = `import * as fs from 'node:fs'; fs.chownSync(process.env.PGPASSFILE, 4321, 4321); ${drop} process.env.SEEN = seen;`;
       const { address } = await bench.start(nodeProgram(source), RUN_NODE_PROGRAM, secrets);
       expect(JSON.parse((await call(address)).body)).toMatchObject({ SEEN: seen });
