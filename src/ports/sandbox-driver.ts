@@ -17,7 +17,7 @@ export interface StartRequest
   readonly callerUrl?: string | undefined;
   /** The driver writes them to no disk and no command line, and masks them in the output. Undefined: there are none. */
   readonly secrets?: readonly SecretValue[] | undefined;
-  /** Called when the driver queues the start behind others, every few seconds while it waits, and when it begins. */
+  /** Called when the driver queues the start behind others, every few seconds while it waits, and when it begins. Also while a program that listens is still loading. */
   readonly onQueued?: (() => void) | undefined;
 }
 

@@ -59,6 +59,20 @@ describe.skipIf(missing !== '')(`an image${missing && `: ${missing}`}`, () => {
     rmSync(directory, { recursive: true });
   });
 
+  it('whose command is a line of the shell gives its server SIGTERM and time to finish', async () => {
+    const server = `perl -e '$SIG{TERM} = sub { select(undef, undef, undef, 0.3); print "finished\\n"; exit }; do "/srv/server.pl"'`;
+    const config = {
+      Entrypoint: [],
+      Cmd: ['/bin/sh', '-c', 'true && /bin/sh -c "$LINE"; true'],
+      Env: [`LINE=${server}; true`],
+    };
+    await registry.push('team/shell:1', { programs: ['/bin/sh'], config });
+    for (const release of ['RELEASE=1', 'RELEASE=2'])
+      await cluster.json('deploy', '--image', `${registry.address}/team/shell:1`, '--env', release);
+    const logs = async (): Promise<string> => (await cluster.run('logs', 'shell')).stdout;
+    await expect.poll(logs, { timeout: 20_000, interval: 200 }).toContain('finished');
+  });
+
   it('is what its tag meant at the deployment, until the next one', async () => {
     const image = `${registry.address}/team/app`;
     const says = async (): Promise<string> => (await cluster.baton('invoke', 'app')).stdout;

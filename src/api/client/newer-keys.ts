@@ -10,7 +10,7 @@ import {
   type Feature,
   type VersionedProcess,
 } from '../../core/model/capabilities.ts';
-import { OPTIONAL_KEYS } from '../../core/model/revision-keys.ts';
+import { handlerFeatures, OPTIONAL_KEYS } from '../../core/model/revision-keys.ts';
 import { featuresOfSettings, withoutDefaults } from '../../core/model/settings.ts';
 import { limits } from '../../lib/limits.ts';
 import type * as api from '../../wire/gen/baton/api/v1/api.ts';
@@ -51,6 +51,7 @@ export async function demandKnownKeys(
     ...(canary ? [CANARY] : []),
     ...(needsMessage === true ? [MESSAGE] : []),
     ...OPTIONAL_KEYS.filter(({ name }) => Object.hasOwn(document, name)),
+    ...handlerFeatures(message),
     ...featuresOfSettings(withoutDefaults(message.settings)),
   ].filter(({ since }) => CAPABILITIES[since].replica > OLDEST_REPORTED_VERSION);
   if (features.length > 0) demandSupport(message.name, features, reportingReplicas(await readStatus()));

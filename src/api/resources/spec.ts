@@ -283,12 +283,6 @@ function problemOf(parsed: Parsed): Problem | undefined {
       `conflicts with this ${runtime === 'image' ? 'artifact' : 'runtime'}`,
       `omit the ${runtime === 'image' ? 'artifact' : 'runtime'}`,
     ];
-  if (runtime === 'javascript' && parsed.ready !== undefined)
-    return [
-      'ready',
-      'a javascript function is ready when its module is loaded',
-      'omit it, and use top-level await for initialization',
-    ];
   if (parsed.affinityHeader !== undefined && parsed.loadBalancing === 'cookie')
     return ['affinityHeader', 'cannot be combined with loadBalancing: cookie', 'remove one of the two'];
   if (max > 0 && max < min)

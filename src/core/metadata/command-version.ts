@@ -3,7 +3,7 @@ import { unreachable } from '../../lib/assert.ts';
 import { CAPABILITIES, type CapabilityName } from '../model/capabilities.ts';
 import type { FunctionSpec } from '../model/function.ts';
 import type { ProposedCommand } from '../model/metadata.ts';
-import { featuresOf } from '../model/revision-keys.ts';
+import { featuresOf, handlerFeatures } from '../model/revision-keys.ts';
 import { featuresOfSettings, type FunctionSettings } from '../model/settings.ts';
 
 /** False and undefined stand for a part that the command does not have. */
@@ -72,6 +72,6 @@ function usedBy(command: ProposedCommand): Used {
 
 /** The field for the settings counts even if it is empty. */
 function usedByFunction(spec: FunctionSpec, settings: FunctionSettings | undefined): Used {
-  const features = [...featuresOf(spec), ...featuresOfSettings(settings)];
+  const features = [...featuresOf(spec), ...handlerFeatures(spec.sandbox), ...featuresOfSettings(settings)];
   return [settings && 'settings', ...features.map(({ since }) => since)];
 }

@@ -74,7 +74,7 @@ export interface SandboxSpec {
   readonly resources: ResourceSpec;
   /** A sandbox that uses more is ended. Undefined: {@link MEMORY_LIMIT_MIB}. */
   readonly memoryLimitMiB?: number | undefined;
-  /** Not `javascript`: a path that answers with 2xx or 3xx once it can serve. Undefined: it can when it listens. */
+  /** A path that returns 2xx or 3xx once it can serve. Undefined: a handler can when it is loaded, and a program when it responds. */
   readonly ready?: string | undefined;
   /** `image`: REPOSITORY@sha256:DIGEST, which workers pull. Undefined: the artifact is an archive of the image. */
   readonly image?: string | undefined;

@@ -131,6 +131,19 @@ function capabilityOf({ since, laterValues }: RevisionKey, value: unknown): Capa
   return value === undefined ? ORIGINAL.since : (laterValues?.[value as string] ?? since);
 }
 
+const HANDLER_READINESS: Feature = { name: 'ready', since: 'handlerReadiness' };
+
+/** The key is older than its use for handlers. */
+export function handlerFeatures({
+  runtime,
+  ready,
+}: {
+  readonly runtime?: string | undefined;
+  readonly ready?: string | undefined;
+}): Feature[] {
+  return runtime === 'javascript' && ready !== undefined ? [HANDLER_READINESS] : [];
+}
+
 /** The keys that it uses and that the first release would not understand. */
 export function featuresOf(spec: FunctionSpec, keys: readonly RevisionKey[] = VERSIONED_KEYS): Feature[] {
   return keys
@@ -141,6 +154,7 @@ export function featuresOf(spec: FunctionSpec, keys: readonly RevisionKey[] = VE
 /** The lowest version of a worker that can run it. An older worker would ignore a key, or could not fetch the artifact. */
 export function workerVersionOf(sandbox: SandboxSpec): number {
   let version = hasLargeArtifact(sandbox) ? CAPABILITIES.largeArtifacts.worker : 0;
+  for (const { since } of handlerFeatures(sandbox)) version = Math.max(version, CAPABILITIES[since].worker);
   for (const key of WORKER_KEYS) {
     const value = valueOfKey(sandbox, key);
     if (value === undefined || value === key.inert) continue;

@@ -13,7 +13,6 @@ export interface StartingClone extends StartingProgram {
   /** Undefined: it is a program. */
   shim: Shim | undefined;
   python?: Shim;
-  host?: string;
 }
 
 /** @param beganMs when the start asked for the clone */
@@ -30,13 +29,13 @@ export async function beginClone(
   if (request.spec.runtime === 'javascript') running.shim = channel;
   else running.python = channel;
   if ('port' in address.inside) running.port = address.inside.port;
-  if (address.host !== undefined) running.host = address.host;
+  running.host = address.host ?? address.outside.slice('unix:'.length);
   channel.send({ kind: 'begin', sandbox: request.sandbox, listen: address.inside, root, reopened });
   const answer = await channel.answered;
   if (answer.kind === 'failed') throw new BatonError('trial-failed', answer.message);
   const isReachable = async (): Promise<boolean> => lifecycle.isEnding || address.isReachable();
   await until(clock, isReachable, { everyMs: REACHABLE_POLL_MS });
-  if (address.host !== undefined) await untilReady(running, address.host, request, clock);
+  await untilReady(running, request, clock);
   const stages = Object.entries({
     template: waitedMs,
     fork: forkedMs - beganMs - waitedMs,

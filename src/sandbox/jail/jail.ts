@@ -9,9 +9,9 @@ import type { StartRequest } from '../../ports/sandbox-driver.ts';
 import type { CloneSite } from '../clones/site.ts';
 import { ROOTFS, type ImageProgram } from '../images/image-program.ts';
 import { connectedPorts, type PortUse } from '../process/connected-ports.ts';
-import type { Command, Hints, Place, SandboxProcess } from '../process/place.ts';
+import type { Command, Hints, ListenerHosts, Place, SandboxProcess } from '../process/place.ts';
 import type { PortChoice } from '../process/port-choice.ts';
-import { send, textOf } from '../process/proc.ts';
+import { groupOf, send, textOf } from '../process/proc.ts';
 import { bundleOf, type Surroundings } from './bundle.ts';
 import type { JailCgroups } from './cgroups.ts';
 import { JailCloneSite } from './clone-site.ts';
@@ -21,6 +21,7 @@ import type { Keeper } from './keeper.ts';
 import { FILES } from './kernel/mounts.ts';
 import { jailAccepts } from './kernel/probe.ts';
 import type { RuntimeProcess } from './kernel/runtime-process.ts';
+import { hasDefaultAction, INIT, launchedBy } from './launchers.ts';
 import type { SandboxNetwork, SandboxNetworks } from './network.ts';
 import type { OciRuntime } from './oci-runtime.ts';
 import { JAIL_USERS } from './jail-users.ts';
@@ -36,11 +37,6 @@ const UNUSED_CPU_MILLIS = 50;
 /** The status of a shell or a runtime whose process was ended by a signal is that signal's number and this. */
 const ENDED_BY_SIGNAL = 128;
 const LOOK_AGAIN_MS = 50;
-/**
- * The first process of a jail inherits orphans (pid_namespaces(7)). A shell reaps them while it waits for its command; under most programs
- * they would stay zombies, until no process could start. It outlasts SIGTERM, and does not write how the command ended.
- */
-const INIT = ['/bin/sh', '-c', 'trap : TERM; exec 4>&2 2>/dev/null; (exec "$@" 2>&4 4>&-); exit', 'init'];
 
 /** What the jails of a worker have in common. */
 export interface JailSite {
@@ -170,7 +166,8 @@ export class Jail implements Place {
     this.#ports = command.ports;
     this.#stopSignal = signalNamed(image?.stopSignal);
     const options = ['--pid-file', join(this.#folder, 'pid'), '--bundle', this.#folder, this.#id];
-    this.#hasInit = image === undefined;
+    // The processes inside gVisor are not visible here, so no signal can go past an image's shell.
+    this.#hasInit = image === undefined || (runtime.isGvisor && argv[0] === INIT[0]);
     const { outside, inside, channel } = runtime.run(
       options,
       this.#hasInit ? [...INIT, ...argv] : argv,
@@ -253,6 +250,10 @@ export class Jail implements Place {
     return this.#firstPid;
   }
 
+  get innerPid(): number | undefined {
+    return this.#first;
+  }
+
   watch(onHint: (text: string) => void): Hints {
     const { address } = this.#network;
     return this.#site.networks.refusals.subscribe({ address, pid: () => this.#first, onHint });
@@ -268,12 +269,12 @@ export class Jail implements Place {
     return Promise.resolve(this.#network.port);
   }
 
-  async findListener(port: number): Promise<string | undefined> {
+  async findListener(port: number): Promise<ListenerHosts | undefined> {
     const { address } = this.#network;
     const open = await this.#openPort(this.#ports?.candidates ?? [port]);
     if (open === undefined) return undefined;
     this.#keepFilter();
-    if (open === port) return this.#site.host ?? address;
+    if (open === port) return { announced: this.#site.host ?? address, local: address };
     await this.#site.networks.redirect(this.#network, open);
     this.#ports = undefined;
     this.#redirectedTo = open;
@@ -335,8 +336,20 @@ export class Jail implements Place {
     // Before there is one, the runtime's process group is all there is.
     const target = first === undefined ? -(this.#runtime?.pid ?? 0) : isForGroup ? -first : first;
     if (target === 0) return;
-    send(target, signal);
-    if (target > 0 && signal !== 'SIGKILL') this.#endIfDeaf(target, signal);
+    if (target < 0 || signal === 'SIGKILL') return send(target, signal);
+    const launched = launchedBy(target, signal);
+    for (const pid of launched) send(pid, signal);
+    this.#signalAfter(launched, target, signal);
+  }
+
+  /** A script may go on after its server, as in a loop that restarts it. */
+  #signalAfter(launched: readonly number[], first: number, signal: NodeJS.Signals): void {
+    if (this.#isOver) return;
+    const left = launched.filter((pid) => groupOf(pid) !== undefined);
+    if (left.length > 0)
+      return void setTimeout(() => this.#signalAfter(left, first, signal), LOOK_AGAIN_MS).unref();
+    send(first, signal);
+    this.#endIfDeaf(first, signal);
   }
 
   /**
@@ -396,12 +409,4 @@ function signalNamed(text = 'SIGTERM'): NodeJS.Signals {
   const known = Object.entries(system.signals) as [NodeJS.Signals, number][];
   const found = known.find(([name, number]) => [name, name.slice(3), String(number)].includes(text));
   return found?.[0] ?? 'SIGTERM';
-}
-
-/** False: the process handles or ignores the signal, or has ended (proc_pid_status(5)). */
-function hasDefaultAction(pid: number, signal: NodeJS.Signals): boolean {
-  const bit = BigInt(system.signals[signal] - 1);
-  const lines = textOf(`/proc/${pid}/status`).matchAll(/^Sig(?:Ign|Cgt):\s*([\da-f]+)$/gm);
-  const masks = Array.from(lines, ([, mask]) => BigInt(`0x${mask}`));
-  return masks.length > 0 && masks.every((mask) => ((mask >> bit) & 1n) === 0n);
 }

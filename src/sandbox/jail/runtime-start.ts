@@ -5,7 +5,7 @@
  */
 import { closeSync, writeFileSync } from 'node:fs';
 import { moveToCgroup } from '../process/cgroup.ts';
-import { send, textOf } from '../process/proc.ts';
+import { childrenOf, send } from '../process/proc.ts';
 import type { Keeper } from './keeper.ts';
 import { createLeased } from './kernel/lease.ts';
 import { RuntimeProcess } from './kernel/runtime-process.ts';
@@ -52,6 +52,5 @@ async function moveTree(pid: number, folder: string): Promise<void> {
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error;
   }
-  for (const child of textOf(`/proc/${pid}/task/${pid}/children`).split(' ').filter(Boolean))
-    await moveTree(Number(child), folder);
+  for (const child of childrenOf(pid)) await moveTree(child, folder);
 }

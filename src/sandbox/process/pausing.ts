@@ -23,8 +23,8 @@ export interface Pausable {
   /** The channel to a program that has the worker's Python modules. */
   readonly python?: Shim;
   readonly port: number | undefined;
-  /** Where a program listens, as in a URL. */
-  readonly host?: string;
+  /** Where the worker reaches it, as in a URL; without a port, the path of its unix socket. */
+  readonly host?: string | undefined;
 }
 
 /** @returns why it is not frozen; undefined: it is */
@@ -87,7 +87,7 @@ async function activityOf({
 }
 
 /**
- * `afterResume` must succeed, and then a program must pass the check at its `ready` path. A program without one still listens.
+ * `afterResume` must succeed, and then the sandbox must pass the check at its `ready` path, if it has one.
  * @throws BatonError `timeout` or `trial-failed`
  */
 export async function thawAndCheck(sandbox: Pausable, request: ResumeRequest): Promise<void> {
@@ -103,14 +103,14 @@ export async function thawAndCheck(sandbox: Pausable, request: ResumeRequest): P
 async function wake(sandbox: Pausable, request: ResumeRequest): Promise<boolean> {
   const activity = await hooksOf(sandbox)?.inspect('afterResume');
   if (activity?.hasHookFailed === true) return false;
-  return sandbox.shim !== undefined || untilReady(sandbox, request);
+  return untilReady(sandbox, request);
 }
 
 async function untilReady({ lifecycle, host, port }: Pausable, { name, spec }: ResumeRequest): Promise<true> {
   const path = spec.ready;
-  if (path === undefined || host === undefined || port === undefined) return true;
+  if (path === undefined || host === undefined) return true;
   const isOver = async (): Promise<boolean> =>
-    !lifecycle.isStaying || isReady(await statusAt(host, port, path, name));
+    !lifecycle.isStaying || isReady(await statusAt(host, port, path, name, limits.resumeMs));
   return until(systemClock, isOver, { everyMs: POLL_MS });
 }
 

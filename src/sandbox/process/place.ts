@@ -89,6 +89,14 @@ export interface Hints {
   stop(): void;
 }
 
+/** Where a sandbox listens, as in a URL. */
+export interface ListenerHosts {
+  /** For data planes. */
+  readonly announced: string;
+  /** For the worker, which may not reach its announced address. */
+  readonly local: string;
+}
+
 export interface Place extends Enclosure {
   /** Brings the files of a function and of its secrets, and limits what it uses. A process that waits for its function runs already. */
   bring(request: StartRequest): Promise<void>;
@@ -101,16 +109,18 @@ export interface Place extends Enclosure {
   /** One port for this sandbox alone. */
   takePort(): Promise<number>;
   /**
-   * The host by which data planes reach what listens on that port; undefined: nothing does yet.
+   * Undefined: nothing listens on that port yet.
    * @throws BatonError `trial-failed` if it listens where data planes do not reach it
    */
-  findListener(port: number): Promise<string | undefined>;
+  findListener(port: number): Promise<ListenerHosts | undefined>;
   /** For clones of its process. */
   cloneSite?(spec: SandboxSpec): CloneSite;
 }
 
 /** The part of a place that a running sandbox needs. A clone has only this, inside the place of its template. */
 export interface Enclosure {
+  /** A process in its network. Undefined: the sandbox's own process is one. */
+  readonly innerPid?: number | undefined;
   /** Undefined: it has no connection. */
   useOf(port: number): Promise<PortUse | undefined>;
   /** Stops all its processes until {@link thaw}. SIGKILL still ends them. @param sandbox the id under which it was started */
@@ -119,6 +129,8 @@ export interface Enclosure {
   thaw(): void;
   /** Signals the process and its children. */
   signal(signal: NodeJS.Signals): void;
+  /** Whether processes that {@link signal} reaches have outlived the first one. Undefined: none can. */
+  hasProcesses?(): boolean;
   /** Reports connections that the place has refused, for the function's log. */
   watch?(onHint: (text: string) => void): Hints;
   /** Its memory, if the kernel counts it. Infinite once the kernel has killed a process in it for want of memory. */

@@ -12,9 +12,9 @@ import { connectedPorts, type PortUse } from './connected-ports.ts';
 import { accepts } from './connecting.ts';
 import { Guardian, MARK } from './guardian.ts';
 import { isLoopback, listensOnLoopbackAlone } from './listeners.ts';
-import type { Command, Place, PlaceOptions, Places } from './place.ts';
+import type { Command, ListenerHosts, Place, PlaceOptions, Places } from './place.ts';
 import { PortCursor } from './ports.ts';
-import { pidsBy, send } from './proc.ts';
+import { isGroupAlive, pidsBy, send } from './proc.ts';
 import { writeSecretFiles } from './secrets.ts';
 
 const EVERYWHERE = '0.0.0.0';
@@ -150,19 +150,20 @@ class PlainPlace implements Place {
     return this.#port;
   }
 
-  async findListener(port: number): Promise<string | undefined> {
+  async findListener(port: number): Promise<ListenerHosts | undefined> {
     const { host, listenHost, portHost } = this.#places;
     const listensOn = portHost === EVERYWHERE ? '127.0.0.1' : portHost;
     if (await accepts(listensOn, port)) {
       const isReachable = host === undefined || isLoopback(host) || !listensOnLoopbackAlone(port);
-      if (isReachable) return host ?? listensOn;
+      if (isReachable) return { announced: host ?? listensOn, local: listensOn };
       throw new BatonError(
         'trial-failed',
         `the function listens on ${listensOn}:${port}, which other hosts cannot reach, instead of $HOST:$PORT (${listenHost}:${port})`,
       );
     }
     // Some programs listen on `localhost` whatever HOST says, and that may be this address alone. Other hosts cannot reach it.
-    return host === undefined && (await accepts('::1', port)) ? '[::1]' : undefined;
+    const isOnIPv6 = host === undefined && (await accepts('::1', port));
+    return isOnIPv6 ? { announced: '[::1]', local: '[::1]' } : undefined;
   }
 
   async useOf(port: number): Promise<PortUse | undefined> {
@@ -189,6 +190,11 @@ class PlainPlace implements Place {
   signal(signal: NodeJS.Signals): void {
     const pid = this.#child?.pid;
     if (pid !== undefined) send(-pid, signal);
+  }
+
+  hasProcesses(): boolean {
+    const pid = this.#child?.pid;
+    return pid !== undefined && isGroupAlive(pid);
   }
 
   explain(code: number | null, signal: NodeJS.Signals | null): string {

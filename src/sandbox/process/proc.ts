@@ -56,6 +56,32 @@ export function send(target: number, signal: NodeJS.Signals): void {
   }
 }
 
+/** Of its main thread (proc_tid_children(5)). */
+export function childrenOf(pid: number): readonly number[] {
+  return textOf(`/proc/${pid}/task/${pid}/children`).split(' ').filter(Boolean).map(Number);
+}
+
+/** Undefined: the process has ended, also if it is still a zombie (proc_pid_stat(5)). */
+export function groupOf(pid: number): number | undefined {
+  const stat = textOf(`/proc/${pid}/stat`);
+  // These fields follow the name, which may contain anything.
+  const [state, , group] = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
+  return stat === '' || state === 'Z' ? undefined : Number(group);
+}
+
+/** Whether a process group has a process that has not ended. */
+export function isGroupAlive(group: number): boolean {
+  try {
+    process.kill(-group, 0);
+  } catch {
+    return false;
+  }
+  // Zombies count for kill(2), and the first process of a container may never reap them.
+  return (
+    process.platform !== 'linux' || listProcesses().findLast((pid) => groupOf(pid) === group) !== undefined
+  );
+}
+
 /** argv of every process that this user may read. */
 export function commandLines(): (readonly string[])[] {
   return listProcesses().flatMap((pid) => {

@@ -213,7 +213,9 @@ export class ProcessDriver implements SandboxDriver {
     start: () => Promise<StartedSandbox>,
   ): Promise<StartedSandbox> {
     if (running.lifecycle.isEnding) return running.ended;
-    const { late, cancel } = startTimeout(running, request.spec, this.#places, this.#startTimeoutMs);
+    const limitMs = request.spec.startTimeoutMs ?? this.#startTimeoutMs;
+    running.timeout = { beganMs: this.#options.clock.now(), limitMs };
+    const { late, cancel } = startTimeout(running, request.spec, this.#places, limitMs);
     return Promise.race([start(), running.ended, late]).finally(cancel);
   }
 
@@ -264,13 +266,23 @@ export class ProcessDriver implements SandboxDriver {
     cell.send(moduleOf(request, this.#places, listen));
     const answer = await cell.answered;
     if (answer.kind === 'failed') throw new BatonError('trial-failed', answer.message);
+    let { listenMicros } = answer;
+    if (spec.ready !== undefined) {
+      const listeningMs = clock.now();
+      running.host =
+        port === undefined
+          ? socket.outside
+          : (await untilListening(running.lifecycle, cell.place, port, clock))?.local;
+      await untilReady(running, request, clock);
+      if (running.lifecycle.isEnding) return running.ended;
+      listenMicros += Math.round((clock.now() - listeningMs) * 1_000);
+    }
     const stages: StartStage[] = [
       { name: 'boot', micros: Math.round((bootedMs - beganMs) * 1_000) },
       { name: 'load', micros: answer.loadMicros },
-      { name: 'listen', micros: answer.listenMicros },
+      { name: 'listen', micros: listenMicros },
     ];
-    const address: SandboxAddress =
-      running.port === undefined ? `unix:${socket.outside}` : `tcp:${host}:${running.port}`;
+    const address: SandboxAddress = port === undefined ? `unix:${socket.outside}` : `tcp:${host}:${port}`;
     return { address, pid: cell.child.pid ?? 0, stages };
   }
 
@@ -289,24 +301,24 @@ export class ProcessDriver implements SandboxDriver {
     const merged = ['/bin/sh', '-c', 'exec "$@" 2>&1', 'baton-program', ...command.argv];
     const child = await place.run(this.#options.mergesOutput ? { ...command, argv: merged } : command);
     if (command.hasChannel) running.python = new Shim(child, channelOf(child));
-    let isStarting = true;
+    const fixed = request.spec.port;
+    let awaited = `listened on ${fixed === undefined ? '$PORT' : `port ${fixed}`}`;
     running.lifecycle.adopt(child, 'program', (how) =>
-      isStarting
-        ? `${how} before it listened on ${request.spec.port === undefined ? '$PORT' : `port ${request.spec.port}`}${suspicion()}`
-        : how,
+      running.started === undefined ? `${how} before it ${awaited}${suspicion()}` : how,
     );
     this.#limitMemory(running, child, request.spec);
     const spawnedMs = clock.now();
-    const host = await untilListening(running.lifecycle, place, port, clock);
-    if (host !== undefined) await untilReady(running, host, request, clock);
-    isStarting = false;
-    if (host === undefined || running.lifecycle.isEnding) return running.ended;
-    running.host = host;
+    const hosts = await untilListening(running.lifecycle, place, port, clock);
+    if (hosts === undefined) return running.ended;
+    running.host = hosts.local;
+    awaited = request.spec.ready === undefined ? 'responded' : `was ready at ${request.spec.ready}`;
+    await untilReady(running, request, clock);
+    if (running.lifecycle.isEnding) return running.ended;
     const stages: StartStage[] = [
       { name: 'spawn', micros: Math.round((spawnedMs - beganMs) * 1_000) },
       { name: 'listen', micros: Math.round((clock.now() - spawnedMs) * 1_000) },
     ];
-    return { address: `tcp:${host}:${port}`, pid: child.pid ?? 0, stages };
+    return { address: `tcp:${hosts.announced}:${port}`, pid: child.pid ?? 0, stages };
   }
 
   /** @returns false: the sandbox has ended meanwhile, and the place is closed */

@@ -1,10 +1,11 @@
-/** Waits until a starting program listens and is ready, and describes its progress if it is late. */
+/** Waits until a starting sandbox listens and is ready, and describes its progress if it is late. */
 import type { SandboxSpec } from '../../core/model/function.ts';
 import { until } from '../../lib/waiting.ts';
 import type { StartRequest } from '../../ports/sandbox-driver.ts';
 import type { Clock } from '../../ports/system.ts';
+import { untilResponding, type ListeningProgram } from './first-response.ts';
 import { listenersOf } from './listeners.ts';
-import type { Place } from './place.ts';
+import type { ListenerHosts, Place } from './place.ts';
 import { isReady, statusAt } from './readiness.ts';
 import type { SandboxLifecycle } from './sandbox-lifecycle.ts';
 
@@ -17,45 +18,68 @@ const POLLING = {
   everyMs: (waitedMs: number) => Math.min(MAX_POLL_MS, Math.max(MIN_POLL_MS, waitedMs * POLL_SHARE)),
 };
 
-export interface StartingProgram {
-  readonly lifecycle: SandboxLifecycle;
+/** A `ready` path may run a slow query. The timeout doubles after this, so that no path is too slow for it. */
+const READY_TIMEOUT_MS = 5_000;
+/** Each failure may write a stack to the log. */
+const AFTER_FAILURE_MS = 250;
+
+export interface StartingProgram extends ListeningProgram {
   port: number | undefined;
+  /** Where the worker reaches it, as in a URL; without a port, the path of its unix socket. */
+  host?: string | undefined;
   /** The status of its last response at the path that its function names as `ready`. */
   status?: number;
+  /** It listens, and the wait for its first response has begun. That wait has its own timeout. */
+  isListening?: boolean;
 }
 
-/** @returns the host under which data planes reach the program; undefined: it has ended */
+/** @returns undefined: it has ended */
 export async function untilListening(
   lifecycle: SandboxLifecycle,
   place: Place,
   port: number,
   clock: Clock,
-): Promise<string | undefined> {
-  const attempt = (): Promise<string | undefined> | null =>
+): Promise<ListenerHosts | undefined> {
+  const attempt = (): Promise<ListenerHosts | undefined> | null =>
     lifecycle.isEnding ? null : place.findListener(port);
   return (await until(clock, attempt, POLLING)) ?? undefined;
 }
 
+/** For a sandbox that listens. A handler without a `ready` path needs no check: its module is loaded. */
 export async function untilReady(
-  program: StartingProgram,
-  host: string,
-  { name, spec: { ready } }: StartRequest,
+  sandbox: StartingProgram,
+  request: StartRequest,
   clock: Clock,
 ): Promise<void> {
-  const { lifecycle, port } = program;
-  if (ready === undefined || port === undefined) return;
-  const isOver = async (): Promise<boolean> =>
-    lifecycle.isEnding || isReady((program.status = await statusAt(host, port, ready, name)));
-  await until(clock, isOver, POLLING);
+  const { lifecycle, host, port } = sandbox;
+  const { ready, runtime } = request.spec;
+  if (host === undefined) return;
+  if (ready === undefined) {
+    if (runtime === 'javascript' || port === undefined) return;
+    sandbox.isListening = true;
+    return untilResponding(sandbox, { host, port }, request, clock);
+  }
+  const beganMs = clock.now();
+  sandbox.status = 0;
+  const isOver = async (): Promise<boolean> => {
+    if (lifecycle.isEnding) return true;
+    const timeoutMs = Math.max(READY_TIMEOUT_MS, clock.now() - beganMs);
+    sandbox.status = await statusAt(host, port, ready, request.name, timeoutMs);
+    return isReady(sandbox.status);
+  };
+  const everyMs = (waitedMs: number): number =>
+    sandbox.status === 0 || sandbox.status === 503 ? POLLING.everyMs(waitedMs) : AFTER_FAILURE_MS;
+  await until(clock, isOver, { everyMs });
 }
 
 export function progressOf(
   { lifecycle, port, status }: StartingProgram,
-  { ready, port: fixed }: SandboxSpec,
+  { runtime, ready, port: fixed }: SandboxSpec,
   listenHost: string,
 ): string {
   if (status !== undefined)
     return `returned ${status === 0 ? 'no response' : status} at ${ready}, and no 2xx or 3xx`;
+  if (runtime === 'javascript') return 'did not load';
   const places = listenersOf(lifecycle.id);
   const named = fixed === undefined ? undefined : `${listenHost}:${fixed}`;
   if (places.length === 0) return `did not listen on ${named ?? '$HOST:$PORT'}`;

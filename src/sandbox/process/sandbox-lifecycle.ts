@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { Readable } from 'node:stream';
 import { systemClock } from '../../adapters/system/clock.ts';
 import type { SandboxId } from '../../lib/ids.ts';
-import { within } from '../../lib/waiting.ts';
+import { until, within } from '../../lib/waiting.ts';
 import type { LogLine, SandboxExit } from '../../ports/sandbox-driver.ts';
 import type { Clock } from '../../ports/system.ts';
 import { eachLine, eachLineOfShim, Tail } from '../../runtime/lines.ts';
@@ -12,6 +12,7 @@ import type { Enclosure, Hints, SandboxProcess } from './place.ts';
 
 /** How long to wait for output that a process outside the sandbox still holds open. */
 const LAST_WORDS_MS = 500;
+const SHUTDOWN_POLL_MS = 100;
 
 export interface LifecycleOptions {
   readonly clock: Clock;
@@ -90,11 +91,25 @@ export class SandboxLifecycle {
     child.once('error', (error) => ended(error.message));
     const explain = (code: number | null, signal: NodeJS.Signals | null): string =>
       this.#place?.explain(code, signal) ?? '';
-    child.once('exit', (code, signal) => ended(explain(code, signal)));
+    child.once('exit', (code: number | null, signal: NodeJS.Signals | null) => {
+      const how = explain(code, signal);
+      if (kind === 'program' && code !== 0 && this.#isShuttingDown())
+        void this.#untilShutDown().then(() => ended(how));
+      else ended(how);
+    });
     // The process may have ended before it was taken from the pool.
     if (child.exitCode !== null || child.signalCode !== null)
       ended(explain(child.exitCode, child.signalCode));
     else if (child.pid === undefined) setImmediate(ended, 'it could not be spawned');
+  }
+
+  /** The shell of `migrate && serve` dies at SIGTERM. The server below it has the signal too, and keeps its grace period. */
+  #isShuttingDown(): boolean {
+    return this.#why === 'drained' && this.#place?.hasProcesses?.() === true;
+  }
+
+  #untilShutDown(): Promise<true> {
+    return until(systemClock, () => !this.#isShuttingDown(), { everyMs: SHUTDOWN_POLL_MS });
   }
 
   signal(signal: NodeJS.Signals): void {

@@ -8,18 +8,18 @@ const SLOW_START_HINT = 'if it needs longer, raise the function’s startTimeout
 const PORT_HINT =
   'set the function’s port (--port) to the one that serves requests, or raise its startTimeoutMs';
 
-/** It stays pending until the timeout, or for ever after `cancel`. @param usualMs for a function without the key */
+/** It stays pending until the timeout, or for ever after `cancel`. A program that listens has the timeout of first-response.ts instead. */
 export function startTimeout(
   starting: StartingProgram,
   spec: SandboxSpec,
   { listenHost, isolates }: Places,
-  usualMs: number,
+  startTimeoutMs: number,
 ): { readonly late: Promise<never>; readonly cancel: () => void } {
-  const { startTimeoutMs = usualMs } = spec;
   let timer: NodeJS.Timeout | undefined;
   const late = new Promise<never>((_resolve, reject) => {
     const fail = (): void => {
-      const what = spec.runtime === 'javascript' ? 'did not load' : progressOf(starting, spec, listenHost);
+      if (starting.isListening === true) return;
+      const what = progressOf(starting, spec, listenHost);
       const hint = what.startsWith('listens on') && isolates ? PORT_HINT : SLOW_START_HINT;
       reject(new BatonError('trial-failed', `the function ${what} within ${startTimeoutMs} ms; ${hint}`));
     };

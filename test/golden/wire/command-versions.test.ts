@@ -52,6 +52,7 @@ it.each([
   [1, {}],
   [2, { memoryLimitMiB: 512 }],
   [2, { ready: '/healthz' }],
+  [9, { ready: '/healthz', runtime: 'javascript', entry: 'main.mjs', command: [] }],
   [2, { runtime: 'image' }],
   [2, { egress: 'none' }],
   [2, { runtime: 'image', args: [] }],

@@ -3,6 +3,7 @@ import { readdirSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { examineHost } from '../../../src/sandbox/jail/host.ts';
 import { freeRange } from '../../fixtures/free-range.ts';
+import { GATED_HANDLER } from '../../fixtures/starts-and-stops.ts';
 import {
   CLONE,
   CLONED_PYTHON,
@@ -57,6 +58,14 @@ describe.runIf(canIsolate)('clones', () => {
     bench = await makeBench({ stemCells: 0, ports: await freeRange(100), jail: { runtime: 'crun' } });
   });
   afterAll(() => bench.remove());
+
+  test('of a handler each pass its check for readiness', async () => {
+    for (let clone = 0; clone < 2; clone++) {
+      const started = await bench.start(GATED_HANDLER, { ...CLONE, ready: '/ready' });
+      expect(started.notCloned).toBeUndefined();
+      expect(await bodyOf(started)).toBe('3');
+    }
+  });
 
   describe('of one template', () => {
     const secrets = ['KEY', 'FILE'].map((key) => ({

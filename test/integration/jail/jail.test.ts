@@ -10,6 +10,7 @@ import { examineHost } from '../../../src/sandbox/jail/host.ts';
 import { textOf } from '../../../src/sandbox/process/proc.ts';
 import { sandboxId } from '../../../src/lib/ids.ts';
 import { freeRange } from '../../fixtures/free-range.ts';
+import { BEHIND_A_SHELL, SLOW_TO_STOP } from '../../fixtures/starts-and-stops.ts';
 import { OBEDIENT } from '../../jails/attempts.ts';
 import { atRest, endAll, holdingsOf, NOTHING, startMany } from '../../jails/holdings.ts';
 import { startRequest } from '../../unit/sandbox/fixtures.ts';
@@ -149,6 +150,19 @@ describe.runIf(canIsolate).each(runtimes)('code in a jail of %s', (runtime) => {
     const orderly = await bench.start(nodeProgram(finish), RUN_NODE_PROGRAM);
     bench.driver.drain(orderly.id, 10_000);
     expect(await exitOf(orderly)).toMatchObject({ reason: 'drained', log: 'finished' });
+  });
+
+  test.each(BEHIND_A_SHELL)('may finish its work at SIGTERM behind a shell: %s', async (line) => {
+    const orderly = await bench.start(SLOW_TO_STOP, program('sh', '-c', line));
+    bench.driver.drain(orderly.id, 60_000);
+    expect(await exitOf(orderly)).toMatchObject({ reason: 'drained', log: 'finished' });
+  });
+
+  test('starts if it reads the first check and ignores it', async () => {
+    const silent = `require('node:net').createServer({ allowHalfOpen: true }, (socket) => socket.resume())
+      .listen(process.env.PORT, '127.0.0.1');`;
+    const { id } = await bench.start({ 'silent.cjs': silent }, program('node', 'silent.cjs'));
+    expect(bench.textOf(id)).toEqual([]);
   });
 
   test('that uses too much memory ends, with the reason', async () => {

@@ -143,7 +143,6 @@ describe('a function document', () => {
     [{ env: { 'A-B': '' } }, 'env.A-B: use letters, digits and "_"'],
     [{ resources: { memory: 1 } }, 'resources.memory: no such key'],
     [{ labels: { disk: 'ssd' } }, 'labels: no such key'],
-    [{ ready: '/healthz' }, 'ready: a javascript function is ready when its module is loaded'],
     [{ ready: 'healthz' }, 'ready: write a path'],
     [{ memoryLimitMiB: 1 }, 'memoryLimitMiB: '],
     [{ image: 'nginx:1.27' }, 'image: has no digest'],

@@ -32,8 +32,13 @@ function sampleOf(key: RevisionKey): unknown {
   return key.isList === true ? [value] : value;
 }
 
+/** Handlers got this key later than programs; test/unit/sandbox/readiness.test.ts has their version. */
+const NEEDED_BY: Readonly<Record<string, object>> = {
+  ready: { runtime: 'program', entry: '', command: ['serve'] },
+};
+
 const specWith = (key: RevisionKey): FunctionSpec =>
-  functionSpec({ [key.part]: { [key.name]: sampleOf(key) } });
+  functionSpec({ [key.part]: { ...NEEDED_BY[key.name], [key.name]: sampleOf(key) } });
 
 describe.each(OPTIONAL_KEYS.map((key) => [key.name, key] as const))('the key %s', (name, key) => {
   const command = { ...put('a'), spec: specWith(key) };

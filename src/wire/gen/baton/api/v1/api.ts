@@ -270,7 +270,7 @@ export interface FunctionDocument {
   readonly memoryLimitMib?:
     | number
     | undefined;
-  /** For programs: a path that returns 2xx or 3xx once the program is ready. */
+  /** A path that returns 2xx or 3xx once the sandbox is ready. */
   readonly ready?:
     | string
     | undefined;

@@ -1,0 +1,139 @@
+/**
+ * Waits for the first response of a program that listens. A pre-fork server opens its port before its workers load the application, so an
+ * open port proves nothing. The check is that of data planes (data-plane/invocation/sandbox-check.ts), which reaches no route.
+ *
+ * A program need not respond to it in HTTP. Any bytes pass, such as the settings of a gRPC server. So does a program that closes the
+ * connection each time, or reads the check and ignores it. A server that is still loading does neither: the check stays unread.
+ */
+import { createConnection, type Socket } from 'node:net';
+import { BatonError } from '../../lib/errors.ts';
+import { until, within } from '../../lib/waiting.ts';
+import type { StartRequest } from '../../ports/sandbox-driver.ts';
+import type { Clock } from '../../ports/system.ts';
+import { connectionFrom } from './connected-ports.ts';
+import type { Enclosure } from './place.ts';
+import type { SandboxLifecycle } from './sandbox-lifecycle.ts';
+
+const CHECK =
+  'OPTIONS * HTTP/1.1\r\nHost: localhost\r\nUser-Agent: baton-check\r\nExpect: baton-check\r\nConnection: close\r\n\r\n';
+/** As the default timeout of a request, which would otherwise wait for the application to load. */
+const RESPONSE_TIMEOUT_MS = 60_000;
+const INSPECT_EVERY_MS = 500;
+const RETRY_MS = 20;
+/** A trial waits this long after the program has read the check: it may load its application at the first request. */
+const TRIAL_SILENCE_MS = 5_000;
+/** A server that exits closes the connection too, but only once. */
+const CLOSES_IN_A_ROW = 3;
+/** A later reset comes from a worker that crashed, and not from a program that rejects the check. */
+const PROMPT_RESET_MS = 200;
+/** For the rest of a response. Closing earlier would cause a write error in the program. */
+const LINGER_MS = 1_000;
+/**
+ * A leader knows only the function's own timeout, and otherwise waits 30 s from a trial's last report. The reports end before the timeout,
+ * because the leader repeats a failed trial that has much time left.
+ */
+const REPORT_EVERY_MS = 5_000;
+const UNREPORTED_MS = 20_000;
+
+export interface ListeningProgram {
+  readonly lifecycle: SandboxLifecycle;
+  readonly place: Enclosure | undefined;
+  /** The function's or else the worker's start timeout, and when it began. */
+  timeout?: { readonly beganMs: number; readonly limitMs: number };
+}
+
+/** `lost`: refused, or dropped unread. `queued`: not accepted before the timeout. */
+type Outcome = 'responded' | 'ignored' | 'closed' | 'lost' | 'queued';
+
+interface Wait {
+  readonly program: ListeningProgram;
+  readonly host: string;
+  readonly port: number;
+  readonly clock: Clock;
+  readonly endMs: number;
+  readonly silenceMs: number;
+}
+
+/**
+ * Also resolves when the sandbox ends.
+ * @throws BatonError `trial-failed` at the timeout
+ */
+export async function untilResponding(
+  program: ListeningProgram,
+  { host, port }: { readonly host: string; readonly port: number },
+  { spec, trial = false, onQueued }: StartRequest,
+  clock: Clock,
+): Promise<void> {
+  const { beganMs, limitMs } = program.timeout ?? { beganMs: clock.now(), limitMs: 0 };
+  const hasOwnTimeout = spec.startTimeoutMs !== undefined;
+  const timeoutMs = trial && hasOwnTimeout ? limitMs : Math.max(limitMs, RESPONSE_TIMEOUT_MS);
+  const endMs = beganMs + timeoutMs;
+  const report = (): void => {
+    if (!hasOwnTimeout && clock.now() < endMs - UNREPORTED_MS) onQueued?.();
+  };
+  const reports = onQueued && setInterval(report, REPORT_EVERY_MS);
+  const wait = { program, host, port, clock, endMs, silenceMs: trial ? TRIAL_SILENCE_MS : 0 };
+  const outcome = await repeatCheck(wait).finally(() => clearInterval(reports));
+  if (program.lifecycle.isEnding || (outcome !== 'lost' && outcome !== 'queued')) return;
+  const problem = `the function opened its port, but did not respond to OPTIONS * within ${timeoutMs} ms`;
+  const hint = 'if it needs longer, raise the function’s startTimeoutMs (--start-timeout)';
+  if (trial || outcome === 'lost') throw new BatonError('trial-failed', `${problem}; ${hint}`);
+  // Revisions of earlier releases were deployed without this check, and may load for minutes.
+  program.lifecycle.log('stderr', `baton: ${problem}, and gets requests now; ${hint}`);
+}
+
+function repeatCheck(wait: Wait): Promise<Outcome> {
+  const { program, clock, endMs } = wait;
+  let closes = 0;
+  const attempt = async (): Promise<Outcome | false> => {
+    const outcome = await check(wait);
+    closes = outcome === 'closed' ? closes + 1 : 0;
+    if (outcome !== 'lost' && (outcome !== 'closed' || closes === CLOSES_IN_A_ROW)) return outcome;
+    return (program.lifecycle.isEnding || clock.now() >= endMs) && 'lost';
+  };
+  return until(clock, attempt, { everyMs: RETRY_MS });
+}
+
+async function check({ program, host, port, clock, endMs, silenceMs }: Wait): Promise<Outcome> {
+  const { lifecycle, place } = program;
+  const socket = createConnection({ host: host.replace(/^\[|\]$/g, ''), port });
+  const reaction = reactionOf(socket, clock);
+  socket.write(CHECK);
+  let readMs: number | undefined;
+  let wasUnread = false;
+  try {
+    for (;;) {
+      const outcome = await within(clock, INSPECT_EVERY_MS, reaction);
+      if (outcome !== undefined) return outcome === 'lost' && readMs !== undefined ? 'closed' : outcome;
+      const proc = `/proc/${place?.innerPid ?? lifecycle.pid}`;
+      const connection = await connectionFrom(proc, socket.localPort ?? 0, port);
+      const isOver = lifecycle.isEnding || clock.now() >= endMs;
+      // Without /proc, a program that ignores the check shows itself by closing its side in turn.
+      if (connection === undefined) socket.end();
+      else if (connection.unreadBytes < CHECK.length) readMs ??= clock.now();
+      else if (connection.isAccepted) {
+        // The primary of Node's cluster keeps a connection that it has passed to a worker that crashed.
+        if (wasUnread) return 'lost';
+        wasUnread = true;
+      }
+      if (readMs !== undefined && (isOver || clock.now() - readMs >= silenceMs)) return 'ignored';
+      if (isOver) return wasUnread ? 'lost' : 'queued';
+    }
+  } finally {
+    socket.end();
+    clock.after(LINGER_MS, () => socket.destroy());
+  }
+}
+
+/** Closing a socket with unread data resets the connection (RFC 9293, section 3.6.1). */
+function reactionOf(socket: Socket, clock: Clock): Promise<Outcome> {
+  const beganMs = clock.now();
+  return new Promise((resolve) => {
+    socket.on('data', () => resolve('responded'));
+    socket.once('end', () => resolve('closed'));
+    socket.on('error', ({ code }: NodeJS.ErrnoException) => {
+      const isReset = code === 'ECONNRESET' || code === 'EPIPE';
+      resolve(isReset && clock.now() - beganMs < PROMPT_RESET_MS ? 'closed' : 'lost');
+    });
+  });
+}

@@ -1,0 +1,111 @@
+/** When a sandbox counts as started, and how a program behind a shell stops. */
+import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import { freeRange } from '../../fixtures/free-range.ts';
+import { BEHIND_A_SHELL, GATED_HANDLER, SLOW_TO_STOP } from '../../fixtures/starts-and-stops.ts';
+import {
+  callOnce,
+  hasPython,
+  makeBench,
+  nodeProgram,
+  program,
+  RUN_NODE_PROGRAM,
+  type Bench,
+} from './harness.ts';
+
+const WAIT = { timeout: 20_000, interval: 20 };
+
+let bench: Bench;
+beforeAll(async () => {
+  bench = await makeBench({ stemCells: 0, ports: await freeRange(50), startTimeoutMs: 30_000 });
+});
+afterAll(() => bench.remove());
+
+const serverOf = (module: string, listener: string): Record<string, string> => ({
+  'program.mjs': `import { createServer } from 'node:${module}';
+createServer(${listener}).listen(Number(process.env.PORT), process.env.HOST);`,
+});
+
+describe.concurrent('a program starts', () => {
+  test.each([
+    ['speaks only HTTP/2', serverOf('http2', '')],
+    ['closes the connection', serverOf('net', `(socket) => socket.once('data', () => socket.end())`)],
+    ['resets the connection', serverOf('net', `(socket) => socket.resetAndDestroy()`)],
+    ['ignores the check', serverOf('net', `{ allowHalfOpen: true }, (socket) => socket.resume()`)],
+  ])('if it %s', async (_how, files) => {
+    const { id } = await bench.start(files, RUN_NODE_PROGRAM);
+    expect(bench.textOf(id)).toEqual([]);
+  });
+
+  test('without a request to its application', async () => {
+    const counting = serverOf(
+      'http',
+      '(_, response) => response.end(String(globalThis.calls = (globalThis.calls ?? 0) + 1))',
+    );
+    expect((await callOnce((await bench.start(counting, RUN_NODE_PROGRAM)).address)).body).toBe('1');
+  });
+});
+
+describe.runIf(hasPython()).concurrent('a program that listens before it loads', () => {
+  const loading = (load: string): Record<string, string> => ({
+    'main.py': `import http.server, os, time
+server = http.server.HTTPServer((os.environ["HOST"], int(os.environ["PORT"])), http.server.SimpleHTTPRequestHandler)
+${load}
+server.serve_forever()`,
+  });
+  const run = program('python3', 'main.py');
+
+  test('starts once it has loaded, also after the worker’s timeout for listening', async ({
+    onTestFinished,
+  }) => {
+    const impatient = await makeBench({ stemCells: 0, ports: await freeRange(5), startTimeoutMs: 3_000 });
+    onTestFinished(() => impatient.remove());
+    const { stages } = await impatient.start(loading('time.sleep(3.2)'), run);
+    expect(stages.find(({ name }) => name === 'listen')?.micros).toBeGreaterThan(3_200_000);
+  });
+
+  test('fails its start if the load fails', async () => {
+    await expect(bench.start(loading('time.sleep(0.3); import missing'), run)).rejects.toMatchObject({
+      message: expect.stringContaining('exit 1 before it responded') as string,
+      fields: { log: expect.stringContaining('ModuleNotFoundError') as string },
+    });
+  });
+});
+
+describe.concurrent('a handler with a path for its readiness', () => {
+  test('starts once that path succeeds', async () => {
+    const { address } = await bench.start(GATED_HANDLER, { ready: '/ready' });
+    expect((await callOnce(address)).body).toBe('3');
+  });
+
+  test('fails its start with the status and the stack if it does not', async () => {
+    await expect(
+      bench.start(GATED_HANDLER, { ready: '/broken', startTimeoutMs: 4_000 }),
+    ).rejects.toMatchObject({
+      message: expect.stringContaining('returned 500 at /broken') as string,
+      fields: { log: expect.stringContaining('no database') as string },
+    });
+  });
+
+  test('passes it again when it is resumed', async () => {
+    const spec = { ready: '/ready', keepPausedMs: 60_000 };
+    const { id } = await bench.start(GATED_HANDLER, spec);
+    expect(await bench.driver.pause(id, 10_000)).toBeUndefined();
+    expect((await callOnce((await bench.resume(id, spec)).address)).body).toBe('4');
+  });
+});
+
+describe.concurrent('a server behind a shell', () => {
+  test.each([...BEHIND_A_SHELL, 'npm start --silent'])('finishes its shutdown: %s', async (line) => {
+    const { id } = await bench.start(SLOW_TO_STOP, program('sh', '-c', line));
+    bench.driver.drain(id, 60_000);
+    const exit = await vi.waitUntil(() => bench.exitsOf(id)[0], WAIT);
+    expect(exit).toMatchObject({ reason: 'drained', log: expect.stringContaining('finished') as string });
+  });
+
+  test('is killed after the grace period', async () => {
+    const stubborn = nodeProgram(`process.on('SIGTERM', () => {});`);
+    const { id } = await bench.start(stubborn, program('sh', '-c', 'node program.mjs; true'));
+    bench.driver.drain(id, 300);
+    expect((await vi.waitUntil(() => bench.exitsOf(id)[0], WAIT)).reason).toBe('killed after drain');
+  });
+});
