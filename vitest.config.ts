@@ -26,6 +26,7 @@ const FAILOVER = e2e('leader-kill');
 /** These only deploy and call functions of their own, so one cluster serves them all. */
 const SHARED = e2e(
   'async',
+  'broken-releases',
   'builds',
   'call-access',
   'formats',

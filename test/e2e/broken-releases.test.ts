@@ -1,0 +1,77 @@
+/** Real pre-fork servers, whose port may be open while their workers load the application. */
+import { execFileSync } from 'node:child_process';
+import { createHash } from 'node:crypto';
+import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync } from 'node:fs';
+import { homedir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { afterAll, beforeAll, it } from 'vitest';
+import { Folder } from '../unit/cli/folder.ts';
+import { baton, http, until, type Ran } from './harness.ts';
+import { sharedCluster } from './shared.ts';
+
+const SOURCES = fileURLToPath(new URL('../fixtures/pre-fork', import.meta.url));
+const GUNICORN = 'python3 -m gunicorn site_app:wsgi --bind $HOST:$PORT';
+
+const cluster = sharedCluster();
+const folder = new Folder();
+
+/** They are pure Python, so one install serves every interpreter and every later run. */
+function installedServers(): string {
+  const requirements = join(SOURCES, 'requirements.txt');
+  const hash = createHash('sha256').update(readFileSync(requirements)).digest('hex').slice(0, 12);
+  const installed = join(homedir(), '.cache/baton', `python-servers-${hash}`);
+  if (existsSync(installed)) return installed;
+  mkdirSync(dirname(installed), { recursive: true });
+  const target = mkdtempSync(`${installed}-`);
+  const flags = ['--quiet', '--no-deps', '--no-compile', '--disable-pip-version-check', '--target', target];
+  execFileSync('python3', ['-m', 'pip', 'install', ...flags, '-r', requirements], { stdio: 'pipe' });
+  if (!existsSync(installed)) renameSync(target, installed);
+  return installed;
+}
+
+beforeAll(() => {
+  cpSync(installedServers(), folder.at('site'), { recursive: true });
+  for (const name of ['site_app.py', 'cluster.cjs']) cpSync(join(SOURCES, name), folder.at(`site/${name}`));
+});
+afterAll(() => folder.remove());
+
+it.concurrent.for([
+  ['gunicorn-sync', GUNICORN],
+  ['gunicorn-threads', `${GUNICORN} --threads 4`],
+  [
+    'uvicorn-workers',
+    'python3 -m uvicorn site_app:asgi --workers 2 --lifespan off --host $HOST --port $PORT',
+  ],
+  ['node-cluster', 'node cluster.cjs'],
+] as const)(
+  '%s: a release that fails in its import is refused with its stack, and no request is lost',
+  { timeout: 120_000 },
+  async ([name, command], { expect }) => {
+    const common = ['deploy', folder.at('site'), '--name', name, '--dir', cluster.dir, '--json'];
+    const deploy = (...flags: string[]): Promise<Ran> =>
+      baton(...common, ...flags, '--', ...command.split(' '));
+    const first = await deploy('--start-timeout', '60s');
+    expect(first.code, first.stderr).toBe(0);
+    const [url = ''] = (JSON.parse(first.stdout) as { urls: string[] }).urls;
+
+    let refusal: Ran | undefined;
+    // The servers that replace crashed workers fail only at the timeout.
+    void deploy('--start-timeout', '12s', '--env', 'IS_BROKEN=1').then((ran) => (refusal = ran));
+    const responses = new Set<string>();
+    const call = async (): Promise<Ran | undefined> => {
+      const before = refusal;
+      const { status, body } = await http(url);
+      responses.add(`${status} ${body}`);
+      return before;
+    };
+    const { code, stdout, stderr } = await until('the end of the deployment', call, 60_000);
+
+    expect(code).not.toBe(0);
+    expect(stdout + stderr).toContain('the release is broken');
+    expect(stdout + stderr).toMatch(/in read_settings|at readSettings/);
+    expect([...responses]).toEqual(['200 served']);
+    expect(await cluster.json('describe', 'function', name)).toMatchObject({ revision: 1 });
+    await cluster.baton('delete', name);
+  },
+);
