@@ -46,6 +46,8 @@ export function withDefaultConcurrency({ document, inForce, isGiven, path }: Dep
   const threads =
     capacity === 1 ? '; if the application is thread-safe, add --env GUNICORN_CMD_ARGS=--threads=8' : '';
   const notices = capacity === before ? [] : [`${serves}, so it gets concurrency=${capacity}${threads}`];
+  if (before === 0 && Number(document['max'] ?? 0) === 0)
+    notices.push('more requests start more sandboxes; if it keeps state in memory or in files, set max=1');
   return { document: { ...document, concurrency: capacity }, notices };
 }
 

@@ -1,6 +1,6 @@
 /**
  * Waits for the first response of a program that listens. A pre-fork server opens its port before its workers load the application, so an
- * open port proves nothing. The check is that of data planes (data-plane/invocation/sandbox-check.ts), which reaches no route.
+ * open port proves nothing. The check is that of data planes, `OPTIONS *`, which reaches no route.
  *
  * A program need not respond to it in HTTP. Any bytes pass, such as the settings of a gRPC server. So does a program that closes the
  * connection each time, or reads the check and ignores it. A server that is still loading does neither: the check stays unread.

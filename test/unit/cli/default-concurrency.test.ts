@@ -38,6 +38,11 @@ it.each([
   expect(deployed(CHOSEN, { path: folder.at('shop') }).document['concurrency']).toBe(limit);
 });
 
+it('a new limit comes with a hint for applications that keep state, unless max is set', () => {
+  expect(deployed(CHOSEN).notices.join()).toContain('set max=1');
+  expect(deployed({ ...CHOSEN, max: 1 }).notices.join()).not.toContain('set max=1');
+});
+
 it('the user’s own command, limit or target stays as it is', () => {
   const own = [{ command: ['gunicorn', 'app:app'] }, { ...CHOSEN, target: 5 }, { ...CHOSEN, concurrency: 4 }];
   for (const document of own) expect(deployed(document)).toEqual({ document, notices: [] });
