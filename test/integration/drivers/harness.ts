@@ -1,5 +1,6 @@
 /** The compiled driver, functions written to disk, and calls to their sandboxes. */
 import { execFileSync } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { Agent, request, type IncomingMessage, type RequestOptions } from 'node:http';
 import { tmpdir } from 'node:os';
@@ -103,10 +104,13 @@ export async function makeBench(options: BenchOptions): Promise<Bench> {
   driver.onExit((exit) => exits.push(exit));
   driver.onLog((line) => logs.push(line));
   let count = 0;
+  // The driver finds processes by this id, also those of other tests.
+  const prefix = randomBytes(3).toString('hex');
+  const nextId = (): SandboxId => sandboxId(`s${prefix}-${++count}`);
   /** Clones of the same files have one artifact, and so one template. */
   const shared = new Map<object, string>();
   const begin: Bench['begin'] = (files, spec, secrets) => {
-    const id = sandboxId(`s${++count}`);
+    const id = nextId();
     const known = spec?.clone === true ? shared.get(files) : undefined;
     const artifact = known ?? join(directory, 'artifacts', id);
     if (spec?.clone === true) shared.set(files, artifact);
@@ -128,7 +132,7 @@ export async function makeBench(options: BenchOptions): Promise<Bench> {
     begin,
     start: (files, spec, secrets) => begin(files, spec, secrets).started,
     async resume(paused, spec) {
-      const id = sandboxId(`s${++count}`);
+      const id = nextId();
       return { ...(await driver.resume(paused, startRequest(id, spec))), id };
     },
     exitsOf: (sandbox) => exits.filter((exit) => exit.sandbox === sandbox),
