@@ -4,6 +4,7 @@
  */
 import { randomUUID } from 'node:crypto';
 import { systemClock } from '../../adapters/system/clock.ts';
+import { FIRST_RESPONSE_MS } from '../../core/model/function.ts';
 import { BatonError, isBatonError } from '../../lib/errors.ts';
 import { sleep } from '../../lib/waiting.ts';
 import type { ClientTls } from '../../tls/trust.ts';
@@ -194,8 +195,8 @@ export class ApiClient {
     }
     // Only an image needs the long timeout of the call. Others get their own start timeout and the worker's fetch in addition.
     const fetchMs = (message.artifactBytes ?? 0) / SLOWEST_UNPACK_BYTES_PER_MS;
-    const timeoutMs =
-      message.runtime === 'image' ? undefined : this.#timeoutMs + (message.startTimeoutMs ?? 0) + fetchMs;
+    const startMs = message.startTimeoutMs ?? (message.command.length > 0 ? FIRST_RESPONSE_MS : 0);
+    const timeoutMs = message.runtime === 'image' ? undefined : this.#timeoutMs + startMs + fetchMs;
     return this.mutate('putFunction', { ...options, function: message }, timeoutMs);
   }
 

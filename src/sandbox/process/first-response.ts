@@ -6,6 +6,7 @@
  * connection each time, or reads the check and ignores it. A server that is still loading does neither: the check stays unread.
  */
 import { createConnection, type Socket } from 'node:net';
+import { FIRST_RESPONSE_MS } from '../../core/model/function.ts';
 import { BatonError } from '../../lib/errors.ts';
 import { until, within } from '../../lib/waiting.ts';
 import type { StartRequest } from '../../ports/sandbox-driver.ts';
@@ -16,8 +17,6 @@ import type { SandboxLifecycle } from './sandbox-lifecycle.ts';
 
 const CHECK =
   'OPTIONS * HTTP/1.1\r\nHost: localhost\r\nUser-Agent: baton-check\r\nExpect: baton-check\r\nConnection: close\r\n\r\n';
-/** As the default timeout of a request, which would otherwise wait for the application to load. */
-const RESPONSE_TIMEOUT_MS = 60_000;
 const INSPECT_EVERY_MS = 500;
 const RETRY_MS = 20;
 /** A trial waits this long after the program has read the check: it may load its application at the first request. */
@@ -66,7 +65,7 @@ export async function untilResponding(
 ): Promise<void> {
   const { beganMs, limitMs } = program.timeout ?? { beganMs: clock.now(), limitMs: 0 };
   const hasOwnTimeout = spec.startTimeoutMs !== undefined;
-  const timeoutMs = trial && hasOwnTimeout ? limitMs : Math.max(limitMs, RESPONSE_TIMEOUT_MS);
+  const timeoutMs = trial && hasOwnTimeout ? limitMs : Math.max(limitMs, FIRST_RESPONSE_MS);
   const endMs = beganMs + timeoutMs;
   const report = (): void => {
     if (!hasOwnTimeout && clock.now() < endMs - UNREPORTED_MS) onQueued?.();
