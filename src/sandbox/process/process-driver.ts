@@ -34,6 +34,7 @@ import type { Enclosure, Place, PlaceOptions, Places, SandboxProcess } from './p
 import { PlainPlaces } from './plain-places.ts';
 import { environmentOf, moduleOf, programOf, tmpVariable } from './program-command.ts';
 import { untilListening, untilReady } from './program-start.ts';
+import { PromptRevisions } from './prompt-revisions.ts';
 import { withPythonHooks } from './python-command.ts';
 import { SandboxLifecycle } from './sandbox-lifecycle.ts';
 import { withSecretVariables } from './secrets.ts';
@@ -83,6 +84,7 @@ export class ProcessDriver implements SandboxDriver {
   readonly #templates: Templates;
   readonly #gate: StartGate;
   readonly #memory = new MemoryWatch();
+  readonly #promptRevisions = new PromptRevisions();
   readonly #running = new Map<SandboxId, Running>();
   #isClosed = false;
   #onExit: (exit: SandboxExit) => void = () => undefined;
@@ -228,7 +230,14 @@ export class ProcessDriver implements SandboxDriver {
       throw new BatonError(code, `the function exited during startup: ${reason}`);
     });
     ended.catch(() => undefined);
-    const running: Running = { lifecycle, ended, place: undefined, shim: undefined, port: undefined };
+    const running: Running = {
+      lifecycle,
+      ended,
+      promptRevisions: this.#promptRevisions,
+      place: undefined,
+      shim: undefined,
+      port: undefined,
+    };
     this.#running.set(id, running);
     void this.#reportEnd(running);
     if (this.#isClosed) lifecycle.end('the worker stopped');
@@ -270,9 +279,7 @@ export class ProcessDriver implements SandboxDriver {
     if (spec.ready !== undefined) {
       const listeningMs = clock.now();
       running.host =
-        port === undefined
-          ? socket.outside
-          : (await untilListening(running.lifecycle, cell.place, port, clock))?.local;
+        port === undefined ? socket.outside : (await untilListening(running, cell.place, port, clock))?.local;
       await untilReady(running, request, clock);
       if (running.lifecycle.isEnding) return running.ended;
       listenMicros += Math.round((clock.now() - listeningMs) * 1_000);
@@ -308,7 +315,7 @@ export class ProcessDriver implements SandboxDriver {
     );
     this.#limitMemory(running, child, request.spec);
     const spawnedMs = clock.now();
-    const hosts = await untilListening(running.lifecycle, place, port, clock);
+    const hosts = await untilListening(running, place, port, clock);
     if (hosts === undefined) return running.ended;
     running.host = hosts.local;
     awaited = request.spec.ready === undefined ? 'responded' : `was ready at ${request.spec.ready}`;

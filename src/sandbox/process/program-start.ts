@@ -6,8 +6,8 @@ import type { Clock } from '../../ports/system.ts';
 import { untilResponding, type ListeningProgram } from './first-response.ts';
 import { listenersOf } from './listeners.ts';
 import type { ListenerHosts, Place } from './place.ts';
+import type { PromptRevisions } from './prompt-revisions.ts';
 import { isReady, statusAt } from './readiness.ts';
-import type { SandboxLifecycle } from './sandbox-lifecycle.ts';
 
 /** The interval between two checks, as a share of the time that the start has taken so far. */
 const POLL_SHARE = 1 / 25;
@@ -24,7 +24,10 @@ const READY_TIMEOUT_MS = 5_000;
 const AFTER_FAILURE_MS = 250;
 
 export interface StartingProgram extends ListeningProgram {
+  readonly promptRevisions: PromptRevisions;
   port: number | undefined;
+  /** When its port was last seen closed. */
+  closedMs?: number;
   /** Where the worker reaches it, as in a URL; without a port, the path of its unix socket. */
   host?: string | undefined;
   /** The status of its last response at the path that its function names as `ready`. */
@@ -35,13 +38,19 @@ export interface StartingProgram extends ListeningProgram {
 
 /** @returns undefined: it has ended */
 export async function untilListening(
-  lifecycle: SandboxLifecycle,
+  sandbox: StartingProgram,
   place: Place,
   port: number,
   clock: Clock,
 ): Promise<ListenerHosts | undefined> {
-  const attempt = (): Promise<ListenerHosts | undefined> | null =>
-    lifecycle.isEnding ? null : place.findListener(port);
+  sandbox.closedMs = clock.now();
+  const attempt = async (): Promise<ListenerHosts | undefined | null> => {
+    if (sandbox.lifecycle.isEnding) return null;
+    const askedMs = clock.now();
+    const hosts = await place.findListener(port);
+    if (hosts === undefined) sandbox.closedMs = askedMs;
+    return hosts;
+  };
   return (await until(clock, attempt, POLLING)) ?? undefined;
 }
 
@@ -51,13 +60,16 @@ export async function untilReady(
   request: StartRequest,
   clock: Clock,
 ): Promise<void> {
-  const { lifecycle, host, port } = sandbox;
+  const { lifecycle, host, port, promptRevisions, closedMs = clock.now() } = sandbox;
   const { ready, runtime } = request.spec;
   if (host === undefined) return;
   if (ready === undefined) {
     if (runtime === 'javascript' || port === undefined) return;
+    if (request.trial !== true && promptRevisions.has(request)) return;
     sandbox.isListening = true;
-    return untilResponding(sandbox, { host, port }, request, clock);
+    await untilResponding(sandbox, { host, port }, request, clock);
+    if (!lifecycle.isEnding) promptRevisions.record(request, clock.now() - closedMs);
+    return;
   }
   const beganMs = clock.now();
   sandbox.status = 0;

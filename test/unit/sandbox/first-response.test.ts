@@ -1,0 +1,46 @@
+/** Which starts wait for a program's first response. */
+import { once } from 'node:events';
+import { createServer, type AddressInfo } from 'node:net';
+import { expect, onTestFinished, test } from 'vitest';
+import { systemClock } from '../../../src/adapters/system/clock.ts';
+import { sandboxId } from '../../../src/lib/ids.ts';
+import type { StartRequest } from '../../../src/ports/sandbox-driver.ts';
+import { untilReady } from '../../../src/sandbox/process/program-start.ts';
+import { PromptRevisions } from '../../../src/sandbox/process/prompt-revisions.ts';
+import { SandboxLifecycle } from '../../../src/sandbox/process/sandbox-lifecycle.ts';
+import { startRequest } from './fixtures.ts';
+
+/** @returns the checks that a server received at its second start, if it responds `loadMs` after its port was seen closed */
+async function checksOfSecondStart(loadMs: number, second: Partial<StartRequest>): Promise<number> {
+  let nowMs = 0;
+  let checks = 0;
+  const clock = { ...systemClock, now: () => nowMs };
+  const server = createServer((socket) => {
+    checks++;
+    nowMs += loadMs;
+    socket.resume().end('HTTP/1.1 200 OK\r\n\r\n');
+  }).listen(0, '127.0.0.1');
+  onTestFinished(() => void server.close());
+  await once(server, 'listening');
+  const id = sandboxId('s1');
+  const sandbox = {
+    lifecycle: new SandboxLifecycle(id, { clock, mask: undefined, onLog: () => undefined }),
+    promptRevisions: new PromptRevisions(),
+    place: undefined,
+    host: '127.0.0.1',
+    port: (server.address() as AddressInfo).port,
+  };
+  const request = startRequest(id, { runtime: 'program' });
+  await untilReady(sandbox, request, clock);
+  await untilReady(sandbox, { ...request, ...second }, clock);
+  return checks - 1;
+}
+
+test.each([
+  ['skips the check if the program responded at once', 5, {}, 0],
+  ['waits if the program loaded with its port open', 200, {}, 1],
+  ['waits in a trial', 5, { trial: true }, 1],
+  ['waits in another generation', 5, { generation: 77 }, 1],
+])('a later start %s', async (_what, loadMs, second, checks) => {
+  expect(await checksOfSecondStart(loadMs, second)).toBe(checks);
+});
