@@ -95,7 +95,7 @@ export class Publisher implements LeaderService {
     const lateMs = Math.round(nowMs - Math.max(this.#nextBeaconMs, this.#resumedMs));
     if (isOver || lateMs < config.electionTimeoutMs) return;
     this.#resumedMs = nowMs;
-    leader.resumed(nowMs);
+    leader.resumed(lateMs, nowMs);
     ports.logger.warn({ lateMs }, 'the leader was blocked or short of CPU; cold starts were delayed');
   }
 

@@ -160,9 +160,13 @@ export class Leader {
     if (up) s.busUpSinceMs = nowMs;
   }
 
-  /** The replica was blocked, so reports wait in its socket. No process counts as silent until they are read. */
-  resumed(nowMs: number): void {
-    this.#at(nowMs).nextLivenessMs = nowMs + this.#s.options.overdueMs;
+  /** The replica was blocked, so reports wait in its socket. That time does not count as any process's silence. */
+  resumed(blockedMs: number, nowMs: number): void {
+    const s = this.#at(nowMs);
+    const later = (ms: number): number => Math.min(nowMs, ms + blockedMs);
+    s.busUpSinceMs = later(Math.max(s.startedMs, s.busUpSinceMs));
+    for (const node of s.workers.values()) if (node.state === 'alive') node.heardMs = later(node.heardMs);
+    for (const node of s.dataPlanes.values()) if (node.live) node.heardMs = later(node.heardMs);
   }
 
   /** When the tick after one at `tickedMs` is due. Every input may change it. */

@@ -69,11 +69,13 @@ export function onAppend(s: RaftState, from: ReplicaId, append: Append): void {
 }
 
 export function followLeader(s: RaftState, from: ReplicaId, round: number, successor: ReplicaId | ''): void {
-  if (s.role !== 'follower' || s.leader !== from) becomeFollower(s, s.term, from);
+  const isNew = s.role !== 'follower' || s.leader !== from;
+  if (isNew) becomeFollower(s, s.term, from);
   s.leaderContactMs = s.nowMs;
   s.leaderGone = false;
   s.leaderRound = Math.max(s.leaderRound, round);
-  s.successor = successor;
+  // A keep-alive has no round, and names no successor.
+  if (isNew || round > 0) s.successor = successor;
   resetElectionTimer(s);
 }
 

@@ -196,3 +196,17 @@ describe('a removed process', () => {
     expect(listed()).toEqual(['dp1']);
   });
 });
+
+it("the time in which the leader was blocked does not count as a worker's silence, and the time between does", () => {
+  const watch = new Watch(['n2']);
+  watch.worker = 'unknown';
+  const runAfterStall = (ms: number): void => {
+    watch.nowMs += 5_000;
+    watch.leader.resumed(5_000, watch.nowMs);
+    watch.run(ms);
+  };
+  runAfterStall(SUSPICION_MS - 500);
+  expect(watch.withdrawnMs).toBeUndefined();
+  for (let stall = 0; stall < 5; stall++) runAfterStall(200);
+  expect(watch.withdrawnMs).toBeDefined();
+});
