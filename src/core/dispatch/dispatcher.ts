@@ -318,6 +318,8 @@ export class Dispatcher<T> {
   #refresh(endpoint: EndpointState, nowMs: number): void {
     const state = this.#stateOf(endpoint);
     state.refresh(endpoint);
+    // OL2 in outliers.ts.
+    if (!state.hasReady) for (const outlier of this.#ejected.takeOutliers(state.id)) state.refresh(outlier);
     if (state.queue.length > 0) this.#pump(state, nowMs);
   }
 

@@ -2,7 +2,7 @@
  * Endpoints that this data plane does not use, without an instruction from the leader. {@link EndpointPhase} has the reasons. All but
  * quarantined ones are tried again after a pause.
  */
-import type { SandboxId } from '../../lib/ids.ts';
+import type { RevisionId, SandboxId } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
 import type { EndpointPhase, EndpointState } from './endpoint.ts';
 
@@ -63,12 +63,11 @@ export class EjectedEndpoints {
     return true;
   }
 
-  /** @returns false if the result is outdated */
+  /** @returns whether it is ejected */
   endCheck(state: EndpointState, isAlive: boolean, nowMs: number): boolean {
-    if (state.phase !== 'checking') return false;
     if (!isAlive && state.slowBodies === 0) return this.eject(state, 'silent', nowMs);
     state.phase = 'serving';
-    return true;
+    return false;
   }
 
   forget(state: EndpointState): void {
@@ -85,14 +84,23 @@ export class EjectedEndpoints {
 
   /** Returns the endpoints whose pause is over to service. */
   takeDue(nowMs: number): EndpointState[] {
-    const due = [...this.#states].filter(
-      ({ phase, retryAtMs }) => phase !== 'quarantined' && retryAtMs <= nowMs,
+    return this.#take(({ phase, retryAtMs }) => phase !== 'quarantined' && retryAtMs <= nowMs);
+  }
+
+  /** Returns a revision's outliers to service before their pause is over. */
+  takeOutliers(revision: RevisionId): EndpointState[] {
+    return this.#take(
+      ({ phase, endpoint }) => endpoint.revision === revision && (phase === 'outlier' || phase === 'failing'),
     );
-    for (const state of due) {
+  }
+
+  #take(isTaken: (state: EndpointState) => boolean): EndpointState[] {
+    const taken = [...this.#states].filter(isTaken);
+    for (const state of taken) {
       this.#states.delete(state);
       state.phase = 'serving';
     }
-    return due;
+    return taken;
   }
 
   ids(phases: readonly EndpointPhase[]): SandboxId[] {

@@ -35,10 +35,12 @@ export class Health {
       endpoint.outcomes.succeeded(sentMs);
       return false;
     }
-    // A caller with a session chooses its sandbox.
-    if (outcome === 'abandoned' && affinity !== undefined) return false;
-    const verdict = endpoint.outcomes.failed(outcome, this.#siblingsOf(endpoint), nowMs);
-    const { phase } = endpoint;
+    const { phase, outcomes, token } = endpoint;
+    // A caller with a session chooses its sandbox, so its requests count for less.
+    const isChosen = affinity === token;
+    if (outcome === 'abandoned' && isChosen) return false;
+    let verdict = outcomes.failed(outcome, this.#siblingsOf(endpoint), nowMs);
+    if (verdict === 'replace' && isChosen && !outcomes.onlyFails) verdict = 'eject';
     const isDue = phase === 'serving' ? verdict !== 'keep' : phase === 'outlier' && verdict === 'replace';
     if (!isDue) return false;
     this.#ejected.eject(endpoint, verdict === 'replace' ? 'failing' : 'outlier', nowMs);
@@ -66,11 +68,12 @@ export class Health {
 
   /** @returns true: it is ejected */
   endCheck(endpoint: EndpointState, result: CheckResult, nowMs: number): boolean {
+    if (endpoint.phase !== 'checking') return false;
     if (result === 'busy') endpoint.timeouts = 0;
     const isAlive = result !== 'silent' && !this.#isDeadlocked(endpoint);
-    if (!this.#ejected.endCheck(endpoint, isAlive, nowMs)) return false;
+    const isEjected = this.#ejected.endCheck(endpoint, isAlive, nowMs);
     this.#owner.refresh(endpoint, nowMs);
-    return endpoint.phase === 'silent';
+    return isEjected;
   }
 
   /** Returns the endpoints whose pause is over to service. */

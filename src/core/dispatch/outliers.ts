@@ -57,6 +57,11 @@ export class Outcomes {
     return this.#episode?.firstEjectedMs !== undefined;
   }
 
+  /** No request has succeeded since its failures began. */
+  get onlyFails(): boolean {
+    return this.#episode !== undefined && this.#episode.failures === this.#episode.requests;
+  }
+
   succeeded(sentMs: number): void {
     count(this.#recent, 0);
     this.#succeededMs = Math.max(this.#succeededMs, sentMs);
@@ -106,8 +111,10 @@ export class Outcomes {
     let failing = 0;
     for (const sibling of siblings) {
       if (sibling.isOutlier) continue;
-      pool.requests += sibling.#recent.requests;
-      pool.failures += sibling.#recent.failures;
+      // Its successes before an outage say nothing about the present.
+      const counts = sibling.#episode ?? sibling.#recent;
+      pool.requests += counts.requests;
+      pool.failures += counts.failures;
       pool.succeededMs = Math.max(pool.succeededMs, sibling.#succeededMs);
       if ((sibling.#episode?.failures ?? 0) > 1) failing++;
       if (++size === MAX_SIBLINGS) break;

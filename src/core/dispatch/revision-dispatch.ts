@@ -86,6 +86,10 @@ export class RevisionDispatch<T> {
       : { revision, inFlight, queued, calls, queuedCalls: queue.calls };
   }
 
+  get hasReady(): boolean {
+    return this.#ready.length > 0;
+  }
+
   /** Updates the endpoint's slots and readiness. Call this after a change of routing, phase or endpoints. */
   refresh(state: EndpointState): void {
     const { isLimited, routing } = this;

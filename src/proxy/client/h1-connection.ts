@@ -21,7 +21,6 @@ import { RequestWriter } from './h1-request.ts';
 import { Outbox } from '../common/outbox.ts';
 import { type Framing, parseResponseHead, type ResponseHead } from './h1-response-head.ts';
 import { connectFailure } from './sandbox-socket.ts';
-import { StreamPace } from './stream-pace.ts';
 
 export interface ConnectionOptions extends DialOptions {
   readonly connectTimeoutMs: number;
@@ -57,8 +56,7 @@ export class H1Connection implements Exchange {
   #left = 0;
   #decoder: ChunkedDecoder | undefined = undefined;
   #keepAlive = true;
-  /** Only with `hidesLeaving`. */
-  #pace: StreamPace | undefined = undefined;
+  #limitsItself = false;
   readonly #parser = new HeadParser('response');
   #timer: NodeJS.Timeout | undefined = undefined;
   #error: Error | undefined = undefined;
@@ -176,15 +174,12 @@ export class H1Connection implements Exchange {
           return;
         case 'body':
           this.#handlers?.onActivity?.();
-          this.#pace?.onBytes();
           this.#onBodyBytes(bytes, 0);
           return;
         case 'abandoned':
           this.#onReaction();
           return;
         case 'lingering':
-          this.#onUnwantedBytes();
-          return;
         case 'closed':
           return;
         case 'idle':
@@ -216,7 +211,7 @@ export class H1Connection implements Exchange {
     this.#phase = 'body';
     this.#framing = head.framing;
     this.#keepAlive = head.keepAlive;
-    if (this.#request?.hidesLeaving === true) this.#pace = new StreamPace();
+    this.#limitsItself = head.limitsItself;
     this.#left = head.framing.kind === 'length' ? head.framing.bytes : 0;
     this.#decoder = head.framing.kind === 'chunked' ? new ChunkedDecoder() : undefined;
     this.saysItStays = head.saysItStays;
@@ -352,8 +347,11 @@ export class H1Connection implements Exchange {
       else this.#socket.destroy();
       return;
     }
+    if (this.#phase === 'body' && this.#limitsItself) {
+      breakOff(this.#socket);
+      return this.#finish(true);
+    }
     this.#phase = 'lingering';
-    this.#pace?.onCallerLeft();
     this.#socket.resume();
     this.#socket.end();
     this.#arm(lingerMs, () => this.#finish(false));
@@ -361,17 +359,6 @@ export class H1Connection implements Exchange {
 
   #hidesLeaving(): boolean {
     return this.#request?.hidesLeaving === true && this.#phase === 'head' && this.#writer?.finished === true;
-  }
-
-  #onUnwantedBytes(): void {
-    const pace = this.#pace;
-    pace?.onBytes();
-    if (pace?.ignoresLeaving !== true) return;
-    const holdMs = Math.min(pace.twoWritesMs, this.#request?.lingerMs ?? 0);
-    const handlers = this.#clear();
-    breakOff(this.#socket);
-    this.#finish(true);
-    setTimeout(() => handlers?.onDone(true), holdMs).unref();
   }
 
   #onReaction(): void {
@@ -449,7 +436,6 @@ export class H1Connection implements Exchange {
     this.#handlers = undefined;
     this.#request = undefined;
     this.#writer = undefined;
-    this.#pace = undefined;
     this.#silenced = undefined;
     return handlers;
   }

@@ -21,6 +21,11 @@ export interface ResponseHead {
   readonly idleMs: number | undefined;
   /** It says that the connection stays open. In HTTP/1.1 silence means the same, but not every server means it. */
   readonly saysItStays: boolean;
+  /**
+   * gunicorn learns that the caller of a stream has left only from a failed write, so it would never close its side. Its workers and
+   * threads limit its requests, and so its slot can be freed with a reset.
+   */
+  readonly limitsItself: boolean;
 }
 
 const STATUS_LINE = /^HTTP\/1\.([01]) ([1-9][0-9]{2})(?: .*)?$/;
@@ -44,6 +49,7 @@ export function parseResponseHead(
   let encoding: string | undefined;
   let connection = '';
   let idleMs: number | undefined;
+  let limitsItself = false;
   for (const [name, value] of headers) {
     switch (name) {
       case 'transfer-encoding':
@@ -56,6 +62,9 @@ export function parseResponseHead(
         break;
       case 'connection':
         connection += `,${value.toLowerCase()}`;
+        break;
+      case 'server':
+        limitsItself = value.startsWith('gunicorn');
         break;
       case 'keep-alive': {
         const seconds = IDLE.exec(value)?.[1];
@@ -71,7 +80,7 @@ export function parseResponseHead(
     framing.kind !== 'close' && !tokens.includes('close') && (!http10 || tokens.includes('keep-alive'));
   const rest = encoding === undefined ? headers : headers.filter(([name]) => name !== 'transfer-encoding');
   const saysItStays = idleMs !== undefined || tokens.includes('keep-alive');
-  return { status, headers: rest, framing, keepAlive, idleMs, saysItStays };
+  return { status, headers: rest, framing, keepAlive, idleMs, saysItStays, limitsItself };
 }
 
 /** RFC 9110, section 7.8. */

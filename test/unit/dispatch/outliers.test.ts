@@ -61,6 +61,11 @@ it.each([0.01, 0.1, 0.5, 0.9, 1])('sandboxes that all fail with the probability 
     expect(ejected(verdicts(count, () => rate, { requests: 20_000, seed: count }))).toEqual([]);
 });
 
+it.each([0.5, 0.9, 0.99])('an outage that fails requests with the probability %d ejects none', (rate) => {
+  for (const count of [2, 4, 16])
+    expect(ejected(verdicts(count, (_at, nowMs) => (nowMs < 20_000 ? 0 : rate)))).toEqual([]);
+});
+
 it('outages that begin and end for all sandboxes at once eject none', () => {
   const isDown = (_at: number, nowMs: number) => Math.floor(nowMs / 3_010) % 2;
   expect(ejected(verdicts(4, isDown, { requests: 20_000 }))).toEqual([]);

@@ -88,19 +88,27 @@ it('a request whose caller has left keeps its whole timeout before the linger be
   await expect.poll(() => told, soon).toEqual(['timeout', 'perhaps still running', 'finished']);
 });
 
-it('a stream that goes on without its caller is reset, and is over after its next write', async () => {
-  const synchronous = createTcpServer({ allowHalfOpen: true, pauseOnConnect: true }, (socket) => {
-    socket.write('HTTP/1.1 200 OK\r\n\r\n');
-    const writing = setInterval(() => socket.write('an event'), 50);
-    socket.on('error', () => {
-      clearInterval(writing);
-      told.push('a write failed');
+it.each([
+  ['gunicorn', 'finished'],
+  ['another', 'perhaps still running'],
+])(
+  'a stream of the server %s that goes on without its caller is closed, and counts as %s',
+  async (name, end) => {
+    let hasFailed = false;
+    const synchronous = createTcpServer({ allowHalfOpen: true, pauseOnConnect: true }, (socket) => {
+      socket.write(`HTTP/1.1 200 OK\r\nserver: ${name}\r\n\r\n`);
+      const writing = setInterval(() => socket.write('an event'), 10);
+      socket.on('error', () => {
+        clearInterval(writing);
+        hasFailed = true;
+      });
     });
-  });
-  await new Promise<void>((ready) => synchronous.listen(0, '127.0.0.1', ready));
-  const exchange = send({ address: `tcp:127.0.0.1:${(synchronous.address() as AddressInfo).port}` });
-  await expect.poll(() => told, soon).toEqual(['answered']);
-  exchange.cancel();
-  await expect.poll(() => told, soon).toEqual(['answered', 'a write failed', 'finished']);
-  synchronous.close();
-});
+    await new Promise<void>((ready) => synchronous.listen(0, '127.0.0.1', ready));
+    const address = `tcp:127.0.0.1:${(synchronous.address() as AddressInfo).port}` as const;
+    const exchange = send({ address, lingerMs: 50 });
+    await expect.poll(() => told, soon).toEqual(['answered']);
+    exchange.cancel();
+    await expect.poll(() => [told, hasFailed], soon).toEqual([['answered', end], true]);
+    synchronous.close();
+  },
+);
