@@ -237,12 +237,12 @@ describe('a token with a prefix', () => {
 describe('a token', () => {
   it('is created, listed, used and revoked on the command line', async () => {
     const secret = (
-      await cluster.baton('token', 'create', 'ci', '--role', 'deploy', '--prefix', 'hel')
+      await cluster.run('token', 'create', 'ci', '--role', 'deploy', '--prefix', 'hel')
     ).stdout.trim();
     const { rows } = await cluster.json<{ rows: object[] }>('token', 'list');
     expect(rows).toContainEqual({ name: 'ci', role: 'deploy', prefix: 'hel', createdMs: expect.any(Number) });
     await cluster.json('deploy', 'examples/hello.ts', '--token', secret);
-    expect(await cluster.baton('cordon', 'w1', '--token', secret)).toMatchObject({
+    expect(await cluster.run('cordon', 'w1', '--token', secret)).toMatchObject({
       code: 1,
       stderr:
         'baton: token ci may not cordon or uncordon workers: its role is deploy — use a token with the role operate\n',
@@ -339,12 +339,12 @@ describe('a token', () => {
         void page;
     };
     await expect(following()).rejects.toThrow('token brief expired on');
-    expect((await cluster.baton('get', 'functions', '--token', created.token)).stderr).toMatch(
+    expect((await cluster.run('get', 'functions', '--token', created.token)).stderr).toMatch(
       /^baton: token brief expired on \S+ \S+ UTC — .*\n$/,
     );
     for (const replica of [0, 1, 2])
       expect((await overHttp('brief', 'GET /metrics', undefined, replica)).status).toBe(401);
-    expect((await cluster.baton('token', 'list')).stdout).toMatch(/^brief .* expired$/m);
+    expect((await cluster.run('token', 'list')).stdout).toMatch(/^brief .* expired$/m);
     await as('root').revokeToken('brief');
   });
 

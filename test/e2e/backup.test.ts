@@ -116,7 +116,7 @@ describe('a backup of a cluster that is gone', () => {
     const quota = await fresh.json('quota', 'set', 'shop', '--memory', '8Gi', '--queue', '0');
     expect(await fresh.json('backup', own)).toMatchObject({ quotas: 1 });
     await to.mutate('setQuota', { prefix: 'shop', unlimited: ['queue'] });
-    expect((await fresh.baton('restore', own)).stderr).toContain('first run baton quota delete shop');
+    expect((await fresh.run('restore', own)).stderr).toContain('first run baton quota delete shop');
     await to.mutate('deleteQuota', { prefix: 'shop' });
     await fresh.json('restore', own);
     const { memoryMib, queueBytes } = quota as Quota;
@@ -141,7 +141,7 @@ describe('a backup of a cluster that is gone', () => {
   ])('that is %s is refused with one line before anything is restored', async (_what, change, said) => {
     writeFileSync(`${file}.bad`, change(readFileSync(file)));
     const stderr = expect.stringMatching(new RegExp(`^baton: \\S+ ${said}.* — .+\n$`));
-    expect(await fresh.baton('restore', `${file}.bad`)).toMatchObject({ code: 1, stderr });
+    expect(await fresh.run('restore', `${file}.bad`)).toMatchObject({ code: 1, stderr });
     expect((await to.call('listTokens', {})).rows).toEqual([]);
   });
 
@@ -151,13 +151,13 @@ describe('a backup of a cluster that is gone', () => {
   ])('changes nothing in a cluster that has its own function %s', async (name, said) => {
     const { digest } = await to.upload(Buffer.from('its own'), '');
     await to.putFunction({ name, artifact: digest, entry: 'a.js', initial: 0 }, ANY);
-    expect((await fresh.baton('restore', file)).stderr).toContain(said);
+    expect((await fresh.run('restore', file)).stderr).toContain(said);
     expect([await names(), (await to.call('listTokens', {})).rows]).toEqual([[name], []]);
   });
 
   it('changes nothing in a cluster that has another token of the same name', async () => {
     await to.createToken({ name: 'ci', role: 'view', prefix: '' });
-    expect((await fresh.baton('restore', file)).stderr).toContain('— first run baton token revoke ci');
+    expect((await fresh.run('restore', file)).stderr).toContain('— first run baton token revoke ci');
     expect(await names()).toEqual([]);
   });
 
@@ -167,7 +167,7 @@ describe('a backup of a cluster that is gone', () => {
     await fresh.json('backup', `${file}.login`);
     await to.revokeToken('operator');
     await create();
-    expect((await fresh.baton('restore', `${file}.login`)).stderr).toContain('is named operator-restored');
+    expect((await fresh.run('restore', `${file}.login`)).stderr).toContain('is named operator-restored');
     await fresh.json('restore', `${file}.login`);
     const { rows } = await to.call('listTokens', {});
     expect(rows.map(({ name }) => name)).toEqual(['operator', 'operator-restored']);

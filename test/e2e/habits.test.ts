@@ -62,7 +62,7 @@ it('the same deployment again is no new generation, and starts nothing', async (
     `export default (request, env, ctx) => [env.BATON_GENERATION, ctx.generation];`,
   );
   for (let i = 0; i < 4; i++) await cluster.json('deploy', file);
-  for (let i = 0; i < 4; i++) expect((await cluster.baton('invoke', 'same')).stdout).toBe('["1",1]');
+  for (let i = 0; i < 4; i++) expect((await cluster.run('invoke', 'same')).stdout).toBe('["1",1]');
   const [same] = await cluster.json<readonly object[]>('get', 'functions', 'same');
   expect(same).toMatchObject({ generation: 1, ready: 1 });
 });
@@ -76,14 +76,14 @@ it('a file that a variable names comes along, also when the variable is from an 
   await cluster.json('deploy', file, '--env', 'SSL_CERT_FILE=./ca.pem');
   write('ca.pem', 'renewed');
   await cluster.json('deploy', file);
-  expect((await cluster.baton('invoke', 'trusting')).stdout).toBe('renewed');
+  expect((await cluster.run('invoke', 'trusting')).stdout).toBe('renewed');
 });
 
 it('Node finds a file of the function that NODE_OPTIONS names', async () => {
   write('first.cjs', `globalThis.word = 'preloaded';`);
   const file = write('second.js', `export default () => globalThis.word;`);
   await cluster.json('deploy', file, '--env', 'NODE_OPTIONS=--require ./first.cjs');
-  expect((await cluster.baton('invoke', 'second')).stdout).toBe('preloaded');
+  expect((await cluster.run('invoke', 'second')).stdout).toBe('preloaded');
 });
 
 it.skipIf(!hasPython())('a WSGI application reads a chunked request body', async () => {

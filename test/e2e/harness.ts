@@ -9,7 +9,6 @@ import { freePorts } from '../../cluster/ports.ts';
 import { batonProgram, packageRoot } from '../../cluster/package-root.ts';
 import { systemClock } from '../../src/adapters/system/clock.ts';
 import { until as untilResult, type Attempt } from '../../src/lib/waiting.ts';
-import { packageFunction } from '../../src/packaging/package-function.ts';
 import type { ClusterView } from '../../cluster/local/local-cluster.ts';
 import type * as CommandLine from '../../src/bin/command-line.ts';
 import type { StatusView } from '../../src/cli/commands/status.ts';
@@ -54,6 +53,8 @@ const API_COMMANDS: ReadonlySet<string> = new Set([
   'logs',
   'requests',
   'top',
+  'invoke',
+  'key',
   'revisions',
   'calls',
   'deploy',
@@ -84,7 +85,7 @@ async function batonInProcess(...args: string[]): Promise<Ran> {
   };
   const self = [process.execPath, '--no-warnings', batonProgram()];
   const code = await run({ terminal, version: batonVersion(), self, addProcessCommands: () => {} }, args);
-  return { code, stdout: Buffer.concat(stdout).toString('utf8'), stderr };
+  return { code, stdout: Buffer.concat(stdout).toString('utf8'), stderr: stderr.replaceAll(TICK, '') };
 }
 
 export interface Answer {
@@ -186,6 +187,8 @@ export class TestCluster {
   async upload(source: string, replica = 0): Promise<{ digest: string; entry: string }> {
     const file = join(this.dir, `module-${Math.abs(hash(source))}.mjs`);
     writeFileSync(file, source);
+    // Few test files upload, and loading the packaging code is slow.
+    const { packageFunction } = await import('../../src/packaging/package-function.ts');
     const packaged = await packageFunction(file);
     const answer = await http(`${this.view.replicas[replica]?.http}/v1/artifacts`, {
       method: 'POST',

@@ -75,7 +75,7 @@ describe.skipIf(missing !== '')(`an image${missing && `: ${missing}`}`, () => {
 
   it('is what its tag meant at the deployment, until the next one', async () => {
     const image = `${registry.address}/team/app`;
-    const says = async (): Promise<string> => (await cluster.baton('invoke', 'app')).stdout;
+    const says = async (): Promise<string> => (await cluster.run('invoke', 'app')).stdout;
     const first = await registry.push('team/app:1', { says: 'one' });
     const { stderr } = await cluster.baton('deploy', '--image', `${image}:1`);
     expect(withoutProgress(stderr)).toBe(`app: ${image}:1 is ${first.slice(0, 12)}\n`);
@@ -90,7 +90,7 @@ describe.skipIf(missing !== '')(`an image${missing && `: ${missing}`}`, () => {
     await baton('--dir', cluster.dir, 'deploy', '--image', `${image}:1`, '--', ...command);
     expect(await described()).toMatchObject({ spec: { image: `${image}@sha256:${second}`, command } });
     expect(await says()).toBe('two');
-    await cluster.baton('rollback', 'app');
+    await cluster.run('rollback', 'app');
     expect(await says()).toBe('one');
   });
 
@@ -99,7 +99,7 @@ describe.skipIf(missing !== '')(`an image${missing && `: ${missing}`}`, () => {
     const config = { ExposedPorts: { '80/tcp': {} }, User: 'web', Cmd: ['-e', script] };
     await registry.push('web:1', { says: 'exposed', config }, 'zstd');
     expect(await cluster.baton('deploy', '--image', `${registry.address}/web:1`)).toMatchObject({ code: 0 });
-    expect((await cluster.baton('invoke', 'web')).stdout).toBe('exposed');
+    expect((await cluster.run('invoke', 'web')).stdout).toBe('exposed');
   });
 
   it('may have a fixed port, even on loopback, and arguments for its entrypoint', async () => {
@@ -115,9 +115,9 @@ describe.skipIf(missing !== '')(`an image${missing && `: ${missing}`}`, () => {
     await registry.push('fixed:1', { config: { Entrypoint: ['perl', '-e', script, '--'], Cmd: ['unused'] } });
     const deploy = ['--dir', cluster.dir, 'deploy', '--image', `${registry.address}/fixed:1`];
     await baton(...deploy, '--port', '8080', '--arg', 'one', '--arg', '--two');
-    expect((await cluster.baton('invoke', 'fixed')).stdout).toBe('one --two');
+    expect((await cluster.run('invoke', 'fixed')).stdout).toBe('one --two');
     await baton(...deploy, '--set', 'port-', '--env', 'PORT=8080', '--', '--host', '$HOST');
-    expect((await cluster.baton('invoke', 'fixed')).stdout).toBe('--host 0.0.0.0');
+    expect((await cluster.run('invoke', 'fixed')).stdout).toBe('--host 0.0.0.0');
   });
 
   it('that exposes another port than its PORT is served on $PORT, with a warning', async () => {
@@ -125,7 +125,7 @@ describe.skipIf(missing !== '')(`an image${missing && `: ${missing}`}`, () => {
     await registry.push('unsure:1', { says: 'assigned', config });
     const { stderr } = await cluster.baton('deploy', '--image', `${registry.address}/unsure:1`);
     expect(stderr).toContain('unsure: warning: the image exposes 80 but sets PORT=3000');
-    expect((await cluster.baton('invoke', 'unsure')).stdout).toBe('assigned');
+    expect((await cluster.run('invoke', 'unsure')).stdout).toBe('assigned');
   });
 
   it.each([
@@ -137,7 +137,7 @@ describe.skipIf(missing !== '')(`an image${missing && `: ${missing}`}`, () => {
       print {$says} $size * $blocks / 2**20; close $says; do "/srv/server.pl"`;
     await registry.push('roomy:1', { config: { Cmd: ['-e', script] } });
     await cluster.baton('deploy', '--image', `${registry.address}/roomy:1`, ...flags);
-    expect((await cluster.baton('invoke', 'roomy')).stdout).toBe(sizeMiB);
+    expect((await cluster.run('invoke', 'roomy')).stdout).toBe(sizeMiB);
   });
 
   it('finds its memory limit where runtimes look for it, and cannot change it', async () => {
@@ -146,7 +146,7 @@ describe.skipIf(missing !== '')(`an image${missing && `: ${missing}`}`, () => {
       print {$says} readline($limit) / 2**20, open(my $change, '>', $file) ? ' writable' : ''; close $says; do "/srv/server.pl"`;
     await registry.push('sized:1', { config: { Cmd: ['-e', script] } });
     await cluster.baton('deploy', '--image', `${registry.address}/sized:1`, '--set', 'memoryLimitMiB=200');
-    expect((await cluster.baton('invoke', 'sized')).stdout).toBe('225');
+    expect((await cluster.run('invoke', 'sized')).stdout).toBe('225');
   });
 
   it('lets root change the files of other users and /etc/hosts, and become another user; or runs as `user`', async () => {

@@ -259,7 +259,7 @@ describe('log lines', () => {
       expect(await linesOf(id, 3)).toEqual([`before ${id}`, `after ${id}`, `second line of ${id}`]);
     const found = await printed('m3', 'logs', 'shop', '--grep', '^after m[23]', '--since', '1h');
     expect(found.trimEnd().split('\n')).toHaveLength(2);
-    expect((await cluster.baton('logs', 'shop', '--since', '2999-01-01')).stdout).toBe('');
+    expect((await cluster.run('logs', 'shop', '--since', '2999-01-01')).stdout).toBe('');
   });
 
   it('from a connection that requests share have no id rather than that of the request which opened it', async (test) => {
@@ -296,11 +296,11 @@ describe('log lines', () => {
     const { id } = JSON.parse(body) as { id: string };
     await printed('failed', 'calls', 'show', id);
     await printed('the basket is empty', 'logs', 'night', '--revision', '1');
-    expect(await cluster.baton('logs', 'night', '--purge')).toMatchObject({ code: 0 });
-    const { stdout, stderr } = await cluster.baton('logs', 'night');
+    expect(await cluster.run('logs', 'night', '--purge')).toMatchObject({ code: 0 });
+    const { stdout, stderr } = await cluster.run('logs', 'night');
     expect(stdout).toBe('');
     expect(stderr).toMatch(/^worker w1 discarded \d+ lines of night from .*: they were purged\n$/);
-    expect((await cluster.baton('calls', 'show', id)).stdout).toContain('  Error: the basket is empty');
+    expect((await cluster.run('calls', 'show', id)).stdout).toContain('  Error: the basket is empty');
   });
 
   it('and requests can be followed over HTTP', async () => {
@@ -399,7 +399,7 @@ it('names a data plane that does not answer', async () => {
     async () => (await cluster.json<object[]>('get', 'data-planes')).length === 2,
   );
   cluster.kill(lost?.pid ?? 0);
-  const { stdout, stderr } = await cluster.baton('requests', '--failed');
+  const { stdout, stderr } = await cluster.run('requests', '--failed');
   expect(stdout).toContain('the-504');
   expect(stderr).toContain(`data plane ${lost?.id} did not answer`);
 });

@@ -160,7 +160,7 @@ it(
       async () => (await problemOf('orders')).includes('cannot connect'),
       WAIT_MS,
     );
-    expect((await cluster.baton('status')).stdout).toContain('source shop, stream ORDERS');
+    expect((await cluster.run('status')).stdout).toContain('source shop, stream ORDERS');
     await startSource();
     await atSource((manager) => manager.jetstream().publish('orders.large', new Uint8Array(1_048_577)));
     release();
@@ -184,7 +184,7 @@ it(
       state: 'failed',
       error: expect.stringContaining('message 22 of the stream ORDERS') as string,
     });
-    expect((await cluster.baton('calls', 'retry', id ?? '')).stderr).toContain('cannot be retried');
+    expect((await cluster.run('calls', 'retry', id ?? '')).stderr).toContain('cannot be retried');
     await cluster.json('delete', 'orders');
     await until('the deletion of the consumer', async () => (await consumers()).length === 0, WAIT_MS);
   },
@@ -215,7 +215,7 @@ it('delivers no message again when the subject of a trigger is widened or remove
   const file = join(cluster.dir, 'baton.backup');
   await cluster.json('backup', file);
   await cluster.json('delete', 'parcels');
-  const { stderr } = await cluster.baton('restore', file);
+  const { stderr } = await cluster.run('restore', file);
   expect(stderr).toContain('parcels: source shop, stream PARCELS: it gets every stored message again');
   await until('the second delivery', () => bodies().length === 2 * steps.length, WAIT_MS);
 });
