@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import type { ListMetricsReply } from '../../src/api/client/client.ts';
+import type { FunctionMetrics } from '../../src/api/client/client.ts';
 import { baton, http, TestCluster, until } from './harness.ts';
 
 const cluster = new TestCluster();
@@ -54,7 +54,7 @@ it.concurrent(
     expect(await call('/loop')).toBeUndefined();
     await until('a new sandbox', async () => (await call('/'))?.body === 'ok');
     await until('abandoned requests', async () => {
-      const { rows } = JSON.parse((await cluster.baton('top', '--json')).stdout) as ListMetricsReply;
+      const rows = await cluster.json<FunctionMetrics[]>('top');
       return rows.some(({ name, metrics }) => name === 'impatient' && (metrics?.recent?.abandoned ?? 0) > 0);
     });
   },
