@@ -1,5 +1,6 @@
 /** Carries out one step of a plan. */
 import { join } from 'node:path';
+import { unreachable } from '../../lib/assert.ts';
 import { collectStatic } from './django.ts';
 import { buildGo } from './go-step.ts';
 import { buildImage } from './image-step.ts';
@@ -30,5 +31,7 @@ export function runStep(step: Step, copy: WorkCopy): Promise<void> {
       return buildGo(step, copy);
     case 'image':
       return buildImage(step, copy);
+    default:
+      return unreachable(step, 'build step');
   }
 }
