@@ -41,17 +41,29 @@ export function milliseconds(flag: string): (text: string) => number {
   return (text) => (/^\d{1,12}$/.test(text) ? Number(text) : duration(flag)(text));
 }
 
-/** Parses a duration before now, or an ISO 8601 date. Without a zone, a time of day is local. @returns ms since 1970 */
+const DATE =
+  /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d?)(:\d\d(?::\d\d(?:\.\d+)?)?)?)? ?(?:Z|UTC|GMT)?(?:([+-]\d\d)(?::?(\d\d))?)?$/i;
+
+/** An ISO 8601 date, also as baton prints it. Without a zone it is in UTC, like every time that baton prints. NaN: it is none. */
+function dateMsOf(text: string): number {
+  const [, day, hour = '00', rest = ':00', zoneHours = '+00', zoneMinutes = '00'] =
+    DATE.exec(text.trim()) ?? [];
+  // Date.parse reads 30 February as a day in March.
+  if (day === undefined || new Date(day).getUTCDate() !== Number(day.slice(-2))) return Number.NaN;
+  return Date.parse(`${day}T${hour.padStart(2, '0')}${rest}${zoneHours}:${zoneMinutes}`);
+}
+
+/** Parses a duration before now, or a date. @returns ms since 1970 */
 export function pointInTime(flag: string): (text: string) => number {
   return (text) => {
     const agoMs = millisecondsOf(text);
     if (agoMs !== undefined) return Math.max(0, Date.now() - agoMs);
-    const atMs = /^\d{4}-\d\d-\d\d(?:[T ]\d|$)/.test(text) ? Date.parse(text) : Number.NaN;
-    if (!Number.isNaN(atMs)) return atMs;
+    const atMs = dateMsOf(text);
+    if (!Number.isNaN(atMs)) return Math.max(0, atMs);
     throw usage(
       flag,
       `${JSON.stringify(text)} is not a time`,
-      'use a value such as 10m or 2030-01-31T08:00:00Z',
+      'use a value such as 10m, 2030-01-31T08:00 (UTC) or 2030-01-31T08:00+01:00',
     );
   };
 }

@@ -2,7 +2,8 @@
 const short = new Intl.NumberFormat('en', { maximumSignificantDigits: 3, notation: 'compact' });
 const whole = new Intl.NumberFormat('en');
 const clockFormat = new Intl.DateTimeFormat('en-GB', { timeStyle: 'medium' });
-const dateFormat = new Intl.DateTimeFormat('en-GB', { dateStyle: 'medium', timeStyle: 'medium' });
+/** With the zone, because the command line prints and reads UTC. */
+const dateFormat = new Intl.DateTimeFormat('en-GB', { dateStyle: 'medium', timeStyle: 'long' });
 
 const UNITS = [
   [86_400_000, 'd'],

@@ -1,7 +1,7 @@
 /** The cluster as a live diagram, with the steps of the last election. */
 import type { ComponentChildren, VNode } from 'preact';
 import type { api } from '../lib/api.ts';
-import { count, counted, duration, memory, sentence } from '../lib/format.ts';
+import { count, counted, dateTime, duration, memory, sentence } from '../lib/format.ts';
 import { hrefWith, usePlace } from '../lib/router.ts';
 import { healthOf, isLive, problemsOf, type Status } from '../lib/status.ts';
 import { Certificates } from '../parts/certificates.tsx';
@@ -66,7 +66,7 @@ export function ClusterPage({ status }: { status: Status }): VNode {
 function Expiry({ of: { owner, kind, expiresMs, warnMs } }: { of: api.CertificateExpiry }): VNode {
   const hasExpired = Date.now() > expiresMs;
   const name = kind === 'authority' ? 'The certificate authority' : `A certificate of ${owner}`;
-  const text = `${name} ${hasExpired ? 'expired' : 'expires'} on ${new Date(expiresMs).toLocaleString()}`;
+  const text = `${name} ${hasExpired ? 'expired' : 'expires'} on ${dateTime(expiresMs)}`;
   return Date.now() > warnMs ? (
     <Badge tone={hasExpired ? 'bad' : 'warn'}>{text}</Badge>
   ) : (

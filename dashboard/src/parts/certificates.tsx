@@ -1,6 +1,7 @@
 /** The certificates that callers see, and the hosts that wait for one. A cluster without any shows nothing. */
 import type { VNode } from 'preact';
 import { withQuery, type api } from '../lib/api.ts';
+import { dateTime } from '../lib/format.ts';
 import { usePoll } from '../lib/poll.ts';
 import { Badge, Card, Table, type Tone } from './layout.tsx';
 
@@ -28,15 +29,13 @@ export function Certificates({ of }: { of?: string }): VNode | null {
             <th scope="row">
               <code>{name}</code>
               {names.length > 1 && ` and ${names.length - 1} more`}
-              <small class="narrow">
-                {reason || (expiresMs && `expires ${new Date(expiresMs).toLocaleString()}`)}
-              </small>
+              <small class="narrow">{reason || (expiresMs && `expires ${dateTime(expiresMs)}`)}</small>
             </th>
             <td>
               <Badge tone={TONES[state] ?? 'warn'}>{state.replaceAll('-', ' ').replace('dns', 'DNS')}</Badge>
             </td>
             <td class="wide">{reason || issuer}</td>
-            <td class="number wide">{expiresMs && new Date(expiresMs).toLocaleString()}</td>
+            <td class="number wide">{expiresMs && dateTime(expiresMs)}</td>
           </tr>
         ))}
       </Table>

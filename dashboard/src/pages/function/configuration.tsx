@@ -1,6 +1,6 @@
 /** A function's keys in groups, with units. The names are those of a project file. */
 import type { ComponentChildren, VNode } from 'preact';
-import { count, duration, memory } from '../../lib/format.ts';
+import { count, dateTime, duration, memory } from '../../lib/format.ts';
 import { Card } from '../../parts/layout.tsx';
 import type { TabProps } from './tab.ts';
 
@@ -78,7 +78,7 @@ function shown(key: string, value: unknown): ComponentChildren {
 
 function quantity(key: string, value: number): string {
   if (value === 0 && /^(max|concurrency)$/.test(key)) return 'no limit';
-  if (key.endsWith('expiresMs')) return new Date(value).toLocaleString();
+  if (key.endsWith('expiresMs')) return dateTime(value);
   if (key.endsWith('Ms')) return duration(value);
   if (key.endsWith('MiB')) return memory(value);
   if (key.endsWith('Pct')) return `${value} %`;

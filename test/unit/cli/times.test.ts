@@ -1,0 +1,26 @@
+/** Flags read times in the zone in which baton prints them. */
+import { afterAll, beforeAll, expect, it, vi } from 'vitest';
+import { pointInTime } from '../../../src/cli/flags.ts';
+
+const since = pointInTime('--since');
+
+beforeAll(() => void vi.stubEnv('TZ', 'Asia/Tokyo'));
+afterAll(() => void vi.unstubAllEnvs());
+
+it.each([
+  ['2031-05-17', '2031-05-17T00:00:00.000Z'],
+  ['2031-05-17T09', '2031-05-17T09:00:00.000Z'],
+  ['2031-05-17 9:12', '2031-05-17T09:12:00.000Z'],
+  ['2031-05-17T09:12', '2031-05-17T09:12:00.000Z'],
+  ['2031-05-17 09:12:03.114', '2031-05-17T09:12:03.114Z'],
+  ['2031-05-17T09:12:03.114Z', '2031-05-17T09:12:03.114Z'],
+  ['2031-05-17 09:12:03 UTC', '2031-05-17T09:12:03.000Z'],
+  ['2031-05-17T09:12+02:00', '2031-05-17T07:12:00.000Z'],
+  ['2031-05-17 09:12:03 -0330', '2031-05-17T12:42:03.000Z'],
+])('reads %s as %s', (text, expected) => {
+  expect(new Date(since(text)).toISOString()).toBe(expected);
+});
+
+it.each(['2031-02-30', '2031-05-17T25:00', '2031-05-17 09:12 CET', 'yesterday'])('refuses %s', (text) => {
+  expect(() => since(text)).toThrow('is not a time');
+});
