@@ -2,6 +2,7 @@
 import { StringDecoder } from 'node:string_decoder';
 import type { Readable } from 'node:stream';
 import { limits } from '../lib/limits.ts';
+import { shortened } from '../lib/text.ts';
 
 export function eachLine(
   stream: Readable,
@@ -72,7 +73,11 @@ function eachText(stream: Readable, onText: (text: string) => void, onEnd: () =>
 /** @param mark a match of `MARKED_CALL` */
 type OnLine = (text: string, mark: RegExpExecArray | undefined) => void;
 
-/** A line that is too long is passed on in pieces at once. */
+/** Ends a piece of a line that goes on, and begins the next one. It is part of the text, so every reader and export shows it. */
+export const SPLIT_MARK = '[…]';
+const SPLIT_MARK_BYTES = Buffer.byteLength(SPLIT_MARK);
+
+/** A line that is too long is passed on in marked pieces at once. */
 class Lines {
   readonly #onLine: OnLine;
   readonly #maxBytes: number;
@@ -110,9 +115,9 @@ class Lines {
     let left =
       marked === null ? text : text.slice(0, marked.index) + text.slice(marked.index + marked[0].length);
     while (Buffer.byteLength(left) > this.#maxBytes) {
-      const piece = fitting(left, this.#maxBytes);
-      this.#onLine(piece, this.#mark);
-      left = left.slice(piece.length);
+      const piece = fitting(left, this.#maxBytes - SPLIT_MARK_BYTES);
+      this.#onLine(piece + SPLIT_MARK, this.#mark);
+      left = SPLIT_MARK + left.slice(piece.length);
     }
     return left;
   }
@@ -127,12 +132,16 @@ function fitting(text: string, maxBytes: number): string {
   return text.slice(0, splitsPair ? end - 1 : end);
 }
 
+/** One long line must not push out the others. */
+const TAIL_LINE_CHARS = 4_000;
+
 /** The last lines of one sandbox. */
 export class Tail {
   readonly #lines: string[] = [];
   #bytes = 0;
 
-  add(line: string): void {
+  add(text: string): void {
+    const line = shortened(text, TAIL_LINE_CHARS);
     this.#lines.push(line);
     this.#bytes += Buffer.byteLength(line) + 1;
     while (this.#lines.length > limits.exitLogLines || this.#bytes > limits.exitLogBytes) {

@@ -7,6 +7,7 @@ import type { IncomingMessage, RequestListener, Server, ServerResponse } from 'n
 import { Socket } from 'node:net';
 import { pathToFileURL } from 'node:url';
 import { inspect } from 'node:util';
+import { shortened } from '../lib/text.ts';
 import { keepRequests } from './caller-signal.ts';
 import { contextFactory } from './context.ts';
 import { bindEvents, holdCall, inCallOf, propagateCalls } from './current-call.ts';
@@ -71,7 +72,7 @@ function complain(error: unknown): void {
 function fail(error: unknown): void {
   complain(error);
   const message = error instanceof Error ? `${error.name}: ${error.message}` : inspect(error);
-  tell({ kind: 'failed', message: message.slice(0, MESSAGE_CHARACTERS) });
+  tell({ kind: 'failed', message: shortened(message, MESSAGE_CHARACTERS) });
 }
 
 /** @returns creates the function's listener; undefined: the module exports no handler */

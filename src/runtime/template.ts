@@ -15,6 +15,7 @@ import {
 import { readFile } from 'node:fs/promises';
 import { devNull } from 'node:os';
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { shortened } from '../lib/text.ts';
 import { stopWatchingDraws, watchDraws } from './draws.ts';
 import { Forker } from './forking.ts';
 import { NODE_FLAGS } from './protocol-clones.ts';
@@ -125,7 +126,7 @@ export function refuse(prefix: string): (error: unknown) => never {
   return (error) => {
     tell({
       kind: 'failed',
-      message: prefix + (error instanceof Error ? error.message : String(error)).slice(0, 1_000),
+      message: prefix + shortened(error instanceof Error ? error.message : String(error), 1_000),
     });
     return process.exit(1);
   };

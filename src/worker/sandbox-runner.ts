@@ -8,6 +8,7 @@ import { QUEUED, type StartStage } from '../core/model/sandbox.ts';
 import type { SecretValue } from '../core/model/secret.ts';
 import type { LogBuffer } from '../core/worker/log-buffer.ts';
 import type { WorkerCore } from '../core/worker/worker-core.ts';
+import { endOf } from '../lib/text.ts';
 import type { WantedArtifact, WantedImage } from '../ports/unpacked-artifacts.ts';
 import { decodeSecretValues } from '../wire/secret-codec.ts';
 import type { WorkerPorts } from './config.ts';
@@ -145,7 +146,7 @@ export class SandboxRunner {
 
   gone(sandbox: SandboxId, reason: string, log: string): void {
     if (this.#core.sandboxes.has(sandbox)) this.#ports.logger.debug({ sandbox, reason }, 'sandbox exited');
-    this.#core.onGone(sandbox, reason, log.slice(-LOG_TAIL_CHARACTERS));
+    this.#core.onGone(sandbox, reason, endOf(log, LOG_TAIL_CHARACTERS));
     this.#logs.end(sandbox);
     const directory = this.#directories.get(sandbox);
     if (directory !== undefined) {

@@ -1,6 +1,7 @@
 /** The next record of a call. Each result is written by compare-and-set against the record that it was derived from. */
 import type { DataPlaneId, FunctionName } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
+import { shortened } from '../../lib/text.ts';
 import type { AsyncPolicy, CallHead, CallId, CallState } from '../model/call.ts';
 
 /** A back-off is lengthened by up to this share, so that calls that failed together do not return together. */
@@ -112,7 +113,7 @@ export function afterAttempt(
   // Tokens that may not read the result see the error, and a query may hold a credential.
   const [target = 'another address'] = outcome.location?.split(/[?#]/) ?? [];
   const detail = isRedirect ? `, a redirect to ${target}, which is not followed` : '';
-  const error = (outcome.error ?? `the function responded with ${status}${detail}`).slice(0, ERROR_CHARS);
+  const error = shortened(outcome.error ?? `the function responded with ${status}${detail}`, ERROR_CHARS);
   const backoffMs = Math.min(
     policy.backoffMs * 2 ** (failures - 1) * (1 + JITTER * fraction),
     policy.maxBackoffMs,

@@ -1,5 +1,6 @@
 /** Sandboxes that do not start, or end by themselves soon after: the pauses before the next try (SC2), and the workers to avoid. */
 import { limits } from '../../lib/limits.ts';
+import { shortened } from '../../lib/text.ts';
 import type { Placed, RevisionNode, WorkerNode } from './nodes.ts';
 import type { LeaderState } from './state.ts';
 
@@ -68,7 +69,7 @@ function fail(
 }
 
 export function describeFailures({ startFailures: count, startFailure, wasReady }: RevisionNode): string {
-  const line = startFailure.split('\n', 1)[0]?.slice(0, LINE_CHARACTERS) ?? '';
+  const line = shortened(startFailure.split('\n', 1)[0] ?? '', LINE_CHARACTERS);
   if (wasReady)
     return count <= 1
       ? `its last sandbox exited unexpectedly (${line})`

@@ -1,6 +1,8 @@
 /** The record of a request. It has no header, no query and no body. */
 import { belongsToCall } from '../../lib/call-id.ts';
 import { limits } from '../../lib/limits.ts';
+import { shortened } from '../../lib/text.ts';
+import { reaches } from '../model/token.ts';
 import { isServerError, type EndedRequest } from './ended-request.ts';
 import { deliveryOf, requestStages } from './stages.ts';
 
@@ -105,7 +107,7 @@ export function pathOf(target: string): string {
 
 /** A bounded copy. V8 keeps the whole of a string for a slice of it, which here would be all headers of the request. */
 function detached(text: string, maxChars: number): string {
-  return ` ${text.length > maxChars ? `${text.slice(0, maxChars - 1)}…` : text}`.slice(1);
+  return ` ${shortened(text, maxChars)}`.slice(1);
 }
 
 function rounded(ms: number): number {

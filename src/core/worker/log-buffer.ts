@@ -4,6 +4,7 @@
  */
 import { functionUid, type FunctionUid, type SandboxId } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
+import { shortened } from '../../lib/text.ts';
 import type { DiscardedLines, LogOwner, LogRecord } from '../model/query.ts';
 import { discardedOf, withDiscarded } from './discarded.ts';
 import { LineQueues, type LineBatch } from './line-queues.ts';
@@ -80,7 +81,7 @@ export class LogBuffer {
       revision,
       wallMs,
       stream,
-      text: text.slice(0, limits.logLineBytes),
+      text: shortened(text, limits.logLineBytes),
       callId,
     };
     if (uid === TRIALS) this.#unowned.add(sandbox);

@@ -5,6 +5,7 @@
 import type { EndedRequest, OwnerReport } from '../../core/requests/ended-request.ts';
 import { deliveryOf, requestStages } from '../../core/requests/stages.ts';
 import { limits } from '../../lib/limits.ts';
+import { shortened } from '../../lib/text.ts';
 
 export const REPORT_HEADER = 'x-baton-report';
 
@@ -12,7 +13,7 @@ export const REPORT_HEADER = 'x-baton-report';
 export function writeReport(ended: EndedRequest): string {
   const report: OwnerReport = {
     isCold: ended.isCold,
-    message: ended.message.slice(0, limits.recordTextChars),
+    message: shortened(ended.message, limits.recordTextChars),
     stages: requestStages(ended).slice(1),
     ...deliveryOf(ended.sends),
   };

@@ -8,6 +8,7 @@ import { pipeline } from 'node:stream/promises';
 import { Unpack } from 'tar';
 import { BatonError } from '../../lib/errors.ts';
 import type { Digest } from '../../lib/ids.ts';
+import { shortened } from '../../lib/text.ts';
 import { isLoopbackRegistry, parseImageName } from './image-name.ts';
 import { limits } from '../../lib/limits.ts';
 import { COPY_AS_GZIP, skopeoError } from './skopeo.ts';
@@ -109,7 +110,7 @@ export async function unpackImage(options: ToolOptions): Promise<void> {
   const { cwd } = options;
   if (!ok)
     throw new BatonError('damaged', 'the image cannot be unpacked', {
-      cause: new Error(stderr.trim().split('\n').at(-1)?.slice(0, 1_000)),
+      cause: new Error(shortened(stderr.trim().split('\n').at(-1) ?? '', 1_000)),
     });
   await ownImpliedDirectories(options);
   try {

@@ -1,6 +1,6 @@
 import { PassThrough, Readable } from 'node:stream';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { eachLine, eachLineOfShim, Tail } from '../../../src/runtime/lines.ts';
+import { eachLine, eachLineOfShim, SPLIT_MARK, Tail } from '../../../src/runtime/lines.ts';
 import { limits } from '../../../src/lib/limits.ts';
 
 async function linesOf(chunks: readonly (string | Buffer)[], maxBytes?: number): Promise<string[]> {
@@ -24,12 +24,18 @@ describe('lines of output', () => {
     expect(await linesOf(Array.from(bytes, (byte) => Buffer.of(byte)))).toEqual(['häuser 🦉']);
   });
 
-  test('that are too long come in pieces, none above the limit, nothing lost', async () => {
+  test('that are too long come in marked pieces, none above the limit, nothing lost', async () => {
     const text = '🦉é'.repeat(40);
-    const pieces = await linesOf([text.slice(0, 33), text.slice(33), '\nnext'], 16);
+    const pieces = await linesOf([text.slice(0, 33), text.slice(33), '\nnext'], 32);
     expect(pieces.pop()).toBe('next');
-    for (const piece of pieces) expect(Buffer.byteLength(piece)).toBeLessThanOrEqual(16);
-    expect(pieces.join('')).toBe(text);
+    for (const piece of pieces) expect(Buffer.byteLength(piece)).toBeLessThanOrEqual(32);
+    expect(pieces.join('\n').split(`${SPLIT_MARK}\n${SPLIT_MARK}`)).toHaveLength(pieces.length);
+    expect(pieces.join('').replaceAll(SPLIT_MARK, '')).toBe(text);
+  });
+
+  test('of the longest length stay whole, without a mark', async () => {
+    const text = 'x'.repeat(limits.logLineBytes);
+    expect(await linesOf([text, '\n'])).toEqual([text]);
   });
 
   test('of both kinds keep their order in the one pipe of a shim, wherever a chunk or a mark cuts them', async () => {
@@ -77,10 +83,10 @@ describe('the tail', () => {
     expect(lines[0]).toBe('line 11');
   });
 
-  test('is bounded in bytes, and one line of full length fits', () => {
+  test('is bounded in bytes, and marks the lines that it cuts', () => {
     const tail = new Tail();
-    for (let i = 0; i < 8; i++) tail.add(String(i).repeat(limits.logLineBytes));
+    for (let i = 0; i < 18; i++) tail.add(String(i % 10).repeat(limits.logLineBytes));
     expect(Buffer.byteLength(tail.toString())).toBeLessThanOrEqual(limits.exitLogBytes);
-    expect(tail.toString().endsWith('7'.repeat(limits.logLineBytes))).toBe(true);
+    expect(tail.toString().split('\n').at(-1)).toMatch(/^7{1000,}…$/);
   });
 });

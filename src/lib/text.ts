@@ -1,0 +1,12 @@
+/** Cuts a text to a length, and marks the cut. */
+export function shortened(text: string, maxChars: number): string {
+  if (text.length <= maxChars) return text;
+  // A surrogate pair stays whole.
+  return `${text.slice(0, maxChars - 1).replace(/[\ud800-\udbff]$/, '')}…`;
+}
+
+/** Keeps the end of a text, and marks the cut. */
+export function endOf(text: string, maxChars: number): string {
+  if (text.length <= maxChars) return text;
+  return `…${text.slice(1 - maxChars).replace(/^[\udc00-\udfff]/, '')}`;
+}
