@@ -320,7 +320,7 @@ async function route(request: RouteRequest, { backend, by }: CallContext): Promi
 
 function demandOwn({ backend, by }: CallContext, name: FunctionName, artifact: Digest): void {
   reachedName(by, name);
-  // A function shop--next would get the requests for the tag next of shop.
+  // The prefix shop-- reaches shop--next, which would get the requests for the tag next of shop.
   reachedName(by, splitAddress(name)?.name ?? name);
   if (backend.tokens.isOthersArtifact(by.prefix, artifact))
     throw forbidden(by, `deploy an artifact of functions outside its prefix ${by.prefix}`, 'upload it first');

@@ -30,11 +30,12 @@ export function demandRight(by: Caller, { role, action = 'read', needsAllNames }
 export function reachedName(by: Caller, text: string, path?: string): FunctionName {
   const name = functionName(text, path);
   if (reaches(by, name)) return name;
-  throw forbidden(
-    by,
-    `access ${name}: it has the prefix ${by.prefix}`,
-    'use a name that begins with the prefix, or another token',
-  );
+  const [original] = name.split('--');
+  const hint =
+    name.includes('--') && !reaches(by, original ?? '')
+      ? `that name belongs to the function ${original}; use another token`
+      : 'use a name that begins with the prefix, or another token';
+  throw forbidden(by, `access ${name}: it has the prefix ${by.prefix}`, hint);
 }
 
 /** @throws BatonError `unauthorized` */

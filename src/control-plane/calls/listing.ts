@@ -3,6 +3,7 @@ import type { CallQuery, CallsBackend } from '../../api/server/calls-backend.ts'
 import type { CallRecords } from '../../calls/records.ts';
 import { isExpired } from '../../core/calls/transitions.ts';
 import { uidOfCall, type CallHead, type CallState } from '../../core/model/call.ts';
+import { reaches } from '../../core/model/token.ts';
 import type { FunctionUid } from '../../lib/ids.ts';
 import { callFilter, decodeCallHead } from '../../wire/call-codec.ts';
 import type { CallIndex } from './call-index.ts';
@@ -37,7 +38,9 @@ function oldestOpen({ index: { scheduler }, exists }: Listed, { uid, prefix, lim
   const queues = uid === undefined ? [...scheduler.queues.values()] : [scheduler.queues.get(uid)];
   return queues
     .flatMap((queue) =>
-      queue?.name.startsWith(prefix) === true && exists(queue.uid) ? queue.byAge.smallest(limit) : [],
+      queue !== undefined && reaches({ prefix }, queue.name) && exists(queue.uid)
+        ? queue.byAge.smallest(limit)
+        : [],
     )
     .map(({ head }) => head)
     .sort((a, b) => a.firstDueMs - b.firstDueMs)
@@ -63,7 +66,7 @@ async function latestEnded(
       const head = decodeCallHead(record);
       // A dead letter that is open again leaves its record for a moment.
       const isCurrent = !isExpired(head, nowMs) && index.scheduler.head(head.id) === undefined;
-      if (isCurrent && head.name.startsWith(prefix) && exists(uidOfCall(head.id))) range.push(head);
+      if (isCurrent && reaches({ prefix }, head.name) && exists(uidOfCall(head.id))) range.push(head);
       if (range.length === 2 * limit) range.splice(0, limit);
       return undefined;
     });

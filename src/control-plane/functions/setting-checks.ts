@@ -13,6 +13,7 @@ import {
   routedSettings,
   type FunctionSettings,
 } from '../../core/model/settings.ts';
+import { reaches } from '../../core/model/token.ts';
 import type { Trigger } from '../../core/model/trigger.ts';
 import { BatonError } from '../../lib/errors.ts';
 import { functionUid, type FunctionName } from '../../lib/ids.ts';
@@ -46,7 +47,7 @@ export async function demandEffective(leadership: Leadership, change: SettingsCh
   for (const key of ['onSuccess', 'onFailure'] as const) {
     // The leader makes that call, past the function's access rules.
     const target = added.async?.[key];
-    if (target !== undefined && target !== change.before?.async?.[key] && !target.startsWith(change.prefix))
+    if (target !== undefined && target !== change.before?.async?.[key] && !reaches(change, target))
       throw new BatonError(
         'forbidden',
         `async.${key}: ${target} is outside the token's prefix ${change.prefix}`,

@@ -2,6 +2,7 @@
 import type { FunctionName } from '../../lib/ids.ts';
 import { splitAddress } from '../model/address.ts';
 import type { FunctionSettings } from '../model/settings.ts';
+import { reaches } from '../model/token.ts';
 
 /** A function may always call itself. Within a preview, `callers` means the preview's copies too. */
 export function admitsCaller(
@@ -13,6 +14,6 @@ export function admitsCaller(
   const copy = splitAddress(caller as FunctionName);
   const original = copy !== undefined && copy.which === settings?.preview?.name ? copy.name : caller;
   return callers.some((one) =>
-    one.endsWith('*') ? caller.startsWith(one.slice(0, -1)) : one === caller || one === original,
+    one.endsWith('*') ? reaches({ prefix: one.slice(0, -1) }, caller) : one === caller || one === original,
   );
 }

@@ -2,6 +2,7 @@
 import type { ReadonlyTables } from '../metadata/tables.ts';
 import { wildcardOf } from '../model/host-route.ts';
 import type { Certificate } from '../model/https.ts';
+import { reaches } from '../model/token.ts';
 
 type Tables = Pick<ReadonlyTables, 'https' | 'functions'>;
 
@@ -23,7 +24,9 @@ export function closedName(
   domains: readonly string[],
 ): string | undefined {
   if (prefix === '') return undefined;
-  const foreign = https.certificates.all().filter((one) => one.isUploaded && !one.prefix.startsWith(prefix));
+  const foreign = https.certificates
+    .all()
+    .filter((one) => one.isUploaded && !reaches({ prefix }, one.prefix));
   const taken = new Set([...domains, ...foreign.flatMap((one) => one.names)]);
   const covered = new Set([...taken].map(wildcardOf));
   return names.find(

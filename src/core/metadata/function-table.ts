@@ -20,6 +20,7 @@ import type {
   RouteRefusal,
 } from '../model/metadata.ts';
 import { withoutDefaults, type FunctionSettings } from '../model/settings.ts';
+import type { PrefixRule } from '../model/token.ts';
 import { canonical } from './canonical.ts';
 import { deploy, reroute } from './changes.ts';
 import type { QuotaTable } from './quota-table.ts';
@@ -65,6 +66,12 @@ export class FunctionTable implements ReplicatedTable<Command, Snapshot> {
 
   constructor(quotas: QuotaTable) {
     this.#quotas = quotas;
+  }
+
+  /** For the routes and quotas that a deployment is checked against. */
+  usePrefixRule(rule: PrefixRule): void {
+    this.#claims.prefixRule = rule;
+    this.#quotas.usePrefixRule(rule);
   }
 
   /** The sum of {@link routingDigest} over all functions. Data planes compare theirs with it. */

@@ -15,6 +15,7 @@ import type {
   RequestId,
   VersionRecord,
 } from '../model/metadata.ts';
+import { prefixRuleAt } from '../model/token.ts';
 import { canonical } from './canonical.ts';
 import { RequestTable, type RememberedRequest } from './request-table.ts';
 import type { Executed, FunctionChange, MetadataLimits, Mutation, ReplicatedTable } from './table.ts';
@@ -52,11 +53,11 @@ export class MetadataState {
 
   static restore(snapshot: MetadataSnapshot, bounds: MetadataLimits = limits): MetadataState {
     const state = new MetadataState(bounds);
+    state.#raiseVersion(snapshot.clusterVersion ?? 0);
     for (const table of state.#all) table.restore(snapshot);
     state.#requests = new RequestTable(bounds.requestIds, snapshot.requests, snapshot.evictedIndex);
     for (const request of snapshot.requests) state.#addRequestHash(request);
     state.#appliedIndex = snapshot.index;
-    state.#clusterVersion = snapshot.clusterVersion ?? 0;
     return state;
   }
 
@@ -89,8 +90,14 @@ export class MetadataState {
     this.#appliedIndex = index;
     if (command.kind === 'no-op') return { outcome: undefined, change: undefined };
     const { clusterVersion = 0, audit, ...mutation } = command;
-    this.#clusterVersion = Math.max(this.#clusterVersion, clusterVersion);
+    this.#raiseVersion(clusterVersion);
     return this.#execute(index, mutation, audit);
+  }
+
+  #raiseVersion(version: number): void {
+    if (version <= this.#clusterVersion) return;
+    this.#clusterVersion = version;
+    this.#tables.functions.usePrefixRule(prefixRuleAt(version));
   }
 
   #execute(index: number, command: Mutation, audit: AuditRecord | undefined): Applied {

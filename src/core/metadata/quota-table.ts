@@ -11,7 +11,7 @@ import {
   type Quota,
   type Reserved,
 } from '../model/quota.ts';
-import { reaches } from '../model/token.ts';
+import { prefixRuleAt, type PrefixRule } from '../model/token.ts';
 import { canonical } from './canonical.ts';
 import { NO_REQUEST, type Executed, type ReplicatedTable } from './table.ts';
 
@@ -33,6 +33,7 @@ export class QuotaTable implements ReplicatedTable<Command, Snapshot> {
   readonly kinds = ['put-quota', 'delete-quota'] as const;
   readonly #rows = new Map<string, Row>();
   readonly #functions: () => readonly FunctionRecord[];
+  #reaches = prefixRuleAt(0);
 
   constructor(functions: () => readonly FunctionRecord[]) {
     this.#functions = functions;
@@ -61,7 +62,7 @@ export class QuotaTable implements ReplicatedTable<Command, Snapshot> {
     const [before, after] = [reservedBy(current), reservedBy(next)];
     const added = next.revisions.at(-1) === current?.revisions.at(-1) ? undefined : next.revisions.at(-1);
     for (const { quota, reserved } of this.#sorted()) {
-      if (!reaches(quota, next.name)) continue;
+      if (!this.#reaches(quota, next.name)) continue;
       for (const resource of RESERVED) {
         const {
           prefix,
@@ -80,7 +81,12 @@ export class QuotaTable implements ReplicatedTable<Command, Snapshot> {
 
   /** @param times 1: the function was added; -1: it was removed */
   onFunction(record: FunctionRecord, times: 1 | -1): void {
-    for (const row of this.#rows.values()) reserve(row, record, times);
+    for (const row of this.#rows.values()) this.#reserve(row, record, times);
+  }
+
+  usePrefixRule(rule: PrefixRule): void {
+    this.#reaches = rule;
+    for (const quota of this.list()) this.#put(quota);
   }
 
   apply(command: Command): Executed {
@@ -124,7 +130,7 @@ export class QuotaTable implements ReplicatedTable<Command, Snapshot> {
 
   #put(quota: Quota): void {
     const row = { quota, reserved: reservedBy(undefined) };
-    for (const record of this.#functions()) reserve(row, record, 1);
+    for (const record of this.#functions()) this.#reserve(row, record, 1);
     this.#rows.set(quota.prefix, row);
   }
 
@@ -132,12 +138,12 @@ export class QuotaTable implements ReplicatedTable<Command, Snapshot> {
   #sorted(): Row[] {
     return [...this.#rows.values()].sort((a, b) => (a.quota.prefix < b.quota.prefix ? -1 : 1));
   }
-}
 
-function reserve({ quota, reserved }: Row, record: FunctionRecord, times: number): void {
-  if (!reaches(quota, record.name)) return;
-  const own = reservedBy(record);
-  for (const resource of RESERVED) reserved[resource] += times * own[resource];
+  #reserve({ quota, reserved }: Row, record: FunctionRecord, times: number): void {
+    if (!this.#reaches(quota, record.name)) return;
+    const own = reservedBy(record);
+    for (const resource of RESERVED) reserved[resource] += times * own[resource];
+  }
 }
 
 function leastOf({ spec: { scaling, sandbox } }: Revision): Omit<Reserved, 'functions'> {

@@ -8,6 +8,7 @@
 import type { FunctionName } from '../../lib/ids.ts';
 import { patternOf, splitRoute, wildcardOf, type HostRoute } from '../model/host-route.ts';
 import type { RouteRefusal } from '../model/metadata.ts';
+import { prefixRuleAt, type PrefixRule } from '../model/token.ts';
 
 /** By host: the functions with routes there, and the number of these. */
 class HostUsers {
@@ -22,13 +23,14 @@ class HostUsers {
     else this.#byHost.set(host, users);
   }
 
-  hasOutside(host: string, prefix: string): boolean {
-    for (const name of this.#byHost.get(host)?.keys() ?? []) if (!name.startsWith(prefix)) return true;
+  hasOutside(host: string, isInside: (name: FunctionName) => boolean): boolean {
+    for (const name of this.#byHost.get(host)?.keys() ?? []) if (!isInside(name)) return true;
     return false;
   }
 }
 
 export class RouteClaims {
+  prefixRule: PrefixRule = prefixRuleAt(0);
   readonly #owners = new Map<string, FunctionName>();
   readonly #users = new HostUsers();
   /** By wildcard: its own users, and those of the hosts that it covers. */
@@ -75,8 +77,9 @@ export class RouteClaims {
   /** RC2 */
   isClosed(host: string, prefix: string): boolean {
     const wildcard = wildcardOf(host) ?? host;
-    if (wildcard === host) return this.#covered.hasOutside(host, prefix);
-    return this.#users.hasOutside(host, prefix) || this.#users.hasOutside(wildcard, prefix);
+    const isInside = (name: FunctionName): boolean => this.prefixRule({ prefix }, name);
+    if (wildcard === host) return this.#covered.hasOutside(host, isInside);
+    return this.#users.hasOutside(host, isInside) || this.#users.hasOutside(wildcard, isInside);
   }
 }
 

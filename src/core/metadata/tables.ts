@@ -40,6 +40,13 @@ export type TableSnapshots = { [Name in keyof Tables]: Tables[Name]['restore'] }
 export type ReadonlyTables = {
   readonly [Name in keyof Tables]: Omit<
     Tables[Name],
-    'apply' | 'applyDeployment' | 'restore' | 'advance' | 'onFunction' | 'onFunctionDeleted' | 'onExecuted'
+    | 'apply'
+    | 'applyDeployment'
+    | 'restore'
+    | 'advance'
+    | 'onFunction'
+    | 'onFunctionDeleted'
+    | 'onExecuted'
+    | 'usePrefixRule'
   >;
 };

@@ -1,5 +1,5 @@
 /** The settings that decide who may call a function, and the keys of callers (docs/functions/access.md). */
-import type { Digest, FunctionUid } from '../../lib/ids.ts';
+import type { Digest, FunctionName, FunctionUid } from '../../lib/ids.ts';
 import type { Feature } from './capabilities.ts';
 
 export const ACCESS_MODES = ['public', 'internal', 'key', 'jwt'] as const;
@@ -60,6 +60,13 @@ export interface AccessSettings {
 
 /** The value of `X-Baton-Caller`. The name is percent-encoded. */
 export type CallerIdentity = `${'function' | 'token' | 'key' | 'jwt'}:${string}`;
+
+const FUNCTION = 'function:';
+
+/** Undefined: the caller is no function. */
+export function functionOf(caller: CallerIdentity | undefined): FunctionName | undefined {
+  return caller?.startsWith(FUNCTION) === true ? (caller.slice(FUNCTION.length) as FunctionName) : undefined;
+}
 
 /** The part of a key that data planes receive. */
 export interface RoutedKey {

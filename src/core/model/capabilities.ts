@@ -45,6 +45,7 @@ export const CAPABILITIES = {
   processNames: { release: '0.4', replica: 8, worker: 8, dataPlane: 8 }, // the replicated state names the workers and the data planes
   sharedRandomness: { release: '0.5', replica: 9, worker: 9, dataPlane: 9 }, // a function is cloned although its load drew random values
   handlerReadiness: { release: '0.5', replica: 9, worker: 9, dataPlane: 9 }, // a JavaScript handler has a `ready` path
+  previewOwners: { release: '0.5', replica: 9, worker: 9, dataPlane: 9 }, // a preview belongs to the prefixes of its function, and to no other
 } as const;
 
 export type CapabilityName = keyof typeof CAPABILITIES;

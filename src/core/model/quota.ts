@@ -1,6 +1,7 @@
 /** Quotas: limits for all functions whose names begin with a prefix (docs/operate/quotas.md). */
 import { sizeText } from '../../lib/quantities.ts';
 import { percentOf, type FunctionRecord } from './function.ts';
+import { reaches } from './token.ts';
 
 export const SANDBOX_RESOURCES = ['sandboxes', 'memoryMiB', 'cpuMillis'] as const;
 export const QUOTA_RESOURCES = ['sandboxes', 'memoryMiB', 'cpuMillis', 'functions', 'queueBytes'] as const;
@@ -63,7 +64,7 @@ export function limitsIn(fields: { readonly [Resource in QuotaResource]?: number
 
 /** Whether a token with this prefix reaches any function that the quota can apply to. */
 export const concerns = ({ prefix }: Pick<Quota, 'prefix'>, tokenPrefix: string): boolean =>
-  prefix.startsWith(tokenPrefix) || tokenPrefix.startsWith(prefix);
+  reaches({ prefix: tokenPrefix }, prefix) || reaches({ prefix }, tokenPrefix);
 
 /** Each revision with traffic has its own minimum. */
 export function reservedBy(record: FunctionRecord | undefined): Reserved {

@@ -1,5 +1,6 @@
 /** API tokens: a role, and the function names that it applies to (docs/operate/tokens.md). */
 import type { Digest } from '../../lib/ids.ts';
+import { CAPABILITIES } from './capabilities.ts';
 
 /** Each may do all that those before it may. */
 export const ROLES = ['view', 'deploy', 'operate'] as const;
@@ -25,6 +26,21 @@ export function hasRole({ role }: Pick<ApiToken, 'role'>, needed: Role): boolean
   return ROLES.indexOf(role) >= ROLES.indexOf(needed);
 }
 
+/**
+ * The only rule for whether a name belongs to a prefix: of a token, a quota or an entry of `callers`. `shop--pr-1` is a preview or a tag
+ * of `shop` (address.ts), so the prefix `shop-`, which ends inside that separator, does not reach it.
+ */
 export function reaches({ prefix }: Pick<ApiToken, 'prefix'>, name: string): boolean {
-  return name.startsWith(prefix);
+  if (!name.startsWith(prefix)) return false;
+  const end = prefix.length;
+  return !(name[end] === '-' && name[end - 1] === '-' && name[end - 2] !== '-' && name[end + 1] !== '-');
+}
+
+export type PrefixRule = typeof reaches;
+
+const beginsWith: PrefixRule = ({ prefix }, name) => name.startsWith(prefix);
+
+/** For the replicated state machine: a command must have the same outcome on replicas of two releases, and when an old log is replayed. */
+export function prefixRuleAt(clusterVersion: number): PrefixRule {
+  return clusterVersion >= CAPABILITIES.previewOwners.replica ? reaches : beginsWith;
 }

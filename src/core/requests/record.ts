@@ -117,7 +117,7 @@ function rounded(ms: number): number {
 export function matchesQuery(record: RequestRecord, query: RequestQuery): boolean {
   return (
     (query.function === '' || record.function === query.function) &&
-    record.function.startsWith(query.prefix) &&
+    reaches(query, record.function) &&
     (query.callId === '' ||
       belongsToCall(record.callId, query.callId) ||
       record.acceptedId === query.callId) &&

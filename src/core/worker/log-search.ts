@@ -7,6 +7,7 @@
 import { functionUid } from '../../lib/ids.ts';
 import { NO_FILTER } from '../model/query.ts';
 import type { DiscardedLines, LogFilter, LogOwner, LogQuery, LogRecord, LogReply } from '../model/query.ts';
+import { reaches } from '../model/token.ts';
 import { matchesFilter, overlapsFilter } from '../requests/call-logs.ts';
 import { withDiscarded } from './discarded.ts';
 import { sizeOfLine } from './line-queues.ts';
@@ -56,7 +57,7 @@ export class LogSearch {
   /** LP2 */
   selects({ uid, name }: LogOwner): boolean {
     const { uid: wanted, prefix = '' } = this.query;
-    return (wanted === 0 || uid === wanted) && name.startsWith(prefix);
+    return (wanted === 0 || uid === wanted) && reaches({ prefix }, name);
   }
 
   /** Call this for every selected function before the search first waits. Later lines belong to the next page. */

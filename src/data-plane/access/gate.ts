@@ -8,8 +8,14 @@
 import { admitsCaller } from '../../core/access/callers.ts';
 import { allowsOrigin, isOwnOrigin, preflightHeaders } from '../../core/access/cors.ts';
 import type { SpecReplica } from '../../core/dispatch/spec-replica.ts';
-import type { AccessSettings, CallerIdentity, CorsRule } from '../../core/model/access.ts';
+import {
+  functionOf,
+  type AccessSettings,
+  type CallerIdentity,
+  type CorsRule,
+} from '../../core/model/access.ts';
 import type { RoutedFunction } from '../../core/model/function.ts';
+import { reaches } from '../../core/model/token.ts';
 import { unreachable } from '../../lib/assert.ts';
 import { VOUCHER_HEADER } from '../../lib/voucher-header.ts';
 import type { HeaderList, InboundRequest } from '../../ports/http-front.ts';
@@ -51,7 +57,6 @@ interface Entrant {
   readonly onAdmitted: (admission: Admission) => void;
 }
 
-const FUNCTION = 'function:';
 const NO_SETTINGS: AccessSettings = {};
 /** RFC 6750, section 3. */
 const CHALLENGES: Partial<Record<ErrorReason, HeaderList>> = {
@@ -83,10 +88,8 @@ export class Gate {
   hides(fn: RoutedFunction, request: InboundRequest): boolean {
     if (fn.settings?.access !== 'internal') return false;
     const caller = this.#vouchedFor(fn, request);
-    return (
-      caller === undefined ||
-      (caller.startsWith(FUNCTION) && !admitsCaller(fn, caller.slice(FUNCTION.length)))
-    );
+    const from = functionOf(caller);
+    return caller === undefined || (from !== undefined && !admitsCaller(fn, from));
   }
 
   /** Responds to a preflight or a refused request. Otherwise calls `onAdmitted`: at once, unless a JWT must be verified. */
@@ -128,7 +131,7 @@ export class Gate {
 
   #vouchedFor({ name }: RoutedFunction, request: InboundRequest): CallerIdentity | undefined {
     const voucher = this.voucherOf(request);
-    return voucher !== undefined && name.startsWith(voucher.prefix) ? voucher.caller : undefined;
+    return voucher !== undefined && reaches(voucher, name) ? voucher.caller : undefined;
   }
 
   /** Browsers send no credential with a preflight. */

@@ -2,6 +2,7 @@
 import { expect, it } from 'vitest';
 import { refusal } from '../../../src/control-plane/raft/refusals.ts';
 import { MetadataState } from '../../../src/core/metadata/metadata-state.ts';
+import { CAPABILITIES } from '../../../src/core/model/capabilities.ts';
 import type { MetadataCommand, PutFunction } from '../../../src/core/model/metadata.ts';
 import type { QuotaLimits, QuotaResource } from '../../../src/core/model/quota.ts';
 import { decodeMetadataSnapshot, encodeMetadataSnapshot } from '../../../src/wire/metadata-codec.ts';
@@ -75,4 +76,13 @@ it('keeps the limits that a change does not name', () => {
   const both = [quota({ sandboxes: 1 }), quota({ functions: 9 })];
   expect(errorOf(...both, deploy('a-1', 2))).toContain('sandboxes quota');
   expect(errorOf(...both, quota({}, ['sandboxes']), deploy('a-1', 2))).toBe('');
+});
+
+it('counts a preview of the function a under the prefix a- only until the cluster has left release 0.4', () => {
+  const full = [quota({ functions: 1 }), { ...deploy('a--pr-1', 0), clusterVersion: 8 }];
+  expect(errorOf(...full, deploy('a-1', 0))).toContain('it allows 1 functions, and has 1');
+  const upgraded = { ...deploy('a-1', 0), clusterVersion: CAPABILITIES.previewOwners.replica };
+  expect(errorOf(...full, upgraded)).toBe('');
+  expect(errorOf(...full, upgraded, deploy('a--pr-2', 0))).toBe('');
+  expect(errorOf(...full, upgraded, deploy('a-1--pr-2', 0))).toContain('it allows 1 functions, and has 1');
 });
