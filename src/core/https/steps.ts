@@ -183,7 +183,7 @@ export class Steps {
       else {
         const failedMs =
           table.orders.get(host)?.backoff?.sinceMs ?? this.#facts.checks.get(host)?.checkedMs ?? 0;
-        due.push({ host, action, rank: rankOf(action, table.orderedFor(host) !== undefined), failedMs });
+        due.push({ host, action, rank: rankOf(action, one, table.orderedFor(host) !== undefined), failedMs });
       }
     }
     due.sort((a, b) => a.rank - b.rank || a.failedMs - b.failedMs);
@@ -229,9 +229,10 @@ export class Steps {
   }
 }
 
-/** Open orders first, then renewals, new hosts and advice. */
-function rankOf({ kind }: Action, isRenewal: boolean): number {
+/** Open orders first, then renewals, new hosts, those of tags and previews, and advice. */
+function rankOf({ kind }: Action, { isTag }: WantedHost, isRenewal: boolean): number {
   if (kind === 'complete') return 0;
-  if (kind === 'ask-advice') return 3;
-  return isRenewal ? 1 : 2;
+  if (kind === 'ask-advice') return 4;
+  if (isRenewal) return 1;
+  return isTag ? 3 : 2;
 }

@@ -8,7 +8,7 @@ export interface WantedHost {
   /** A host or a wildcard. */
   readonly host: string;
   readonly functions: readonly FunctionName[];
-  /** It is the address of a tag or a preview, under the data planes' domain. */
+  /** Only tags and previews use it. */
   readonly isTag: boolean;
 }
 
@@ -22,6 +22,8 @@ export class WantedHosts {
   readonly domains: readonly string[];
   readonly #byFunction = new Map<FunctionUid, readonly WantedHost[]>();
   readonly #byHost = new Map<string, WantedHost>();
+  /** By host: its use by each function. */
+  readonly #uses = new Map<string, Map<FunctionUid, WantedHost>>();
 
   constructor(domains: readonly string[], records: readonly (Named & Pick<FunctionRecord, 'uid'>)[]) {
     this.domains = domains;
@@ -45,17 +47,26 @@ export class WantedHosts {
   put(uid: FunctionUid, record: Named | undefined): void {
     const before = this.#byFunction.get(uid) ?? [];
     const after = record === undefined ? [] : this.#hostsOf(record);
-    const others = ({ host, functions }: WantedHost): FunctionName[] =>
-      this.get(host)?.functions.filter((name) => !functions.includes(name)) ?? [];
-    for (const one of before.filter(({ host }) => !after.some((kept) => kept.host === host))) {
-      const functions = others(one);
-      if (functions.length === 0) this.#byHost.delete(one.host);
-      else this.#byHost.set(one.host, { ...one, functions });
-    }
+    for (const { host } of before) this.#uses.get(host)?.delete(uid);
     for (const one of after)
-      this.#byHost.set(one.host, { ...one, functions: [...others(one), ...one.functions] });
+      this.#uses.set(
+        one.host,
+        (this.#uses.get(one.host) ?? new Map<FunctionUid, WantedHost>()).set(uid, one),
+      );
+    for (const { host } of [...before, ...after]) this.#merge(host);
     if (after.length === 0) this.#byFunction.delete(uid);
     else this.#byFunction.set(uid, after);
+  }
+
+  #merge(host: string): void {
+    const uses = [...(this.#uses.get(host)?.values() ?? [])];
+    if (uses.length === 0) {
+      this.#uses.delete(host);
+      this.#byHost.delete(host);
+      return;
+    }
+    const functions = uses.flatMap((use) => use.functions);
+    this.#byHost.set(host, { host, functions, isTag: uses.every(({ isTag }) => isTag) });
   }
 
   #hostsOf({ name, tags, settings }: Named): WantedHost[] {
@@ -69,7 +80,7 @@ export class WantedHosts {
     // Authorities publish the names that they certify, and an internal function is hidden.
     const tagged = settings?.access === 'internal' ? [] : addresses;
     return [
-      ...[...new Set(routed)].map((host) => ({ host, isTag: false })),
+      ...[...new Set(routed)].map((host) => ({ host, isTag: settings?.preview !== undefined })),
       ...this.domains.flatMap((domain) => tagged.map((one) => ({ host: `${one}.${domain}`, isTag: true }))),
     ].flatMap((one) => (isLocal(one.host) ? [] : [{ functions: [name], ...one }]));
   }

@@ -177,6 +177,29 @@ describe('rate limits', () => {
     expect(world.placed).toHaveLength(120);
   });
 
+  it('leave production its certificates, however many routes previews have', () => {
+    const world = new World([]);
+    const preview = { name: 'pr-1', expiresMs: 0 };
+    const routes = range(60).map((i) => `pr-1.t${i}.example.com`);
+    world.wanted.put(functionUid(2), {
+      name: functionName('web--pr-1'),
+      tags: [],
+      settings: { preview, routes },
+    });
+    world.run(HOUR_MS);
+    expect(world.placed).toHaveLength(limits.tagCertificates);
+    // A host that production shares with a preview is production's.
+    const own = [SHOP, 'pr-1.t59.example.com/own'];
+    world.wanted.put(functionUid(3), { name: functionName('web'), tags: [], settings: { routes: own } });
+    world.wanted.put(functionUid(2), {
+      name: functionName('web--pr-1'),
+      tags: [],
+      settings: { preview, routes },
+    });
+    world.run(60_000);
+    expect(world.rows()).toEqual(expect.arrayContaining([`${SHOP} valid`, 'pr-1.t59.example.com valid']));
+  });
+
   it('bound the certificates of tags', () => {
     const world = new World(
       [],
