@@ -127,7 +127,7 @@ export class Replica {
           }),
         );
       });
-      const audited = this.audit.of(command.requestId);
+      const audited = this.audit.of(command);
       this.driver()
         .propose({ ...audited, ...withRevisionId(command, this.driver(), this.#ports) }, by.name)
         .then(resolve, reject)

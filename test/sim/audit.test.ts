@@ -38,8 +38,8 @@ it('lists changes without values, and keeps them when all replicas restart', asy
     const { rows } = await cluster.api('listAudit', ALL);
     expect(rows.map((row) => [row.action, row.object, row.function, row.revision, row.detail])).toEqual([
       ['create-token', 'ci', '', undefined, 'role deploy, prefix shop'],
-      ['deploy', 'shop', 'shop', 1, ''],
-      ['deploy', 'shop', 'shop', 2, ''],
+      ['deploy', 'shop', 'shop', 1, '[access public]'],
+      ['deploy', 'shop', 'shop', 2, '[env]'],
       ['stage-secrets', 'shop', 'shop', undefined, 'DB'],
       ['rollback', 'shop', 'shop', 1, ''],
       ['cordon', worker, '', undefined, ''],
@@ -71,5 +71,35 @@ it('has one row for each deployment, whenever its leader is killed', async () =>
     }
     const { rows } = await cluster.api('listAudit', ALL);
     expect(rows.map(({ object }) => object)).toEqual(['first', ...names.map(([name]) => name)]);
+  });
+});
+
+it('names the keys that a deployment changes, with the values of access and callers', async () => {
+  const cluster = new CallCluster(1, { workers: 1, dataPlanes: 1 });
+  await cluster.run(async () => {
+    await cluster.deploy('vault', { access: 'key', maxBody: 5 });
+    await cluster.deploy('vault', { access: 'internal', callers: ['shop-*'] });
+    await cluster.deploy('vault', { access: 'internal', callers: ['*'] });
+    await cluster.deploy('vault', { env: { A: '1' } });
+    await cluster.deploy('vault', { access: 'public', routes: ['vault.example.com'] });
+    await cluster.delete('vault');
+    await cluster.deploy('vault');
+    const details = async (): Promise<string[]> =>
+      (await cluster.api('listAudit', ALL)).rows.map(({ detail }) => detail);
+    expect(await details()).toEqual([
+      '[access key, maxBody]',
+      '[access key → internal, callers shop-*, -maxBody]',
+      '[callers *]',
+      '[env]',
+      '[access internal → public, routes, env]',
+      '',
+      '[access public]',
+    ]);
+    // The second one is proposed before the first is applied.
+    await Promise.all([
+      cluster.deploy('vault', { access: 'key' }),
+      cluster.deploy('vault', { access: 'public', maxBody: 9 }),
+    ]);
+    expect((await details()).slice(-2)).toEqual(['[access public → key]', '[access public, maxBody]']);
   });
 });

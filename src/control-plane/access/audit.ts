@@ -2,11 +2,14 @@
  * Writes the audit list (docs/internals/adr/0047-audit.md). The record of a mutation travels in its command. Other changes get a command
  * of their own once they are made.
  */
+import { clipped } from '../../api/resources/audit.ts';
+import { auditedKeys } from '../../api/resources/audited-keys.ts';
 import type { AuditBackend, AuditedCall } from '../../api/server/audit-backend.ts';
 import { isSameChange, type AuditedChange, type AuditRecord } from '../../core/model/audit.ts';
-import type { Audited, ProposedCommand, RequestId } from '../../core/model/metadata.ts';
+import type { Audited, ProposedCommand, PutFunction, RequestId } from '../../core/model/metadata.ts';
 import { ROOT, type ApiToken } from '../../core/model/token.ts';
 import { explain } from '../../lib/errors.ts';
+import { limits } from '../../lib/limits.ts';
 import type { ControlPlanePorts } from '../config.ts';
 import { refusal } from '../raft/refusals.ts';
 import type { RaftDriver } from '../raft/raft-driver.ts';
@@ -63,11 +66,21 @@ export class Audit implements AuditBackend {
   }
 
   /** The record for a command that is about to be proposed. */
-  of(requestId: RequestId): Audited {
-    const expected = this.#expected.get(keyOf(requestId));
+  of(command: ProposedCommand): Audited {
+    const expected = this.#expected.get(keyOf(command.requestId));
     if (expected === undefined) return {};
+    const { change } = expected;
+    const keys = command.kind === 'put-function' ? this.#keysOf(command, expected) : '';
+    const detail = keys === '' ? change.detail : `[${keys}] ${change.detail}`.trim();
     expected.isProposed = true;
-    return { audit: this.#recordOf(expected.change) };
+    return { audit: this.#recordOf({ ...change, detail: clipped(detail, limits.auditDetailBytes) }) };
+  }
+
+  #keysOf(command: PutFunction, own: Expected): string {
+    const isRaced = [...this.#expected.values()].some(
+      (other) => other !== own && other.isProposed && other.change.object === command.name,
+    );
+    return auditedKeys(this.#replica.driver().state.get(command.name), command, isRaced);
   }
 
   async add(change: AuditedChange, isRepeated: boolean): Promise<void> {
