@@ -33,6 +33,7 @@ const SHARED = e2e(
   'grpc',
   'habits',
   'metrics',
+  'previews',
   'routes',
   'shop',
 );

@@ -4,9 +4,13 @@ import type { HostRoute } from '../../core/model/host-route.ts';
 import { calledName } from '../../core/model/preview.ts';
 import type { Preview } from '../../core/model/settings.ts';
 import { isLabel, type FunctionName } from '../../lib/ids.ts';
+import { isMap } from '../../lib/objects.ts';
+import { cors } from '../resources/access-settings.ts';
 import { invalidField } from '../resources/invalid.ts';
 import { PREVIEW_NAME_HINT } from '../resources/preview.ts';
+import { settingSchemas } from '../resources/settings.ts';
 import { parseFunctionDocument } from '../resources/spec.ts';
+import { inPreview, type PreviewHosts } from './preview-hosts.ts';
 
 export type { Preview };
 
@@ -51,8 +55,56 @@ export function previewDocument(document: Document, preview: Preview): Document 
   };
 }
 
-/** `shop.example.com/api` becomes `pr-12.shop.example.com/api`, and `*.example.com` becomes `*.pr-12.example.com`. */
+/** @param document as it was written. Invalid routes are left to the parser of the whole document */
+export function routesIn(document: Document): readonly HostRoute[] {
+  return settingSchemas.routes.safeParse(document['routes']).data ?? [];
+}
+
 function previewRoute(route: HostRoute, preview: string): HostRoute {
-  const moved = (pattern: string): string => pattern.replace(/^(\*\.)?/, `$1${preview}.`);
-  return typeof route === 'string' ? moved(route) : { ...route, route: moved(route.route) };
+  return typeof route === 'string'
+    ? inPreview(route, preview)
+    : { ...route, route: inPreview(route.route, preview) };
+}
+
+/** The keys whose texts may name a host. `cors` has a rule of its own. */
+const WITH_HOSTS = ['env', 'command', 'args', 'build', 'jwt'] as const;
+
+export interface MovedDocument {
+  readonly document: Document;
+  /** The keys that have changed, such as `env.API_URL`. */
+  readonly moved: readonly string[];
+  /** The hosts of production that a key still names. */
+  readonly left: readonly { readonly key: string; readonly host: string }[];
+}
+
+/** @param document as it was written @param literal the keys that the user has set for the preview */
+export function withMovedHosts(
+  document: Document,
+  hosts: PreviewHosts,
+  literal: ReadonlySet<string>,
+): MovedDocument {
+  const moved = new Set<string>();
+  const left: MovedDocument['left'][number][] = [];
+  const visit = (value: unknown, key: string): unknown => {
+    if (literal.has(key)) return value;
+    if (Array.isArray(value)) return value.map((item) => visit(item, key));
+    if (isMap(value))
+      return Object.fromEntries(
+        Object.entries(value).map(([name, item]) => [name, visit(item, `${key}.${name}`)]),
+      );
+    if (typeof value !== 'string') return value;
+    const text = hosts.moved(value);
+    if (text !== value) moved.add(key);
+    for (const host of hosts.ofProduction(text)) left.push({ key, host });
+    return text;
+  };
+  const result = { ...document };
+  for (const key of WITH_HOSTS) if (key in document) result[key] = visit(document[key], key);
+  const rule = cors.safeParse(document['cors']).data;
+  if (rule !== undefined && !literal.has('cors') && !literal.has('cors.origins')) {
+    const origins = [...new Set(rule.origins.flatMap((origin) => hosts.origins(origin)))];
+    if (origins.join() !== rule.origins.join()) moved.add('cors.origins');
+    result['cors'] = { ...rule, origins };
+  }
+  return { document: result, moved: [...moved], left };
 }

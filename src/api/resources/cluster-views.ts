@@ -46,6 +46,7 @@ export function dataPlaneView(row: DataPlaneRow): api.DataPlane {
     id: row.id,
     url: row.caller,
     peer: row.peer,
+    domain: row.domain,
     live: row.live,
     endpointSeq: row.endpointSeq,
     specIndex: row.specIndex,

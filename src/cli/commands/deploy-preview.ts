@@ -8,14 +8,17 @@ import {
   type Preview,
 } from '../../api/client/preview-document.ts';
 import { functionName } from '../../lib/ids.ts';
+import type { BuildKeys } from '../../packaging/kinds/project.ts';
 import type { Context } from '../context.ts';
 import { defaultName, imageFunctionName } from '../default-name.ts';
 import { collect, duration, usage } from '../flags.ts';
 import { functionsIn, type Described } from '../functions-file.ts';
 import type { Prepared } from '../prepare.ts';
 import { overridden, projectFunctions, targetOf, type Overrides } from '../project.ts';
+import type { Change } from '../settings.ts';
 import type { UserCommand } from '../user-command.ts';
 import { currentFunction } from './current.ts';
+import { moveHosts, previewHostsOf } from './preview-hosts.ts';
 import { timeText } from './preview.ts';
 import { secretValues, withSecrets, type Member } from './preview-secrets.ts';
 import { prepareAll, putFunctions, type Deployed, type PutFlags } from './put-functions.ts';
@@ -29,6 +32,7 @@ export interface PreviewFlags {
   readonly expires?: number;
   readonly inheritSecret?: readonly string[];
   readonly allowCall?: readonly string[];
+  readonly keepHost?: readonly string[];
 }
 
 interface Flags extends PreviewFlags, PutFlags {
@@ -37,6 +41,8 @@ interface Flags extends PreviewFlags, PutFlags {
   readonly replica?: string;
   readonly envFile?: readonly string[];
 }
+
+type Move = (original: string, document: Described['document']) => Described['document'];
 
 export function addPreviewOptions(command: UserCommand): void {
   command
@@ -52,7 +58,12 @@ export function addPreviewOptions(command: UserCommand): void {
       lifetime,
     )
     .option('--inherit-secret <key>', 'copy this secret of production to the preview; repeatable', collect)
-    .option('--allow-call <function>', 'let the preview call this function outside it; repeatable', collect);
+    .option('--allow-call <function>', 'let the preview call this function outside it; repeatable', collect)
+    .option(
+      '--keep-host <host>',
+      'leave this host of production in the settings of the preview; repeatable',
+      collect,
+    );
 }
 
 function lifetime(text: string): number {
@@ -62,15 +73,24 @@ function lifetime(text: string): number {
 }
 
 /** @throws BatonError `invalid-argument` for a flag that would have no effect */
-export function demandPreviewFlags({ preview, expires, inheritSecret, allowCall }: PreviewFlags): void {
+export function demandPreviewFlags(flags: PreviewFlags): void {
+  const { preview, expires, inheritSecret, allowCall, keepHost } = flags;
   const given = Object.entries({
     '--expires': expires,
     '--inherit-secret': inheritSecret,
     '--allow-call': allowCall,
+    '--keep-host': keepHost,
   });
   const [flag] = given.find(([, value]) => value !== undefined) ?? [];
   if (preview === undefined && flag !== undefined) throw usage(flag, 'needs --preview', 'add --preview NAME');
   for (const name of allowCall ?? []) functionName(name, '--allow-call');
+  for (const host of keepHost ?? [])
+    if (!/^[^\s/:,]+$/.test(host))
+      throw usage(
+        '--keep-host',
+        `${JSON.stringify(host)} is not a host`,
+        'write one name, such as auth.example.com',
+      );
 }
 
 export async function deployPreview(
@@ -80,9 +100,23 @@ export async function deployPreview(
   overrides: Overrides,
   flags: Flags,
 ): Promise<readonly Deployed[]> {
-  const { functions, values } = await describe(path, overrides, flags);
+  const { functions, all, values } = await describe(path, overrides, flags);
   for (const { document } of functions) nameInPreview(String(document.name), name);
-  const prepared = await prepareAll(context, functions, flags.platform);
+  const hosts = await context.withClient(
+    (client) => previewHostsOf(client, name, [...all, ...functions], flags.keepHost ?? []),
+    flags.replica,
+  );
+  // Beside a project file, flags are meant for the preview. Without one, they repeat production's settings.
+  const literal = new Set(all.length === 0 ? [] : overrides.changes.map(keyOf));
+  const move: Move = (original, document) =>
+    moveHosts(context, nameInPreview(original, name), document, hosts, literal);
+  // Before the build, which may write variables into pages.
+  const moved = functions.map((one) => {
+    const original = String(one.document.name);
+    const buildKeys = move(original, { ...one.buildKeys }) as BuildKeys;
+    return { ...one, document: move(original, one.document), ...(one.buildKeys && { buildKeys }) };
+  });
+  const prepared = await prepareAll(context, moved, flags.platform);
   return context.withClient(async (client) => {
     const preview: Preview = {
       name,
@@ -90,7 +124,7 @@ export async function deployPreview(
       ...(flags.allowCall && { allowCalls: flags.allowCall }),
     };
     const members: Member[] = [];
-    for (const one of prepared) members.push(await memberOf(context, client, one, preview));
+    for (const one of prepared) members.push(await memberOf(context, client, one, preview, move));
     const secrets = { values, inherited: flags.inheritSecret ?? [] };
     const deployed = await withSecrets(context, client, members, secrets, () =>
       putFunctions(context, client, members, flags, overrides.changes),
@@ -102,12 +136,18 @@ export async function deployPreview(
   }, flags.replica);
 }
 
+const keyOf = ({ key, inner }: Change): string => (inner === undefined ? key : `${key}.${inner}`);
+
 /** Variables of flags apply to all functions. Those that the project lists as secrets become secrets. */
 async function describe(
   path: string | undefined,
   given: Overrides,
   { image, envFile = [] }: Flags,
-): Promise<{ functions: readonly Described[]; values: ReadonlyMap<string, string> }> {
+): Promise<{
+  functions: readonly Described[];
+  all: readonly Described[];
+  values: ReadonlyMap<string, string>;
+}> {
   if (given.changes.some(({ key }) => key === 'triggers'))
     throw usage(
       '--set',
@@ -133,6 +173,7 @@ async function describe(
       : [overridden(withoutFile(target?.path, image ?? '', given.name), overrides)];
   return {
     functions: functions.map((one) => ({ ...one, settingFiles: [...(one.settingFiles ?? []), ...envFile] })),
+    all,
     values,
   };
 }
@@ -145,19 +186,32 @@ function withoutFile(path: string | undefined, image: string, name: string | und
   return { ...place, path: resolve(path), document: { name: name ?? defaultName(path) } };
 }
 
+/** The `vars` of a Worker that name a moved host. They are part of its code, so the preview overrides them. */
+function movedDefaults({ document, packaged }: Prepared, move: Move): Record<string, unknown> {
+  const defaults = Object.fromEntries(
+    Object.entries(packaged?.implied?.variables ?? {}).filter(
+      ([key, value]) => typeof value === 'string' && !Object.hasOwn(document['env'] ?? {}, key),
+    ),
+  );
+  const moved = move(String(document.name), { env: defaults })['env'] as object;
+  return Object.fromEntries(Object.entries(moved).filter(([key, value]) => value !== defaults[key]));
+}
+
 async function memberOf(
   context: Context,
   client: ApiClient,
   one: Prepared,
   preview: Preview,
+  move: Move,
 ): Promise<Member> {
   const original = String(one.document.name);
-  const document = { ...previewDocument(one.document, preview) };
+  const env = { ...movedDefaults(one, move), ...(one.document['env'] as object | undefined) };
+  const document = { ...previewDocument({ ...one.document, env }, preview) };
   const name = String(document['name']);
   // Production keeps its access when a deployment omits it, so the project may not show it.
   const { access, jwt, callers } = (await currentFunction(client, original))?.spec?.settings ?? {};
   if (document['access'] === undefined && access !== undefined)
-    Object.assign(document, { access }, jwt && { jwt }, callers && { callers });
+    Object.assign(document, { access }, jwt && move(original, { jwt }), callers && { callers });
   const current = await currentFunction(client, name);
   if (current !== undefined && current.spec?.settings?.['preview'] === undefined)
     throw usage('--preview', `${name} exists, and is not a preview`, 'choose another name');

@@ -130,6 +130,7 @@ export class Reception {
     call.observed.function = fn.name;
     if (!this.#isAdmitted(call, fn)) return this.#admit(call, fn);
     call.observed.hsts = hstsOf(fn, call.observed, this.#options.config.isTrustedProxy);
+    call.observed.isPreview = fn.settings?.preview !== undefined;
     const revision = this.#chooseRevision(call, fn);
     if (call.asyncBy !== undefined) return this.#submit(call, fn);
     if ((revision.routing.bufferBodyMiB ?? 0) > 0 && lacksLength(call.request))
@@ -223,6 +224,7 @@ export class Reception {
     request.function = fn.name;
     if (gate.hides(fn, request) || !leadsTo(fn, request.host, this.#routing))
       return this.#refuse(request, callId, 'unknown-call');
+    request.isPreview = fn.settings?.preview !== undefined;
     const { rateLimit: _ofSubmissions, ...settings } = fn.settings ?? {};
     gate.admit({ ...fn, settings }, request, callId, (admission) => enter(admission.request));
   }

@@ -31,6 +31,7 @@ export interface RequestObserver {
 }
 
 const HSTS = 'strict-transport-security';
+const ROBOTS = 'x-robots-tag';
 const BROKEN = 'the connection to the sandbox was lost during the response';
 
 export class ObservedRequest implements InboundRequest, EndedRequest {
@@ -59,6 +60,8 @@ export class ObservedRequest implements InboundRequest, EndedRequest {
   isCold = false;
   /** The value of `Strict-Transport-Security`, unless the response has its own. */
   hsts: string | undefined = undefined;
+  /** Search engines must not list its response, unless that has its own `X-Robots-Tag`. */
+  isPreview = false;
   queuedMs: number | undefined = undefined;
   headMs: number;
   endMs: number;
@@ -99,6 +102,11 @@ export class ObservedRequest implements InboundRequest, EndedRequest {
 
   get remoteAddress(): string {
     return this.#request.remoteAddress;
+  }
+
+  /** Its response has ended, or its caller has left. */
+  get isOver(): boolean {
+    return this.#isOver;
   }
 
   /** For health checks and metrics. */
@@ -160,9 +168,8 @@ export class ObservedRequest implements InboundRequest, EndedRequest {
   }
 
   respond(status: number, given: HeaderList, body: ByteSource | Uint8Array | undefined): void {
-    const { hsts } = this;
-    const headers: HeaderList =
-      hsts === undefined || headerOf(given, HSTS) !== undefined ? given : [...given, [HSTS, hsts]];
+    const secured = withDefault(given, HSTS, this.hsts);
+    const headers = this.isPreview ? withDefault(secured, ROBOTS, 'noindex') : secured;
     this.status = status;
     this.headMs = this.endMs = this.#observer.clock.now();
     const isBytes = body === undefined || body instanceof Uint8Array;
@@ -215,6 +222,10 @@ export class ObservedRequest implements InboundRequest, EndedRequest {
     this.endMs = nowMs;
     if (this.kind !== 'attempt' || !isUnsent(this)) this.#observer.onEnded(this);
   }
+}
+
+function withDefault(headers: HeaderList, name: string, value: string | undefined): HeaderList {
+  return value === undefined || headerOf(headers, name) !== undefined ? headers : [...headers, [name, value]];
 }
 
 /** Errors of a data plane that mean that no sandbox saw the request. */

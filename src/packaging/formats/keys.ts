@@ -20,6 +20,8 @@ export interface FormatKeys {
 export interface Implied {
   /** Of a Worker. They replace those that its file had before. */
   readonly schedules?: readonly { readonly cron: string; readonly path: string }[];
+  /** Of a Worker. They are packaged with its code, as defaults for `env`. */
+  readonly variables?: Readonly<Record<string, unknown>> | undefined;
   readonly isLambda?: boolean;
 }
 

@@ -86,7 +86,10 @@ async function planAdapted(
     ...(site && { site: site.config }),
     ...(lambda && { lambda: lambda.config }),
   };
-  const implied = { ...(worker && { schedules: worker.schedules }), isLambda: lambda !== undefined };
+  const implied = {
+    ...(worker && { schedules: worker.schedules, variables: worker.config.variables }),
+    isLambda: lambda !== undefined,
+  };
   const notices = [
     ...(lambda?.notices ?? []),
     ...(worker?.notices ?? []),

@@ -1,6 +1,7 @@
 /** Previews with the real roles: their calls, their secrets, and their expiry over a failover. */
 import { expect, it } from 'vitest';
 import type { WrittenDocument } from '../../../src/api/resources/spec.ts';
+import { headerOf } from '../../../src/data-plane/http/headers.ts';
 import { VOUCHERS } from '../world.ts';
 import { CallCluster } from './cluster.ts';
 
@@ -115,3 +116,26 @@ scenario('takes no address that is in use, has no triggers, and is in no backup'
     if ('name' in part) names.push(part.name);
   expect(names).toEqual(['tagged', 'taken--pr-1']);
 });
+
+scenario('is not indexed, unlike production', async (cluster) => {
+  await cluster.deploy('web');
+  await cluster.preview('web');
+  const robotsOf = async (name: string): Promise<string | undefined> =>
+    headerOf((await cluster.send(`/function/${name}`)).headers, 'x-robots-tag');
+  expect([await robotsOf('web'), await robotsOf('web--pr-1')]).toEqual([undefined, 'noindex']);
+});
+
+scenario(
+  'belongs to the quotas and callers of its function, and not to those of a longer prefix',
+  async (cluster) => {
+    await cluster.setQuota('shop-', { functions: 1, sandboxes: 0 });
+    await cluster.deploy('ledger', { access: 'internal', callers: ['shop-*'] });
+    await cluster.preview('shop', undefined, {}, ['ledger']);
+    expect(await cluster.reached('outside', 'shop--pr-1')).toBe('shop--pr-1');
+    await cluster.setQuota('shop-', { unlimited: ['sandboxes'] });
+    await cluster.preview('shop-api', undefined, {}, ['ledger']);
+    expect(await cluster.reached('shop--pr-1', 'ledger')).toBe(404);
+    expect(await cluster.reached('shop-api--pr-1', 'ledger')).toBe('ledger');
+    expect((await cluster.api('listQuotas', {})).rows).toMatchObject([{ functions: { used: 1 } }]);
+  },
+);

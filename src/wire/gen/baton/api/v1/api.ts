@@ -1294,7 +1294,11 @@ export interface DataPlane {
     | string
     | undefined;
   /** Its certificate that expires first. Absent without TLS. */
-  readonly certificate?: CertificateExpiry | undefined;
+  readonly certificate?:
+    | CertificateExpiry
+    | undefined;
+  /** Hosts under this domain name functions. */
+  readonly domain?: string | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -13284,6 +13288,7 @@ function createBaseDataPlane(): DataPlane {
     heardMsAgo: 0,
     version: undefined,
     certificate: undefined,
+    domain: undefined,
     _unknownFields: {},
   };
 }
@@ -13322,6 +13327,9 @@ export const DataPlane: MessageFns<DataPlane> = {
     }
     if (message.certificate !== undefined) {
       CertificateExpiry.encode(message.certificate, writer.uint32(2890).fork()).join();
+    }
+    if (message.domain !== undefined) {
+      writer.uint32(6002).string(message.domain);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -13433,6 +13441,14 @@ export const DataPlane: MessageFns<DataPlane> = {
             }
 
             message.certificate = CertificateExpiry.decode(reader, reader.uint32());
+            continue;
+          }
+          case 750: {
+            if (tag !== 6002) {
+              break;
+            }
+
+            message.domain = reader.string();
             continue;
           }
         }

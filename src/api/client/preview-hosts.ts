@@ -1,0 +1,108 @@
+/** Replaces production's hosts by those of a preview, in the texts of a function's keys (docs/functions/previews.md#hosts). */
+import { domainToASCII } from 'node:url';
+import { joinAddress } from '../../core/model/address.ts';
+import { splitRoute, wildcardOf, type HostRoute } from '../../core/model/host-route.ts';
+import type { FunctionName } from '../../lib/ids.ts';
+
+export interface HostFacts {
+  readonly preview: string;
+  /** The functions of the project, by their names in production. */
+  readonly functions: readonly string[];
+  /** The routes of production that have a copy in the preview. */
+  readonly routes: readonly HostRoute[];
+  /** The routes that the cluster has for production. */
+  readonly deployed: readonly HostRoute[];
+  readonly dataPlanes: readonly { readonly url: string; readonly domain?: string | undefined }[];
+  /** Hosts that stay as they are written. */
+  readonly kept: readonly string[];
+}
+
+/** A URL, or a host with a dot. `before` is the scheme, or the part of a mail address or user up to the `@`. */
+const MENTION =
+  /(?<![\p{L}\d_.*@-])(?<before>[a-z][a-z\d+.-]{0,30}:\/\/(?:[^\s/@,"']*@)?|[\w.+-]*@)?(?<host>(?:\*\.)?[\p{L}\d_-]+(?:\.[\p{L}\d_-]+)*)(?<port>:\d+)?(?<path>\/[\w./~%-]*)?/giu;
+/** Others, such as `postgres://`, do not lead to a data plane. */
+const WEB = /^(?:$|(?:https?|wss?|grpcs?):)/i;
+const BY_PATH = /^(\/(?:async-)?function\/)([^/]+)/;
+
+interface Mention {
+  readonly before?: string;
+  readonly host: string;
+  readonly port?: string;
+  readonly path?: string;
+}
+
+/** `shop.example.com/api` becomes `pr-12.shop.example.com/api`, and `*.example.com` becomes `*.pr-12.example.com`. */
+export const inPreview = (pattern: string, preview: string): string =>
+  pattern.replace(/^(\*\.)?/, `$1${preview}.`);
+
+export class PreviewHosts {
+  readonly #facts: HostFacts;
+  readonly #kept: ReadonlySet<string>;
+
+  constructor(facts: HostFacts) {
+    this.#facts = facts;
+    this.#kept = new Set(facts.kept.map(normalized));
+  }
+
+  moved(text: string): string {
+    return text.replaceAll(MENTION, (all: string, ...rest: unknown[]) => {
+      return this.#moved(rest.at(-1) as Mention) ?? all;
+    });
+  }
+
+  /** A page of the preview has another origin, also if it is deployed later, or if a wildcard route serves it. */
+  origins(origin: string): string[] {
+    // A wildcard of CORS covers any number of labels.
+    if (origin.includes('*')) return [origin];
+    const moved = this.moved(origin);
+    const [host] = this.ofProduction(moved);
+    if (host === undefined) return [moved];
+    const { preview } = this.#facts;
+    const isExact = this.#routesOf(host).length > 0;
+    const own = isExact ? inPreview(host, preview) : host.replace('.', `.${preview}.`);
+    return [origin, origin.replace(host, own)];
+  }
+
+  /** The hosts in the text that lead to a route of production, and are not kept on purpose. */
+  ofProduction(text: string): string[] {
+    const hosts = [...text.matchAll(MENTION)].flatMap(({ groups = {} }) =>
+      WEB.test(groups['before'] ?? '') ? [normalized(groups['host'] ?? '')] : [],
+    );
+    const isRouted = (host: string): boolean =>
+      [host, wildcardOf(host) ?? host].some((one) => this.#routesOf(one).length > 0);
+    const isOwn = (host: string): boolean => host.startsWith(`${this.#facts.preview}.`);
+    return [...new Set(hosts)].filter((host) => isRouted(host) && !isOwn(host) && !this.#kept.has(host));
+  }
+
+  #routesOf(host: string): HostRoute[] {
+    const { routes, deployed } = this.#facts;
+    return [...routes, ...deployed].filter((route) => splitRoute(route).host === host);
+  }
+
+  /** Undefined: it stays. */
+  #moved({ before = '', host: written, port = '', path = '' }: Mention): string | undefined {
+    const { preview, functions, routes, dataPlanes } = this.#facts;
+    const host = normalized(written);
+    if (!WEB.test(before) || this.#kept.has(host)) return undefined;
+    const isServed = routes.map(splitRoute).some((route) => route.host === host && overlap(route.path, path));
+    if (isServed) return before + inPreview(written, preview) + port + path;
+    for (const { url, domain } of dataPlanes) {
+      const name = functions.find((one) => host === `${one}.${domain}`) as FunctionName | undefined;
+      if (name !== undefined) return `${before}${joinAddress(name, preview)}.${domain}${port}${path}`;
+      const [, , called = ''] = BY_PATH.exec(path) ?? [];
+      if (functions.includes(called) && url.endsWith(`//${host}${port}`))
+        return (
+          before + written + port + path.replace(BY_PATH, `$1${joinAddress(called as FunctionName, preview)}`)
+        );
+    }
+    return undefined;
+  }
+}
+
+const normalized = (host: string): string => domainToASCII(host) || host.toLowerCase();
+
+/** A base URL leads to the routes below it too. */
+function overlap(routePath: string, path: string): boolean {
+  const [route, own] = [`${routePath}/`, `${path.replace(/\/$/, '')}/`];
+  return own.startsWith(route) || route.startsWith(own);
+}

@@ -1,0 +1,42 @@
+/** A preview as the command line deploys it: its hosts, and the tokens that reach it. */
+import { expect, it } from 'vitest';
+import { project } from '../unit/packaging/served.ts';
+import { http, until } from './harness.ts';
+import { sharedCluster } from './shared.ts';
+
+const cluster = sharedCluster();
+
+it('names its own hosts, and belongs to no longer prefix than its function', async () => {
+  const directory = project({
+    'baton.yaml': `name: atlas
+path: ./worker
+routes: [atlas.example.org]
+cors: https://atlas.example.org
+env: { TILES: "https://atlas.example.org/tiles" }`,
+    'worker/wrangler.json': '{ "main": "main.js", "vars": { "HOME_PAGE": "https://atlas.example.org" } }',
+    'worker/main.js': 'export default { fetch: (_, env) => Response.json([env.TILES, env.HOME_PAGE]) };',
+  });
+  const deployed = await cluster.baton('deploy', directory, '--preview', 'draft');
+  expect(deployed.code, deployed.stderr).toBe(0);
+  const origin = 'https://draft.atlas.example.org';
+  const response = await until('the route', async () => {
+    const headers = { host: 'draft.atlas.example.org', origin };
+    const one = await http(cluster.view.dataPlanes[0]?.url ?? '', { headers });
+    return one.status === 200 && one;
+  });
+  expect(JSON.parse(response.body)).toEqual([`${origin}/tiles`, origin]);
+  expect(response.headers).toMatchObject({
+    'access-control-allow-origin': origin,
+    'x-robots-tag': 'noindex',
+  });
+
+  const created = await cluster.baton('token', 'create', 'atlas', '--role', 'deploy', '--prefix', 'atlas-');
+  const token = ['--token', created.stdout.trim()];
+  for (const command of ['get function atlas--draft', 'key create atlas--draft mine', 'delete atlas--draft'])
+    expect((await cluster.baton(...command.split(' '), ...token)).stderr).toContain(
+      'belongs to the function atlas',
+    );
+  expect((await cluster.baton('preview', 'delete', 'draft', ...token)).code).not.toBe(0);
+  await cluster.json('token', 'revoke', 'atlas');
+  expect(await cluster.json('preview', 'delete', 'draft')).toMatchObject({ functions: ['atlas--draft'] });
+});
