@@ -132,13 +132,14 @@ export interface DataPlanePorts {
 export const reportBounds: {
   readonly loads: number;
   readonly withdrawing: number;
-  /** With more of them, request counts wait for a later report. */
+  /** With more of them, request counts and nested calls wait for a later report. */
   readonly withdrawingWithCounts: number;
   readonly refused: number;
   readonly quarantined: number;
   readonly owned: number;
   readonly unfollowed: number;
   readonly times: number;
+  readonly nested: number;
 } = {
   loads: 12_000,
   withdrawing: 3_000,
@@ -148,4 +149,5 @@ export const reportBounds: {
   owned: 4_000,
   unfollowed: 2_000,
   times: 32,
+  nested: 200,
 };

@@ -28,6 +28,7 @@ import { EffectRunner } from './invocation/effect-runner.ts';
 import { Endings } from './invocation/endings.ts';
 import { AbandonedRequests } from './invocation/abandoned-requests.ts';
 import { SandboxChecks } from './invocation/sandbox-check.ts';
+import { NestedCalls } from './leader/nested-calls.ts';
 import { withFaults } from './monitoring/condition.ts';
 import { ConnectionChecks } from './monitoring/connection-checks.ts';
 import { countColdStart, countRequest, type Counters } from './monitoring/counting.ts';
@@ -66,6 +67,7 @@ export class DataPlane {
   readonly #lookups: Lookups;
   readonly #demand: DemandSender;
   readonly #access: Access;
+  readonly #nestedCalls = new NestedCalls();
   readonly #reception: Reception;
   readonly #peerReception: PeerReception;
   readonly #public: PublicListeners | undefined;
@@ -188,6 +190,7 @@ export class DataPlane {
       calls: this.#calls,
       startupGate: this.#startupGate,
       gate: this.#access.gate,
+      nestedCalls: this.#nestedCalls,
       metrics: this.#metrics,
       context,
       logger,
@@ -282,6 +285,7 @@ export class DataPlane {
       routes: this.#tables.routes,
       times: this.#times,
       meter: this.#meter,
+      nestedCalls: this.#nestedCalls,
       self: this.#self,
       intervalMs: reportIntervalMs,
       caller: `${callerScheme}://${this.#reachable(caller, this.callerPort)}`,

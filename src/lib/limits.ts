@@ -144,6 +144,8 @@ export const limits = {
   /** Labels of a worker, and of a function's selector. */
   labels: 32,
   sandboxesPerWorker: 4_096,
+  /** Above a quota, or above a worker's capacity, for functions that others wait for. */
+  chainSandboxes: 16,
   jailProcesses: 1_024,
   jailOpenFiles: 65_536,
   /** A larger file of the host's /etc is not copied for jails. */

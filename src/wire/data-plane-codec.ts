@@ -9,6 +9,7 @@ import type {
   RevisionLoad,
   Lookup,
   LookupReply,
+  NestedCall,
   Pull,
   PullReply,
   PullStream,
@@ -122,7 +123,12 @@ function reportFrom(report: wire.DataPlaneReport): Extract<DataPlaneMessage, { k
     domain: report.domain,
     ...(report.info && { info: infoFrom(report.info) }),
     ...(report.counted && { counted: { rows: report.counted.rows.map(countsFrom) } }),
+    ...(report.nested && { nested: { rows: report.nested.rows.map(nestedCallFrom) } }),
   };
+}
+
+function nestedCallFrom({ caller, revision }: wire.NestedCall): NestedCall {
+  return { caller: functionName(caller), revision: revisionId(revision) };
 }
 
 function countsFrom(message: wire.RequestCounts): RequestCounts {

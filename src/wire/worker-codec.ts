@@ -54,6 +54,7 @@ function commandFrom(command: Command): WorkerCommand {
         artifactSources: value.artifactSources,
         ...(value.sealedSecrets !== undefined && { sealedSecrets: value.sealedSecrets }),
         ...(value.secretsError !== undefined && { secretsError: value.secretsError }),
+        ...(value.isExtra === true && { isExtra: true }),
       };
     }
     case 'adopt': {

@@ -108,6 +108,8 @@ export interface Scripted {
   readonly mayTimeOut?: boolean;
   /** The server does not notice that the request was cancelled before `takesMs` is over, as with a blocked event loop. */
   readonly isBlocked?: boolean;
+  /** A call that the sandbox makes after `takesMs`. It then responds with that status. */
+  readonly call?: () => Promise<number>;
 }
 
 /** A sandbox that listens. */
@@ -227,15 +229,20 @@ class SimExchange implements Exchange {
       isEndless,
       mayTimeOut,
       isBlocked = false,
+      call,
     } = served.arrive(this.#request);
     this.#isBlocked = isBlocked;
     if (mayTimeOut === true)
       this.#clock.after(this.#request.headTimeoutMs, () => {
         if (!this.#isAbandoned) this.#fail('timeout', false);
       });
-    this.#clock.after(takesMs, () => {
+    const finish = (result: number): void => {
       served.leave();
-      this.#hear(deadlineMs, () => this.#respond(status, headers, oneChunk(served.body, isEndless)));
+      this.#hear(deadlineMs, () => this.#respond(result, headers, oneChunk(served.body, isEndless)));
+    };
+    this.#clock.after(takesMs, () => {
+      if (call === undefined) finish(status);
+      else void call().then((result) => this.#clock.after(0, () => finish(result)));
     });
   }
 

@@ -1,6 +1,6 @@
 /** The leader's record of a data plane. */
 import type { DataPlaneId, FunctionUid, RevisionId, SandboxId } from '../../lib/ids.ts';
-import type { RevisionLoad } from '../model/data-plane-report.ts';
+import type { NestedCall, RevisionLoad } from '../model/data-plane-report.ts';
 import { NO_FENCE, NO_INCARNATION, type Fence, type Incarnation } from '../model/fence.ts';
 import type { ProcessInfo } from '../model/process-info.ts';
 import { Reachability } from './checked.ts';
@@ -34,6 +34,7 @@ export class DataPlaneNode {
   /** Set when it falls silent: for each revision that it served, what all data planes had in flight then. */
   lastServed: Map<RevisionId, number> = new Map();
   withdrawing: Map<SandboxId, number> = new Map();
+  nested: readonly NestedCall[] = [];
   owned: readonly RevisionId[] = [];
 
   constructor(id: DataPlaneId, nowMs: number) {

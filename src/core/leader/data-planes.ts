@@ -176,6 +176,7 @@ export function onReport(s: LeaderState, id: DataPlaneId, report: DataPlaneRepor
   node.specIndex = report.specIndex;
   node.unfollowed = new Set(report.unfollowed);
   node.owned = report.owned;
+  node.nested = report.nested?.rows ?? [];
   node.withdrawing = new Map(report.withdrawing.map(({ sandbox, inFlight }) => [sandbox, inFlight]));
   acceptClaims(s, node);
   // A demand that came after this report is newer than it, and was acknowledged: it is kept.

@@ -6,7 +6,9 @@
  *   QT2  a replacement may start while the use is within the quota, so it exceeds it by one sandbox at most. Otherwise a full quota would
  *        block every deployment, drain and change of secrets;
  *   QT3  a new leader counts the sandboxes that it finds. Until reconciliation closes it stops none, and starts only a revision's first;
- *   QT4  after that, sandboxes above a quota are withdrawn, those of the largest holders first.
+ *   QT4  after that, sandboxes above a quota are withdrawn, those of the largest holders first;
+ *   QT5  a sandbox that a chain of calls needs (chains.ts) takes only sandboxes that are no revision's last or minimum, and stays while it is
+ *        in use. Otherwise the links of a chain that is longer than its quota would stop each other.
  */
 import type { FunctionName } from '../../lib/ids.ts';
 import { amountText, RESOURCE_NAMES, type Quota, type ReachedQuota } from '../model/quota.ts';
@@ -30,6 +32,7 @@ export function changeQuota(s: LeaderState, prefix: string, quota: Quota | undef
   for (const node of known?.waiting.keys() ?? []) s.deciding.add(node.id);
   const pool: QuotaNode = known ?? new QuotaPool(prefix);
   pool.limits = quota?.limits ?? {};
+  for (const placed of s.chained) if (pool.placed.has(placed)) s.chained.delete(placed);
   if ((known === undefined) === (quota === undefined)) return;
   const all = known === undefined ? [...s.quotas, pool] : s.quotas.filter((one) => one !== known);
   s.quotas = all.sort((a, b) => b.prefix.length - a.prefix.length);
@@ -102,8 +105,11 @@ export function holdersOf(s: LeaderState, { placed }: QuotaNode): ReadonlySet<Re
 /** QT4: after a quota was lowered, a replacement has become ready, or sandboxes were found. */
 export function trimQuotas(s: LeaderState): void {
   if (!s.closed) return;
-  for (const quota of s.quotas) if (quota.exceeded(quota.used) !== undefined) trim(s, quota);
+  for (const placed of s.chained) if (!placed.quotas.some(isExceeded)) s.chained.delete(placed);
+  for (const quota of s.quotas) if (isExceeded(quota)) trim(s, quota);
 }
+
+const isExceeded = (quota: QuotaNode): boolean => quota.exceeded(quota.used) !== undefined;
 
 function trim(s: LeaderState, quota: QuotaNode): void {
   const rest = { ...quota.used };
@@ -114,15 +120,31 @@ function trim(s: LeaderState, quota: QuotaNode): void {
   }
   if (surge !== undefined) take(rest, surge.resources, -1);
   if (quota.exceeded(rest) === undefined) return;
-  for (const { placed, node } of inOrderOfLoss(s, quota)) {
-    const resource = quota.exceeded(rest);
+  const chained = [...s.chained].filter((one) => one !== surge && quota.placed.has(one) && isInUse(s, one));
+  const unchained = { ...rest };
+  for (const { resources } of chained) take(unchained, resources, -1);
+  for (const { placed, node, tier } of inOrderOfLoss(s, quota)) {
+    const isKept = tier <= LAST_TIER;
+    const resource = quota.exceeded(isKept ? unchained : rest);
     if (resource === undefined) return;
+    if (chained.includes(placed)) continue;
     if (placed === surge || (resource !== 'sandboxes' && placed.resources[resource] === 0)) continue;
     take(rest, placed.resources, -1);
+    take(unchained, placed.resources, -1);
     const why = `its prefix is above the ${RESOURCE_NAMES[resource]} quota of ${quota.prefix}`;
     withdraw(s, placed, node.spec.routing.timeoutMs, why);
     s.active.add(node.id);
   }
+}
+
+/** QT5. Data planes report a small load only every few seconds. */
+const IN_USE_MS = 6_000;
+/** In {@link inOrderOfLoss}: a revision's last sandbox. Its minimum is below. */
+const LAST_TIER = 1;
+
+function isInUse(s: LeaderState, placed: Placed): boolean {
+  const node = s.revisions.peek(placed.revision);
+  return !isEnding(placed) && node !== undefined && (node.load > 0 || s.nowMs - node.busyMs < IN_USE_MS);
 }
 
 const isLarger = ({ resources: a }: Placed, { resources: b }: Placed): boolean =>
@@ -141,7 +163,10 @@ export const takesOver = (s: LeaderState, node: RevisionNode): boolean =>
   node.rolloutFloor > 0 && (node.isHeldBack || s.rollouts.has(node.record.uid)) && node.percent > 0;
 
 /** First sandboxes that have a replacement, then spare ones, then those of the largest holders. Minimums go last. */
-function inOrderOfLoss(s: LeaderState, quota: QuotaNode): { placed: Placed; node: RevisionNode }[] {
+function inOrderOfLoss(
+  s: LeaderState,
+  quota: QuotaNode,
+): { placed: Placed; node: RevisionNode; tier: number }[] {
   const ranked = [...holdersOf(s, quota)].flatMap((node) => {
     const lateness = (placed: Placed): number => (placed.state === 'ready' ? Number(isToMove(s, placed)) : 2);
     const own = [...node.placed].filter((one) => !isEnding(one)).sort((a, b) => lateness(a) - lateness(b));

@@ -10,7 +10,8 @@
  *   SC5  a revision without sandboxes gets none for callers that have left, however many they were.
  */
 import { assert } from '../../lib/assert.ts';
-import type { RevisionId } from '../../lib/ids.ts';
+import type { FunctionName, RevisionId } from '../../lib/ids.ts';
+import { blockedBy, mayExceed, workerToExceed } from './chains.ts';
 import { withdrawUseless, isToMove, leavingOf, movesLeft, release, withoutMoves } from './draining.ts';
 import { withdrawOutdated } from './outdated.ts';
 import { ensureOwner, foreign, isOrphaned, ownerOfNew } from './ownership.ts';
@@ -188,8 +189,11 @@ function move(s: LeaderState, node: RevisionNode, wanted: number): void {
 
 /** @returns the sandbox, or why none can start; undefined: no more starts before the next tick */
 function start(s: LeaderState, node: RevisionNode, isReplacement: boolean): Placed | Lack | undefined {
+  const blocked = blockedBy(s, node);
+  const quotas =
+    blocked.size === 0 ? node.quotas : node.quotas.filter((one) => !mayExceed(one, node, blocked));
   // First, so that a prefix at its quota uses up none of the starts of a tick.
-  const lack = quotaLack(s, node.quotas, node.spec.sandbox.resources, isReplacement, node);
+  const lack = quotaLack(s, quotas, node.spec.sandbox.resources, isReplacement, node);
   if (lack !== undefined) {
     s.unschedulable.add(node.id);
     return lack;
@@ -201,20 +205,25 @@ function start(s: LeaderState, node: RevisionNode, isReplacement: boolean): Plac
   s.startsLeft--;
   const placed = isGivingRoom(s, node)
     ? 'its capacity is needed for the revision that replaces it'
-    : commandStart(s, node);
+    : commandStart(s, node, blocked);
   if (typeof placed !== 'string') return placed;
   s.unschedulable.add(node.id);
   return { why: placed };
 }
 
-function commandStart(s: LeaderState, node: RevisionNode): Placed | string {
+function commandStart(
+  s: LeaderState,
+  node: RevisionNode,
+  blocked: ReadonlySet<FunctionName>,
+): Placed | string {
   const { id: revision, name, spec } = node;
   const { number, generation } = node.revision;
   const avoided = avoidedBy(s, node);
-  const worker =
+  const fitting =
     takePromisedRoom(s, node) ??
     workerToResume(s, node, avoided) ??
     s.place(spec, node.turn, avoided, clonersOf(s, node));
+  const worker = typeof fitting === 'string' ? (workerToExceed(s, node, blocked) ?? fitting) : fitting;
   if (typeof worker === 'string') return worker;
   const sandbox = s.nextSandboxId(name);
   const owner = ownerOfNew(s, node);
@@ -231,12 +240,14 @@ function commandStart(s: LeaderState, node: RevisionNode): Placed | string {
     trial: false,
     owner,
     artifactSources: s.options.artifactSources,
+    ...(worker !== fitting && { isExtra: true }),
   });
   if (seq === 0) return `${worker.id} has too many pending commands`;
   const { resources } = spec.sandbox;
   const graceMs = spec.routing.timeoutMs;
   const placed = newPlaced({ id: sandbox, revision, worker, state: 'pending', resources, owner, graceMs });
   s.addCreated(placed, seq);
+  if (blocked.size > 0) s.chained.add(placed);
   takePromisedQuota(s, node);
   s.starts.created(sandbox, node.queuedSinceMs ?? s.nowMs);
   s.sandboxEvent('placed', placed, `on ${worker.id}`);

@@ -100,6 +100,8 @@ export class LeaderState {
   quotas: readonly QuotaNode[] = NO_QUOTAS;
   /** By the revision that waits for the room. */
   readonly preemptions: Map<RevisionNode, Preemption[]> = new Map();
+  /** Sandboxes that were started above a quota because other functions waited for them (chains.ts). */
+  readonly chained: Set<Placed> = new Set();
   /** Revisions with requests in their history, the least recently used first. */
   readonly requested: Set<RevisionNode> = new Set();
   /** Functions with a running canary. */
@@ -301,6 +303,7 @@ export class LeaderState {
     placed.worker.starting.delete(placed);
     this.withdrawing.delete(placed);
     this.moves.delete(placed);
+    this.chained.delete(placed);
     this.confirmed.delete(placed);
     this.refusing.delete(placed);
     this.outdated.delete(placed);

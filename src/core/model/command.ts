@@ -32,6 +32,8 @@ export interface CreateSandbox extends SandboxIdentity {
   readonly sealedSecrets?: Uint8Array | undefined;
   /** Instead of `sealedSecrets`: why the leader could not decrypt them. */
   readonly secretsError?: string | undefined;
+  /** Other sandboxes wait for this one, so it may exceed the worker's capacity (leader/chains.ts). */
+  readonly isExtra?: true | undefined;
 }
 
 /** The worker persists this. */

@@ -18,6 +18,13 @@ export interface RevisionLoad {
   readonly queuedCalls?: number | undefined;
 }
 
+/** A function waits for the response to a synchronous call. */
+export interface NestedCall {
+  readonly caller: FunctionName;
+  /** The one that was called. */
+  readonly revision: RevisionId;
+}
+
 /** Sent every 250 ms, and at once when an acknowledgement changes. A revision missing from `loads` has no load on this data plane. */
 export interface DataPlaneReport {
   readonly kind: 'report';
@@ -55,6 +62,8 @@ export interface DataPlaneReport {
   readonly info?: ProcessInfo | undefined;
   /** Undefined: no request has ended, or the data plane is of an earlier release. */
   readonly counted?: { readonly rows: readonly RequestCounts[] } | undefined;
+  /** Undefined: there are none, or the data plane is of an earlier release. */
+  readonly nested?: { readonly rows: readonly NestedCall[] } | undefined;
 }
 
 /** The endpoints a data plane holds, in parts. They tell a new leader the current scale, and which workers exist that have not reported yet. */

@@ -387,7 +387,8 @@ export class WorkerCore {
     const paused = this.#cache.create(create);
     if (paused !== undefined) this.#forgetPaused(paused, '');
     this.#evict(this.#cache.takeSurplus(nowMs));
-    if (paused === undefined && this.#sandboxes.size >= this.#options.capacity.sandboxes) {
+    const slots = this.#options.capacity.sandboxes + (create.isExtra ? limits.chainSandboxes : 0);
+    if (paused === undefined && this.#sandboxes.size >= slots) {
       this.#cache.delete(sandbox);
       this.#change({ ...status, state: 'gone', reason: 'the worker is at its sandbox limit' });
       return;

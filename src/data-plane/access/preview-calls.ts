@@ -5,13 +5,10 @@
  *   PV2  it never falls back to another function, unless `allowCalls` lists that one.
  */
 import type { SpecReplica } from '../../core/dispatch/spec-replica.ts';
-import type { CallerIdentity } from '../../core/model/access.ts';
 import { joinAddress, splitAddress } from '../../core/model/address.ts';
 import { calledName } from '../../core/model/preview.ts';
 import type { Preview } from '../../core/model/settings.ts';
 import { isLabel, type FunctionName } from '../../lib/ids.ts';
-
-const FUNCTION = 'function:';
 
 type Functions = Pick<SpecReplica, 'find' | 'functionAt'>;
 
@@ -25,11 +22,11 @@ export interface PreviewCall {
 /** @param caller from a valid voucher @returns undefined if the call goes where it was sent */
 export function previewCall(
   functions: Functions,
-  caller: CallerIdentity | undefined,
+  caller: FunctionName | undefined,
   address: FunctionName,
 ): PreviewCall | undefined {
-  if (caller?.startsWith(FUNCTION) !== true) return undefined;
-  const preview = previewOf(functions, caller.slice(FUNCTION.length) as FunctionName, address);
+  if (caller === undefined) return undefined;
+  const preview = previewOf(functions, caller, address);
   if (preview === undefined) return undefined;
   const fn = functions.functionAt(address);
   const name = fn?.name ?? address;

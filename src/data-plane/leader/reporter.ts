@@ -17,6 +17,7 @@ import { reportBounds } from '../config.ts';
 import { EndpointSyncer } from './endpoint-sync.ts';
 import type { OwnIncarnation } from './incarnation.ts';
 import type { LeaderLink } from './leader-link.ts';
+import type { NestedCalls } from './nested-calls.ts';
 
 /** Minimum time between two reports. */
 const MIN_GAP_MS = 20;
@@ -34,6 +35,7 @@ export interface ReporterOptions {
   readonly routes: Pick<Routes, 'unfollowed'>;
   readonly times: Pick<RequestTimes, 'take'>;
   readonly meter: Pick<RequestMeter, 'take'>;
+  readonly nestedCalls: Pick<NestedCalls, 'list'>;
   readonly self: Pick<OwnIncarnation, 'incarnation'>;
   readonly intervalMs: number;
   readonly caller: string;
@@ -156,7 +158,8 @@ export class Reporter {
     const report = this.#info.addTo(this.#nextReport(loads), this.#options.clock.now());
     const { withdrawing, refused, quarantined, owned, unfollowed, times } = report;
     const lists = [loads, withdrawing, refused, quarantined, owned, unfollowed, times];
-    const isEmpty = report.counted === undefined && lists.every(({ length }) => length === 0);
+    const isEmpty =
+      (report.counted ?? report.nested) === undefined && lists.every(({ length }) => length === 0);
     this.#emptyReports = isEmpty ? this.#emptyReports + 1 : 0;
     this.#options.link.tell('report', encodeDataPlaneMessage(report));
   }
@@ -173,6 +176,7 @@ export class Reporter {
     const withdrawing = dispatcher.withdrawing(clock.now()).sort((a, b) => b.inFlight - a.inFlight);
     const hasRoom = withdrawing.length <= reportBounds.withdrawingWithCounts;
     const rows = hasRoom ? this.#options.meter.take(clock.now()) : [];
+    const nested = hasRoom ? this.#options.nestedCalls.list(clock.now(), reportBounds.nested) : [];
     return {
       kind: 'report',
       incarnation: self.incarnation,
@@ -193,6 +197,7 @@ export class Reporter {
       owned: this.#owned(),
       times: this.#options.times.take(reportBounds.times),
       counted: rows.length === 0 ? undefined : { rows },
+      nested: nested.length === 0 ? undefined : { rows: nested },
     };
   }
 

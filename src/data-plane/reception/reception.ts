@@ -4,7 +4,7 @@
  */
 import { unreachable } from '../../lib/assert.ts';
 import type { FunctionName, FunctionUid } from '../../lib/ids.ts';
-import type { CallerIdentity } from '../../core/model/access.ts';
+import { functionOf, type CallerIdentity } from '../../core/model/access.ts';
 import { splitAddress } from '../../core/model/address.ts';
 import type { RoutedFunction, RoutedRevision } from '../../core/model/function.ts';
 import type { ByteSource } from '../../ports/byte-stream.ts';
@@ -16,6 +16,7 @@ import { targetWithout } from '../access/offered-keys.ts';
 import { previewCall } from '../access/preview-calls.ts';
 import { affinityOf, type Affinity } from '../http/affinity.ts';
 import { BODY_FAILURES, respondError, type ErrorReason } from '../http/answers.ts';
+import type { NestedCalls } from '../leader/nested-calls.ts';
 import { beginInvocation, deadlineOfRequest, newCallId, refuse } from './arrival.ts';
 import { BufferBudget, BufferedBody, BufferedRequest, lacksLength } from './buffered-request.ts';
 import { CatchUp } from '../tables/catch-up.ts';
@@ -55,6 +56,7 @@ export interface ReceptionOptions extends OwnPathSources {
   readonly calls: Calls;
   readonly startupGate: StartupGate;
   readonly gate: Gate;
+  readonly nestedCalls: NestedCalls;
   readonly logger: Logger;
 }
 
@@ -81,6 +83,8 @@ interface Call {
   /** The gate sets these two and replaces `request`, once it has admitted the request to this function. */
   admitted: FunctionUid | undefined;
   caller: CallerIdentity | undefined;
+  /** The function that makes the call, whatever credential it sends. */
+  from: FunctionName | undefined;
   /** The number of the revision for which its body was buffered. It stays with that one while it has traffic. */
   readonly kept?: number;
   /** Set with the choice of a revision. */
@@ -175,6 +179,7 @@ export class Reception {
       deadlineMs: deadlineOfRequest(request, this.#options.clock),
       admitted: undefined,
       caller: undefined,
+      from: undefined,
       affinity: undefined,
     };
   }
@@ -256,7 +261,8 @@ export class Reception {
 
   #leavesPreview(call: Call): boolean {
     const { tables, gate } = this.#options;
-    const inside = previewCall(tables.specs, gate.voucherOf(call.request)?.caller, call.address);
+    call.from = functionOf(gate.voucherOf(call.request)?.caller);
+    const inside = previewCall(tables.specs, call.from, call.address);
     if (inside === undefined) return false;
     call.notFound ??= inside.notFound;
     if (inside.address === undefined) this.#refuseUnknown(call);
@@ -335,6 +341,7 @@ export class Reception {
       affinity,
       onRerouted,
     };
+    if (call.from !== undefined) this.#options.nestedCalls.add(call.observed, call.from, revision.id);
     beginInvocation(this.#options.context, options, revision.routing.queueTimeoutMs, false);
   }
 

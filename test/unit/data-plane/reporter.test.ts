@@ -51,6 +51,7 @@ function reporting(
     routes: { unfollowed: () => [...unfollowed] },
     times: { take: () => [] },
     meter: { take: () => [] },
+    nestedCalls: { list: () => [] },
     self: { incarnation: { ms: 1, nonce: 1 } },
     intervalMs: DATA_PLANE_DEFAULTS.reportIntervalMs,
     caller: '',

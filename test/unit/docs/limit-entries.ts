@@ -454,7 +454,12 @@ export const LIMIT_ENTRIES: Readonly<Record<keyof typeof limits, LimitEntry>> = 
     'Failed requests that it logs per second after that',
     'The next line counts the others.',
   ],
-  logLineBytes: [LOGS, 'Length of a log line', 'The line is split.'],
+  logLineBytes: [LOGS, 'Length of a log line', 'The line is split, and `[…]` marks both sides of each cut.'],
+  chainSandboxes: [
+    SANDBOXES,
+    'Sandboxes above a quota or a worker’s capacity, for chains of calls',
+    'Further calls wait.',
+  ],
   logDiskBytes: [
     LOGS,
     '[Function logs](../operate/logs.md) on a worker, by default',

@@ -241,6 +241,12 @@ describe('a report', () => {
             dispatch: most,
           },
         })),
+        nested: {
+          rows: Array.from({ length: counted === 0 ? 0 : reportBounds.nested }, () => ({
+            caller: functionName('f'.repeat(63)),
+            revision,
+          })),
+        },
         counted: {
           rows: Array.from({ length: counted }, () => {
             const buckets = Array.from({ length: limits.reportedBuckets / counted + 1 }, () => 127);

@@ -64,7 +64,11 @@ export interface CreateSandbox {
     | Uint8Array
     | undefined;
   /** Instead of sealed_secrets: why the leader could not decrypt them. */
-  readonly secretsError?: string | undefined;
+  readonly secretsError?:
+    | string
+    | undefined;
+  /** Other sandboxes wait for this one, so it may exceed the worker's capacity. */
+  readonly isExtra?: boolean | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -398,6 +402,19 @@ export interface DataPlaneReport {
     | undefined;
   /** In the first report to a leader, and then every few seconds. */
   readonly info?: ProcessInfo | undefined;
+  readonly nested?: NestedCallList | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+/** A function waits for the response to a synchronous call of this revision. */
+export interface NestedCall {
+  readonly caller: string;
+  readonly revision: number;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface NestedCallList {
+  readonly rows: readonly NestedCall[];
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -753,6 +770,7 @@ function createBaseCreateSandbox(): CreateSandbox {
     owner: undefined,
     sealedSecrets: undefined,
     secretsError: undefined,
+    isExtra: undefined,
     _unknownFields: {},
   };
 }
@@ -797,6 +815,9 @@ export const CreateSandbox: MessageFns<CreateSandbox> = {
     }
     if (message.secretsError !== undefined) {
       writer.uint32(1130).string(message.secretsError);
+    }
+    if (message.isExtra !== undefined) {
+      writer.uint32(6000).bool(message.isExtra);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -924,6 +945,14 @@ export const CreateSandbox: MessageFns<CreateSandbox> = {
             }
 
             message.secretsError = reader.string();
+            continue;
+          }
+          case 750: {
+            if (tag !== 6000) {
+              break;
+            }
+
+            message.isExtra = reader.bool();
             continue;
           }
         }
@@ -4055,6 +4084,7 @@ function createBaseDataPlaneReport(): DataPlaneReport {
     domain: undefined,
     counted: undefined,
     info: undefined,
+    nested: undefined,
     _unknownFields: {},
   };
 }
@@ -4128,6 +4158,9 @@ export const DataPlaneReport: MessageFns<DataPlaneReport> = {
     }
     if (message.info !== undefined) {
       ProcessInfo.encode(message.info, writer.uint32(2882).fork()).join();
+    }
+    if (message.nested !== undefined) {
+      NestedCallList.encode(message.nested, writer.uint32(6002).fork()).join();
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -4331,6 +4364,149 @@ export const DataPlaneReport: MessageFns<DataPlaneReport> = {
             }
 
             message.info = ProcessInfo.decode(reader, reader.uint32());
+            continue;
+          }
+          case 750: {
+            if (tag !== 6002) {
+              break;
+            }
+
+            message.nested = NestedCallList.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseNestedCall(): NestedCall {
+  return { caller: "", revision: 0, _unknownFields: {} };
+}
+
+export const NestedCall: MessageFns<NestedCall> = {
+  encode(message: NestedCall, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.caller !== "") {
+      writer.uint32(10).string(message.caller);
+    }
+    if (message.revision !== 0) {
+      writer.uint32(16).uint64(message.revision);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): NestedCall {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseNestedCall() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.caller = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.revision = longToNumber(reader.uint64());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseNestedCallList(): NestedCallList {
+  return { rows: [], _unknownFields: {} };
+}
+
+export const NestedCallList: MessageFns<NestedCallList> = {
+  encode(message: NestedCallList, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.rows) {
+      NestedCall.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): NestedCallList {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseNestedCallList() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.rows.push(NestedCall.decode(reader, reader.uint32()));
             continue;
           }
         }

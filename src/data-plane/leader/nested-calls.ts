@@ -1,0 +1,43 @@
+/** The open synchronous calls that functions have made. The leader needs them to see who waits for whom (core/leader/chains.ts). */
+import type { NestedCall } from '../../core/model/data-plane-report.ts';
+import type { FunctionName, RevisionId } from '../../lib/ids.ts';
+
+/** Most calls are shorter, and add nothing to reports. */
+const REPORTED_AFTER_MS = 250;
+/** Without reports, ended calls are removed when this many more have been added. */
+const SWEEP_CALLS = 1_024;
+
+interface Request {
+  readonly arrivedMs: number;
+  readonly isOver: boolean;
+}
+
+export class NestedCalls {
+  /** The oldest first. */
+  readonly #calls = new Map<Request, NestedCall>();
+  #sweepAt = SWEEP_CALLS;
+
+  add(request: Request, caller: FunctionName, revision: RevisionId): void {
+    this.#calls.set(request, { caller, revision });
+    if (this.#calls.size >= this.#sweepAt) this.#sweep();
+  }
+
+  /**
+   * Each pair of caller and revision once. If there are more than `most`, the newest are listed: in a chain, those are the calls that have
+   * no sandbox yet, and streams that stay open cannot push them out.
+   */
+  list(nowMs: number, most: number): NestedCall[] {
+    this.#sweep();
+    const pairs = new Map<string, NestedCall>();
+    for (const [{ arrivedMs }, call] of [...this.#calls].reverse()) {
+      if (pairs.size === most) break;
+      if (nowMs - arrivedMs >= REPORTED_AFTER_MS) pairs.set(`${call.caller} ${call.revision}`, call);
+    }
+    return [...pairs.values()];
+  }
+
+  #sweep(): void {
+    for (const request of this.#calls.keys()) if (request.isOver) this.#calls.delete(request);
+    this.#sweepAt = 2 * this.#calls.size + SWEEP_CALLS;
+  }
+}
