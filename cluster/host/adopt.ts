@@ -1,5 +1,5 @@
 /**
- * Puts a running host with static files under `baton host` (docs/operate/static-files.md).
+ * Puts a running host with static files under `baton host` (docs/operate/manual-install.md).
  *
  *   HO1  no data is deleted, and no file is replaced before its backup is complete. A repeated attempt reads the backup;
  *   HO2  the processes restart one at a time, and only while the other replicas are up;

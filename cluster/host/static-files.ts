@@ -18,7 +18,7 @@ import { FIELD_OF } from './keys.ts';
 import { configFile, settingsFile, tlsDirectory, unitsOf, type HostPaths } from './paths.ts';
 import { checkSettings, isMap } from './settings.ts';
 
-export const ADOPTION_PAGE = 'docs/operate/static-files.md';
+export const ADOPTION_PAGE = 'docs/operate/manual-install.md';
 
 export interface StaticHost {
   /** `config` is the directory of its files. */

@@ -54,7 +54,7 @@ export class Hosts implements HostsBackend {
   #demandManaged(): { readonly vault: Vault; readonly sync: HostSync } {
     if (this.#managed !== undefined) return this.#managed;
     throw new BatonError('unsupported', 'this cluster was not set up with baton host', {
-      hint: 'create one with baton host init, or adopt this one (docs/operate/static-files.md); baton up resizes a local cluster',
+      hint: 'create one with baton host init, or adopt this one (docs/operate/manual-install.md); baton up resizes a local cluster',
     });
   }
 

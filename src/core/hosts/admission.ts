@@ -122,7 +122,7 @@ export function demandClaimedReplicas(table: HostsView, action: string): void {
   const unclaimed = table.list().filter(({ isReplica, secretHash }) => isReplica && secretHash === '');
   if (unclaimed.length === 0) return;
   throw new BatonError('conflict', `cannot ${action}: no agent runs on ${addressesOf(unclaimed)} yet`, {
-    hint: 'first adopt or remove every replica host (docs/operate/static-files.md)',
+    hint: 'first adopt or remove every replica host (docs/operate/manual-install.md)',
   });
 }
 

@@ -1,4 +1,4 @@
-/** Runs every command of docs/operate/static-files.md as it stands there, on hosts with systemd: installation, renewal and adoption. */
+/** Runs every command of docs/operate/manual-install.md as it stands there, on hosts with systemd: installation, renewal and adoption. */
 import assert from 'node:assert/strict';
 import { PORTS } from '../../../cluster/deployment/site.ts';
 import { provision } from '../../../cluster/provision/provision.ts';
@@ -15,7 +15,7 @@ const LISTENERS = [
   ['worker', PORTS.entry],
 ] as const;
 
-const MANUAL = manualOf('static-files.md');
+const MANUAL = manualOf('manual-install.md');
 const unread = new Set(MANUAL.keys());
 function manual(heading: string): string {
   unread.delete(heading);

@@ -25585,7 +25585,7 @@ export const BatonService = {
       Buffer.from(TransferLeadershipReply.encode(value).finish()),
     responseDeserialize: (value: Buffer): TransferLeadershipReply => TransferLeadershipReply.decode(value),
   },
-  /** Both return within a few seconds. Repeat the call until the reply is done: docs/operate/replicas.md. */
+  /** Both return within a few seconds. Repeat the call until the reply is done: docs/operate/manual-install.md. */
   addReplica: {
     path: "/baton.api.v1.Baton/AddReplica" as const,
     requestStream: false as const,
@@ -25965,7 +25965,7 @@ export interface BatonServer extends UntypedServiceImplementation {
    */
   forgetProcesses: handleUnaryCall<ForgetProcessesRequest, ForgetProcessesReply>;
   transferLeadership: handleUnaryCall<TransferLeadershipRequest, TransferLeadershipReply>;
-  /** Both return within a few seconds. Repeat the call until the reply is done: docs/operate/replicas.md. */
+  /** Both return within a few seconds. Repeat the call until the reply is done: docs/operate/manual-install.md. */
   addReplica: handleUnaryCall<AddReplicaRequest, ReplicaChange>;
   removeReplica: handleUnaryCall<RemoveReplicaRequest, ReplicaChange>;
   /** Lines after a cursor; to follow, repeat the call with the cursors of the reply. */
@@ -26761,7 +26761,7 @@ export interface BatonClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: TransferLeadershipReply) => void,
   ): ClientUnaryCall;
-  /** Both return within a few seconds. Repeat the call until the reply is done: docs/operate/replicas.md. */
+  /** Both return within a few seconds. Repeat the call until the reply is done: docs/operate/manual-install.md. */
   addReplica(
     request: AddReplicaRequest,
     callback: (error: ServiceError | null, response: ReplicaChange) => void,
