@@ -8,10 +8,12 @@ import { planStart } from './formats/plan-start.ts';
 import { program, type Start } from './kinds/kind.ts';
 import { lambdaFileStart } from './kinds/lambda.ts';
 import { Project } from './kinds/project.ts';
-import { recipeOf } from './kinds/table.ts';
+import { resultOf } from './kinds/outputs.ts';
+import { projectPlan } from './kinds/table.ts';
 import { MODULE_EXTENSIONS } from './node/manifest.ts';
 import type { Code, Plan } from './artifact/plan.ts';
 import { pythonStart } from './python/python.ts';
+import { pythonSources } from './python/sources.ts';
 import { fileCommand, isModuleFile } from './programs/start-command.ts';
 import { invalidPath, locate, statOf } from './files/source.ts';
 import { findFiles, type VariableFile } from './files/variable-files.ts';
@@ -25,7 +27,7 @@ export interface PackageOptions {
   readonly settingFiles?: Code['settingFiles'];
   readonly variables?: Code['variables'];
   readonly formatKeys?: FormatKeys | undefined;
-  /** The result of a directory's recipe. Default: that of the directory as it is, without a build. */
+  /** The result of a directory's plan. Default: that of the directory as it is, without a build. */
   readonly chosen?: Pick<Code, 'isLeftOut' | 'isBuilt'> & {
     readonly start: Start;
     /** Packaged instead of the path. */
@@ -90,7 +92,7 @@ async function startAsItIs(
   if (!stat.isDirectory()) return fileStart(shown, command, formatKeys);
   const surroundings = (): Promise<never> => Promise.reject(new Error('only a build has surroundings'));
   const project = new Project(shown, path, { command, formatKeys, build: false, surroundings });
-  const output = await (await recipeOf(project)).result(project, undefined);
+  const { start: output } = await resultOf(await projectPlan(project), project, undefined);
   assert(output.kind !== 'image', 'only a build makes an image');
   return output;
 }
@@ -102,8 +104,12 @@ export function fileStart(shown: string, command: readonly string[], formatKeys?
   const lambda = lambdaFileStart(shown, path, formatKeys?.lambda?.handler);
   if (lambda !== undefined) return lambda;
   if (isModuleFile(path)) return { kind: 'module', entry: path };
-  if (extname(path) === '.py')
-    return program(pythonStart(dirname(path), basename(path))?.command ?? fileCommand(basename(path)));
+  if (extname(path) === '.py') {
+    const [directory, name] = [dirname(path), basename(path)];
+    return program(
+      pythonStart(directory, pythonSources(directory, name), name)?.command ?? fileCommand(name),
+    );
+  }
   if ((stat.mode & 0o111) === 0)
     throw invalidPath(
       `${shown}: neither a module (${MODULE_EXTENSIONS.join(' ')}), a Python script nor an executable`,

@@ -1,6 +1,7 @@
-/** Turns a file or directory into deployable code: chooses a directory's recipe, runs its steps, and packages the result. */
+/** Turns a file or directory into deployable code: makes a directory's plan, runs its steps, and packages the result. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { demandFewFiles, skippedOfProgram } from './artifact/file-count.ts';
 import { build, type OnWork } from './builds/build.ts';
 import { developmentFiles } from './builds/development-packages.ts';
 import { demandLoadableAddons } from './builds/native-packages.ts';
@@ -9,15 +10,28 @@ import { commandText, hasSteps, type WorkCopy } from './builds/step.ts';
 import { demandNoFormatKeys } from './formats/keys.ts';
 import { localImage } from './images/local-image.ts';
 import { platformOf } from './images/platform.ts';
-import type { Recipe } from './kinds/kind.ts';
+import type { Output, ProjectPlan } from './kinds/kind.ts';
+import type { KindName } from './kinds/names.ts';
+import { resultOf } from './kinds/outputs.ts';
 import { Project, type ProjectRequest } from './kinds/project.ts';
-import { recipeOf } from './kinds/table.ts';
+import { projectPlan } from './kinds/table.ts';
+import { isNotable, unusedBy, unusedLines, type Unused } from './kinds/unused.ts';
 import { fileStart, packageFunction, type PackageOptions } from './package-function.ts';
 import { packagedCode, type Packaged } from './packaged.ts';
 import { sourcesOf } from './artifact/plan.ts';
 import { invalidPath, locate } from './files/source.ts';
 import { stateWarnings } from './files/state-in-files.ts';
 import { variableFiles, variableValues } from './files/variable-files.ts';
+
+/** The outputs for which all files of the directory are packaged. */
+const WHOLE_DIRECTORY: ReadonlySet<Output['type']> = new Set([
+  'command',
+  'given-command',
+  'shell',
+  'start-script',
+  'python',
+  'functions-framework',
+]);
 
 export interface PathRequest extends ProjectRequest, Omit<PackageOptions, 'variables' | 'chosen'> {
   readonly path: string;
@@ -32,7 +46,10 @@ export interface PathRequest extends ProjectRequest, Omit<PackageOptions, 'varia
 
 /** What `baton deploy --plan` prints. */
 export interface ShownPlan {
+  /** For people, such as `SvelteKit`. */
   readonly kind: string;
+  /** The value of `--kind`. Missing for a single file, and if only the build shows it. */
+  readonly kindKey?: KindName;
   readonly reasons: readonly string[];
   /** The platform that a build is for. */
   readonly platform?: string;
@@ -40,6 +57,7 @@ export interface ShownPlan {
   readonly build: readonly string[];
   readonly output: string;
   readonly start: string;
+  readonly unused: readonly Unused[];
 }
 
 /** @throws BatonError `invalid-argument` (nothing to run, or a step failed) or `too-large` */
@@ -47,35 +65,53 @@ export async function packagePath(request: PathRequest): Promise<Packaged> {
   const { path, isInPlace = false, settingFiles = [], onWork = () => undefined } = request;
   const project = projectAt(request);
   if (project !== undefined) onWork('packaging');
-  const recipe = project && (await recipeOf(project));
+  const plan = project && (await projectPlan(project));
+  if (project !== undefined && plan !== undefined && !isInPlace && WHOLE_DIRECTORY.has(plan.output.type))
+    demandFewFiles(path, project.directory, skippedOfProgram(project.directory, hasSteps(plan.steps)));
   let packaged: Packaged;
-  if (project === undefined || recipe === undefined) packaged = await packageCode(request, {});
-  else if (hasSteps(recipe.steps)) {
-    if (isInPlace && recipe.name === 'Dockerfile')
+  if (project === undefined || plan === undefined) packaged = await packageCode(request, {});
+  else if (hasSteps(plan.steps)) {
+    if (isInPlace && plan.kind === 'dockerfile')
       throw invalidPath(`${path}: baton dev does not run images`, 'use baton up and baton deploy');
-    if (!isInPlace) for (const line of planLines(await shownPlan(project, recipe))) request.onLine(line);
+    if (!isInPlace) for (const line of planLines(await shownPlan(project, plan))) request.onLine(line);
     const options = { onLine: request.onLine, onWork, isInPlace, settingFiles };
-    packaged = await build(project, recipe.steps, options, async (copy, sources) => {
+    packaged = await build(project, plan.steps, options, async (copy, sources) => {
       const { variables: env } = await project.surroundings();
-      const result = await packageResult(project, recipe, copy, { ...request, env });
+      const result = await packageResult(project, plan, copy, { ...request, env });
       return { ...result, isBuilt: true, sources: sourcesOf(sources) };
     });
   } else {
+    const notable = isInPlace ? [] : unusedBy(project, plan).filter(isNotable);
+    for (const line of unusedLines(notable)) request.onLine(`unused: ${line}`);
     const isBuildable =
       project.mayBuild && ['package.json', ...PYTHON_MANIFESTS].some((name) => project.has(name));
-    packaged = { ...(await packageResult(project, recipe, undefined, request)), isBuildable };
+    packaged = { ...(await packageResult(project, plan, undefined, request)), isBuildable };
   }
   const warnings = isInPlace ? [] : stateWarnings(project?.directory ?? path);
-  return { ...packaged, notices: [...packaged.notices, ...warnings] };
+  const processes =
+    project && plan?.uses?.includes('process web') ? processWarnings(unusedBy(project, plan)) : [];
+  return { ...packaged, notices: [...processes, ...packaged.notices, ...warnings] };
+}
+
+/** An application whose migration or worker does not run is broken, although it starts. */
+function processWarnings(unused: readonly Unused[]): readonly string[] {
+  const names = unused
+    .filter(({ type, name }) => type === 'process' && name !== 'web')
+    .map(({ name }) => name);
+  return names.length === 0 ? [] : [`warning: only the Procfile’s web process runs, not ${names.join(', ')}`];
 }
 
 /** Changes nothing. @throws BatonError `invalid-argument` */
 export async function planOf(request: PathRequest): Promise<ShownPlan> {
   const project = projectAt(request);
-  if (project !== undefined) return shownPlan(project, await recipeOf(project));
+  if (project !== undefined) return shownPlan(project, await projectPlan(project));
   const start = fileStart(request.path, request.command, request.formatKeys);
   return {
-    ...{ kind: start.kind, reasons: ['it is a single file'], install: [], build: [] },
+    kind: start.kind,
+    reasons: ['it is a single file'],
+    install: [],
+    build: [],
+    unused: [],
     output:
       start.kind === 'module' ? 'the file, bundled with its imports' : 'the file and those that it names',
     start: start.kind === 'program' ? commandText(start.command) : 'the handler or server in it',
@@ -90,6 +126,7 @@ export function planLines({
   build: steps,
   output,
   start,
+  unused,
 }: ShownPlan): string[] {
   const rows = [
     ...(platform === undefined ? [] : [['for', platform]]),
@@ -97,6 +134,7 @@ export function planLines({
     ...steps.map((step) => ['build', step]),
     ['output', output],
     ['start', start],
+    ...unusedLines(unused).map((line) => ['unused', line]),
   ];
   return [
     `${kind}: ${reasons.join('; ')}`,
@@ -108,41 +146,48 @@ export function planLines({
 function projectAt(request: PathRequest): Project | undefined {
   const { path, stat } = locate(request.path);
   if (stat.isDirectory()) return new Project(request.path, path, request);
+  if (request.kind !== undefined)
+    throw invalidPath(
+      `${request.path}: only a directory has a kind`,
+      'remove the kind, or give the directory of this file',
+    );
   if (!request.build && !request.dockerfile) return undefined;
   throw invalidPath(`${request.path}: only a directory can be built`, 'give the directory of this file');
 }
 
-async function shownPlan(project: Project, recipe: Recipe): Promise<ShownPlan> {
-  const { name, reason, steps, output = 'the directory', start } = recipe;
+async function shownPlan(project: Project, plan: ProjectPlan): Promise<ShownPlan> {
+  const { name, reason, steps, files = 'the directory', start } = plan;
   const isBuilt = hasSteps(steps);
   const unbuilt = project.mayBuild ? 'it needs no installation and no build' : 'building is switched off';
   // Without a build, the command is known exactly.
-  const result = isBuilt ? undefined : await recipe.result(project, undefined);
+  const result = isBuilt ? undefined : (await resultOf(plan, project, undefined)).start;
   return {
     kind: name,
+    ...(plan.kind !== undefined && { kindKey: plan.kind }),
     reasons: [reason, ...(isBuilt ? (steps.notes ?? []) : [unbuilt])],
     ...(isBuilt && { platform: (await project.surroundings()).workers.platform }),
     install: steps.install.map(({ shown }) => shown),
     build: steps.build.map(({ shown }) => shown),
-    output,
+    output: files,
+    unused: unusedBy(project, plan),
     start: result?.kind === 'program' && start.startsWith('python ') ? commandText(result.command) : start,
   };
 }
 
 async function packageResult(
   project: Project,
-  recipe: Recipe,
+  plan: ProjectPlan,
   copy: WorkCopy | undefined,
   request: PathRequest,
 ): Promise<Packaged> {
   const { path, command, origin } = request;
   const built = copy === undefined ? project : project.builtIn(copy.directory);
-  const start = await recipe.result(built, copy);
+  const { kind, start } = await resultOf(plan, built, copy);
   if (start.kind === 'image') {
     demandNoFormatKeys(request.formatKeys);
     const { platform } = (await project.surroundings()).workers;
     const wanted = platformOf(platform.replace(/^\w+/, 'linux'));
-    return { ...(await localImage(`docker-archive:${start.archive}`, command, wanted, '.')), origin };
+    return { ...(await localImage(`docker-archive:${start.archive}`, command, wanted, '.')), origin, kind };
   }
   const directory = (start.kind === 'program' ? start.directory : undefined) ?? copy?.directory;
   const hasPackages = copy !== undefined && existsSync(join(copy.root, 'node_modules'));
@@ -152,7 +197,8 @@ async function packageResult(
   const isLeftOut = isPruned
     ? developmentFiles(copy.directory, start.command, start.isBundled === true)
     : undefined;
-  return packageCode(request, { chosen: { start, directory, isLeftOut, isBuilt: copy !== undefined } });
+  const chosen = { start, directory, isLeftOut, isBuilt: copy !== undefined };
+  return { ...(await packageCode(request, { chosen })), kind };
 }
 
 async function packageCode(request: PathRequest, own: PackageOptions): Promise<Packaged> {

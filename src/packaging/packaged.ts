@@ -2,6 +2,7 @@
 import type { Uploaded } from '../api/client/client.ts';
 import type { ImagePorts } from '../sandbox/process/port-choice.ts';
 import type { Implied } from './formats/keys.ts';
+import type { KindName } from './kinds/names.ts';
 import type { PackagedFunction } from './package-function.ts';
 import type { Sources } from './artifact/plan.ts';
 
@@ -15,6 +16,8 @@ export interface Packaged {
     readonly artifactBytes: number;
     readonly image: string | undefined;
   };
+  /** Of a directory. */
+  readonly kind?: KindName;
   /** To be uploaded as `keys.artifact`; undefined: it is in a registry. */
   readonly content: Uploaded | undefined;
   /** The files that it is made from; undefined: it is an image. */

@@ -14,28 +14,39 @@ type Contents = ReadonlyMap<string, Content>;
 
 /** @throws BatonError `too-large` that names the size and the largest directories */
 export function demandWithinLimits(shown: string, home: string, contents: Contents): void {
-  const refuse = (size: string, measure: (content: Content) => number, unit: string): never => {
-    const largest = [...sums(home, contents, measure)]
-      .sort(([, one], [, other]) => other - one)
-      .slice(0, MAX_NAMED)
-      .filter(([, sum]) => sum >= 1)
-      .map(([name, sum]) => `${name} (${Math.round(sum)} ${unit})`);
-    throw new BatonError('too-large', `${shown}: ${size}; largest: ${largest.join(', ')}`, {
-      fields: { path: 'path' },
-      hint: 'add files that the function does not need at run time to .batonignore, or deploy an image from a registry',
-    });
-  };
   // The root is no entry.
   if (contents.size > limits.unpackedFiles + 1)
-    refuse(`over the limit of ${limits.unpackedFiles} files`, () => 1, 'files');
+    throw tooManyFiles(
+      shown,
+      sums(home, contents, () => 1),
+      limits.unpackedFiles,
+    );
   let bytes = 0;
   for (const content of contents.values()) bytes += bytesOf(content);
   if (bytes > limits.unpackedBytes)
-    refuse(
+    throw tooLarge(
+      shown,
       `${Math.ceil(bytes / MIB)} MiB of files, over the limit of ${limits.unpackedBytes / MIB} MiB`,
-      (content) => bytesOf(content) / MIB,
+      sums(home, contents, (content) => bytesOf(content) / MIB),
       'MiB',
     );
+}
+
+/** @param counts by the first name of each path */
+export function tooManyFiles(shown: string, counts: ReadonlyMap<string, number>, max: number): BatonError {
+  return tooLarge(shown, `over the limit of ${max} files`, counts, 'files');
+}
+
+function tooLarge(shown: string, size: string, parts: ReadonlyMap<string, number>, unit: string): BatonError {
+  const largest = [...parts]
+    .sort(([, one], [, other]) => other - one)
+    .slice(0, MAX_NAMED)
+    .filter(([, sum]) => sum >= 1)
+    .map(([name, sum]) => `${name} (${Math.round(sum)} ${unit})`);
+  return new BatonError('too-large', `${shown}: ${size}; largest: ${largest.join(', ')}`, {
+    fields: { path: 'path' },
+    hint: 'add files that the function does not need at run time to .batonignore, or deploy an image from a registry',
+  });
 }
 
 /** @param isOptional whether .batonignore can exclude a directory of this name */

@@ -98,8 +98,9 @@ async function bringUpToDate(
   entry.state = isInstalled ? { installed, added: before.added ?? [], copied } : { copied };
   await mirror.write((path) => (isInPlace ? wasSource.has(path) : !kept.has(path)));
   const run = async (step: Step): Promise<void> => {
-    onLine(`running ${step.shown}`);
-    begin(step.shown);
+    const line = `running ${step.shown}`;
+    onLine(line);
+    begin(line);
     await runStep(step, copy);
   };
   if (!isInstalled) {

@@ -2,6 +2,7 @@
 import { join } from 'node:path';
 import { build, type BuildFailure } from 'esbuild';
 import type { Project } from '../kinds/project.ts';
+import { manifestOf } from '../node/installed-packages.ts';
 import { findModule } from '../node/manifest.ts';
 import { isRunnable } from '../programs/start-command.ts';
 import { hasNodePackages, nodeSteps } from './node-steps.ts';
@@ -14,13 +15,13 @@ const RUNS_NODE = /\b(?:node|npm|npx|yarn|pnpm|tsx)\b/;
 
 /**
  * No steps for a project that runs as it is: its packages are installed, or its module imports none.
- * @param entry the module that is started, if that is known
+ * @param entries the modules that are started, if they are known
  */
-export async function stepsIfUnprepared(project: Project, entry?: string): Promise<Steps> {
+export async function stepsIfUnprepared(project: Project, ...entries: readonly string[]): Promise<Steps> {
   if (!project.mayBuild || !project.has('package.json')) return NO_STEPS;
   if (project.isBuildAsked) return nodeSteps(project);
   if (hasNodePackages(project)) return NO_STEPS;
-  const imports = entry === undefined ? undefined : await missingImports(entry);
+  const imports = entries.length === 0 ? undefined : (await Promise.all(entries.map(missingImports))).flat();
   return imports?.length === 0 ? NO_STEPS : nodeSteps(project, { imports });
 }
 
@@ -32,7 +33,25 @@ export function stepsForLine(project: Project, line: string): Promise<Steps> {
   const isMissing =
     output !== undefined && entry === undefined && (name !== undefined || !project.has(output));
   const isUnbuilt = isMissing && project.script('build') !== undefined;
-  return isUnbuilt && project.mayBuild ? nodeSteps(project) : stepsIfUnprepared(project, entry);
+  return isUnbuilt && project.mayBuild
+    ? nodeSteps(project)
+    : stepsIfUnprepared(project, ...(entry === undefined ? modulesRunBy(project, line) : [entry]));
+}
+
+/** Empty unless each command of the line is `node` with a module that exists, and the project has nothing but tools to install. */
+function modulesRunBy(project: Project, line: string): readonly string[] {
+  const { directory } = project;
+  const { dependencies = {}, scripts = {} } = manifestOf(directory);
+  if (
+    Object.keys(dependencies).length > 0 ||
+    Object.keys(scripts).some((name) => /build$|install$/.test(name))
+  )
+    return [];
+  const modules = line.split(/&&|;/).map((command) => {
+    const name = RUNS_FILE.exec(command.trim().replace(/^exec /, ''))?.[1];
+    return name === undefined ? undefined : findModule(join(directory, name));
+  });
+  return modules.every((module) => module !== undefined) ? modules : [];
 }
 
 /** A command that runs a file of the project, such as ./serve, needs no packages unless a build is asked for. */

@@ -145,6 +145,6 @@ function demandNode({ shown, manifest }: Project, node: string): void {
   if (Math.min(...lowest) <= Number.parseInt(node, 10)) return;
   throw invalidPath(
     `${shown}: package.json needs Node ${range}, and the workers have Node ${node}`,
-    'run the workers with that Node, lower "engines.node", or write a Dockerfile and add --dockerfile',
+    'run the workers with that Node, lower "engines.node", or write a Dockerfile and add --dockerfile; if it runs without its packages, add --no-build',
   );
 }

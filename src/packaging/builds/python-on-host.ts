@@ -5,40 +5,37 @@ import { isOnPath } from '../../os/machine.ts';
 import type { Project } from '../kinds/project.ts';
 import { ownFiles } from '../files/own-files.ts';
 import { isForDevelopment, isPython } from '../files/references.ts';
+import { PythonModules } from '../python/probe.ts';
 import { namesOf, type Requirements } from './python-requirements.ts';
 
-/** Prints the missing packages, and whether an import is missing. A file that this Python cannot parse counts as such. */
-const PROBE = `import ast, json, sys
+/** Prints the missing packages, and whether a module is missing. */
+const MISSING = `import json, sys
 from importlib.metadata import distributions
 from importlib.util import find_spec
 sys.path.insert(0, sys.argv[1])
-packages, files, own = json.load(sys.stdin.buffer)
-def lacks_import(file):
-    try:
-        with open(file, "rb") as source:
-            nodes = list(ast.walk(ast.parse(source.read())))
-    except (OSError, SyntaxError, ValueError, RecursionError):
-        return True
-    names = [one.name for node in nodes if isinstance(node, ast.Import) for one in node.names]
-    names += [node.module for node in nodes if isinstance(node, ast.ImportFrom) and node.level == 0]
-    return not all(map(find_spec, {name.split(".")[0] for name in names}.difference(own, ["__main__"])))
-print(json.dumps([[one for one in packages if not any(distributions(name=one))], any(map(lacks_import, files))]))`;
+packages, modules = json.load(sys.stdin.buffer)
+print(json.dumps([[one for one in packages if not any(distributions(name=one))], not all(map(find_spec, modules))]))`;
+/** A fresh clone lacks a module in its first files, so the others need not be parsed. */
+const FILES_PER_PROBE = 50;
+
+type Imports = 'imports' | 'requiredImports';
 
 /**
  * A listed package that is missing does not count if neither the code nor the command names it, such as a test runner.
  * @param line the start command, without a server that has a fallback
+ * @param counted which imports must be there
  */
-export function runsOnHost(project: Project, requirements: Requirements, line: string): boolean {
+export function runsOnHost(
+  project: Project,
+  requirements: Requirements,
+  line: string,
+  counted: Imports = 'imports',
+): boolean {
   const { directory } = project;
   const listed = requirements.lines.filter((one) => !one.includes(';'));
-  const { status, stdout } = spawnSync('python3', ['-c', PROBE, directory], {
-    // In the project, a version manager would follow .python-version.
-    cwd: '/',
-    input: JSON.stringify([namesOf({ ...requirements, lines: listed }), ...ownCode(directory)]),
-    encoding: 'utf8',
-  });
-  if (status !== 0) return false;
-  const [packages, lacksImport] = JSON.parse(stdout) as [readonly string[], boolean];
+  const missing = missingOnHost(directory, namesOf({ ...requirements, lines: listed }), counted);
+  if (missing === undefined) return false;
+  const { packages, lacksImport } = missing;
   if (lacksImport) return packages.length === 0 && !listed.some((one) => /^(?:-e|\.|[\w+]+:)/.test(one));
   const words = new Set([/\W+/, /\s+/].flatMap((between) => line.toLowerCase().split(between)));
   const program = line.split(/\s+/).find((word) => !word.includes('=')) ?? '';
@@ -48,6 +45,32 @@ export function runsOnHost(project: Project, requirements: Requirements, line: s
   const isUsed = (name: string): boolean =>
     isOpaque || words.has(name) || (project.has('manage.py') && name !== 'gunicorn');
   return !packages.some(isUsed);
+}
+
+/** A file that cannot be parsed counts as a missing import. @returns undefined if this machine has no Python */
+function missingOnHost(
+  directory: string,
+  listed: readonly string[],
+  counted: Imports,
+): { packages: readonly string[]; lacksImport: boolean } | undefined {
+  const [files, ownNames] = ownCode(directory);
+  const own = new Set([...ownNames, '', '__main__']);
+  for (let at = 0; ; at += FILES_PER_PROBE) {
+    const some = files.slice(at, at + FILES_PER_PROBE).map((file) => relative(directory, file));
+    const probed = new PythonModules(directory, some);
+    const modules = some.map((file) => probed.get(file));
+    const names = modules.flatMap((one) => one?.[counted] ?? []).map((name) => name.replace(/\..*/, ''));
+    const { status, stdout } = spawnSync('python3', ['-c', MISSING, directory], {
+      // In the project, a version manager would follow .python-version.
+      cwd: '/',
+      input: JSON.stringify([listed, names.filter((name) => !own.has(name))]),
+      encoding: 'utf8',
+    });
+    if (status !== 0) return undefined;
+    const [packages, lacksModule] = JSON.parse(stdout) as [readonly string[], boolean];
+    const lacksImport = lacksModule || modules.includes(undefined);
+    if (lacksImport || at + FILES_PER_PROBE >= files.length) return { packages, lacksImport };
+  }
 }
 
 /** The project's Python files without its tests, and the names by which its own modules may be imported. */

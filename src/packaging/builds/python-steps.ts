@@ -67,7 +67,15 @@ export async function pythonSteps(
       'install the project into .venv, with uv sync or with python3 -m venv .venv && poetry install, and deploy again',
     );
   const { workers } = await project.surroundings();
-  const { version, note } = pythonVersion(shown, directory, workers.pythons);
+  let chosen: ReturnType<typeof pythonVersion>;
+  try {
+    chosen = pythonVersion(shown, directory, workers.pythons);
+  } catch (error) {
+    // Optional imports are no reason to refuse a project that runs as it is.
+    if (!isBuildAsked && runsOnHost(project, requirements, line, 'requiredImports')) return NO_STEPS;
+    throw error;
+  }
+  const { version, note } = chosen;
   const hint =
     note === undefined
       ? HINT

@@ -25,7 +25,7 @@ export interface Implied {
   readonly isLambda?: boolean;
 }
 
-/** The adapter's entry. The cluster does not store the keys, so this name shows those that the next deployment must not forget. */
+/** The adapter's entry. An older revision does not store the keys, so this name shows those that the next deployment must not forget. */
 export function adapterEntry({ assets, lambda }: FormatKeys = {}): string {
   const marks = [assets && 'assets', lambda?.event === '2.0' ? undefined : lambda?.event].filter(Boolean);
   return `${ADAPTER_DIRECTORY}/${['main', ...marks].join('-')}.mjs`;

@@ -1,6 +1,7 @@
 /** Chooses the files of a directory that a site serves. Everything that is chosen is public, so the rest is not packaged at all. */
 import { existsSync, readdirSync, realpathSync, type Stats } from 'node:fs';
 import { join, relative } from 'node:path';
+import { demandFewFiles } from '../artifact/file-count.ts';
 import { listed } from '../files/file-choice.ts';
 import { contains, IGNORE_FILE, ignoreRules, isLeftOut } from '../files/left-out.ts';
 import { projectRoot } from '../files/project-root.ts';
@@ -58,6 +59,14 @@ export function siteFiles(directory: string, settingFiles: readonly string[]): S
       else if (stat.isFile()) files.set(name.normalize(), source);
     }
   };
+  demandFewFiles(directory, directory, (place, isDirectory) => {
+    const name = place.slice(directory.length + 1);
+    return (
+      HIDDEN.test(name) ||
+      OF_TOOLS.test(name) ||
+      rules.some((one) => one.of(place, isDirectory) === 'ignored')
+    );
+  });
   walk(directory, [directory]);
   const ruleFiles = RULE_FILES.filter((name) => existsSync(join(directory, name)));
   const notices = [

@@ -70,6 +70,13 @@ export function wranglerFile(directory: string): string | undefined {
   return FILES.map((name) => join(directory, name)).find((file) => existsSync(file));
 }
 
+/** For detection, which must not refuse a file that the deployment will not use. @throws BatonError `invalid-argument` if it cannot be parsed */
+export function wranglerEntries(shown: string, file: string): { hasMain: boolean; hasAssets: boolean } {
+  const content = contentOf(join(shown, basename(file)), file);
+  const has = (key: string): boolean => isMap(content) && content[key] !== undefined;
+  return { hasMain: has('main'), hasAssets: has('assets') || has('pages_build_output_dir') };
+}
+
 /**
  * @param shown the directory as the user named it
  * @throws BatonError `invalid-argument`: the file is wrong, or has bindings that baton lacks

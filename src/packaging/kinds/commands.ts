@@ -1,36 +1,36 @@
 /** Projects whose start command is given: on the command line, or in a Procfile. */
 import { stepsForCommand, stepsForLine } from '../builds/needed-steps.ts';
 import { commandText, hasSteps } from '../builds/step.ts';
-import {
-  inEnvironment,
-  procfileLine,
-  procfileProcesses,
-  shell,
-  withInstalledPrograms,
-} from '../programs/start-command.ts';
-import { program, type Kind } from './kind.ts';
+import { procfileLine } from '../programs/start-command.ts';
+import type { Finding, Recipe, Row } from './kind.ts';
+import type { Project } from './project.ts';
 
-export const givenCommand: Kind = async (project) => {
-  const { command } = project.request;
-  if (command.length === 0) return undefined;
-  const line = commandText(command);
-  return {
-    ...{
-      name: 'program',
-      reason: 'a command is given',
-      steps: await stepsForCommand(project, line),
-      start: line,
-    },
-    result: ({ directory }, copy) => {
-      const argv = inEnvironment(directory, command);
-      return program(copy === undefined ? argv : withInstalledPrograms(directory, argv));
-    },
-  };
+export const givenCommand: Row = {
+  kinds: ['program'],
+  detect: ({ request }) =>
+    request.command.length === 0
+      ? undefined
+      : { kind: 'program', reason: 'a command is given', isDeclared: true },
+  async plan(project) {
+    const { command } = project.request;
+    const start = commandText(command);
+    const steps = await stepsForCommand(project, start);
+    return { name: 'program', steps, output: { type: 'given-command', command }, start };
+  },
 };
 
-export const procfile: Kind = async (project) => {
-  const written = procfileLine(project.directory);
-  if (written === undefined) return undefined;
+export const procfile: Row<Finding & { readonly line: string }> = {
+  kinds: ['procfile'],
+  detect({ directory }) {
+    const line = procfileLine(directory);
+    if (line === undefined) return undefined;
+    return { kind: 'procfile', reason: 'the Procfile has a web process', isDeclared: true, line };
+  },
+  plan: (project, { line }) => procfileRecipe(project, line),
+};
+
+/** @param written the command of the web process */
+export async function procfileRecipe(project: Project, written: string): Promise<Recipe> {
   // Workers need no package manager to run a script.
   const [, name = ''] = /^(?:yarn|pnpm|bun|npm)(?: run)? ([\w:-]+)$/.exec(written) ?? [];
   const script = project.script(`pre${name}`) === undefined ? project.script(name) : `npm run ${name}`;
@@ -38,11 +38,6 @@ export const procfile: Kind = async (project) => {
     ? stepsForCommand(project, written)
     : stepsForLine(project, script));
   const line = (hasSteps(steps) ? script : undefined) ?? written;
-  const others = procfileProcesses(project.directory).filter((one) => one !== 'web');
-  const notices =
-    others.length === 0 ? [] : [`warning: only the Procfile’s web process runs, not ${others.join(', ')}`];
-  return {
-    ...{ name: 'program', reason: 'the Procfile has a web process', start: line, steps },
-    result: (built) => ({ ...program(shell(built.directory, line)), notices }),
-  };
-};
+  const uses = ['process web', `script ${name}`];
+  return { name: 'program', steps, output: { type: 'shell', line }, start: line, uses };
+}

@@ -3,46 +3,68 @@ import { basename, join } from 'node:path';
 import { goStep } from '../builds/go-step.ts';
 import { NO_STEPS } from '../builds/step.ts';
 import { entriesOf } from '../files/own-files.ts';
-import { pythonRun } from '../python/python.ts';
 import { invalidPath } from '../files/source.ts';
-import { onlyProgram, procfileLine, shell } from '../programs/start-command.ts';
-import { program, type Kind } from './kind.ts';
+import { onlyProgram, procfileLine } from '../programs/start-command.ts';
+import type { Finding, Row } from './kind.ts';
 import type { Project } from './project.ts';
 
 /** Among several commands, one of these is the server. */
 const SERVERS = ['server', 'api', 'web', 'app'];
 
-export const executable: Kind = ({ directory }) => {
-  const name = onlyProgram(directory);
-  if (name === undefined) return undefined;
-  return {
-    ...{ name: 'program', reason: `${name} is the only executable`, steps: NO_STEPS, start: `./${name}` },
-    result: () => program([`./${name}`]),
-  };
+export const executable: Row<Finding & { readonly file: string }> = {
+  kinds: ['program', 'go'],
+  detect(project) {
+    const file = onlyProgram(project.directory);
+    if (file === undefined) return undefined;
+    // A Go module keeps its kind, whether or not it was compiled in place.
+    const kind = project.has('go.mod') && project.allows('go') ? 'go' : 'program';
+    return { kind, reason: `${file} is the only executable`, file };
+  },
+  plan: (_project, { file }) => ({
+    name: 'program',
+    steps: NO_STEPS,
+    output: { type: 'command', command: [`./${file}`] },
+    start: `./${file}`,
+  }),
 };
 
-export const goModule: Kind = async (project) => {
-  const { directory, request } = project;
-  if (!project.has('go.mod') || !project.mayBuild || typeof request.build === 'string') return undefined;
-  const line = procfileLine(directory);
-  const [named = ''] = line?.split(' ') ?? [];
-  if (!project.isBuildAsked && runsAsItIs(project, named)) return undefined;
-  const source = mainPackage(project, basename(named));
-  if (source === undefined) return undefined;
-  const isNamed = /^(?:\.\/)?(?:bin\/)?[\w-]+$/.test(named) && named !== 'go';
-  const file = isNamed && named.includes('/') ? named : `bin/${isNamed ? named : 'server'}`;
-  const start = isNamed ? `${file}${line?.slice(named.length)}` : file;
-  const { platform } = (await project.surroundings()).workers;
-  return {
-    ...{
-      name: 'Go',
-      reason: 'there is a go.mod',
-      steps: { ...NO_STEPS, build: [goStep(directory, source, file, platform)] },
-      start,
-    },
-    result: (built) => program(isNamed ? shell(built.directory, start) : [`./${file}`]),
-  };
+export const goModule: Row<Finding & { readonly sources: readonly string[] }> = {
+  kinds: ['go', 'procfile'],
+  detect(project) {
+    const { directory, request } = project;
+    if (!project.has('go.mod') || !project.mayBuild || typeof request.build === 'string') return undefined;
+    const [named = ''] = procfileLine(directory)?.split(' ') ?? [];
+    const isAsked = project.isBuildAsked || request.kind === 'go';
+    if (!isAsked && runsAsItIs(project, named)) return undefined;
+    const sources = mainPackages(project, basename(named));
+    if (sources.length === 0 || (sources.length > 1 && project.has('Dockerfile'))) return undefined;
+    const isDeclared = isProgramName(named) && request.kind !== 'go';
+    return { kind: isDeclared ? 'procfile' : 'go', reason: 'there is a go.mod', isDeclared, sources };
+  },
+  async plan(project, { sources }) {
+    const [source = ''] = sources;
+    if (sources.length > 1)
+      throw invalidPath(
+        `${project.shown}: cmd/ has several programs: ${sources.map((one) => basename(one)).join(', ')}`,
+        `name the server in a Procfile, as in "web: ${basename(source)}"`,
+      );
+    const line = procfileLine(project.directory) ?? '';
+    const [named = ''] = line.split(' ');
+    const isNamed = isProgramName(named);
+    const file = isNamed && named.includes('/') ? named : `bin/${isNamed ? named : 'server'}`;
+    const { platform } = (await project.surroundings()).workers;
+    const steps = { ...NO_STEPS, build: [goStep(project.directory, source, file, platform)] };
+    if (!isNamed)
+      return { name: 'Go', steps, output: { type: 'command', command: [`./${file}`] }, start: file };
+    const start = `${file}${line.slice(named.length)}`;
+    return { name: 'Go', steps, output: { type: 'shell', line: start }, start, uses: ['process web'] };
+  },
 };
+
+/** Whether the first word of a Procfile's command may be the compiled program. */
+function isProgramName(word: string): boolean {
+  return /^(?:\.\/)?(?:bin\/)?[\w-]+$/.test(word) && word !== 'go';
+}
 
 /** @param named the program of the Procfile; empty: there is none */
 function runsAsItIs(project: Project, named: string): boolean {
@@ -51,25 +73,19 @@ function runsAsItIs(project: Project, named: string): boolean {
   return (
     onlyProgram(directory) !== undefined ||
     project.script('start') !== undefined ||
-    pythonRun(directory, undefined, () => true) !== undefined
+    project.python.entry !== undefined
   );
 }
 
-/** By the usual layout: https://go.dev/doc/modules/layout. @throws BatonError `invalid-argument` if there are several */
-function mainPackage(project: Project, preferred: string): string | undefined {
-  if (project.has('main.go')) return '.';
+/** By the usual layout: https://go.dev/doc/modules/layout. Several if none is evidently the server. */
+function mainPackages(project: Project, preferred: string): readonly string[] {
+  if (project.has('main.go')) return ['.'];
   const hasGo = (path: string): boolean =>
     entriesOf(join(project.directory, path)).some(({ name }) => /(?<!_test)\.go$/.test(name));
   const commands = entriesOf(join(project.directory, 'cmd'))
     .map(({ name }) => name)
     .filter((name) => hasGo(`cmd/${name}`));
   const usual = [preferred, basename(project.directory), ...SERVERS].find((name) => commands.includes(name));
-  const chosen = commands.length === 1 ? commands[0] : usual;
-  if (chosen !== undefined) return `./cmd/${chosen}`;
-  if (commands.length === 0) return ['./cmd', '.'].find(hasGo);
-  if (project.has('Dockerfile')) return undefined;
-  throw invalidPath(
-    `${project.shown}: cmd/ has several programs: ${commands.join(', ')}`,
-    `name the server in a Procfile, as in "web: ${commands[0]}"`,
-  );
+  if (commands.length === 0) return ['./cmd', '.'].filter(hasGo).slice(0, 1);
+  return (usual === undefined ? commands : [usual]).map((name) => `./cmd/${name}`);
 }

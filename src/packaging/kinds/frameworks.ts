@@ -1,21 +1,20 @@
-/** Frameworks with a build of their own. Vercel's list recognizes them; the rows here say what their builds leave. */
+/** Frameworks with a build of their own. Vercel's list recognizes them; the layouts here say what their builds leave. */
 import { cpSync, existsSync, readFileSync } from 'node:fs';
-import { join, relative } from 'node:path';
+import { join } from 'node:path';
 import type { Framework, FrameworkDetectionItem } from '@vercel/frameworks';
+import { assert } from '../../lib/assert.ts';
 import { hasNodePackages, nodeSteps, type NodeBuild } from '../builds/node-steps.ts';
 import { NO_STEPS } from '../builds/step.ts';
 import { findModule } from '../node/manifest.ts';
-import { ModuleSyntax } from '../node/module-syntax.ts';
-import { pythonRun } from '../python/python.ts';
+import { entriesOf } from '../files/own-files.ts';
 import { isPython, isScript } from '../files/references.ts';
 import { invalidPath, shellWord, statOf } from '../files/source.ts';
-import { isRunnable, procfileLine } from '../programs/start-command.ts';
-import { program, type Kind, type Start } from './kind.ts';
-import { firstFileOf, hasListeningModule } from './node.ts';
+import { program, type Finding, type Row, type Start } from './kind.ts';
 import type { Project } from './project.ts';
-import { builtSite, siteInPlace } from './site.ts';
+import { declaredLine, hasHandler, hasOtherLanguage, hasServer, runsOwnProgram } from './servers.ts';
+import { builtSite, FILE_SERVER } from './site.ts';
 
-interface Row extends Pick<NodeBuild, 'env'> {
+interface Layout extends Pick<NodeBuild, 'env'> {
   readonly hint?: string;
   /** For the plan. */
   readonly output: string;
@@ -29,7 +28,7 @@ interface Row extends Pick<NodeBuild, 'env'> {
   readonly server: (built: Project, isCopy: boolean) => Start | undefined;
 }
 
-const NITRO: Row = {
+const NITRO: Layout = {
   ...{ output: '.output/', start: 'node server/index.mjs', finished: '.output/server/index.mjs' },
   env: { NITRO_PRESET: 'node-server' },
   hint: "if its configuration names a preset, replace it by nitro: { preset: 'node-server' }",
@@ -40,7 +39,7 @@ const NITRO: Row = {
 };
 
 /** By Vercel's name for the framework. */
-const ROWS: Readonly<Record<string, Row>> = {
+const LAYOUTS: Readonly<Record<string, Layout>> = {
   nextjs: {
     ...{
       output: '.next/standalone/',
@@ -77,42 +76,70 @@ const ROWS: Readonly<Record<string, Row>> = {
   },
 };
 
-const BUNDLERS = ['webpack', 'rollup', '@rspack/core', '@rsbuild/core'];
+/** A framework's project has one of these. A directory without any holds only the output of a build. */
+const SOURCES = /^(?:src|app|pages|routes|server|app\.vue|.*\.config\.[cm]?[jt]s)$/;
 const OWN_ADAPTER = /^@(?:astrojs\/|sveltejs\/adapter-)(?:node|static)$/;
 
-export const framework: Kind = async (project) => {
-  const found = project.packages.size === 0 ? undefined : await detect(project);
-  if (found === undefined) return undefined;
-  const row = ROWS[found.slug ?? ''];
-  if (
-    row === undefined ? !(await isSiteGenerator(project, found)) : await hasOwnServer(project, row.finished)
-  )
-    return undefined;
-  const { shown, packages } = project;
-  const adapter = [...packages].find((one) => row?.foreign?.test(one));
-  if (adapter !== undefined && ![...packages].some((one) => OWN_ADAPTER.test(one)))
-    throw invalidPath(`${shown}: ${adapter} builds for another platform`, row?.hint ?? '');
-  const usual = found.settings.buildCommand.value ?? undefined;
-  const build = { usual, isStatic: row === undefined, ...(row?.env && { env: row.env }) };
-  return {
-    ...{ name: found.name.replace(/ \(v\d.*/, ''), reason: 'package.json lists it' },
-    ...{ output: row?.output ?? 'the built site', start: row?.start ?? 'baton’s server for static files' },
-    steps: project.mayBuild ? { ...(await nodeSteps(project, build)), caches: row?.caches ?? [] } : NO_STEPS,
-    async result(built, copy) {
-      // Some of the list's functions log an error for a missing directory.
-      const isBuilt = row === undefined && (copy !== undefined || built.has('dist') || built.has('build'));
-      const places = isBuilt ? [await found.getOutputDirName(built.directory)] : [];
-      const start = row?.server(built, copy !== undefined) ?? builtSite(built, places);
-      if (start !== undefined) return start;
-      throw copy === undefined
-        ? invalidPath(`${shown}: it is not built`, 'build it first, or let baton build it')
-        : invalidPath(
-            `${shown}: the build left no ${row?.finished ?? `index.html in ${places[0]}/`}`,
-            row?.hint ?? 'make the build write there, or give the start command after "--"',
-          );
-    },
-  };
+export const framework: Row<Finding & { readonly slug: string }> = {
+  kinds: ['node', 'site'],
+  async detect(project) {
+    const found = project.packages.size === 0 ? undefined : await listedFramework(project);
+    if (found === undefined) return undefined;
+    const slug = found.slug ?? '';
+    const layout = LAYOUTS[slug];
+    const isWhole =
+      layout === undefined ? await isSiteGenerator(project, found) : !(await hasOwnServer(project, layout));
+    const kind = layout === undefined || project.request.kind === 'site' ? 'site' : 'node';
+    return isWhole ? { kind, reason: 'package.json lists it', slug } : undefined;
+  },
+  async plan(project, { slug }) {
+    const { shown, packages } = project;
+    const { name, settings } = await frameworkOf(slug);
+    const layout = LAYOUTS[slug];
+    const adapter = [...packages].find((one) => layout?.foreign?.test(one));
+    if (adapter !== undefined && ![...packages].some((one) => OWN_ADAPTER.test(one)))
+      throw invalidPath(`${shown}: ${adapter} builds for another platform`, layout?.hint ?? '');
+    const usual = settings.buildCommand.value ?? undefined;
+    const build = { usual, isStatic: layout === undefined, ...(layout?.env && { env: layout.env }) };
+    const isBuilt = project.mayBuild && !(layout !== undefined && isOnlyOutput(project, layout));
+    return {
+      name: name.replace(/ \(v\d.*/, ''),
+      steps: isBuilt ? { ...(await nodeSteps(project, build)), caches: layout?.caches ?? [] } : NO_STEPS,
+      output: { type: 'framework', slug },
+      files: layout?.output ?? 'the built site',
+      start: layout?.start ?? FILE_SERVER,
+    };
+  },
 };
+
+/** @param isCopy the directory is a work copy, in which the build has run */
+export async function frameworkStart(built: Project, slug: string, isCopy: boolean): Promise<Start> {
+  const layout = LAYOUTS[slug];
+  // Some of the list's functions log an error for a missing directory.
+  const isBuilt = layout === undefined && (isCopy || built.has('dist') || built.has('build'));
+  const places = isBuilt ? [await (await frameworkOf(slug)).getOutputDirName(built.directory)] : [];
+  const server = built.request.kind === 'site' ? undefined : layout?.server(built, isCopy);
+  const start = server ?? builtSite(built, places);
+  if (start !== undefined) return start;
+  if (!isCopy) throw invalidPath(`${built.shown}: it is not built`, 'build it first, or let baton build it');
+  const missing = built.request.kind === 'site' ? undefined : layout;
+  throw invalidPath(
+    `${built.shown}: the build left no ${missing?.finished ?? `index.html${places.map((at) => ` in ${at}/`).join('')}`}`,
+    missing?.hint ?? 'make the build write there, or give the start command after "--"',
+  );
+}
+
+async function frameworkOf(slug: string): Promise<Framework> {
+  const { frameworkList } = await import('@vercel/frameworks');
+  const found = frameworkList.find((one) => one.slug === slug);
+  assert(found !== undefined, 'a plan names a framework of the list');
+  return found;
+}
+
+function isOnlyOutput(project: Project, { finished }: Layout): boolean {
+  const hasSources = entriesOf(project.directory).some(({ name }) => SOURCES.test(name));
+  return !project.isBuildAsked && project.has(finished) && !hasSources;
+}
 
 /** Whether the framework builds static files, and these are the whole project. */
 async function isSiteGenerator(
@@ -124,60 +151,11 @@ async function isSiteGenerator(
     return false;
   // Libraries and tests use Vite too.
   if (slug === 'vite' && !project.has('index.html') && !project.has('src/index.html')) return false;
-  return !(await hasServer(project));
-}
-
-/** A page whose scripts are bundled by a tool that the list does not have. */
-export const bundledSite: Kind = async (project) => {
-  const { packages, shown } = project;
-  const bundler = BUNDLERS.find((name) => packages.has(name));
-  const hasPage =
-    packages.has('html-webpack-plugin') ||
-    ['.', 'src', 'public', 'dist'].some((at) => project.has(`${at}/index.html`));
-  if (bundler === undefined || !hasPage || !project.mayBuild || project.script('build') === undefined)
-    return undefined;
-  const line = procfileLine(project.directory) ?? project.script('start') ?? bundler;
-  if (!/webpack|rollup|rspack|rsbuild|\bserve\b|\bdev\b/.test(line) || (await hasServer(project)))
-    return undefined;
-  return {
-    ...{
-      name: 'site',
-      reason: `package.json lists ${bundler}, and there is no server`,
-      output: 'the built site',
-    },
-    ...{ start: 'baton’s server for static files', steps: await nodeSteps(project, { isStatic: true }) },
-    result(built) {
-      const site = builtSite(built) ?? siteInPlace(built);
-      if (site !== undefined) return site;
-      throw invalidPath(
-        `${shown}: the build left no index.html`,
-        'make it write one, or give the start command after "--"',
-      );
-    },
-  };
-};
-
-async function hasServer(project: Project): Promise<boolean> {
-  const line = procfileLine(project.directory) ?? project.script('start') ?? '';
-  const servesBuild =
-    /\bPORT\b|^(?:npx )?(?:serve|http-server|sirv)\b/.test(line) &&
-    !project.isBuildAsked &&
-    hasNodePackages(project) &&
-    isRunnable(project.directory, line) &&
-    firstFileOf(project) === undefined &&
-    builtSite(project) !== undefined;
-  return (
-    servesBuild ||
-    /\b(?:node|tsx|ts-node|nodemon) /.test(line) ||
-    ['go.mod', 'composer.json', 'Gemfile'].some((name) => project.has(name)) ||
-    pythonRun(project.directory, undefined, () => true) !== undefined ||
-    hasListeningModule(project) ||
-    (await hasHandler(project))
-  );
+  return !hasOtherLanguage(project) && !(await hasServer(project, builtSite(project) !== undefined));
 }
 
 /** The first in the list that no other match supersedes. */
-async function detect(project: Project): Promise<Framework | undefined> {
+async function listedFramework(project: Project): Promise<Framework | undefined> {
   const { frameworkList } = await import('@vercel/frameworks');
   const { packages, directory } = project;
   const matches = ({ matchPackage, path = '', matchContent }: FrameworkDetectionItem): boolean => {
@@ -200,25 +178,18 @@ async function detect(project: Project): Promise<Framework | undefined> {
 }
 
 /** Whether a later kind starts it: by a handler, by a server among its sources, or from a finished build. */
-async function hasOwnServer(project: Project, finished: string): Promise<boolean> {
-  const line = procfileLine(project.directory) ?? project.script('start');
-  const isPrepared = !project.isBuildAsked && project.has(finished) && hasNodePackages(project);
-  if (isPrepared && (line !== undefined || project.has('server.js'))) return true;
+async function hasOwnServer(project: Project, layout: Layout): Promise<boolean> {
+  if (project.request.kind === 'site') return false;
+  const line = declaredLine(project);
+  const isPrepared = !project.isBuildAsked && project.has(layout.finished) && hasNodePackages(project);
+  const isRunnable = isPrepared || isOnlyOutput(project, layout);
+  if (isRunnable && (line !== undefined || project.has('server.js'))) return true;
+  if (runsOwnProgram(project, line ?? '')) return true;
   const script = /\b(?:node|tsx|ts-node|nodemon) +(?:--?\S+ +)*(?!\.?\/?(?:build|dist|\.\w))([\w./-]+)/.exec(
     line ?? '',
   )?.[1];
   if (script !== undefined && findModule(join(project.directory, script)) !== undefined) return true;
   return hasHandler(project);
-}
-
-async function hasHandler(project: Project): Promise<boolean> {
-  const first = firstFileOf(project);
-  // The script of a page may have a default export too.
-  return (
-    first !== undefined &&
-    !/^(?:src\/)?main\./.test(relative(project.directory, first)) &&
-    (await ModuleSyntax.of(first))?.mayExportHandler === true
-  );
 }
 
 /** The standalone output lacks the static files: https://nextjs.org/docs/app/api-reference/config/next-config-js/output */

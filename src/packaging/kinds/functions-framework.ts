@@ -2,11 +2,12 @@
 import { stepsIfUnprepared } from '../builds/needed-steps.ts';
 import { namesOf, requirementsOf } from '../builds/python-requirements.ts';
 import { pythonSteps } from '../builds/python-steps.ts';
-import { pythonEnvironment, pythonRun } from '../python/python.ts';
+import { pythonEnvironment } from '../python/python.ts';
 import { shellWord } from '../files/source.ts';
-import { shell } from '../programs/start-command.ts';
-import { program, type Kind, type Recipe } from './kind.ts';
+import { ModuleSyntax } from '../node/module-syntax.ts';
+import { program, type Finding, type Row, type Start } from './kind.ts';
 import type { Project } from './project.ts';
+import { firstModuleOf, hasListeningModule } from './servers.ts';
 
 /** Starts the server. Without $FUNCTION_TARGET, the target is the only function that main.py registers, or else defines. */
 const PYTHON_SERVER = `import inspect, os, sys
@@ -21,40 +22,68 @@ if "FUNCTION_TARGET" not in os.environ:
 _cli._cli()`;
 
 const NAME = 'Functions Framework';
+const NODE_PACKAGE = '@google-cloud/functions-framework';
+const PROGRAM = 'functions-framework';
 
-export const functionsFramework: Kind = (project) => {
-  if (project.has('Procfile')) return undefined;
-  return project.packages.has('@google-cloud/functions-framework') ? inNode(project) : inPython(project);
+export const functionsFramework: Row = {
+  kinds: ['functions-framework'],
+  detect(project) {
+    if (project.has('Procfile') && !isAsked(project)) return undefined;
+    return project.packages.has(NODE_PACKAGE) ? inNode(project) : inPython(project);
+  },
+  async plan(project) {
+    if (!project.packages.has(NODE_PACKAGE))
+      return {
+        name: NAME,
+        steps: await pythonSteps(project, { line: PROGRAM }),
+        output: { type: 'functions-framework' },
+        start: `${PROGRAM}, with the function in main.py`,
+      };
+    // A start script names the target; without one, the server reads $FUNCTION_TARGET.
+    const script = scriptOf(project);
+    const start = script ?? PROGRAM;
+    const uses = script === undefined ? [] : ['script start'];
+    return {
+      name: NAME,
+      steps: await stepsIfUnprepared(project),
+      output: { type: 'shell', line: start },
+      start,
+      uses,
+    };
+  },
 };
 
-/** A start script names the target; without one, the server reads $FUNCTION_TARGET. */
-async function inNode(project: Project): Promise<Recipe | undefined> {
-  const start = project.script('start') ?? 'functions-framework';
-  if (!start.includes('functions-framework')) return undefined;
-  return {
-    ...{ name: NAME, reason: 'package.json lists it', steps: await stepsIfUnprepared(project), start },
-    result: (built) => program(shell(built.directory, start)),
-  };
+export function pythonFrameworkStart(directory: string): Start {
+  const environment = pythonEnvironment(directory);
+  const python = environment === undefined ? 'python3' : `${environment}/bin/python`;
+  // The last word marks it as a WSGI application.
+  return program(['sh', '-c', `exec ${python} -c ${shellWord(PYTHON_SERVER)}`, 'wsgi']);
 }
 
-async function inPython(project: Project): Promise<Recipe | undefined> {
+function isAsked({ request }: Project): boolean {
+  return request.kind === 'functions-framework';
+}
+
+function scriptOf(project: Project): string | undefined {
+  const line = project.script('start');
+  return line?.includes(PROGRAM) === true ? line : undefined;
+}
+
+/** The package alone is no declaration: a handler or a server may use it for local tests. */
+async function inNode(project: Project): Promise<Finding | undefined> {
+  const isDeclared = scriptOf(project) !== undefined;
+  const found = { kind: 'functions-framework', reason: 'package.json lists it', isDeclared } as const;
+  if (isDeclared || isAsked(project)) return found;
+  if (project.script('start') !== undefined || hasListeningModule(project)) return undefined;
+  const first = await firstModuleOf(project);
+  const exports = first === undefined ? [] : ((await ModuleSyntax.of(first))?.exports ?? []);
+  return exports.includes('default') || exports.includes('fetch') ? undefined : found;
+}
+
+function inPython(project: Project): Finding | undefined {
   if (!project.has('main.py') || !project.has('requirements.txt')) return undefined;
   const requirements = requirementsOf(project.directory);
   const isListed = requirements && namesOf(requirements).some((name) => /^functions.framework$/.test(name));
-  const run = pythonRun(project.directory, undefined, () => true);
-  if (isListed !== true || run?.server !== undefined || run?.readsPort === true) return undefined;
-  return {
-    ...{
-      name: NAME,
-      reason: `${requirements?.source} lists it`,
-      steps: await pythonSteps(project, { line: 'functions-framework' }),
-    },
-    start: 'functions-framework, with the function in main.py',
-    result({ directory }) {
-      const environment = pythonEnvironment(directory);
-      const python = environment === undefined ? 'python3' : `${environment}/bin/python`;
-      // The last word marks it as a WSGI application.
-      return program(['sh', '-c', `exec ${python} -c ${shellWord(PYTHON_SERVER)}`, 'wsgi']);
-    },
-  };
+  if (isListed !== true || (project.python.entry?.type !== 'script' && !isAsked(project))) return undefined;
+  return { kind: 'functions-framework', reason: `${requirements?.source} lists it` };
 }

@@ -1,8 +1,62 @@
-/** A row of the table of project kinds (./table.ts), and the recipe that it gives for a directory. */
+/** A row of the table of project kinds (./table.ts), and the plan that it gives for a directory. */
 import type { AdapterConfig } from '../../lib/formats.ts';
-import type { Steps, WorkCopy } from '../builds/step.ts';
+import type { Steps } from '../builds/step.ts';
 import type { Implied } from '../formats/keys.ts';
+import type { KindName } from './names.ts';
 import type { Project } from './project.ts';
+
+/** The result of detection. A row adds the facts that its plan needs. */
+export interface Finding {
+  /** Undefined: only the result of the build shows it. */
+  readonly kind: KindName | undefined;
+  /** The facts by which it was recognized. */
+  readonly reason: string;
+  /** The user or the project says so. Otherwise it is a guess from a convention. */
+  readonly isDeclared?: boolean;
+}
+
+export interface Row<Found extends Finding = Finding> {
+  /** `--kind` keeps only the rows that can find that kind. */
+  readonly kinds: readonly KindName[];
+  /** Reads the project, and asks neither the cluster nor for tools. @returns undefined if it is of another kind */
+  detect(project: Project): Found | undefined | Promise<Found | undefined>;
+  /** Changes nothing. @throws BatonError `invalid-argument` if the project cannot be deployed */
+  plan(project: Project, found: Found): Recipe | Promise<Recipe>;
+}
+
+/** Describes the result of the steps. ./outputs.ts finds it. Paths are relative to the function's directory. */
+export type Output =
+  | { readonly type: 'module'; readonly file: string }
+  | { readonly type: 'lambda'; readonly handler: string }
+  | { readonly type: 'worker'; readonly file: string }
+  | { readonly type: 'site'; readonly place: string }
+  | { readonly type: 'built-site' }
+  | { readonly type: 'framework'; readonly slug: string }
+  | { readonly type: 'command' | 'given-command'; readonly command: readonly string[] }
+  | { readonly type: 'shell' | 'start-script'; readonly line: string }
+  | { readonly type: 'python'; readonly isDjango: boolean }
+  | { readonly type: 'functions-framework' }
+  | { readonly type: 'image' }
+  /** After these two, the built directory is detected again. */
+  | { readonly type: 'built-package' }
+  | { readonly type: 'custom-build' };
+
+/** The part of a plan that its row decides. */
+export interface Recipe {
+  /** The kind's name for this project, such as `SvelteKit`. */
+  readonly name: string;
+  readonly steps: Steps;
+  readonly output: Output;
+  /** For people: the files that are packaged. Default: the directory. */
+  readonly files?: string;
+  /** For people: how they are started. */
+  readonly start: string;
+  /** The declarations that it follows, as ./unused.ts names them. The scripts that its steps run need no entry. */
+  readonly uses?: readonly string[];
+}
+
+/** Plain data: it survives a round trip through JSON. */
+export interface ProjectPlan extends Recipe, Finding {}
 
 /** The part of wrangler's file that applies to a module. */
 export interface Worker extends Required<Pick<Implied, 'schedules'>> {
@@ -30,33 +84,6 @@ export type Start =
       /** The build's output contains the development dependencies that it imports. */
       readonly isBundled?: boolean;
     };
-
-export type Output = Start | { readonly kind: 'image'; readonly archive: string };
-
-export interface Recipe {
-  /** The kind's name for this project, such as `SvelteKit`. */
-  readonly name: string;
-  /** The facts by which it was recognized. */
-  readonly reason: string;
-  readonly steps: Steps;
-  /** For the plan: the files that are packaged. Default: the directory. */
-  readonly output?: string;
-  /** For the plan: how they are started. */
-  readonly start: string;
-  /**
-   * Called after the steps.
-   * @param built the work copy as a project; the project itself if there were no steps, and `copy` is undefined then
-   * @throws BatonError `invalid-argument` if the expected output is missing
-   */
-  result(built: Project, copy: WorkCopy | undefined): Output | Promise<Output>;
-}
-
-/**
- * Reads the project and changes nothing.
- * @returns undefined if the project is of another kind
- * @throws BatonError `invalid-argument` if it is of this kind and cannot be deployed
- */
-export type Kind = (project: Project) => Recipe | undefined | Promise<Recipe | undefined>;
 
 export function program(command: readonly string[]): Start & { readonly kind: 'program' } {
   return { kind: 'program', command, notices: [] };

@@ -4,131 +4,140 @@ import { dirname, extname, join, relative } from 'node:path';
 import { stepsForLine, stepsIfUnprepared } from '../builds/needed-steps.ts';
 import { hasNodePackages, nodeSteps } from '../builds/node-steps.ts';
 import { hasSteps, NO_STEPS, type Steps } from '../builds/step.ts';
+import { moduleHandler } from '../formats/lambda-handler.ts';
 import { findPackage } from '../node/installed-packages.ts';
-import { LISTEN_ON_PORT, listeningModule, selfListening } from '../node/listening-module.ts';
-import { exportOf, mainOf, MODULE_EXTENSIONS } from '../node/manifest.ts';
+import { LISTEN_ON_PORT, selfListening } from '../node/listening-module.ts';
 import { ModuleSyntax } from '../node/module-syntax.ts';
-import { statOf } from '../files/source.ts';
-import { fileCommand, isModuleFile, isRunnable, shell } from '../programs/start-command.ts';
-import { program, type Kind, type Recipe } from './kind.ts';
+import { fileCommand, isModuleFile, isRunnable, procfileLine } from '../programs/start-command.ts';
+import { procfileRecipe } from './commands.ts';
+import type { Finding, Recipe, Row } from './kind.ts';
 import type { Project } from './project.ts';
-import { builtSite, siteInPlace, siteRecipe } from './site.ts';
+import { firstModuleOf, serverModuleOf } from './servers.ts';
 
-/** Modules that a directory may begin with, in order of preference. */
-const FIRST_MODULES = ['index', 'main', 'handler', 'src/index', 'src/main'];
-/** Modules that mostly listen by themselves. */
-const SERVERS = ['server', 'app', 'src/server', 'src/app'];
-
-/** The file that package.json or a usual name makes the directory's first. */
-export function firstFileOf(project: Project): string | undefined {
-  const { directory, manifest } = project;
-  return mainOf(directory, manifest) ?? moduleNamed(project, FIRST_MODULES) ?? exportOf(directory, manifest);
+interface FoundFile extends Finding {
+  /** From the project's directory. */
+  readonly file: string;
 }
 
-/** Whether a module of a usual name listens on a port. */
-export function hasListeningModule(project: Project): boolean {
-  const modules = [firstFileOf(project), moduleNamed(project, SERVERS)];
-  return modules.some((file) => file !== undefined && listeningModule(file) !== undefined);
-}
-
-export const firstModule: Kind = async (project) => {
-  const first = firstFileOf(project);
-  if (first === undefined) return undefined;
-  const name = relative(project.directory, first);
-  if (!isModuleFile(first)) {
-    const result = (): ReturnType<typeof program> => program(fileCommand(name));
-    return { name: 'program', reason: `package.json names ${name}`, steps: NO_STEPS, start: name, result };
-  }
-  const isServer = (await selfListening(first)) !== undefined;
-  if (isServer && /\.[cm]?js$/.test(first) && hasOwnPackages(project)) return undefined;
-  const site = siteRecipe(project, first);
-  if (site !== undefined) return site;
-  const steps = await stepsIfUnprepared(project, first);
-  // The project's own compiler knows its options, and its own script how the result is started.
-  const isCompiled = isServer && steps.build.length > 0;
-  const hasCommand = startLineOf(project) !== undefined || project.has('Procfile');
-  const isLoadedByOthers =
-    hasCommand && !isServer && (await ModuleSyntax.of(first))?.mayExportHandler === false;
-  return (isCompiled && hasCommand) || isLoadedByOthers ? undefined : moduleRecipe(name, steps);
+export const firstModule: Row<FoundFile> = {
+  kinds: ['module', 'node', 'lambda', 'program'],
+  async detect(project) {
+    const first = await firstModuleOf(project);
+    if (first === undefined) return undefined;
+    const file = relative(project.directory, first);
+    if (!isModuleFile(first)) return { kind: 'program', reason: `package.json names ${file}`, file };
+    const reason = `${file} is the first module`;
+    if (project.request.kind === 'module') return { kind: 'module', reason, file };
+    if ((await selfListening(first)) !== undefined)
+      return /\.[cm]?js$/.test(first) && hasOwnPackages(project) ? undefined : { kind: 'node', reason, file };
+    const isLoadedByOthers =
+      hasCommand(project) && (await ModuleSyntax.of(first))?.mayExportHandler === false;
+    if (isLoadedByOthers) return undefined;
+    return { kind: (await moduleHandler(first)) === undefined ? 'module' : 'lambda', reason, file };
+  },
+  async plan(project, { kind, file }) {
+    if (kind === 'program')
+      return {
+        name: 'program',
+        steps: NO_STEPS,
+        output: { type: 'command', command: fileCommand(file) },
+        start: file,
+      };
+    const steps = await stepsIfUnprepared(project, join(project.directory, file));
+    // The project's own compiler knows its options, and its own command how the result is started.
+    if (kind === 'node' && steps.build.length > 0) {
+      const web = procfileLine(project.directory);
+      if (web !== undefined) return procfileRecipe(project, web);
+      const line = startLineOf(project);
+      if (line !== undefined) return scriptRecipe(project, line);
+    }
+    return moduleRecipe(file, steps);
+  },
 };
 
-export const startScript: Kind = async (project) => {
-  const line = startLineOf(project);
-  if (line === undefined) return undefined;
+export const startScript: Row<Finding & { readonly line: string }> = {
+  kinds: ['node'],
+  detect(project) {
+    const line = startLineOf(project);
+    if (line === undefined) return undefined;
+    return { kind: 'node', reason: 'package.json has a start script', isDeclared: true, line };
+  },
+  plan: (project, { line }) => scriptRecipe(project, line),
+};
+
+export const listeningServer: Row<FoundFile & { readonly readsPort: boolean }> = {
+  kinds: ['node'],
+  async detect(project) {
+    const server = await serverModuleOf(project);
+    const listening = server === undefined ? undefined : await selfListening(server);
+    if (server === undefined || listening === undefined) return undefined;
+    const file = relative(project.directory, server);
+    return { kind: 'node', reason: `${file} listens on a port`, file, readsPort: listening.readsPort };
+  },
+  async plan(project, { file, readsPort }) {
+    const steps = await stepsIfUnprepared(project, join(project.directory, file));
+    if (hasSteps(steps) && extname(file).includes('t')) return moduleRecipe(file, steps);
+    const command = ['node', ...(readsPort ? [] : LISTEN_ON_PORT), file];
+    return { name: 'Node application', steps, output: { type: 'command', command }, start: `node ${file}` };
+  },
+};
+
+export const serverModule: Row<FoundFile> = {
+  kinds: ['module', 'lambda'],
+  async detect(project) {
+    const server = await serverModuleOf(project);
+    if (server === undefined) return undefined;
+    const file = relative(project.directory, server);
+    const isLambda = project.request.kind !== 'module' && (await moduleHandler(server)) !== undefined;
+    return { kind: isLambda ? 'lambda' : 'module', reason: `${file} is the first module`, file };
+  },
+  plan: async (project, { file }) =>
+    moduleRecipe(file, await stepsIfUnprepared(project, join(project.directory, file))),
+};
+
+/** A package whose first module or page is the output of its build. */
+export const unbuiltPackage: Row = {
+  kinds: ['module', 'node', 'lambda', 'site'],
+  detect: (project) =>
+    project.mayBuild && project.script('build') !== undefined
+      ? { kind: undefined, reason: 'package.json has a build script' }
+      : undefined,
+  plan: async (project) => ({
+    name: 'Node package',
+    steps: await nodeSteps(project),
+    output: { type: 'built-package' },
+    start: 'detected after the build',
+  }),
+};
+
+function moduleRecipe(file: string, steps: Steps): Recipe {
+  return {
+    name: 'module',
+    steps,
+    output: { type: 'module', file },
+    files: `${file}, bundled with its imports`,
+    start: 'the handler or server in it',
+  };
+}
+
+async function scriptRecipe(project: Project, line: string): Promise<Recipe> {
   const steps = await stepsForLine(project, line);
-  if (!hasSteps(steps) && !isRunnable(project.directory, line)) return undefined;
   // NestJS's start script compiles the project again.
-  const chosen = (steps.build.length > 0 ? project.script('start:prod') : undefined) ?? line;
-  return {
-    ...{ name: 'Node application', reason: 'package.json has a start script', steps, start: chosen },
-    result(built, copy) {
-      // With its extension, a module that has a fixed port gets $PORT.
-      const isShort =
-        copy !== undefined && /^node [\w/-]+$/.test(chosen) && built.has(`${chosen.slice(5)}.js`);
-      return program(shell(built.directory, isShort ? `${chosen}.js` : chosen));
-    },
-  };
-};
-
-export const listeningServer: Kind = async (project) => {
-  const server = firstFileOf(project) ?? moduleNamed(project, SERVERS);
-  const listening = server === undefined ? undefined : await selfListening(server);
-  if (server === undefined || listening === undefined) return undefined;
-  const name = relative(project.directory, server);
-  const steps = await stepsIfUnprepared(project, server);
-  if (hasSteps(steps) && extname(name).includes('t')) return moduleRecipe(name, steps);
-  return {
-    ...{ name: 'Node application', reason: `${name} listens on a port`, steps, start: `node ${name}` },
-    result: () => program(['node', ...(listening.readsPort ? [] : LISTEN_ON_PORT), name]),
-  };
-};
-
-export const serverModule: Kind = async (project) => {
-  const server = firstFileOf(project) ?? moduleNamed(project, SERVERS);
-  if (server === undefined) return undefined;
-  return (
-    siteRecipe(project, server) ??
-    moduleRecipe(relative(project.directory, server), await stepsIfUnprepared(project, server))
-  );
-};
-
-/** A package whose first module is the output of its build. @param recipeOf recognizes the built directory */
-export function unbuiltPackage(recipeOf: (built: Project) => Promise<Recipe>): Kind {
-  return async (project) => {
-    if (!project.mayBuild || project.script('build') === undefined) return undefined;
-    return {
-      ...{ name: 'Node package', reason: 'package.json has a build script', steps: await nodeSteps(project) },
-      start: 'detected after the build',
-      async result(built) {
-        const first = firstFileOf(built);
-        const site = hasListeningModule(built)
-          ? undefined
-          : ((first === undefined ? builtSite(built) : undefined) ?? siteInPlace(built, first));
-        return site ?? (await recipeOf(built)).result(built, undefined);
-      },
-    };
-  };
+  const production = steps.build.length > 0 ? project.script('start:prod') : undefined;
+  const start = production ?? line;
+  const uses = [production === undefined ? 'script start' : 'script start:prod'];
+  return { name: 'Node application', steps, output: { type: 'start-script', line: start }, start, uses };
 }
 
-function moduleRecipe(name: string, steps: Steps): Recipe {
-  return {
-    ...{ name: 'module', reason: `${name} is the first module`, steps },
-    ...{ output: `${name}, bundled with its imports`, start: 'the handler or server in it' },
-    result: (built) => ({ kind: 'module', entry: join(built.directory, name) }),
-  };
+function hasCommand(project: Project): boolean {
+  return startLineOf(project) !== undefined || project.has('Procfile');
 }
 
 /** Undefined if its program is neither there nor about to be installed, as in a build without development tools. */
-function startLineOf(project: Project): string | undefined {
+export function startLineOf(project: Project): string | undefined {
   const line = project.script('start');
   const willInstall = project.isBuildAsked || (project.mayBuild && !hasNodePackages(project));
   return line !== undefined && (willInstall || isRunnable(project.directory, line)) ? line : undefined;
-}
-
-function moduleNamed({ directory }: Project, names: readonly string[]): string | undefined {
-  return names
-    .flatMap((name) => MODULE_EXTENSIONS.map((extension) => join(directory, name + extension)))
-    .find((file) => statOf(file)?.isFile() === true);
 }
 
 /** Those that lie above, as in a workspace, do not come along with the directory, but only in a bundle. */

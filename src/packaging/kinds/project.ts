@@ -5,9 +5,12 @@ import type { Machine } from '../../lib/machine.ts';
 import type { FormatKeys } from '../formats/keys.ts';
 import { manifestOf } from '../node/installed-packages.ts';
 import { readManifest, type ProjectManifest } from '../node/manifest.ts';
+import { pythonSources, type PythonSources } from '../python/sources.ts';
+import type { KindName } from './names.ts';
 
-/** The keys `build` and `dockerfile`, or their flags. */
+/** The keys `kind`, `build` and `dockerfile`, or their flags. */
 export interface BuildKeys {
+  readonly kind?: KindName | undefined;
   /** A shell command instead of the project's build; true: build even a prepared directory; false: never. */
   readonly build?: string | boolean | undefined;
   /** A path from the function's directory; true: its usual name. */
@@ -23,7 +26,19 @@ export interface Surroundings {
   readonly token?: string | undefined;
 }
 
+/** The revision that a deployment would replace. */
+export interface Deployed {
+  /** Undefined: the revision stores none. */
+  readonly kind: KindName | undefined;
+  /** A flag or a key chose its kind. */
+  readonly wasAsked: boolean;
+  /** `adapter`: JavaScript behind one of baton's adapters. */
+  readonly runtime: string;
+}
+
 export interface ProjectRequest extends BuildKeys {
+  /** Undefined: the function is new, or any kind may replace it. */
+  readonly deployed?: Deployed | undefined;
   /** argv from the command line or the key `command`; empty: none. */
   readonly command: readonly string[];
   readonly formatKeys?: FormatKeys | undefined;
@@ -38,6 +53,7 @@ export class Project {
   readonly directory: string;
   readonly request: ProjectRequest;
   #manifest: ProjectManifest | undefined;
+  #python: PythonSources | undefined;
   #surroundings: Promise<Surroundings> | undefined;
 
   constructor(shown: string, directory: string, request: ProjectRequest) {
@@ -69,6 +85,15 @@ export class Project {
   get packages(): ReadonlySet<string> {
     const { dependencies, devDependencies } = manifestOf(this.directory);
     return new Set(Object.keys({ ...dependencies, ...devDependencies }));
+  }
+
+  get python(): PythonSources {
+    return (this.#python ??= pythonSources(this.directory));
+  }
+
+  /** Whether the kind that is asked for, if any, agrees with it. */
+  allows(kind: KindName | undefined): boolean {
+    return kind === undefined || (this.request.kind ?? kind) === kind;
   }
 
   script(name: string): string | undefined {

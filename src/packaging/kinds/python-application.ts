@@ -1,24 +1,33 @@
 /** Flask, FastAPI, Django and plain Python scripts. */
-import { djangoCommand } from '../builds/django.ts';
 import { pythonSteps } from '../builds/python-steps.ts';
-import { pythonRun, pythonStart } from '../python/python.ts';
-import { program, type Kind } from './kind.ts';
-import { firstFileOf } from './node.ts';
+import { pythonRun } from '../python/python.ts';
+import type { PythonEntry } from '../python/sources.ts';
+import type { Finding, Row } from './kind.ts';
+import { startLineOf } from './node.ts';
+import { firstModuleOf } from './servers.ts';
 
-export const pythonApplication: Kind = async (project) => {
-  // As it would run with gunicorn, which a build installs.
-  const run = pythonRun(project.directory, undefined, () => true);
-  if (run === undefined || firstFileOf(project) !== undefined) return undefined;
-  const isDjango = project.has('manage.py') && run.server === 'gunicorn';
-  const servers = [...(run.server === undefined ? [] : [run.server]), ...(isDjango ? ['whitenoise'] : [])];
-  return {
-    name: isDjango ? 'Django' : 'Python application',
-    reason: `${run.file} has the application`,
-    steps: await pythonSteps(project, { servers, line: run.server === 'uvicorn' ? 'python -m uvicorn' : '' }),
-    start: `python ${run.line}`,
-    result({ directory }, copy) {
-      const django = isDjango && copy !== undefined ? djangoCommand(directory) : undefined;
-      return { ...program(django ?? []), ...(django === undefined && pythonStart(directory)) };
-    },
-  };
+export const pythonApplication: Row<Finding & { readonly entry: PythonEntry }> = {
+  kinds: ['python'],
+  async detect(project) {
+    const isAsked = project.request.kind === 'python';
+    if (!isAsked && (await firstModuleOf(project)) !== undefined) return undefined;
+    const { entry, isExamined } = project.python;
+    if (entry === undefined) return undefined;
+    // A script without any sign of a server is a tool, if the project says how it starts.
+    if (!isAsked && entry.type === 'script' && isExamined && startLineOf(project) !== undefined)
+      return undefined;
+    return { kind: 'python', reason: `${entry.file} has the application`, entry };
+  },
+  async plan(project, { entry }) {
+    // As it would run with gunicorn, which a build installs.
+    const { server, line } = pythonRun(project.directory, entry, () => true);
+    const isDjango = project.has('manage.py') && server === 'gunicorn';
+    const servers = [...(server === undefined ? [] : [server]), ...(isDjango ? ['whitenoise'] : [])];
+    return {
+      name: isDjango ? 'Django' : 'Python application',
+      steps: await pythonSteps(project, { servers, line: server === 'uvicorn' ? 'python -m uvicorn' : '' }),
+      output: { type: 'python', isDjango },
+      start: `python ${line}`,
+    };
+  },
 };

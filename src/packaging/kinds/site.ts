@@ -1,17 +1,24 @@
 /** Static files: a site that needs no build, or the output of one. */
 import { existsSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
+import { nodeSteps } from '../builds/node-steps.ts';
 import { NO_STEPS } from '../builds/step.ts';
 import { pagesDirectory, siteDirectory } from '../formats/site-directory.ts';
 import { ownFiles } from '../files/own-files.ts';
-import type { Kind, Recipe, Start } from './kind.ts';
+import { invalidPath } from '../files/source.ts';
+import type { Finding, Recipe, Row, Start } from './kind.ts';
 import type { Project } from './project.ts';
+import { declaredLine, hasOtherLanguage, hasPage, hasServer, pageScriptOf } from './servers.ts';
 
 /** Where builds usually write a site. */
 const OUTPUTS = ['dist', 'build', 'out', '_site', '.output/public'];
+const BUNDLERS = ['webpack', 'rollup', '@rspack/core', '@rsbuild/core'];
+export const FILE_SERVER = 'baton’s server for static files';
+
+type Site = Start & { readonly kind: 'site' };
 
 /** The site that a build has left. @param places to try first */
-export function builtSite(built: Project, places: readonly string[] = []): Start | undefined {
+export function builtSite(built: Project, places: readonly string[] = []): Site | undefined {
   // New pages in a site without a generator are only a part of it.
   const written = places.length === 0 && siteInPlace(built) !== undefined ? [] : writtenPlaces(built);
   const place = [...places, ...OUTPUTS, ...written].find(
@@ -29,31 +36,97 @@ function writtenPlaces({ directory, shown }: Project): readonly string[] {
     .map(dirname);
 }
 
-/** A site whose build has only added files to its pages, such as a style sheet. @param module as for `siteRecipe` */
-export function siteInPlace(built: Project, module?: string): Start | undefined {
+/** A site whose build has only added files to its pages, such as a style sheet. @param module it is a site only if its page loads this module */
+export function siteInPlace(built: Project, module?: string): Site | undefined {
   const directory = pagesDirectory(built.directory, module);
   return directory === undefined ? undefined : { kind: 'site', directory };
 }
 
-export const staticSite: Kind = (project) =>
-  typeof project.request.build === 'string' ? undefined : siteRecipe(project);
+interface FoundSite extends Finding {
+  /** From the project's directory. Undefined: packaging finds the directory that the key `assets` names. */
+  readonly place: string | undefined;
+}
 
-/** @param module a module that would otherwise run as a server. It is a site then only if its page loads that module */
-export function siteRecipe(project: Project, module?: string): Recipe | undefined {
-  const isNamed = module === undefined && project.request.formatKeys?.assets?.directory !== undefined;
-  // Packaging finds the directory that the key `assets` names.
-  const site =
-    siteDirectory(project.directory, module) ??
-    (isNamed && project.script('build') === undefined ? project.directory : undefined);
+export const staticSite: Row<FoundSite> = {
+  kinds: ['site'],
+  detect(project) {
+    const { directory, request } = project;
+    if (typeof request.build === 'string') return undefined;
+    const isAsItIs = request.kind === 'site' && !project.mayBuild;
+    const site = isAsItIs
+      ? (builtSite(project) ?? siteInPlace(project))?.directory
+      : siteDirectory(directory);
+    if (request.formatKeys?.assets?.directory === undefined) return foundSite(project, site);
+    if (site === undefined && project.script('build') !== undefined && !isAsItIs) return undefined;
+    return { kind: 'site', reason: 'it has assets, and no server', place: undefined };
+  },
+  plan: planSite,
+};
+
+/** A site whose script has the name of a first module. */
+export const pageWithScript: Row<FoundSite> = {
+  kinds: ['site'],
+  async detect(project) {
+    const script = pageScriptOf(project);
+    if (script === undefined || (await hasServer(project))) return undefined;
+    return foundSite(project, siteDirectory(project.directory, script));
+  },
+  plan: planSite,
+};
+
+function foundSite({ directory }: Project, site: string | undefined): FoundSite | undefined {
   if (site === undefined) return undefined;
-  const place = relative(project.directory, site);
+  const place = relative(directory, site);
+  return { kind: 'site', reason: `it has ${join(place, 'index.html')}`, place };
+}
+
+function planSite(_project: Project, { place }: FoundSite): Recipe {
   return {
-    ...{
-      name: 'static site',
-      reason: isNamed ? 'it has assets, and no server' : `it has ${join(place, 'index.html')}`,
-      steps: NO_STEPS,
-    },
-    ...{ output: isNamed ? 'the assets' : `${place || '.'}/`, start: 'baton’s server for static files' },
-    result: (built) => ({ kind: 'site', directory: join(built.directory, place) }),
+    name: 'static site',
+    steps: NO_STEPS,
+    output: { type: 'site', place: place ?? '' },
+    files: place === undefined ? 'the assets' : `${place || '.'}/`,
+    start: FILE_SERVER,
   };
+}
+
+/** A page whose scripts are bundled by a tool that the list of frameworks does not have. */
+export const bundledSite: Row = {
+  kinds: ['site'],
+  async detect(project) {
+    const bundler = BUNDLERS.find((name) => project.packages.has(name));
+    if (
+      bundler === undefined ||
+      !hasPage(project) ||
+      !project.mayBuild ||
+      project.script('build') === undefined
+    )
+      return undefined;
+    const isOwnLine = /webpack|rollup|rspack|rsbuild|\bserve\b|\bdev\b/.test(
+      declaredLine(project) ?? bundler,
+    );
+    if (
+      !isOwnLine ||
+      hasOtherLanguage(project) ||
+      (await hasServer(project, builtSite(project) !== undefined))
+    )
+      return undefined;
+    return { kind: 'site', reason: `package.json lists ${bundler}, and there is no server` };
+  },
+  plan: async (project) => ({
+    name: 'site',
+    steps: await nodeSteps(project, { isStatic: true }),
+    output: { type: 'built-site' },
+    files: 'the built site',
+    start: FILE_SERVER,
+  }),
+};
+
+export function bundledSiteStart(built: Project): Start {
+  const site = builtSite(built) ?? siteInPlace(built);
+  if (site !== undefined) return site;
+  throw invalidPath(
+    `${built.shown}: the build left no index.html`,
+    'make it write one, or give the start command after "--"',
+  );
 }

@@ -1,29 +1,35 @@
-/** The kinds of projects. A directory gets the recipe of the first kind that recognizes it. */
+/** The table of project kinds. A directory gets the plan of the first row that detects it. */
 import { commandStep, NO_STEPS } from '../builds/step.ts';
-import { foreignProjectError, openFaasHandlerError } from '../formats/foreign-files.ts';
 import { invalidPath } from '../files/source.ts';
+import { foreignProjectError, openFaasHandlerError } from '../formats/foreign-files.ts';
+import { demandSameKind } from './change.ts';
 import { givenCommand, procfile } from './commands.ts';
-import { askedDockerfile, dockerfile } from './dockerfile.ts';
-import { bundledSite, framework } from './frameworks.ts';
-import { functionsFramework } from './functions-framework.ts';
 import { executable, goModule } from './compiled.ts';
-import type { Kind, Recipe } from './kind.ts';
+import { askedDockerfile, dockerfile } from './dockerfile.ts';
+import { framework } from './frameworks.ts';
+import { functionsFramework } from './functions-framework.ts';
+import type { Finding, ProjectPlan, Row } from './kind.ts';
 import { namedLambda, pythonLambda } from './lambda.ts';
+import { KINDS } from './names.ts';
 import { firstModule, listeningServer, serverModule, startScript, unbuiltPackage } from './node.ts';
 import type { Project } from './project.ts';
 import { pythonApplication } from './python-application.ts';
-import { builtSite, staticSite } from './site.ts';
+import { bundledSite, pageWithScript, staticSite } from './site.ts';
 import { cloudflareWorker } from './worker.ts';
 
-const KINDS: readonly Kind[] = [
-  askedDockerfile,
-  givenCommand,
-  namedLambda,
+/** Flags and the keys of baton.yaml. */
+const GIVEN: readonly Row[] = [askedDockerfile, givenCommand, namedLambda];
+
+/**
+ * A row above `procfile` or `startScript` yields to that declaration, unless the declaration only starts the row's own tool, or the
+ * directory has a handler or an application that runs without it (docs/internals/adr/0055-packaging.md).
+ */
+const DETECTED: readonly Row[] = [
   cloudflareWorker,
-  openFaasHandler,
   framework,
   bundledSite,
   functionsFramework,
+  pageWithScript,
   firstModule,
   goModule,
   procfile,
@@ -35,48 +41,78 @@ const KINDS: readonly Kind[] = [
   serverModule,
   dockerfile,
   staticSite,
-  unbuiltPackage((built) => recipeOf(built)),
+  unbuiltPackage,
 ];
 
-/** @throws BatonError `invalid-argument`: nothing to run, or the project cannot be deployed as it is */
-export async function recipeOf(project: Project): Promise<Recipe> {
+/** A build command of the user's own may create something that a row detects. */
+const customBuild: Row = {
+  kinds: [],
+  detect: ({ request }) =>
+    typeof request.build === 'string' ? { kind: undefined, reason: 'a build command is given' } : undefined,
+  plan: () => ({
+    name: 'custom build',
+    steps: NO_STEPS,
+    output: { type: 'custom-build' },
+    start: 'detected after the build',
+  }),
+};
+
+interface Choice {
+  readonly row: Row;
+  readonly found: Finding;
+}
+
+/** @throws BatonError `invalid-argument`: nothing to run, or the project cannot be deployed as it is; `conflict`: a guess would change its kind */
+export async function projectPlan(project: Project): Promise<ProjectPlan> {
+  const choice = await choose(project);
+  if (choice === undefined) throw nothingToRun(project);
+  const { row, found } = choice;
+  const { kind, reason, isDeclared = false } = found;
+  if (!GIVEN.includes(row)) demandSameKind(project, found);
+  const plan = { ...(await row.plan(project, found)), kind, reason, isDeclared };
   const { build } = project.request;
-  const recipe = (await recognize(project)) ?? unknown(project);
-  if (build === false) return { ...recipe, steps: NO_STEPS };
-  if (typeof build !== 'string') return recipe;
-  return { ...recipe, steps: { ...recipe.steps, build: [commandStep(['sh', '-c', build])] } };
+  if (build === false) return { ...plan, steps: NO_STEPS };
+  if (typeof build !== 'string') return plan;
+  return { ...plan, steps: { ...plan.steps, build: [commandStep(['sh', '-c', build])] } };
 }
 
-async function openFaasHandler({ shown }: Project): Promise<undefined> {
-  const error = await openFaasHandlerError(shown);
-  if (error !== undefined) throw error;
+/** @returns undefined if the directory has nothing to run */
+export async function findingOf(project: Project): Promise<Finding | undefined> {
+  return (await choose(project))?.found;
 }
 
-async function recognize(project: Project): Promise<Recipe | undefined> {
-  for (const kind of KINDS) {
-    const recipe = await kind(project);
-    if (recipe !== undefined) return recipe;
+async function choose(project: Project): Promise<Choice | undefined> {
+  const { kind } = project.request;
+  const given = await firstOf(GIVEN, project);
+  if (given !== undefined && kind !== undefined && kind !== given.found.kind)
+    throw invalidPath(
+      `${project.shown}: the kind is set to ${kind}, but ${given.found.reason}`,
+      'remove one of them',
+    );
+  if (given !== undefined) return given;
+  const openFaas = kind === undefined ? await openFaasHandlerError(project.shown) : undefined;
+  if (openFaas !== undefined) throw openFaas;
+  const rows = DETECTED.filter(({ kinds }) => kind === undefined || kinds.includes(kind));
+  return firstOf([...rows, customBuild], project);
+}
+
+async function firstOf(rows: readonly Row[], project: Project): Promise<Choice | undefined> {
+  for (const row of rows) {
+    const found = await row.detect(project);
+    if (found !== undefined && (GIVEN.includes(row) || project.allows(found.kind))) return { row, found };
   }
   return undefined;
 }
 
-/** A build command of the user's own may create something that a kind recognizes. */
-function unknown(project: Project): Recipe {
-  if (typeof project.request.build !== 'string')
-    throw foreignProjectError(project.shown) ?? nothingToRun(project);
-  return {
-    ...{ name: 'custom build', reason: 'a build command is given', steps: NO_STEPS },
-    start: 'detected after the build',
-    async result(built) {
-      const recipe = await recognize(built);
-      const site = recipe === undefined || recipe.name === 'static site' ? builtSite(built) : undefined;
-      return site ?? (recipe ?? unknown(built)).result(built, undefined);
-    },
-  };
-}
-
 function nothingToRun(project: Project): Error {
-  const { shown, manifest } = project;
+  const { shown, manifest, request } = project;
+  if (request.kind !== undefined)
+    return invalidPath(
+      `${shown}: not a project of the kind ${request.kind}`,
+      `that kind needs ${KINDS[request.kind]}; --kind auto lets baton choose`,
+    );
+  const foreign = foreignProjectError(shown);
+  if (foreign !== undefined) return foreign;
   if (typeof manifest.main === 'string' && manifest.main !== '')
     return invalidPath(
       `${shown}: "main" in package.json names ${JSON.stringify(manifest.main)}, which does not exist`,

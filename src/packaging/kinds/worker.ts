@@ -4,41 +4,58 @@ import { basename, dirname, join, resolve } from 'node:path';
 import { stepsIfUnprepared } from '../builds/needed-steps.ts';
 import { nodeSteps } from '../builds/node-steps.ts';
 import { commandStep, NO_STEPS, type Steps } from '../builds/step.ts';
-import { builtWrangler, readWrangler, triggerOf, wranglerFile, type Wrangler } from '../formats/wrangler.ts';
+import {
+  builtWrangler,
+  readWrangler,
+  triggerOf,
+  wranglerEntries,
+  wranglerFile,
+  type Wrangler,
+} from '../formats/wrangler.ts';
 import { findModule } from '../node/manifest.ts';
 import { invalidPath, statOf } from '../files/source.ts';
-import type { Kind, Start } from './kind.ts';
+import type { Finding, Row, Start } from './kind.ts';
 import type { Project } from './project.ts';
+import { hasServer } from './servers.ts';
 
 /** Their own rows build them for Node, whatever wrangler's file says. */
 const FRAMEWORKS = ['next', 'nuxt', 'astro', '@sveltejs/kit'];
 /** Keys that change the code, and that baton's bundler does not read. */
 const NOT_APPLIED = ['define', 'alias'];
 
-export const cloudflareWorker: Kind = async (project) => {
-  const { shown, directory } = project;
-  const file = wranglerFile(directory);
-  if (file === undefined || hasOtherStart(project)) return undefined;
-  const wrangler = readWrangler(shown, file);
-  const { main, assets, pages_build_output_dir: pages } = wrangler.config;
-  if (main === undefined && assets === undefined && pages === undefined) return undefined;
-  if (pages !== undefined && project.has('functions'))
-    throw invalidPath(
-      `${join(shown, 'functions')}: baton does not run Pages Functions`,
-      'run npx wrangler pages functions build --outdir worker; in wrangler’s file, set main to worker/index.js, and assets.directory instead of pages_build_output_dir',
-    );
-  return {
-    ...{
+export const cloudflareWorker: Row<Finding & { readonly file: string }> = {
+  kinds: ['worker', 'site'],
+  async detect(project) {
+    const path = wranglerFile(project.directory);
+    const { kind: asked } = project.request;
+    if (path === undefined || (asked === undefined && hasOtherStart(project))) return undefined;
+    const { hasMain, hasAssets } = wranglerEntries(project.shown, path);
+    // A server may keep its pages on Cloudflare too.
+    if (!hasMain && (!hasAssets || (asked === undefined && (await hasServer(project))))) return undefined;
+    const file = basename(path);
+    const kind = hasMain || asked === 'worker' ? 'worker' : 'site';
+    return { kind, reason: `it has a ${file}`, isDeclared: hasMain, file };
+  },
+  async plan(project, { file }) {
+    const { shown, directory } = project;
+    const wrangler = readWrangler(shown, join(directory, file));
+    const { main, assets, pages_build_output_dir: pages } = wrangler.config;
+    if (pages !== undefined && project.has('functions'))
+      throw invalidPath(
+        `${join(shown, 'functions')}: baton does not run Pages Functions`,
+        'run npx wrangler pages functions build --outdir worker; in wrangler’s file, set main to worker/index.js, and assets.directory instead of pages_build_output_dir',
+      );
+    return {
       name: 'Cloudflare Worker',
-      reason: `it has a ${basename(file)}`,
       steps: await stepsOf(project, wrangler),
-    },
-    output: [main && `${main}, bundled with its imports`, (assets ?? pages) && 'the assets']
-      .filter(Boolean)
-      .join(', and '),
-    start: main === undefined ? 'a static site' : 'its fetch and scheduled handlers',
-    result: (built) => startOf(shown, builtWrangler(shown, join(built.directory, basename(file)))),
-  };
+      output: { type: 'worker', file },
+      files: [main && `${main}, bundled with its imports`, (assets ?? pages) && 'the assets']
+        .filter(Boolean)
+        .join(', and '),
+      start: main === undefined ? 'a static site' : 'its fetch and scheduled handlers',
+      uses: [`file ${file}`],
+    };
+  },
 };
 
 /** A project may keep wrangler's file beside a server for Node. */
@@ -62,7 +79,10 @@ async function stepsOf(project: Project, { config }: Wrangler): Promise<Steps> {
   return entry === undefined ? NO_STEPS : stepsIfUnprepared(project, entry);
 }
 
-function startOf(shown: string, { file, config }: Wrangler): Start {
+/** @param name of wrangler's file */
+export function workerStart(built: Project, name: string): Start {
+  const { shown } = built;
+  const { file, config } = builtWrangler(shown, join(built.directory, name));
   const { main, assets, vars, triggers, pages_build_output_dir: pages } = config;
   const missing = (key: string, path: string): Error =>
     invalidPath(

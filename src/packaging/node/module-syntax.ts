@@ -56,6 +56,15 @@ export class ModuleSyntax {
     );
   }
 
+  /** Whether it defines a `fetch`, or a function of a request, as a handler does and a page's script does not. */
+  get takesRequests(): boolean {
+    const keys = this.#collect(({ node }) => (node.type === 'Property' ? [nameOf(node) ?? ''] : []));
+    const hasFetch = keys.includes('fetch') || this.exports.includes('fetch');
+    return (
+      this.mayExportHandler && (hasFetch || this.signatures.some((one) => /^_?req(?:uest)?\b/.test(one)))
+    );
+  }
+
   /** The names of each function's parameters, joined by commas. */
   get signatures(): readonly string[] {
     return this.#collect(({ node }) => ('params' in node ? [node.params.map(nameOf).join()] : []));
@@ -102,5 +111,5 @@ function commonJsExports({ node, parent }: Place): readonly string[] {
     return [nameOf(parent.arguments[1]) ?? UNKNOWN];
   if (parent?.type !== 'AssignmentExpression' || parent.left !== node) return [UNKNOWN];
   if (parent.right.type !== 'ObjectExpression') return ['default'];
-  return [UNKNOWN, ...parent.right.properties.flatMap((one) => nameOf(one) ?? [])];
+  return parent.right.properties.map((one) => nameOf(one) ?? UNKNOWN);
 }

@@ -20,11 +20,11 @@ const BYTE_ORDER_MARK = '\u00EF\u00BB\u00BF';
 /** Heroku's format: https://devcenter.heroku.com/articles/procfile#procfile-format */
 export function procfileLine(directory: string): string | undefined {
   const file = join(directory, 'Procfile');
-  return existsSync(file) ? /^web:[ \t]*(.*\S)/m.exec(readTextFile(file))?.[1] : undefined;
+  return existsSync(file) ? /^[ \t]*web[ \t]*:[ \t]*(.*\S)/m.exec(readTextFile(file))?.[1] : undefined;
 }
 
 export function procfileProcesses(directory: string): readonly string[] {
-  return readTextFile(join(directory, 'Procfile')).match(/^[\w-]+(?=:)/gm) ?? [];
+  return readTextFile(join(directory, 'Procfile')).match(/(?<=^[ \t]*)[\w-]+(?=[ \t]*:)/gm) ?? [];
 }
 
 /** False if the line's program is neither on workers nor in the directory, as in a build without development tools. */

@@ -1,19 +1,13 @@
 /** How a Python web application is started: by the server that is installed for its kind. */
 import { execFileSync } from 'node:child_process';
-import { existsSync, readdirSync } from 'node:fs';
-import { basename, dirname, join, relative } from 'node:path';
+import { existsSync } from 'node:fs';
+import { dirname, join, relative } from 'node:path';
 import { readSourceText } from '../../config/text.ts';
 import { namesOf, requirementsOf } from '../builds/python-requirements.ts';
 import { GUNICORN } from './gunicorn.ts';
 import { ancestorsOf } from '../files/left-out.ts';
-import { entriesOf } from '../files/own-files.ts';
+import { ENVIRONMENTS, type PythonEntry, type PythonSources } from './sources.ts';
 
-const USUAL = ['main.py', 'app.py', 'wsgi.py', 'asgi.py', 'application.py', 'server.py'];
-const ENVIRONMENTS = ['.venv', 'venv', 'env'];
-const ASGI = /\b(?:FastAPI|Starlette|Quart|Litestar|get_asgi_application)\b/;
-const WSGI = /\b(?:Flask|Bottle|get_wsgi_application)\b/;
-const OBJECT = /^(app|application|api|server)\s*(?::[^=\n]+)?=[^=]/m;
-const FACTORY = /^def\s+(create_app|make_app)\s*\(/m;
 /** Prints which of the named packages are missing. The names in requirements.txt are those of distributions. */
 const MISSING = `import sys
 from importlib.metadata import distribution
@@ -21,30 +15,28 @@ for name in sys.argv[1:]:
     try: distribution(name)
     except Exception: print(name)`;
 
+const UNEXAMINED =
+  'warning: python3 is not installed here, so the code was not examined; if it needs gunicorn or uvicorn, install Python or give the command after "--"';
+
 export interface PythonStart {
   readonly command: readonly string[];
   readonly notices: readonly string[];
-}
-
-interface Application {
-  readonly file: string;
-  /** As Python imports it. */
-  readonly module: string;
-  readonly name: string;
-  readonly isFactory: boolean;
-  readonly isAsync: boolean;
 }
 
 /**
  * @param only a script that is deployed alone, without what lies beside it
  * @returns undefined if there is no Python application in the directory
  */
-export function pythonStart(directory: string, only?: string): PythonStart | undefined {
+export function pythonStart(
+  directory: string,
+  { entry, isExamined }: PythonSources,
+  only?: string,
+): PythonStart | undefined {
+  if (entry === undefined) return undefined;
   const environment = only === undefined ? pythonEnvironment(directory) : undefined;
   const python = environment === undefined ? 'python3' : `${environment}/bin/python`;
   const isInstalled = (name: string): boolean => missingPackages(directory, python, [name]).length === 0;
-  const run = pythonRun(directory, only, isInstalled);
-  if (run === undefined) return undefined;
+  const run = pythonRun(directory, entry, isInstalled, only === undefined);
   const requirements = only === undefined ? requirementsOf(directory) : undefined;
   const listed = requirements === undefined ? [] : namesOf(requirements);
   const missing = missingPackages(directory, python, [...new Set([...listed, ...run.needs])]);
@@ -57,6 +49,7 @@ export function pythonStart(directory: string, only?: string): PythonStart | und
   const fix = isPoetry ? 'python3 -m venv .venv && poetry install' : install;
   const build = environment === undefined && requirements !== undefined ? 'add --build, or ' : '';
   const notices = missing.length === 0 ? [] : [`${missing.join(', ')} not installed; ${build}run: ${fix}`];
+  if (!isExamined) notices.push(UNEXAMINED);
   const command = run.isScript ? [python, run.line] : ['sh', '-c', `exec ${python} ${run.line}`];
   return { command, notices };
 }
@@ -73,97 +66,38 @@ export function pythonEnvironment(directory: string): string | undefined {
 }
 
 export interface PythonRun {
-  /** The file by which it was recognized. */
-  readonly file: string;
   /** What follows `python`. */
   readonly line: string;
   readonly isScript?: boolean;
-  readonly readsPort?: boolean;
   /** The production server in the line. */
   readonly server?: string;
   /** The package that serves the application. */
   readonly needs: readonly string[];
 }
 
+/** @param isDirectory the whole directory is deployed, with its manage.py */
 export function pythonRun(
   directory: string,
-  only: string | undefined,
+  entry: PythonEntry,
   isInstalled: (name: string) => boolean,
-): PythonRun | undefined {
-  const script = (only === undefined ? USUAL : [only]).find((name) => startsItself(join(directory, name)));
-  if (script !== undefined) return { file: script, line: script, isScript: true, readsPort: true, needs: [] };
-  const application = findApplication(directory, only === undefined ? applicationFiles(directory) : [only]);
-  const file = application?.file ?? 'manage.py';
-  const object = `${application?.module}:${application?.name}`;
-  if (application?.isAsync === true) {
-    const factory = application.isFactory ? '--factory ' : '';
-    return {
-      file,
-      server: 'uvicorn',
-      line: `-m uvicorn ${factory}--host "$HOST" --port "$PORT" ${object}`,
-      needs: ['uvicorn'],
-    };
+  isDirectory = true,
+): PythonRun {
+  const development = { line: 'manage.py runserver --noreload "$HOST:$PORT"', needs: ['django'] };
+  if (entry.type === 'django') return development;
+  if (!('module' in entry)) return { line: entry.file, isScript: true, needs: [] };
+  const object = `${entry.module}:${entry.name}`;
+  if (entry.type === 'asgi') {
+    const line = `-m uvicorn ${entry.isFactory ? '--factory ' : ''}--host "$HOST" --port "$PORT" ${object}`;
+    return { server: 'uvicorn', line, needs: ['uvicorn'] };
   }
-  if (application !== undefined && isInstalled('gunicorn')) {
-    const call = application.isFactory ? '()' : '';
-    return {
-      file,
-      server: 'gunicorn',
-      line: `${GUNICORN} '${object}${call}'`,
-      needs: [],
-    };
-  }
-  if (only === undefined && existsSync(join(directory, 'manage.py')))
-    return { file, line: 'manage.py runserver --noreload "$HOST:$PORT"', needs: ['django'] };
-  if (application !== undefined)
-    return { file, line: `-m flask --app ${object} run --host "$HOST" --port "$PORT"`, needs: ['flask'] };
-  const plain = (only === undefined ? ['main.py', 'app.py'] : [only]).find((name) =>
-    existsSync(join(directory, name)),
-  );
-  return plain === undefined ? undefined : { file: plain, line: plain, isScript: true, needs: [] };
+  if (isInstalled('gunicorn'))
+    return { server: 'gunicorn', line: `${GUNICORN} '${object}${entry.isFactory ? '()' : ''}'`, needs: [] };
+  if (isDirectory && existsSync(join(directory, 'manage.py'))) return development;
+  return { line: `-m flask --app ${object} run --host "$HOST" --port "$PORT"`, needs: ['flask'] };
 }
 
 function textOf(file: string): string {
   return existsSync(file) ? readSourceText(file) : '';
-}
-
-/** A script that reads the port listens on it. */
-function startsItself(file: string): boolean {
-  return /\bPORT\b/.test(textOf(file));
-}
-
-/** Also those of a package, as in `app/main.py`, `flaskr/__init__.py` or, once it is installed, `src/shop/main.py`. */
-function applicationFiles(directory: string): readonly string[] {
-  const entries = readdirSync(directory, { withFileTypes: true });
-  const scripts = entries.filter((entry) => entry.isFile() && entry.name.endsWith('.py'));
-  const packages = entries.filter((entry) => entry.isDirectory() && !ENVIRONMENTS.includes(entry.name));
-  const within = ({ name }: { name: string }): readonly string[] =>
-    ['main.py', 'app.py', 'wsgi.py', '__init__.py'].map((file) => join(name, file));
-  const installed = entriesOf(join(directory, 'src'))
-    .filter((entry) => entry.isDirectory())
-    .map(({ name }) => ({ name: join('src', name) }));
-  return [
-    ...USUAL,
-    ...scripts.map(({ name }) => name).sort(),
-    ...packages.flatMap(within).sort(),
-    ...installed.flatMap(within).sort(),
-  ];
-}
-
-function findApplication(directory: string, files: readonly string[]): Application | undefined {
-  for (const file of files) {
-    const text = textOf(join(directory, file));
-    const isAsync = ASGI.test(text) || basename(file) === 'asgi.py';
-    if (!isAsync && !WSGI.test(text) && basename(file) !== 'wsgi.py') continue;
-    const module = file
-      .replace(/^src\/(?=.*\/)/, '')
-      .replace(/(?:\/__init__)?\.py$/, '')
-      .replaceAll('/', '.');
-    const found = OBJECT.exec(text) ?? FACTORY.exec(text);
-    if (found !== null)
-      return { file, module, name: found[1] ?? '', isFactory: found[0].startsWith('def'), isAsync };
-  }
-  return undefined;
 }
 
 function missingPackages(directory: string, python: string, names: readonly string[]): readonly string[] {

@@ -1,7 +1,8 @@
 /** Detects WSGI applications. They read only as much of a request body as its Content-Length announces (PEP 3333), so it is buffered for them. */
 import { readFileSync, statSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 import type { Packaged } from '../packaged.ts';
+import { PythonModules } from './probe.ts';
 
 const BUFFER_BODY_MIB = 16;
 const MAX_FILES = 32;
@@ -14,7 +15,6 @@ const ASGI_MODULE = /^(?:uvicorn|hypercorn|daphne|fastapi|starlette|quart|litest
 /** `http.server` is not WSGI, but cannot read a chunked body either. */
 const WSGI_MODULE =
   /^(?:wsgiref|flask|django|bottle|werkzeug|pyramid|falcon|cherrypy|cheroot|waitress|gunicorn|dash|gevent\.pywsgi|http\.server)\b/;
-const IMPORT = /^[ \t]*(?:from[ \t]+([\w.]+)[ \t]+import[ \t]+([\w, ]*)|import[ \t]+([\w., ]+))/gm;
 
 export interface WsgiDefaults {
   readonly bufferBodyMiB?: number;
@@ -52,7 +52,7 @@ function isWsgi(command: string, directory: string | undefined): boolean {
   const judgeCommand = (text: string): boolean | undefined => {
     if (ASGI_COMMAND.test(text)) return false;
     if (WSGI_COMMAND.test(text)) return true;
-    for (const [, module = ''] of text.matchAll(/-m +([\w.]+)/g)) addModule(files, '.', module);
+    for (const [, module = ''] of text.matchAll(/-m +([\w.]+)/g)) addModule(files, module);
     for (const [file] of text.matchAll(/[\w./-]+\.(?:py|sh)\b|\.\/[\w./-]+/g)) files.add(file);
     return undefined;
   };
@@ -63,28 +63,22 @@ function isWsgi(command: string, directory: string | undefined): boolean {
     const text = textOf(join(directory, file));
     if (text === undefined) continue;
     read++;
-    if (file.endsWith('.py') || /^#!.*python/.test(text)) verdict = judgePython(text, dirname(file), files);
+    if (file.endsWith('.py') || /^#!.*python/.test(text)) verdict = judgePython(directory, file);
     else if (file.endsWith('.sh') || text.startsWith('#!')) verdict = judgeCommand(text.replace(/#.*/g, ''));
   }
   return verdict === true;
 }
 
-/** @param files gets the files that the imports may name */
-function judgePython(text: string, folder: string, files: Set<string>): boolean | undefined {
-  const modules = [...text.matchAll(IMPORT)].flatMap(([, from, names = '', plain = '']) =>
-    from === undefined ? firstWords(plain) : [from, ...firstWords(names).map((name) => `${from}.${name}`)],
-  );
-  if (modules.some((module) => ASGI_MODULE.test(module))) return false;
-  if (modules.some((module) => WSGI_MODULE.test(module))) return true;
-  for (const module of modules) for (const base of [folder, '.']) addModule(files, base, module);
+function judgePython(directory: string, file: string): boolean | undefined {
+  for (const { imports } of new PythonModules(resolve(directory), [file]).loadedBy(file)) {
+    if (imports.some((name) => ASGI_MODULE.test(name))) return false;
+    if (imports.some((name) => WSGI_MODULE.test(name))) return true;
+  }
   return undefined;
 }
 
-const firstWords = (list: string): string[] =>
-  list.split(',').flatMap((item) => /[\w.]+/.exec(item)?.[0] ?? []);
-
-function addModule(files: Set<string>, base: string, module: string): void {
-  const path = join(base, ...module.split('.'));
+function addModule(files: Set<string>, module: string): void {
+  const path = join(...module.split('.'));
   for (const file of [`${path}.py`, join(path, '__init__.py'), join(path, '__main__.py')]) files.add(file);
 }
 
@@ -93,7 +87,7 @@ function textOf(file: string): string | undefined {
     const stat = statSync(file);
     return stat.isFile() && stat.size <= MAX_FILE_BYTES ? readFileSync(file, 'latin1') : undefined;
   } catch {
-    // Most imports name installed packages.
+    // Most words of a command name no file.
     return undefined;
   }
 }

@@ -28,7 +28,7 @@ it.for(examples)('%s', async ([name, example]) => {
   expect(now).toMatchObject(promised);
 });
 
-it('has one example for each snapshot', () => {
-  const names = examples.map(([name]) => `${name}.txt`);
-  expect(readdirSync(join(import.meta.dirname, 'snapshots')).sort()).toEqual(names.sort());
+it('has no snapshot without an example', () => {
+  const names = new Set(examples.map(([name]) => `${name}.txt`));
+  expect(readdirSync(join(import.meta.dirname, 'snapshots')).filter((file) => !names.has(file))).toEqual([]);
 });

@@ -337,6 +337,177 @@ go-beside-its-executable:
       - hello
       - main.go
     notices: []
+procfile-beside-vite-with-a-script:
+  "0.3":
+    runs: javascript index.mjs
+    files:
+      - index.mjs
+  "0.4":
+    plan:
+      - "Vite: package.json lists it; there is no lock file"
+      - "  for      PLATFORM"
+      - "  install  npm install --no-audit --no-fund --include=dev"
+      - "  build    npm run build"
+      - "  output   the built site"
+      - "  start    baton’s server for static files"
+procfile-that-serves-vite:
+  "0.3":
+    runs: program sh -c PATH="$PWD/node_modules/.bin:$PWD/.venv/bin:$PATH"; export PATH; exec npm start
+    files:
+      - Procfile
+      - index.html
+      - package.json
+  "0.4":
+    plan:
+      - "Vite: package.json lists it; there is no lock file"
+      - "  for      PLATFORM"
+      - "  install  npm install --no-audit --no-fund --include=dev"
+      - "  build    npm run build"
+      - "  output   the built site"
+      - "  start    baton’s server for static files"
+procfile-beside-next:
+  "0.3":
+    runs: program sh -c PATH="$PWD/node_modules/.bin:$PWD/.venv/bin:$PATH"; export PATH; exec python3 api.py
+    files:
+      - Procfile
+      - api.py
+      - package.json
+  "0.4":
+    plan:
+      - "Next.js: package.json lists it; there is no lock file"
+      - "  for      PLATFORM"
+      - "  install  npm install --no-audit --no-fund --include=dev"
+      - "  build    npm run build"
+      - "  output   .next/standalone/"
+      - "  start    node server.js"
+procfile-beside-a-library:
+  "0.3":
+    runs: javascript index.mjs
+    files:
+      - index.mjs
+  "0.4":
+    plan:
+      - "module: index.js is the first module; it needs no installation and no build"
+      - "  output   index.js, bundled with its imports"
+      - "  start    the handler or server in it"
+    runs: javascript index.mjs
+    files:
+      - index.mjs
+    notices: []
+procfile-beside-a-page-with-a-script:
+  "0.3":
+    runs: javascript index.mjs
+    files:
+      - index.mjs
+  "0.4":
+    plan:
+      - "static site: it has index.html; it needs no installation and no build"
+      - "  output   ./"
+      - "  start    baton’s server for static files"
+    runs: javascript .baton-adapter/main.mjs
+    files:
+      - .baton-adapter/formats.cjs
+      - .baton-adapter/main.mjs
+      - .baton-adapter/site/Procfile
+      - .baton-adapter/site/index.html
+      - .baton-adapter/site/main.js
+      - .baton-adapter/site/web.js
+    notices:
+      - single-page application of 4 files; open it by its host name, where links that start with / work
+handler-in-main-beside-vite:
+  "0.3":
+    runs: javascript index.mjs
+    files:
+      - index.mjs
+  "0.4":
+    plan:
+      - "Vite: package.json lists it; there is no lock file"
+      - "  for      PLATFORM"
+      - "  install  npm install --no-audit --no-fund --include=dev"
+      - "  build    npm run build"
+      - "  output   the built site"
+      - "  start    baton’s server for static files"
+pages-of-a-generator-in-go:
+  "0.3":
+    refused: "app: nothing to run in this directory (build it first: go build -o app . && baton deploy app)"
+  "0.4":
+    plan:
+      - "Cloudflare Worker: it has a wrangler.toml; it needs no installation and no build"
+      - "  output   the assets"
+      - "  start    a static site"
+    runs: javascript .baton-adapter/main.mjs
+    files:
+      - .baton-adapter/formats.cjs
+      - .baton-adapter/main.mjs
+      - .baton-adapter/site/index.html
+    notices:
+      - single-page application of 1 file; open it by its host name, where links that start with / work
+site-asked-beside-a-server:
+  "0.3":
+    refused: "no such key: kind"
+  "0.4":
+    plan:
+      - "Node application: server.js listens on a port; it needs no installation and no build"
+      - "  output   the directory"
+      - "  start    node server.js"
+    runs: program node server.js
+    files:
+      - public/index.html
+      - server.js
+    notices: []
+procfile-asked-beside-a-handler:
+  "0.3":
+    refused: "no such key: kind"
+  "0.4":
+    plan:
+      - "module: index.js is the first module; it needs no installation and no build"
+      - "  output   index.js, bundled with its imports"
+      - "  start    the handler or server in it"
+    runs: javascript index.mjs
+    files:
+      - index.mjs
+    notices: []
+module-asked-beside-a-worker:
+  "0.3":
+    refused: "no such key: kind"
+  "0.4":
+    refused: "app/wrangler.toml: main names edge/proxy.js, which does not exist (correct it, or build the project first)"
+python-asked-beside-a-handler:
+  "0.3":
+    refused: "no such key: kind"
+  "0.4":
+    plan:
+      - "module: index.js is the first module; it needs no installation and no build"
+      - "  output   index.js, bundled with its imports"
+      - "  start    the handler or server in it"
+    runs: javascript index.mjs
+    files:
+      - index.mjs
+    notices: []
+go-asked-without-a-module:
+  "0.3":
+    refused: "no such key: kind"
+  "0.4":
+    plan:
+      - "module: index.js is the first module; it needs no installation and no build"
+      - "  output   index.js, bundled with its imports"
+      - "  start    the handler or server in it"
+    runs: javascript index.mjs
+    files:
+      - index.mjs
+    notices: []
+kind-asked-with-a-command:
+  "0.3":
+    refused: "no such key: kind"
+  "0.4":
+    plan:
+      - "program: a command is given; it needs no installation and no build"
+      - "  output   the directory"
+      - "  start    node local.js"
+    runs: program node local.js
+    files:
+      - local.js
+    notices: []
 handler:
   "0.3":
     runs: javascript index.mjs
@@ -1181,6 +1352,53 @@ python-single-file:
     files:
       - main.py
     notices: []
+python-script-whose-server-is-imported:
+  "0.3":
+    runs: program python3 main.py
+    files:
+      - main.py
+      - web.py
+  "0.4":
+    plan:
+      - "AWS Lambda handler: main.py has a handler; it needs no installation and no build"
+      - "  output   the directory"
+      - "  start    main.handler"
+    runs: program python3 .baton-adapter/lambda.py main.handler 2.0 10485760
+    files:
+      - .baton-adapter/lambda.py
+      - main.py
+      - web.py
+    notices:
+      - AWS Lambda handler main.handler, with API Gateway’s payload format 2.0
+flask-from-a-factory-call:
+  "0.3":
+    runs: program sh -c exec python3 -m flask --app app:app run --host "$HOST" --port "$PORT"
+    files:
+      - app.py
+      - requirements.txt
+      - shop.py
+  "0.4":
+    plan:
+      - "Python application: app.py has the application"
+      - "  for      PLATFORM"
+      - "  install  uv pip install -r requirements.txt, for Python 3.11"
+      - "  install  uv pip install gunicorn"
+      - "  output   the directory"
+      - "  start    python -m gunicorn --timeout 0 --bind \"$HOST:$PORT\" 'app:app'"
+fastapi-in-newer-syntax:
+  "0.3":
+    runs: program sh -c exec python3 -m uvicorn --host "$HOST" --port "$PORT" main:app
+    files:
+      - main.py
+      - requirements.txt
+  "0.4":
+    plan:
+      - "Python application: main.py has the application"
+      - "  for      PLATFORM"
+      - "  install  uv pip install -r requirements.txt, for Python 3.11"
+      - "  install  uv pip install uvicorn"
+      - "  output   the directory"
+      - '  start    python -m uvicorn --host "$HOST" --port "$PORT" main:app'
 site:
   "0.3":
     refused: 'app: nothing to run in this directory (add an index.ts, index.js or main.py, a "main" in package.json, or give the start command after "--")'

@@ -17,6 +17,7 @@ handler-beside-a-start-script:
     local.js: &server |
       require('node:http').createServer((_, response) => response.end('hello')).listen(process.env.PORT);
 handler-beside-a-procfile:
+  runsAsIn: '0.3'
   files:
     Procfile: 'web: node local.js'
     index.js: *handler
@@ -27,11 +28,13 @@ handler-beside-a-page:
     index.js: *handler
     index.html: &page <h1>Hello</h1>
 handler-with-a-manual:
+  runsAsIn: '0.3'
   files:
     package.json: { scripts: { 'docs:build': vitepress build manual }, devDependencies: { vitepress: '1' } }
     src/main.ts: *handler
     manual/index.md: '# Manual'
 handler-with-the-functions-framework-for-development:
+  runsAsIn: '0.3'
   files:
     package.json: { devDependencies: { '@google-cloud/functions-framework': '3' } }
     index.js: *handler
@@ -41,6 +44,7 @@ handler-beside-a-worker:
     edge/proxy.js: "export default { fetch: () => new Response('edge') };"
     index.js: *handler
 procfile-beside-vite:
+  runsAsIn: '0.3'
   files:
     package.json: &vite { scripts: { build: vite build }, devDependencies: { vite: '6' } }
     Procfile: 'web: python3 backend/run.py'
@@ -52,6 +56,7 @@ shell-script-beside-vite:
     serve.sh: '#!/bin/sh'
     index.html: *page
 executable-beside-vite:
+  runsAsIn: '0.3'
   files:
     package.json: *vite
     serve: "\x7FELF"
@@ -71,11 +76,13 @@ flask-beside-vite:
       app = Flask(__name__)
     index.html: *page
 server-beside-pages:
+  runsAsIn: '0.3'
   files:
     wrangler.toml: pages_build_output_dir = "www"
     www/index.html: *page
     server.js: *server
 flask-beside-pages:
+  runsAsIn: '0.3'
   files:
     wrangler.toml: pages_build_output_dir = "www"
     www/index.html: *page
@@ -115,3 +122,73 @@ go-beside-its-executable:
     go.mod: module example.com/hello
     main.go: package main
     hello: "\x7FELF"
+procfile-beside-vite-with-a-script:
+  files:
+    package.json: *vite
+    Procfile: 'web: python3 backend/run.py'
+    backend/run.py: import http.server
+    index.html: <script type="module" src="/src/main.js"></script>
+    src/main.js: export default mount();
+procfile-that-serves-vite:
+  files:
+    package.json: { scripts: { build: vite build, start: vite preview }, devDependencies: { vite: '6' } }
+    Procfile: 'web: npm start'
+    index.html: *page
+procfile-beside-next:
+  runsAsIn: '0.3'
+  files:
+    package.json: { scripts: { build: next build }, dependencies: { next: '15' } }
+    Procfile: 'web: python3 api.py'
+    api.py: import http.server
+procfile-beside-a-library:
+  files:
+    Procfile: 'web: node web.js'
+    index.js: 'module.exports = { add: (a, b) => a + b };'
+    web.js: *server
+procfile-beside-a-page-with-a-script:
+  files:
+    Procfile: 'web: node web.js'
+    web.js: *server
+    index.html: <script src="main.js"></script>
+    main.js: document.title = 'Hello';
+handler-in-main-beside-vite:
+  runsAsIn: '0.3'
+  files:
+    package.json: *vite
+    index.html: *page
+    src/main.ts: "export default { fetch: () => new Response('hello') };"
+pages-of-a-generator-in-go:
+  runsAsIn: '0.4'
+  files:
+    wrangler.toml: pages_build_output_dir = "www"
+    www/index.html: *page
+    go.mod: module example.com/theme
+site-asked-beside-a-server:
+  keys: { kind: site }
+  files:
+    server.js: *server
+    public/index.html: *page
+procfile-asked-beside-a-handler:
+  keys: { kind: procfile }
+  files:
+    Procfile: 'web: node local.js'
+    index.js: *handler
+    local.js: *server
+module-asked-beside-a-worker:
+  keys: { kind: module }
+  files:
+    wrangler.toml: main = "edge/proxy.js"
+    index.js: *handler
+python-asked-beside-a-handler:
+  keys: { kind: python }
+  files:
+    index.js: *handler
+    main.py: print("a server")
+go-asked-without-a-module:
+  keys: { kind: go }
+  files:
+    index.js: *handler
+kind-asked-with-a-command:
+  keys: { kind: site, command: [node, local.js] }
+  files:
+    local.js: *server

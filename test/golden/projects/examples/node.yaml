@@ -94,6 +94,7 @@ start-script-with-a-prestart:
     setup.js: ''
     web.js: *server
 start-script-of-two-commands-on-a-newer-node:
+  runsAsIn: '0.3'
   files:
     package.json:
       engines: { node: '>=98' }

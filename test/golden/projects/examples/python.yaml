@@ -6,6 +6,7 @@ python-script:
       from http.server import HTTPServer, SimpleHTTPRequestHandler
       HTTPServer(("", int(os.environ["PORT"])), SimpleHTTPRequestHandler).serve_forever()
 python-script-with-a-signal-handler:
+  runsAsIn: '0.3'
   files:
     config.py: |
       import os
@@ -17,6 +18,7 @@ python-script-with-a-signal-handler:
       signal.signal(signal.SIGTERM, handler)
       socketserver.TCPServer(config.ADDRESS, socketserver.StreamRequestHandler).serve_forever()
 python-script-with-an-optional-import:
+  runsAsIn: '0.3'
   files:
     .python-version: '3.98'
     requirements.txt: ujson
@@ -132,3 +134,30 @@ python-single-file:
   path: main.py
   files:
     main.py: *script
+python-script-whose-server-is-imported:
+  runsAsIn: '0.3'
+  files:
+    web.py: *script
+    main.py: |
+      import web
+      def handler(event, data):
+          print(event)
+flask-from-a-factory-call:
+  files:
+    requirements.txt: flask
+    app.py: |
+      """The Flask application."""
+      from shop import build
+      app = build("production")
+    shop.py: |
+      from flask import Flask
+      def build(mode):
+          return Flask(mode)
+fastapi-in-newer-syntax:
+  files:
+    requirements.txt: fastapi
+    main.py: |
+      from fastapi import FastAPI
+      future statement that no Python parses:
+          pass
+      app = FastAPI()

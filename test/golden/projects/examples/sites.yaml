@@ -78,6 +78,7 @@ sveltekit:
     svelte.config.js: export default {};
     src/routes/+page.svelte: *page
 sveltekit-output-without-sources:
+  runsAsIn: '0.3'
   files:
     package.json:
       scripts: { build: vite build, start: node build }

@@ -1,0 +1,58 @@
+/** Refuses a directory with too many files by their names alone, before any of them is read or copied. */
+import { existsSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import { limits } from '../../lib/limits.ts';
+import { IGNORE_FILE, ignoreRules, isLeftOut } from '../files/left-out.ts';
+import { entriesOf, isDependencies } from '../files/own-files.ts';
+import { tooManyFiles } from './sizes.ts';
+
+/** Whether an entry, given by its absolute path, may stay out of the artifact. */
+type IsSkipped = (path: string, isDirectory: boolean) => boolean;
+
+/** @param isBuilt its build installs the packages anew, and does not get the hidden directories of tools */
+export function skippedOfProgram(home: string, isBuilt: boolean): IsSkipped {
+  const rules = existsSync(join(home, IGNORE_FILE)) ? ignoreRules(home, IGNORE_FILE) : undefined;
+  return (path, isDirectory) =>
+    rules?.of(path, isDirectory) === 'ignored' ||
+    (isBuilt && isDirectory && (basename(path).startsWith('.') || isDependencies(path)));
+}
+
+/**
+ * Counts only entries that would surely be packaged, so it follows no links. The exact count comes later.
+ * @throws BatonError `too-large`
+ */
+export function demandFewFiles(
+  shown: string,
+  home: string,
+  isSkipped: IsSkipped,
+  max: number = limits.unpackedFiles,
+): void {
+  // Rules take longer than names, and few directories need them.
+  if (countsOver(max, home, () => false) === undefined) return;
+  const counts = countsOver(max, home, isSkipped);
+  if (counts !== undefined) throw tooManyFiles(shown, counts, max);
+}
+
+/** By the first name of each path. @returns undefined if there are at most `max` */
+function countsOver(
+  max: number,
+  home: string,
+  isSkipped: IsSkipped,
+): ReadonlyMap<string, number> | undefined {
+  const counts = new Map<string, number>();
+  const queue = [{ directory: home, top: '' }];
+  let total = 0;
+  for (const { directory, top } of queue) {
+    for (const entry of entriesOf(directory)) {
+      const path = `${directory}/${entry.name}`;
+      const isDirectory = entry.isDirectory();
+      if (isSkipped(path, isDirectory) || (isDirectory && isLeftOut(path))) continue;
+      const place = top || (isDirectory ? `${entry.name}/` : './');
+      if (isDirectory) queue.push({ directory: path, top: place });
+      counts.set(place, (counts.get(place) ?? 0) + 1);
+      total++;
+    }
+    if (total > max) return counts;
+  }
+  return undefined;
+}

@@ -1,0 +1,104 @@
+/** Finds the output that a plan describes, once its steps have run. */
+import { join } from 'node:path';
+import { assert, unreachable } from '../../lib/assert.ts';
+import { djangoCommand } from '../builds/django.ts';
+import { imageArchive } from '../builds/image-step.ts';
+import type { WorkCopy } from '../builds/step.ts';
+import { namedHandler } from '../formats/lambda-handler.ts';
+import { inEnvironment, shell, withInstalledPrograms } from '../programs/start-command.ts';
+import { pythonEnvironment, pythonStart } from '../python/python.ts';
+import { demandSameKind } from './change.ts';
+import { frameworkStart } from './frameworks.ts';
+import { pythonFrameworkStart } from './functions-framework.ts';
+import { program, type Output, type ProjectPlan, type Start } from './kind.ts';
+import { lambdaStart } from './lambda.ts';
+import type { KindName } from './names.ts';
+import type { Project } from './project.ts';
+import { firstFileOf, hasListeningModule } from './servers.ts';
+import { builtSite, bundledSiteStart, siteInPlace } from './site.ts';
+import { findingOf, projectPlan } from './table.ts';
+import { workerStart } from './worker.ts';
+
+export interface Result {
+  readonly kind: KindName;
+  readonly start: Start | { readonly kind: 'image'; readonly archive: string };
+}
+
+/**
+ * @param built the work copy as a project; the project itself if there were no steps, and `copy` is undefined then
+ * @throws BatonError `invalid-argument` if the expected output is missing
+ */
+export async function resultOf(
+  plan: ProjectPlan,
+  built: Project,
+  copy: WorkCopy | undefined,
+): Promise<Result> {
+  const { kind, output } = plan;
+  if (output.type !== 'built-package' && output.type !== 'custom-build') {
+    assert(kind !== undefined, 'a plan whose output is known has a kind');
+    return { kind, start: await startOf(output, built, copy) };
+  }
+  const site = built.allows('site') ? await writtenSite(output.type, built) : undefined;
+  if (site === undefined) return resultOf(await projectPlan(built), built, undefined);
+  demandSameKind(built, { kind: 'site', reason: 'the build left an index.html' });
+  return { kind: 'site', start: site };
+}
+
+async function writtenSite(
+  type: 'built-package' | 'custom-build',
+  built: Project,
+): Promise<Start | undefined> {
+  if (built.request.kind === 'site') return builtSite(built) ?? siteInPlace(built);
+  if (type === 'custom-build')
+    return ((await findingOf(built))?.kind ?? 'site') === 'site' ? builtSite(built) : undefined;
+  if (hasListeningModule(built)) return undefined;
+  const first = firstFileOf(built);
+  return (first === undefined ? builtSite(built) : undefined) ?? siteInPlace(built, first);
+}
+
+function startOf(
+  output: Exclude<Output, { type: 'built-package' | 'custom-build' }>,
+  built: Project,
+  copy: WorkCopy | undefined,
+): Result['start'] | Promise<Result['start']> {
+  const { shown, directory } = built;
+  const isCopy = copy !== undefined;
+  switch (output.type) {
+    case 'module':
+      return { kind: 'module', entry: join(directory, output.file) };
+    case 'lambda':
+      return lambdaStart(namedHandler(shown, directory, output.handler), pythonEnvironment(directory));
+    case 'worker':
+      return workerStart(built, output.file);
+    case 'site':
+      return { kind: 'site', directory: join(directory, output.place) };
+    case 'built-site':
+      return bundledSiteStart(built);
+    case 'framework':
+      return frameworkStart(built, output.slug, isCopy);
+    case 'command':
+      return program(output.command);
+    case 'given-command': {
+      const command = inEnvironment(directory, output.command);
+      return program(isCopy ? withInstalledPrograms(directory, command) : command);
+    }
+    case 'shell':
+      return program(shell(directory, output.line));
+    case 'start-script': {
+      const { line } = output;
+      // With its extension, a module that has a fixed port gets $PORT.
+      const isShort = isCopy && /^node [\w/-]+$/.test(line) && built.has(`${line.slice('node '.length)}.js`);
+      return program(shell(directory, isShort ? `${line}.js` : line));
+    }
+    case 'python': {
+      const django = output.isDjango && isCopy ? djangoCommand(directory) : undefined;
+      return { ...program(django ?? []), ...(django === undefined && pythonStart(directory, built.python)) };
+    }
+    case 'functions-framework':
+      return pythonFrameworkStart(directory);
+    case 'image':
+      return { kind: 'image', archive: imageArchive(copy?.scratch ?? '') };
+    default:
+      return unreachable(output, 'output');
+  }
+}

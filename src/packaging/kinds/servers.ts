@@ -1,0 +1,139 @@
+/** Signs that a directory has code for a server, so that its pages or its site generator are not the whole project. */
+import { join, relative } from 'node:path';
+import { hasNodePackages } from '../builds/node-steps.ts';
+import { statOf } from '../files/source.ts';
+import { pagesDirectory } from '../formats/site-directory.ts';
+import { listeningModule } from '../node/listening-module.ts';
+import { exportOf, findModule, mainOf, MODULE_EXTENSIONS } from '../node/manifest.ts';
+import { ModuleSyntax } from '../node/module-syntax.ts';
+import { isRunnable, onlyProgram, procfileLine } from '../programs/start-command.ts';
+import type { Project } from './project.ts';
+
+/** Modules that a directory may begin with, in order of preference. */
+const FIRST_MODULES = ['index', 'main', 'handler', 'src/index', 'src/main'];
+/** Modules that mostly listen by themselves. */
+const SERVERS = ['server', 'app', 'src/server', 'src/app'];
+const RUNS_NODE = /\b(?:node|tsx|ts-node|nodemon) /;
+const RUNS_PYTHON =
+  /\b(?:gunicorn|uvicorn|hypercorn|daphne|waitress-serve|flask|python[\d.]* -m (?!http\.server))/;
+const STATIC_SERVER = /\bPORT\b|^(?:npx )?(?:serve|http-server|sirv)\b/;
+const RUNS_SCRIPT = /\b(?:yarn|pnpm|bun|npm)(?: run)? ([\w:-]+)/g;
+
+/** The file that package.json or a usual name makes the directory's first. */
+export function firstFileOf(project: Project): string | undefined {
+  const { directory, manifest } = project;
+  return mainOf(directory, manifest) ?? moduleNamed(project, FIRST_MODULES) ?? exportOf(directory, manifest);
+}
+
+/** The same, unless that file is a script for the browser. */
+export async function firstModuleOf(project: Project): Promise<string | undefined> {
+  const first = firstFileOf(project);
+  return first === undefined || (await isForBrowser(project, first)) ? undefined : first;
+}
+
+/** The first module, or else one with the name of a server. */
+export async function serverModuleOf(project: Project): Promise<string | undefined> {
+  const first = await firstModuleOf(project);
+  if (first !== undefined) return first;
+  const named = moduleNamed(project, SERVERS);
+  return named === undefined || (await isForBrowser(project, named)) ? undefined : named;
+}
+
+/** The script that a page loads: directly, or as the usual entry of a bundler. */
+export function pageScriptOf(project: Project): string | undefined {
+  const script = firstFileOf(project) ?? moduleNamed(project, SERVERS);
+  return script !== undefined && pagesDirectory(project.directory, script) !== undefined ? script : undefined;
+}
+
+export function hasPage(project: Project): boolean {
+  return (
+    project.packages.has('html-webpack-plugin') ||
+    ['.', 'src', 'public', 'dist'].some((at) => project.has(`${at}/index.html`))
+  );
+}
+
+/** Whether a module of a usual name listens on a port. */
+export function hasListeningModule(project: Project): boolean {
+  const modules = [firstFileOf(project), moduleNamed(project, SERVERS)];
+  return modules.some((file) => file !== undefined && listeningModule(file) !== undefined);
+}
+
+export async function hasHandler(project: Project): Promise<boolean> {
+  const first = await firstModuleOf(project);
+  return first !== undefined && (await ModuleSyntax.of(first))?.mayExportHandler === true;
+}
+
+/** The Procfile's web process, or else the start script, with the scripts that it runs in their places. */
+export function declaredLine(project: Project): string | undefined {
+  const line = procfileLine(project.directory) ?? project.script('start');
+  return line?.replaceAll(RUNS_SCRIPT, (written, name: string) => project.script(name) ?? written);
+}
+
+/** Whether the line runs a program or script of the project, or a Python server, and not just an installed tool such as `vite preview`. */
+export function runsOwnProgram(project: Project, line: string): boolean {
+  const isOwn = (word: string): boolean => {
+    const stat = word.includes('node_modules') ? undefined : statOf(join(project.directory, word));
+    return stat?.isFile() === true && (/\.(?:py|sh|rb|jar)$/.test(word) || (stat.mode & 0o111) !== 0);
+  };
+  const commands = line.split(/[;&|]+/).map((command) => command.trim().split(/\s+/));
+  // Earlier commands prepare the last, and later words are its arguments.
+  const words = commands.at(-1)?.filter((word) => !/^(?:-|\w+=|exec$)/.test(word)) ?? [];
+  const [program = '', argument = ''] = words;
+  const isInterpreter = /^(?:.*\/)?(?:python[\d.]*|sh|bash|ruby|java)$/.test(program);
+  const runsModule =
+    /^(?:bun|deno)$/.test(program) && words.some((word) => findModule(join(project.directory, word)));
+  return RUNS_PYTHON.test(line) || isOwn(isInterpreter ? argument : program) || runsModule;
+}
+
+/** Whether a bundler may only make the assets of a project in another language. */
+export function hasOtherLanguage(project: Project): boolean {
+  return (
+    project.request.kind !== 'site' &&
+    ['go.mod', 'composer.json', 'Gemfile'].some((name) => project.has(name))
+  );
+}
+
+/** `--kind site` overrules every sign. @param hasBuiltSite a static server in the start script has files to serve */
+export async function hasServer(project: Project, hasBuiltSite = false): Promise<boolean> {
+  if (project.request.kind === 'site') return false;
+  const { directory } = project;
+  const line = declaredLine(project) ?? '';
+  const servesBuild =
+    hasBuiltSite &&
+    STATIC_SERVER.test(line) &&
+    !project.isBuildAsked &&
+    hasNodePackages(project) &&
+    isRunnable(directory, line) &&
+    firstFileOf(project) === undefined;
+  return (
+    servesBuild ||
+    RUNS_NODE.test(line) ||
+    runsOwnProgram(project, line) ||
+    (project.python.entry?.type ?? 'script') !== 'script' ||
+    onlyProgram(directory) !== undefined ||
+    hasListeningModule(project) ||
+    (await hasHandler(project))
+  );
+}
+
+/** A page's entry may have a default export too, as in Svelte. */
+async function isForBrowser(project: Project, file: string): Promise<boolean> {
+  if (project.request.kind === 'module') return false;
+  if (pagesDirectory(project.directory, file) !== undefined) return true;
+  const isEntry = /^(?:src\/)?main\.[jt]sx?$/.test(relative(project.directory, file));
+  if (!isEntry || !hasPage(project) || !hasBundler(project) || listeningModule(file) !== undefined)
+    return false;
+  return (await ModuleSyntax.of(file))?.takesRequests !== true;
+}
+
+function moduleNamed({ directory }: Project, names: readonly string[]): string | undefined {
+  return names
+    .flatMap((name) => MODULE_EXTENSIONS.map((extension) => join(directory, name + extension)))
+    .find((file) => statOf(file)?.isFile() === true);
+}
+
+function hasBundler({ packages }: Project): boolean {
+  return [...packages].some((name) =>
+    /^(?:vite|parcel|webpack|rollup)$|^@(?:vue|angular|rspack|rsbuild)\//.test(name),
+  );
+}

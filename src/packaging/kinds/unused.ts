@@ -1,0 +1,160 @@
+/** Lists the scripts, processes and platform files that a project declares, and that its plan does not use. */
+import { join } from 'node:path';
+import { parse as parseToml } from 'smol-toml';
+import { readSourceText } from '../../config/text.ts';
+import { isMap } from '../../lib/objects.ts';
+import { procfileProcesses } from '../programs/start-command.ts';
+import type { ProjectPlan } from './kind.ts';
+import type { Project } from './project.ts';
+
+/** The files of other platforms, each with the kind that reads it, if there is one. */
+const PLATFORM_FILES: Readonly<Record<string, string | undefined>> = {
+  Dockerfile: 'dockerfile',
+  Containerfile: 'dockerfile',
+  'wrangler.json': 'worker',
+  'wrangler.jsonc': 'worker',
+  'wrangler.toml': 'worker',
+  ...Object.fromEntries(
+    [
+      'app.json',
+      'app.yaml',
+      'apprunner.yaml',
+      'compose.yaml',
+      'compose.yml',
+      'docker-compose.yaml',
+      'docker-compose.yml',
+      'firebase.json',
+      'fly.toml',
+      'heroku.yml',
+      'netlify.toml',
+      'nixpacks.toml',
+      'railpack.json',
+      'railway.json',
+      'railway.toml',
+      'render.yaml',
+      'runtime.txt',
+      'serverless.ts',
+      'serverless.yaml',
+      'serverless.yml',
+      'service.yaml',
+      'stack.yaml',
+      'stack.yml',
+      'template.yaml',
+      'template.yml',
+      'vercel.json',
+    ].map((name) => [name, undefined]),
+  ),
+};
+const PYTHON_SCRIPTS = [
+  ['pyproject.toml', 'project', 'scripts'],
+  ['pyproject.toml', 'tool', 'poetry', 'scripts'],
+  ['Pipfile', 'scripts'],
+] as const;
+const RUN_BY_INSTALL = ['preinstall', 'install', 'postinstall', 'prepare'];
+const RUNS_SCRIPT = /\b(?:npm|pnpm|yarn|bun)\b[^;&|]*|\b(?:run-[sp]|npm-run-all|concurrently) [^;&|]*/g;
+/** Scripts that other platforms run. The others, such as `test`, are for development. */
+const DEPLOYMENT_SCRIPT = /^(?:(?:pre|post)?start|(?:\w+-(?:post|pre)?)?build)$/;
+
+export interface Unused {
+  readonly type: 'script' | 'process' | 'file';
+  readonly name: string;
+  /** The file that declares it. */
+  readonly file: string;
+  /** How to get it, or what to do instead. */
+  readonly hint?: string;
+}
+
+export function unusedBy(project: Project, plan: ProjectPlan): readonly Unused[] {
+  // An image's build may use any of them.
+  const inFiles =
+    plan.kind === 'dockerfile' ? [] : [...nodeScripts(project, plan), ...pythonScripts(project, plan)];
+  const all = [...processes(project), ...inFiles, ...platformFiles(project, plan)];
+  return all.filter(({ type, name }) => plan.uses?.includes(`${type} ${name}`) !== true);
+}
+
+/** One line for each, but one for all scripts of a file that have no hint. */
+export function unusedLines(unused: readonly Unused[]): readonly string[] {
+  const plain = unused.filter(({ type, hint }) => type === 'script' && hint === undefined);
+  const scripts = [...new Set(plain.map(({ file }) => file))].map((file) => {
+    const names = plain.filter((one) => one.file === file).map(({ name }) => name);
+    return `${names.length === 1 ? 'script' : 'scripts'} ${names.join(', ')} in ${file}`;
+  });
+  const others = unused
+    .filter((one) => !plain.includes(one))
+    .map(({ type, name, file, hint }) => {
+      const subject = type === 'file' ? name : `${type} ${name} in ${file}`;
+      return hint === undefined ? subject : `${subject}; ${hint}`;
+    });
+  return [...others, ...scripts];
+}
+
+/** Whether it would matter on another platform, so that a deployment names it even when it prints no plan. */
+export function isNotable({ type, name, file }: Unused): boolean {
+  return type !== 'script' || (file === 'package.json' && DEPLOYMENT_SCRIPT.test(name));
+}
+
+function processes(project: Project): readonly Unused[] {
+  if (!project.has('Procfile')) return [];
+  const names = procfileProcesses(project.directory);
+  if (names.length === 0)
+    return [{ type: 'file', name: 'Procfile', file: 'Procfile', hint: 'write its line as "web: COMMAND"' }];
+  const hintOf = (name: string): string => {
+    if (name === 'web') return '--kind procfile runs it';
+    return name === 'release' ? 'run its command before you deploy' : 'only a web process can run';
+  };
+  return names.map((name) => ({ type: 'process', name, file: 'Procfile', hint: hintOf(name) }));
+}
+
+function nodeScripts(project: Project, plan: ProjectPlan): readonly Unused[] {
+  const { steps, start, uses = [] } = plan;
+  const names = Object.keys(project.manifest.scripts ?? {}).filter((name) => project.script(name));
+  const isInstalled = steps.install.some(({ shown }) => /\b(?:npm|pnpm|yarn|bun)\b/.test(shown));
+  const used = new Set(isInstalled ? RUN_BY_INSTALL : []);
+  const addRunBy = (line: string): void => {
+    const words = new Set((line.match(RUNS_SCRIPT) ?? []).flatMap((call) => call.split(/[\s"']+/)));
+    for (const name of names.filter((one) => words.has(one) || words.has(`npm:${one}`)))
+      for (const hook of ['pre', '', 'post']) used.add(hook + name);
+  };
+  for (const line of [start, ...steps.build.map(({ shown }) => shown)]) addRunBy(line);
+  for (const name of names) if (uses.includes(`script ${name}`)) used.add(name);
+  for (const name of used) addRunBy(project.script(name) ?? '');
+  const hintOf = (name: string): string | undefined => {
+    if (name === 'prestart' && used.has('start')) return 'add "-- npm start" to run it';
+    if (name === 'build' && (plan.kind === 'node' || plan.kind === 'module') && steps.build.length === 0)
+      return '--build runs it';
+    return name === 'start' && plan.kind === 'module' ? 'add "-- npm start" to run it' : undefined;
+  };
+  return names
+    .filter((name) => !used.has(name))
+    .map((name) => {
+      const hint = hintOf(name);
+      return { type: 'script', name, file: 'package.json', ...(hint !== undefined && { hint }) };
+    });
+}
+
+function pythonScripts(project: Project, { start }: ProjectPlan): readonly Unused[] {
+  return PYTHON_SCRIPTS.filter(([file]) => project.has(file)).flatMap(([file, ...path]) => {
+    const table = path.reduce((at: unknown, key) => (isMap(at) ? at[key] : undefined), tomlOf(project, file));
+    return Object.keys(isMap(table) ? table : {})
+      .filter((name) => !start.split(/[\s/]+/).includes(name))
+      .map((name): Unused => ({ type: 'script', name, file }));
+  });
+}
+
+/** The installation reports a file that is not TOML. */
+function tomlOf({ directory }: Project, file: string): unknown {
+  try {
+    return parseToml(readSourceText(join(directory, file)));
+  } catch {
+    return undefined;
+  }
+}
+
+function platformFiles(project: Project, plan: ProjectPlan): readonly Unused[] {
+  return Object.entries(PLATFORM_FILES)
+    .filter(([name]) => project.has(name))
+    .map(([name, kind]) => {
+      const isAlternative = kind !== undefined && kind !== plan.kind;
+      return { type: 'file', name, file: name, ...(isAlternative && { hint: `--kind ${kind} uses it` }) };
+    });
+}

@@ -1,0 +1,80 @@
+/** Facts about a project's Python modules. ./probe.py reads them from the syntax trees, so comments and docstrings do not count. */
+import { spawnSync } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { join, normalize } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { statOf } from '../files/source.ts';
+
+/** Imports are not followed beyond this many files. */
+const MAX_FILES = 100;
+const MAX_OUTPUT_BYTES = 64 * 1_048_576;
+
+export type Interface = 'wsgi' | 'asgi';
+
+export interface PythonModule {
+  /** Dotted names. `from a import b` gives both `a` and `a.b`, and a relative name keeps its dots. */
+  readonly imports: readonly string[];
+  /** Without those whose ImportError it catches. */
+  readonly requiredImports: readonly string[];
+  /** The project's files among its imports. */
+  readonly ownImports: readonly string[];
+  /** The names of its top-level functions. */
+  readonly functions: readonly string[];
+  /** Of a framework whose class it names. */
+  readonly interface: Interface | null;
+  /** A top-level variable or factory with a usual name. */
+  readonly application: {
+    readonly name: string;
+    readonly isFactory: boolean;
+    /** The class or function that creates it, and that framework's interface. */
+    readonly maker: string;
+    readonly interface: Interface | null;
+  } | null;
+  /** The name of its Lambda handler. */
+  readonly handler: string | null;
+  readonly readsPort: boolean;
+  readonly startsServer: boolean;
+  readonly hasMainBlock: boolean;
+}
+
+export class PythonModules {
+  /** False if this machine has no `python3`. No module is known then. */
+  readonly isExamined: boolean;
+  readonly #modules: ReadonlyMap<string, PythonModule>;
+
+  /** Also examines the project's modules that these import. @param files paths from the directory; they need not exist */
+  constructor(directory: string, files: readonly string[]) {
+    const present = [...new Set(files.map(normalize))].filter((file) =>
+      statOf(join(directory, file))?.isFile(),
+    );
+    const found = present.length === 0 ? {} : probe(directory, present);
+    this.isExamined = found !== undefined;
+    this.#modules = new Map(Object.entries(found ?? {}));
+  }
+
+  /** Undefined if the file is missing, or is not Python. */
+  get(file: string): PythonModule | undefined {
+    return this.#modules.get(normalize(file));
+  }
+
+  /** The module and the project's modules that it imports, the nearest first. */
+  loadedBy(file: string): readonly PythonModule[] {
+    const files = new Set([file]);
+    for (const one of files) for (const other of this.get(one)?.ownImports ?? []) files.add(other);
+    return [...files].flatMap((one) => this.get(one) ?? []);
+  }
+}
+
+function probe(directory: string, files: readonly string[]): Record<string, PythonModule> | undefined {
+  const at = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
+  // The second path is for code that runs from its sources.
+  const script = [at('../../../processes/probe.py'), at('./probe.py')].find(existsSync) ?? '';
+  const { status, stdout } = spawnSync('python3', ['-IS', script], {
+    // In the project, a version manager would follow .python-version.
+    cwd: '/',
+    input: JSON.stringify([directory, files, MAX_FILES]),
+    encoding: 'utf8',
+    maxBuffer: MAX_OUTPUT_BYTES,
+  });
+  return status === 0 ? (JSON.parse(stdout) as Record<string, PythonModule>) : undefined;
+}

@@ -1,0 +1,117 @@
+/** Finds the application, the server script or the Lambda handler among a directory's Python modules. */
+import { existsSync } from 'node:fs';
+import { basename, join, resolve } from 'node:path';
+import { entriesOf } from '../files/own-files.ts';
+import { PythonModules, type Interface } from './probe.ts';
+
+const USUAL = ['main.py', 'app.py', 'wsgi.py', 'asgi.py', 'application.py', 'server.py'];
+const IN_PACKAGES = ['main.py', 'app.py', 'wsgi.py', '__init__.py'];
+/** AWS's default is `lambda_function.lambda_handler`. */
+const LAMBDA_FILE = 'lambda_function.py';
+const HANDLER_FILES = [LAMBDA_FILE, 'app.py', 'main.py', 'handler.py', 'index.py'];
+export const ENVIRONMENTS: readonly string[] = ['.venv', 'venv', 'env'];
+
+export interface Application {
+  readonly type: Interface;
+  readonly file: string;
+  /** As Python imports it. */
+  readonly module: string;
+  readonly name: string;
+  readonly isFactory: boolean;
+}
+
+export type PythonEntry =
+  | Application
+  | { readonly type: 'django'; readonly file: 'manage.py' }
+  /** A `server` starts a server by itself. Of a `script`, that is not known. */
+  | { readonly type: 'server' | 'script'; readonly file: string };
+
+export interface PythonSources {
+  readonly entry: PythonEntry | undefined;
+  /** FILE.FUNCTION. An application that also has a server, such as FastAPI with Mangum, has none. */
+  readonly handler: { readonly file: string; readonly name: string } | undefined;
+  /** The same, whatever else the directory has. */
+  readonly anyHandler: PythonSources['handler'];
+  /** False if this machine has no `python3`. Only the names of files count then. */
+  readonly isExamined: boolean;
+}
+
+/** @param only a script that is deployed alone, without what lies beside it */
+export function pythonSources(directory: string, only?: string): PythonSources {
+  const files = only === undefined ? applicationFiles(directory) : [only];
+  const modules = new PythonModules(resolve(directory), files);
+  const present = (names: readonly string[]): readonly string[] =>
+    (only === undefined ? names : [only]).filter((name) => existsSync(join(directory, name)));
+  const anyHandler = handlerOf(modules, present(HANDLER_FILES));
+  const scripts = present(['main.py', 'app.py']);
+  const hasDjango = only === undefined && existsSync(join(directory, 'manage.py'));
+  const as = (type: 'server' | 'script', file: string | undefined): PythonEntry | undefined =>
+    file === undefined ? undefined : { type, file };
+  const entry =
+    as(
+      'server',
+      present(USUAL).find((file) => startsOnPort(modules, file)),
+    ) ??
+    files.map((file) => applicationIn(modules, file)).find((one) => one !== undefined) ??
+    (hasDjango ? ({ type: 'django', file: 'manage.py' } as const) : undefined) ??
+    as(
+      'server',
+      scripts.slice(0, 1).find((file) => loadsServer(modules, file)),
+    ) ??
+    as('script', scripts[0]);
+  const isServed = entry !== undefined && entry.type !== 'script';
+  return { entry, handler: isServed ? undefined : anyHandler, anyHandler, isExamined: modules.isExamined };
+}
+
+/** Also those of a package, as in `app/main.py`, `flaskr/__init__.py` or, once it is installed, `src/shop/main.py`. */
+function applicationFiles(directory: string): readonly string[] {
+  const scripts = entriesOf(directory).filter((entry) => entry.name.endsWith('.py'));
+  const inPackages = (parent: string): readonly string[] =>
+    entriesOf(join(directory, parent))
+      .filter((entry) => entry.isDirectory() && !ENVIRONMENTS.includes(join(parent, entry.name)))
+      .flatMap(({ name }) => IN_PACKAGES.map((file) => join(parent, name, file)))
+      .sort();
+  return [...USUAL, ...scripts.map(({ name }) => name).sort(), ...inPackages(''), ...inPackages('src')];
+}
+
+/** A script that reads the port listens on it, unless it only defines an application or a handler. */
+function startsOnPort(modules: PythonModules, file: string): boolean {
+  const module = modules.get(file);
+  if (module?.readsPort !== true) return false;
+  const isOnlyDefined = module.handler !== null || applicationIn(modules, file) !== undefined;
+  return module.startsServer || module.hasMainBlock || !isOnlyDefined;
+}
+
+/** The server or its port may be in a module that the script imports. A handler's server on a fixed port is for local tests. */
+function loadsServer(modules: PythonModules, file: string): boolean {
+  const loaded = modules.loadedBy(file);
+  const readsPort = loaded.some((one) => one.readsPort);
+  const startsServer = loaded.some((one) => one.startsServer);
+  return modules.get(file)?.handler === null ? readsPort || startsServer : readsPort && startsServer;
+}
+
+function applicationIn(modules: PythonModules, file: string): Application | undefined {
+  const own = modules.get(file);
+  if (own === undefined || own.application === null) return undefined;
+  const { name, isFactory, maker } = own.application;
+  const ofName = ({ 'asgi.py': 'asgi', 'wsgi.py': 'wsgi' } as const)[basename(file)];
+  const ofFactory = modules.loadedBy(file).find((one) => one.functions.includes(maker))?.interface;
+  const type =
+    ofName === 'asgi' ? ofName : (own.application.interface ?? own.interface ?? ofFactory ?? ofName);
+  if (type === undefined) return undefined;
+  const module = file
+    .replace(/^src\/(?=.*\/)/, '')
+    .replace(/(?:\/__init__)?\.py$/, '')
+    .replaceAll('/', '.');
+  return { type, file, module, name, isFactory };
+}
+
+/** Of a file that could not be examined, only AWS's default is found. */
+function handlerOf(modules: PythonModules, files: readonly string[]): PythonSources['handler'] {
+  for (const file of files) {
+    const module = modules.get(file);
+    const name = module === undefined && file === LAMBDA_FILE ? 'lambda_handler' : module?.handler;
+    if (typeof name === 'string') return { file, name: `${basename(file, '.py')}.${name}` };
+  }
+  return undefined;
+}
