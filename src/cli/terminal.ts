@@ -25,12 +25,12 @@ export interface Terminal {
   readonly ticker?: Ticker | undefined;
 }
 
-const ticker = new Ticker();
+const ticker = new Ticker(isatty(2));
 
 export const terminal: Terminal = {
   out: (text) => void process.stdout.write(text),
   err(text) {
-    ticker.onOutput();
+    ticker.onOutput(text);
     process.stderr.write(text);
   },
   ticker,

@@ -31,10 +31,17 @@ export async function withPulls<T>(
 async function tell(context: Context, client: ApiClient, name: string, signal: AbortSignal): Promise<void> {
   const ask = { kinds: ['pulling'], function: name };
   let page = await client.call('listEvents', { ...ask, after: 0, afterTerm: 0, limit: 1 });
+  let lastStep = '';
   for (;;) {
     await sleep(systemClock, EVERY_MS, signal);
     if (signal.aborted) return;
     page = await client.call('listEvents', { ...ask, after: page.seq, afterTerm: page.term, limit: 1 });
-    for (const { message } of page.rows) context.progress(`${name}: ${message}`);
+    for (const { message } of page.rows) {
+      const step = message.replaceAll(/[\d.]+/g, '');
+      // A log gets one line for each step, not for each new figure.
+      if (step !== lastStep || context.terminal.ticker?.isTerminal === true)
+        context.progress(`${name}: ${message}`);
+      lastStep = step;
+    }
   }
 }
