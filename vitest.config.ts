@@ -34,6 +34,7 @@ const SHARED = e2e(
   'habits',
   'metrics',
   'previews',
+  'remembered',
   'routes',
   'shop',
 );

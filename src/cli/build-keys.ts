@@ -1,9 +1,18 @@
-/** The keys `build` and `dockerfile` of a project file, and the flags that override them. They stay on the client. */
+/** The keys `kind`, `build` and `dockerfile` of a project file, and the flags that override them. */
 import type { Command } from 'commander';
+import { isKindName, KINDS } from '../packaging/kinds/names.ts';
 import type { BuildKeys } from '../packaging/kinds/project.ts';
 import { usage } from './flags.ts';
 
+const KIND_NAMES = `${Object.keys(KINDS).join(', ')}, or auto`;
+
+export interface GivenBuildKeys extends BuildKeys {
+  /** `--kind auto`: baton chooses as for a new function. */
+  readonly isAuto?: boolean;
+}
+
 export interface BuildFlags {
+  readonly kind?: string;
   readonly build?: boolean;
   readonly buildCommand?: string;
   readonly dockerfile?: boolean;
@@ -12,17 +21,33 @@ export interface BuildFlags {
 export function addBuildOptions(command: Command): Command {
   return command
     .optionsGroup('Build:')
+    .option(
+      '--kind <kind>',
+      `take the directory for this kind of project: ${KIND_NAMES}, which also drops the stored build flags`,
+    )
     .option('--build', 'install and build, even if the directory would run as it is')
     .option('--no-build', 'take the directory as it is, without installing or building')
     .option('--build-command <command>', 'build with this shell command instead of the project’s build');
 }
 
 /** Only the keys that a flag sets. @throws BatonError `invalid-argument` */
-export function buildKeysOf({ build, buildCommand, dockerfile }: BuildFlags): BuildKeys {
+export function buildKeysOf({ kind, build, buildCommand, dockerfile }: BuildFlags): GivenBuildKeys {
   if (build === false && buildCommand !== undefined)
     throw usage('--build-command', 'cannot be combined with --no-build', 'remove one of them');
   const chosen = buildCommand ?? build;
-  return { ...(chosen !== undefined && { build: chosen }), ...(dockerfile === true && { dockerfile }) };
+  return {
+    ...(kind !== undefined && kindKeys(kind, '--kind')),
+    ...(chosen !== undefined && { build: chosen }),
+    ...(dockerfile === true && { dockerfile }),
+  };
+}
+
+/** @param place the flag or the key. @throws BatonError `invalid-argument` */
+export function kindKeys(kind: unknown, place: string): GivenBuildKeys {
+  const name = typeof kind === 'string' ? kind.toLowerCase() : kind;
+  if (name === 'auto') return { kind: undefined, isAuto: true };
+  if (isKindName(name)) return { kind: name };
+  throw usage(place, `${JSON.stringify(kind)} is not a kind of project`, `use ${KIND_NAMES}`);
 }
 
 /** @throws BatonError `invalid-argument` that names the key */

@@ -1,4 +1,4 @@
-/** The keys `assets` and `lambda`, which stay on the client, and the keys that a function's format adds to its document. */
+/** The keys `assets` and `lambda`, which only the client reads, and the keys that a function's format adds to its document. */
 import { z } from 'zod';
 import { SCHEDULED_PATH } from '../lib/formats.ts';
 import { isMap } from '../lib/objects.ts';
@@ -81,7 +81,7 @@ export function formatKeysOf(document: Document, where: string, from: string): F
 }
 
 /**
- * Without a project file a function keeps its settings, but the cluster does not store these keys.
+ * Without a project file a function keeps its settings, but a revision without the key `packaging` does not store these.
  * @throws BatonError `invalid-argument` if this deployment would drop one unasked
  */
 export function demandRepeatedKeys(
@@ -100,7 +100,7 @@ export function demandRepeatedKeys(
   const refusal = (key: string, value: string): Error =>
     usage(
       key,
-      'missing: the last deployment had it, and the cluster does not store it',
+      'missing: the last deployment had it, and its revision does not store it',
       `repeat --set ${key}=${value}, or drop it with --set ${key}-; a baton.yaml would keep it`,
     );
   if (before?.hasAssets === true && now?.hasAssets !== true && !isGiven('assets'))

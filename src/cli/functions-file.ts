@@ -7,9 +7,9 @@ import { basename, dirname, extname, join, relative, resolve } from 'node:path';
 import { canonicalDocument } from '../api/client/client.ts';
 import { readTextFile } from '../config/text.ts';
 import { isMap } from '../lib/objects.ts';
-import type { BuildKeys } from '../packaging/kinds/project.ts';
+import type { Deployed } from '../packaging/kinds/project.ts';
 import { foreignFileError } from '../packaging/formats/foreign-files.ts';
-import { writtenBuildKeys } from './build-keys.ts';
+import { kindKeys, writtenBuildKeys, type GivenBuildKeys } from './build-keys.ts';
 import { defaultName, imageFunctionName } from './default-name.ts';
 import { parseVariables } from './env-file.ts';
 import { usage } from './flags.ts';
@@ -31,9 +31,20 @@ export interface Described {
   readonly fileVariables?: Readonly<Record<string, string>>;
   /** All files that it was read from. They are not packaged unasked. */
   readonly settingFiles?: readonly string[];
-  readonly buildKeys?: BuildKeys;
+  readonly buildKeys?: GivenBuildKeys;
+  /** Undefined: the cluster was not asked. */
+  readonly earlier?: Earlier;
   /** Prefix that names the place in errors. */
   readonly where: string;
+}
+
+/** The facts about a deployed function that its next deployment needs. */
+export interface Earlier {
+  readonly deployed: Deployed | undefined;
+  /** The artifact of a revision that has no `packaging`. */
+  readonly plainArtifact: string | undefined;
+  /** False while a replica could not store the key. */
+  readonly isStorable: boolean;
 }
 
 const PROJECT_FILES = ['baton.yaml', 'baton.yml'];
@@ -109,6 +120,12 @@ function describe(content: unknown, where: string, base: string, ownPath: string
   if (!isMap(content))
     throw usage(where, 'not a function document', 'write KEY: value, as in docs/reference/function-keys.md');
   const written = Object.fromEntries(Object.entries(content).filter(([key]) => !isExtension(key)));
+  // Besides the type of the document, `kind` may name the kind of the project.
+  const hasCode =
+    written['path'] !== undefined ||
+    (ownPath !== undefined && (written['image'] ?? written['artifact']) === undefined);
+  const kind = hasCode && written['kind'] !== 'Function' ? written['kind'] : undefined;
+  if (kind !== undefined) delete written['kind'];
   const {
     path: given,
     build,
@@ -151,7 +168,12 @@ function describe(content: unknown, where: string, base: string, ownPath: string
     path,
     base,
     where: `${where}: `,
-    ...(hasBuildKeys && { buildKeys: writtenBuildKeys(build, dockerfile, where) }),
+    ...((hasBuildKeys || kind !== undefined) && {
+      buildKeys: {
+        ...writtenBuildKeys(build, dockerfile, where),
+        ...(kind !== undefined && kindKeys(kind, `${where}: kind`)),
+      },
+    }),
   };
 }
 

@@ -11,6 +11,7 @@ import { wsgiDefaults, type WsgiDefaults } from '../packaging/python/wsgi.ts';
 import type { Context } from './context.ts';
 import { formatKeysOf, withImplied, withoutFormatKeys } from './format-keys.ts';
 import { byteProgress, workProgress } from './progress.ts';
+import { packagingOf } from './remembered.ts';
 import type { Change } from './settings.ts';
 import { clusterSurroundings, localSurroundings } from './surroundings.ts';
 import { printable } from './terminal.ts';
@@ -37,9 +38,11 @@ export async function prepare(
   const written = withoutFormatKeys(described.document);
   const document = withImplied(written, packaged?.implied, (key) => written[key] !== undefined);
   const defaults = packaged === undefined ? {} : wsgiDefaults(document, packaged, described.path);
+  // An uploaded artifact keeps the key that its document has.
+  const stored = packaged && { packaging: packagingOf(described, packaged) };
   const prepared = {
     ...described,
-    document: { ...document, ...defaults, ...packaged?.keys },
+    document: { ...document, ...defaults, ...packaged?.keys, ...stored },
     packaged,
     defaults,
   };
@@ -71,7 +74,10 @@ export function pathRequest(described: Described, path: string, options: Prepare
   return {
     ...{ surroundings: () => localSurroundings(document), onLine: () => undefined },
     ...{ ...options, ...buildKeys, path, settingFiles, formatKeys: formatKeysOf(document, where, base) },
-    ...{ command: commandOf(described), env: document['env'], origin: originOf(path) },
+    command: commandOf(described),
+    env: document['env'],
+    origin: originOf(path),
+    deployed: described.earlier?.deployed,
   };
 }
 

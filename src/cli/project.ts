@@ -4,8 +4,8 @@ import { basename, dirname, extname, relative } from 'node:path';
 import type { Command } from 'commander';
 import type { ApiClient } from '../api/client/client.ts';
 import { functionName } from '../lib/ids.ts';
-import type { BuildKeys } from '../packaging/kinds/project.ts';
 import { findAbove } from './ancestors.ts';
+import type { GivenBuildKeys } from './build-keys.ts';
 import { usage } from './flags.ts';
 import { functionsIn, projectFileIn, YAML_EXTENSIONS, type Described } from './functions-file.ts';
 import { originOf } from './origin.ts';
@@ -17,7 +17,7 @@ export interface Overrides {
   /** argv of a program; empty: not given. */
   readonly command: readonly string[];
   readonly changes: readonly Change[];
-  readonly buildKeys?: BuildKeys;
+  readonly buildKeys?: GivenBuildKeys;
 }
 
 /**

@@ -38,6 +38,8 @@ const DERIVED: Readonly<Record<string, string>> = {
   envFile: 'use --env-file',
   build: 'use --build-command, --build or --no-build',
   dockerfile: 'use --dockerfile',
+  kind: 'use --kind',
+  packaging: 'use --kind and the build flags; --kind auto drops them',
   runtime: 'omit it: it is derived from the path',
   artifact: 'omit it: it is built from the path',
   artifactBytes: 'omit it: it is derived from the path',

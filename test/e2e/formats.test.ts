@@ -17,7 +17,7 @@ it('serves a static site without its hidden files', async () => {
   expect((await http(urlOf('formats-site/.env'))).status).toBe(404);
 });
 
-it('runs a Lambda handler beside assets, which the next deployment must not forget', async () => {
+it('runs a Lambda handler beside assets, which the next deployment keeps', async () => {
   const directory = project({
     'index.mjs': `export const handler = async () => ({ statusCode: 401, body: 'no' });`,
     'public/a.txt': 'file',
@@ -26,7 +26,6 @@ it('runs a Lambda handler beside assets, which the next deployment must not forg
   await cluster.json(...deploy, '--set', 'assets=public');
   expect(await http(urlOf('formats-lambda/a.txt'))).toMatchObject({ status: 200, body: 'file' });
   expect(await http(urlOf('formats-lambda/'))).toMatchObject({ status: 401, body: 'no' });
-  expect(await cluster.baton(...deploy)).toMatchObject({
-    stderr: expect.stringContaining('--set assets-') as string,
-  });
+  await cluster.json(...deploy);
+  expect(await http(urlOf('formats-lambda/a.txt'))).toMatchObject({ status: 200, body: 'file' });
 });

@@ -129,6 +129,7 @@ const scaling = {
     z.string().refine(isLabelKey, LABEL_KEY_HINT),
     z.string().refine(isLabelValue, LABEL_VALUE_HINT),
   ),
+  packaging: z.string().max(limits.commandWordChars).optional(),
 } satisfies Schemas<FunctionSpec['scaling']>;
 
 const functionDocument = z.strictObject({

@@ -4,6 +4,7 @@ import type { Surroundings } from '../../packaging/kinds/project.ts';
 import type { Context } from '../context.ts';
 import type { Described } from '../functions-file.ts';
 import { deployOptions, pathRequest } from '../prepare.ts';
+import { recall } from '../remembered.ts';
 import type { Change } from '../settings.ts';
 import { localSurroundings } from '../surroundings.ts';
 import { printable } from '../terminal.ts';
@@ -17,7 +18,8 @@ export async function printPlans(
 ): Promise<void> {
   const { planLines, planOf } = await import('../../packaging/package-path.ts');
   const rows = [];
-  for (const described of functions) {
+  for (const given of functions) {
+    const described = await recall(context, given, { changes, isPlan: true });
     const { document, path } = described;
     const name = String(document.name);
     if (path === undefined) {

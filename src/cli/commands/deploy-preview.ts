@@ -116,7 +116,10 @@ export async function deployPreview(
     const buildKeys = move(original, { ...one.buildKeys }) as BuildKeys;
     return { ...one, document: move(original, one.document), ...(one.buildKeys && { buildKeys }) };
   });
-  const prepared = await prepareAll(context, moved, flags.platform);
+  const prepared = await prepareAll(context, moved, flags.platform, {
+    changes: overrides.changes,
+    replica: flags.replica,
+  });
   return context.withClient(async (client) => {
     const preview: Preview = {
       name,

@@ -19,6 +19,7 @@ import type { Packaged } from '../../packaging/packaged.ts';
 import { deployOptions, pathRequest } from '../prepare.ts';
 import { working } from '../progress.ts';
 import { pathAndCommand, projectFunctions, targetOf, undescribed, type Overrides } from '../project.ts';
+import { packagingOf, recall } from '../remembered.ts';
 import { addSettingOptions, type SettingFlags } from '../setting-flags.ts';
 import { changedSettings, changesOf } from '../settings.ts';
 import type { UserCommand } from '../user-command.ts';
@@ -213,12 +214,14 @@ async function deployTarget(
   }
   const target = targetOf(path);
   if (target.kind === 'project') return deployProject(context, target.file, overrides, flags);
-  const described = codeAt(target.path, overrides, flags);
+  const recalling = { changes: overrides.changes, replica: flags.replica };
+  const described = await recall(context, codeAt(target.path, overrides, flags), recalling);
   const options = deployOptions(context, described, flags.platform, overrides.changes);
   const { packagePath } = await import('../../packaging/package-path.ts');
   const packageWith = (env: unknown): Promise<Packaged> =>
     packagePath({ ...pathRequest(described, target.path, options), env });
-  const code = { packaged: await packageWith(undefined), path: described.path, packageWith };
+  const packaged = await packageWith(undefined);
+  const code = { packaged, path: described.path, packageWith, packaging: packagingOf(described, packaged) };
   return [await deployPackaged(context, code, String(described.document.name), overrides, flags)];
 }
 
@@ -268,6 +271,7 @@ async function deployProject(
       settingFiles: [...(one.settingFiles ?? []), ...(flags.envFile ?? [])],
     })),
     flags.platform,
+    { replica: flags.replica },
   );
   return context.withClient(async (client) => {
     const deployed = await putFunctions(context, client, prepared, flags, overrides.changes);
@@ -282,7 +286,7 @@ async function deployProject(
 
 async function deployPackaged(
   context: Context,
-  code: Pick<Wanted, 'packaged' | 'path' | 'packageWith'>,
+  code: Pick<Wanted, 'packaged' | 'path' | 'packageWith' | 'packaging'>,
   defaultTo: string,
   { name: given = defaultTo, changes, command }: Overrides,
   flags: DeployFlags,

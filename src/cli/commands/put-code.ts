@@ -39,6 +39,8 @@ export interface Wanted {
   readonly path: string | undefined;
   /** Packages it again, for these variables; undefined: an image. */
   readonly packageWith?: (env: unknown) => Promise<Packaged>;
+  /** The value of that key of the revision. */
+  readonly packaging?: string | undefined;
   readonly command: readonly string[];
   readonly flags: PutFlags;
 }
@@ -116,7 +118,7 @@ function isGiven(changes: readonly Change[], key: string): boolean {
 
 /** @throws BatonError `invalid-argument` that names the key */
 function documentOf(
-  { name, changes, packaged, command }: Wanted,
+  { name, changes, packaged, packaging, command }: Wanted,
   current: FunctionMessage | undefined,
 ): Record<string, unknown> {
   const inForce = current?.spec && documentFromWire(current.spec);
@@ -125,12 +127,13 @@ function documentOf(
   if (packaged.keys.runtime !== 'image') delete inForce?.['user'];
   if (inForce !== undefined && hasWsgiDefault(inForce, packaged.keys.runtime))
     delete inForce['bufferBodyMiB'];
-  demandRepeatedKeys(inForce, packaged.keys, changes);
+  if (inForce?.['packaging'] === undefined) demandRepeatedKeys(inForce, packaged.keys, changes);
   const changed = withoutFormatKeys(changedSettings(inForce, changes));
   const document: Record<string, unknown> = {
     ...withImplied(changed, packaged.implied, (key) => isGiven(changes, key)),
     name,
     ...packaged.keys,
+    packaging,
   };
   if (current !== undefined && isRouted(document)) demandRevisions(current);
   parseFunctionDocument(document);

@@ -16,6 +16,7 @@ import { deployOptions, prepare, type Prepared } from '../prepare.ts';
 import { deploying } from '../progress.ts';
 import { confirmStagedSecrets } from '../staged-secrets.ts';
 import { confirmRemovals } from '../removed-variables.ts';
+import { recall, type RecallOptions } from '../remembered.ts';
 import { demandSecrets } from '../required-secrets.ts';
 import type { Change } from '../settings.ts';
 import { replacedValueWarnings } from '../variable-warnings.ts';
@@ -41,11 +42,14 @@ export async function prepareAll(
   context: Context,
   described: readonly Described[],
   platform: string | undefined,
+  options: RecallOptions = {},
 ): Promise<readonly Prepared[]> {
   demandDistinct(described);
   const prepared: Prepared[] = [];
-  for (const one of described)
+  for (const given of described) {
+    const one = await recall(context, given, options);
     prepared.push(await prepare(one, platformOf(platform), deployOptions(context, one, platform)));
+  }
   for (const { document, packaged } of prepared)
     tellNotices(context, String(document.name), [
       ...noticesOf(document, packaged),

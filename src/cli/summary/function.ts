@@ -28,6 +28,7 @@ const NOT_SETTINGS = new Set([
   'artifact',
   'artifactBytes',
   'entry',
+  'packaging',
   'command',
   'image',
   'env',

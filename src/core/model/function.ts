@@ -163,6 +163,8 @@ export interface ScalingSpec {
   readonly placement: PlacementStrategy | 'default';
   /** Sorted by name. A worker must have all of these labels. */
   readonly selector: readonly Label[];
+  /** The kind and the build keys of its deployment, for the command line. It is in this part because no other process needs it. */
+  readonly packaging?: string | undefined;
 }
 
 export interface FunctionSpec {

@@ -92,6 +92,7 @@ const TABLE: { readonly [Part in SpecPart]: Rows<FunctionSpec[Part]> } = {
     burstCapacity: ORIGINAL,
     placement: ORIGINAL,
     selector: ORIGINAL,
+    packaging: { since: 'packagingKey' },
   },
 };
 

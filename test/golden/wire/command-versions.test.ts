@@ -69,6 +69,7 @@ it.each([
   [5, { keepPausedMs: 0 }],
   [8, { clone: true }],
   [9, { clone: true, allowSharedRandomness: true }],
+  [9, { packaging: '{}' }],
   [5, { loadBalancing: 'cookie' }],
   [1, { secrets: [] }],
   [6, { secrets: ['A'] }],

@@ -32,6 +32,18 @@ export interface TestReplica {
 }
 
 const SCALE = { ready: 1, starting: 0, desired: 1, load: 2, reason: 'min 1' };
+const DATA_PLANE = {
+  id: 'dp',
+  live: true,
+  caller: 'http://dp',
+  peer: '',
+  domain: '',
+  endpointSeq: 0,
+  specIndex: 0,
+  inFlight: 0,
+  queued: 0,
+  heardMsAgo: 0,
+};
 
 export async function startReplica(access: Partial<GrpcServerOptions> = {}): Promise<TestReplica> {
   const state = new MetadataState();
@@ -83,7 +95,9 @@ export async function startReplica(access: Partial<GrpcServerOptions> = {}): Pro
     tokens: { hasAny: () => state.tokens.size > 0, find: async (hash: Digest) => state.tokens.byHash(hash) },
     backlogs: () => new Map(),
     clusterVersion: () => 0,
-    triggers: () => ({ deployed: async () => [] }),
+    term: () => undefined,
+    hosts: { problems: () => [] },
+    triggers: () => ({ deployed: async () => [], failing: () => [] }),
     leading: () => ({
       functionActivity: () => new Map(),
       canary: () => undefined,
@@ -92,7 +106,8 @@ export async function startReplica(access: Partial<GrpcServerOptions> = {}): Pro
       scales: () =>
         state.records().flatMap(({ revisions }) => revisions.map(({ id }) => ({ revision: id, ...SCALE }))),
       scale: () => ({ ...SCALE, decision: undefined, beginsWith: 0, waitingFor: [], change: undefined }),
-      dataPlanes: () => [{ live: true, caller: 'http://dp' }],
+      workers: () => [],
+      dataPlanes: () => [DATA_PLANE],
     }),
     uploadArtifact: async (content: AsyncIterable<Uint8Array>) => {
       const hash = createHash('sha256');

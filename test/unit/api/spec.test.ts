@@ -60,6 +60,7 @@ const everything: FunctionDocument = {
   keepPausedMs: 3_600_000,
   clone: true,
   allowSharedRandomness: true,
+  packaging: '{"kind":"dockerfile"}',
   timeoutMs: 1,
   queueTimeoutMs: 2,
   concurrency: 3,

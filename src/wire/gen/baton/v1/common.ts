@@ -113,6 +113,7 @@ export interface ScalingSpec {
   readonly burstCapacity: number;
   readonly placement: string;
   readonly selector: readonly Label[];
+  readonly packaging?: string | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -551,6 +552,7 @@ function createBaseScalingSpec(): ScalingSpec {
     burstCapacity: 0,
     placement: "",
     selector: [],
+    packaging: undefined,
     _unknownFields: {},
   };
 }
@@ -604,6 +606,9 @@ export const ScalingSpec: MessageFns<ScalingSpec> = {
     }
     for (const v of message.selector) {
       Label.encode(v!, writer.uint32(130).fork()).join();
+    }
+    if (message.packaging !== undefined) {
+      writer.uint32(6082).string(message.packaging);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -755,6 +760,14 @@ export const ScalingSpec: MessageFns<ScalingSpec> = {
             }
 
             message.selector.push(Label.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 760: {
+            if (tag !== 6082) {
+              break;
+            }
+
+            message.packaging = reader.string();
             continue;
           }
         }

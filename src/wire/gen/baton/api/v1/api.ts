@@ -322,6 +322,10 @@ export interface FunctionDocument {
   readonly allowSharedRandomness?:
     | boolean
     | undefined;
+  /** The kind of project and the build flags of the deployment. Only the command line reads it. */
+  readonly packaging?:
+    | string
+    | undefined;
   /**
    * The keys that belong to the function and not to a revision, such as `routes`, with their values as in JSON. In JSON and YAML they are
    * keys of the document itself. Absent in a deployment: all stay as they are.
@@ -4365,6 +4369,7 @@ function createBaseFunctionDocument(): FunctionDocument {
     keepPausedMs: undefined,
     clone: undefined,
     allowSharedRandomness: undefined,
+    packaging: undefined,
     settings: undefined,
     secrets: [],
     _unknownFields: {},
@@ -4514,6 +4519,9 @@ export const FunctionDocument: MessageFns<FunctionDocument> = {
     }
     if (message.allowSharedRandomness !== undefined) {
       writer.uint32(5048).bool(message.allowSharedRandomness);
+    }
+    if (message.packaging !== undefined) {
+      writer.uint32(6082).string(message.packaging);
     }
     if (message.settings !== undefined) {
       Struct.encode(Struct.wrap(message.settings), writer.uint32(802).fork()).join();
@@ -4927,6 +4935,14 @@ export const FunctionDocument: MessageFns<FunctionDocument> = {
             }
 
             message.allowSharedRandomness = reader.bool();
+            continue;
+          }
+          case 760: {
+            if (tag !== 6082) {
+              break;
+            }
+
+            message.packaging = reader.string();
             continue;
           }
           case 100: {
