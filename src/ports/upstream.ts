@@ -59,8 +59,9 @@ export interface UpstreamHandlers {
   /**
    * The exchange is over on the wire, whoever ended it: the slot may be given away. Once, and last. `finished` false: the
    * sandbox may still be at it.
+   * @param limitsItself it is not finished, but the server responds to another request only when it has room for it
    */
-  onDone(finished: boolean): void;
+  onDone(finished: boolean, limitsItself?: boolean): void;
 }
 
 export interface Exchange {

@@ -75,3 +75,22 @@ it.concurrent.for([
     await cluster.baton('delete', name);
   },
 );
+
+it.concurrent(
+  'gunicorn: a caller that leaves an endless stream frees its slot, and the sandbox stays',
+  async ({ expect }) => {
+    const flags = ['--name', 'events', '--concurrency', '1', '--max', '1', '--dir', cluster.dir, '--json'];
+    const deployed = await baton('deploy', folder.at('site'), ...flags, '--', ...GUNICORN.split(' '));
+    const [url = ''] = (JSON.parse(deployed.stdout) as { urls: string[] }).urls;
+    const firstEvent = async (): Promise<string | undefined> => {
+      const { body, status } = await fetch(`${url}/events`);
+      expect(status).toBe(200);
+      for await (const bytes of body ?? []) return /^\S+(?=\n)/.exec(Buffer.from(bytes).toString())?.[0];
+      return undefined;
+    };
+    const sandbox = await firstEvent();
+    expect(sandbox).toBeDefined();
+    expect([await firstEvent(), await firstEvent()]).toEqual([sandbox, sandbox]);
+    await cluster.baton('delete', 'events');
+  },
+);

@@ -68,6 +68,7 @@ export interface InvocationContext extends RequestObserver, ReplyContext {
 }
 
 interface Attempt extends SentRequest {
+  readonly forwarded: ForwardedCalls | undefined;
   slotTaken: boolean;
   again: boolean;
   /** It is a call's attempt, and its timeout is reported once the sandbox has stopped working on it. */
@@ -196,6 +197,7 @@ export class Invocation {
       ticket,
       endpoint,
       sentMs: nowMs,
+      forwarded,
       slotTaken: true,
       again: false,
       isOverdue: false,
@@ -234,16 +236,10 @@ export class Invocation {
           this.#awaited = undefined;
           this.#onFailure(failure, error, ticket, endpoint, attempt);
         },
-        onDone: (finished) => {
-          if (!attempt.slotTaken) return;
-          attempt.slotTaken = false;
-          forwarded?.ended(attempt);
-          if (this.#left) this.#context.abandoned.ended(attempt, finished);
-          // The sandbox may still be working on the request, and its end cannot be observed.
-          if (!finished && isLimited) dispatcher.quarantine(ticket, clock.now());
-          if (attempt.isOverdue) this.#endOverdue(ticket, endpoint, finished && isLimited);
-          if (attempt.pauseMs > 0) clock.after(attempt.pauseMs, () => this.#giveBack(ticket, true));
-          else this.#giveBack(ticket, attempt.again);
+        onDone: (finished, limitsItself) => {
+          const end = (hasEnded: boolean): void => this.#onDone(ticket, attempt, hasEnded);
+          if (limitsItself === true) checks.awaitRoom(endpoint, reactionMs(timeoutMs), end);
+          else end(finished);
         },
       },
     );
@@ -408,6 +404,20 @@ export class Invocation {
       default:
         return unreachable(failure, 'upstream failure');
     }
+  }
+
+  #onDone(ticket: Ticket<Invocation>, attempt: Attempt, finished: boolean): void {
+    if (!attempt.slotTaken) return;
+    const { dispatcher, clock, abandoned } = this.#context;
+    const isLimited = this.#options.revision.routing.concurrency > 0;
+    attempt.slotTaken = false;
+    attempt.forwarded?.ended(attempt);
+    if (this.#left) abandoned.ended(attempt, finished);
+    // The sandbox may still be working on the request, and its end cannot be observed.
+    if (!finished && isLimited) dispatcher.quarantine(ticket, clock.now());
+    if (attempt.isOverdue) this.#endOverdue(ticket, attempt.endpoint, finished && isLimited);
+    if (attempt.pauseMs > 0) clock.after(attempt.pauseMs, () => this.#giveBack(ticket, true));
+    else this.#giveBack(ticket, attempt.again);
   }
 
   /** The next attempt must not run beside this one, and only the end of its sandbox stops a handler that ignores its signal. */

@@ -97,6 +97,11 @@ export class SandboxChecks {
     return isDue;
   }
 
+  /** For a server that responds only when it has a free worker. @param onEnd false: it had none in time */
+  awaitRoom({ endpoint }: EndpointState, timeoutMs: number, onEnd: (hasRoom: boolean) => void): void {
+    this.#send(endpoint.address, timeoutMs, (failure) => onEnd(failure === undefined));
+  }
+
   /** Waits for the end of a quarantined sandbox. The leader stops it after its other requests, which take up to `timeoutMs`. */
   async untilStopped(address: string, { routing: { timeoutMs }, isProgram }: RoutedRevision): Promise<void> {
     const { clock } = this.#options;

@@ -347,10 +347,7 @@ export class H1Connection implements Exchange {
       else this.#socket.destroy();
       return;
     }
-    if (this.#phase === 'body' && this.#limitsItself) {
-      breakOff(this.#socket);
-      return this.#finish(true);
-    }
+    if (this.#phase === 'body' && this.#limitsItself) return this.#finish(false, true);
     this.#phase = 'lingering';
     this.#socket.resume();
     this.#socket.end();
@@ -411,7 +408,7 @@ export class H1Connection implements Exchange {
   }
 
   /** EX1. */
-  #finish(finished: boolean): void {
+  #finish(finished: boolean, limitsItself = false): void {
     if (this.#phase === 'closed') return;
     this.#phase = 'closed';
     this.#disarm();
@@ -419,7 +416,7 @@ export class H1Connection implements Exchange {
     this.#silenced = undefined;
     const handlers = this.#clear();
     this.#socket.destroy();
-    handlers?.onDone(finished);
+    handlers?.onDone(finished, limitsItself);
     this.#events.onClosed(this);
   }
 

@@ -23,7 +23,7 @@ export interface ResponseHead {
   readonly saysItStays: boolean;
   /**
    * gunicorn learns that the caller of a stream has left only from a failed write, so it would never close its side. Its workers and
-   * threads limit its requests, and so its slot can be freed with a reset.
+   * threads limit its requests, so its response to a later request shows that it has room again.
    */
   readonly limitsItself: boolean;
 }

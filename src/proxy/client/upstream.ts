@@ -160,9 +160,9 @@ export class SocketUpstream implements Upstream {
       onFailure: (failure, error) => {
         if (!waiting.canceled) handlers.onFailure(failure, error);
       },
-      onDone: (finished) => {
+      onDone: (finished, limitsItself) => {
         waiting.connection = undefined;
-        handlers.onDone(finished);
+        handlers.onDone(finished, limitsItself);
       },
     });
   }

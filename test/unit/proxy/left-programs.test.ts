@@ -43,7 +43,10 @@ function send(options: Partial<UpstreamRequest> = {}): Exchange {
   return upstream.send(request, {
     onResponse: () => told.push('answered'),
     onFailure: (failure) => told.push(failure),
-    onDone: (finished) => told.push(finished ? 'finished' : 'perhaps still running'),
+    onDone: (finished, limitsItself) => {
+      const open = limitsItself === true ? 'over when it responds again' : 'perhaps still running';
+      told.push(finished ? 'finished' : open);
+    },
   });
 }
 
@@ -89,7 +92,7 @@ it('a request whose caller has left keeps its whole timeout before the linger be
 });
 
 it.each([
-  ['gunicorn', 'finished'],
+  ['gunicorn', 'over when it responds again'],
   ['another', 'perhaps still running'],
 ])(
   'a stream of the server %s that goes on without its caller is closed, and counts as %s',
