@@ -2,9 +2,8 @@
  * Gives a server below a shell, as in `migrate && serve`, its signal and its grace period. A shell passes no signal on and dies at once, and
  * a jail ends with its first process. baton's own first process waits for the server; in an image, the signal goes past the shell.
  */
-import { constants } from 'node:os';
 import { basename } from 'node:path';
-import { childrenOf, textOf } from '../process/proc.ts';
+import { childrenOf, hasDefaultAction, textOf } from '../process/proc.ts';
 
 /**
  * The first process of a jail inherits orphans (pid_namespaces(7)). A shell reaps them while it waits for its command; under most programs
@@ -45,12 +44,4 @@ function isLauncher(pid: number, signal: NodeJS.Signals): boolean {
   if (IMAGE_INIT.test(name)) return childrenOf(pid).some((child) => isLauncher(child, signal));
   // A shell with a trap has its own shutdown.
   return SHELL.test(name) ? hasDefaultAction(pid, signal) : PACKAGE_MANAGER.test(line);
-}
-
-/** False: the process handles or ignores the signal, or has ended (proc_pid_status(5)). */
-export function hasDefaultAction(pid: number, signal: NodeJS.Signals): boolean {
-  const bit = BigInt(constants.signals[signal] - 1);
-  const lines = textOf(`/proc/${pid}/status`).matchAll(/^Sig(?:Ign|Cgt):\s*([\da-f]+)$/gm);
-  const masks = Array.from(lines, ([, mask]) => BigInt(`0x${mask}`));
-  return masks.length > 0 && masks.every((mask) => ((mask >> bit) & 1n) === 0n);
 }

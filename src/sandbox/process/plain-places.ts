@@ -10,6 +10,7 @@ import type { CallRelay } from './call-relay.ts';
 import type { StartRequest } from '../../ports/sandbox-driver.ts';
 import { connectedPorts, type PortUse } from './connected-ports.ts';
 import { accepts } from './connecting.ts';
+import { signalGroup } from './group-signal.ts';
 import { Guardian, MARK } from './guardian.ts';
 import { isLoopback, listensOnLoopbackAlone } from './listeners.ts';
 import type { Command, ListenerHosts, Place, PlaceOptions, Places } from './place.ts';
@@ -189,7 +190,7 @@ class PlainPlace implements Place {
 
   signal(signal: NodeJS.Signals): void {
     const pid = this.#child?.pid;
-    if (pid !== undefined) send(-pid, signal);
+    if (pid !== undefined) signalGroup(pid, signal);
   }
 
   hasProcesses(): boolean {

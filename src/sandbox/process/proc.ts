@@ -1,5 +1,6 @@
 /** Finds processes by the environment that they were started with (Linux; elsewhere it finds none). */
 import { readdirSync, readFileSync } from 'node:fs';
+import { constants } from 'node:os';
 
 const MAX_ROUNDS = 10;
 /** Processes looked at before other work gets its turn. */
@@ -67,6 +68,14 @@ export function groupOf(pid: number): number | undefined {
   // These fields follow the name, which may contain anything.
   const [state, , group] = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
   return stat === '' || state === 'Z' ? undefined : Number(group);
+}
+
+/** False: the process handles or ignores the signal, or has ended (proc_pid_status(5)). */
+export function hasDefaultAction(pid: number, signal: NodeJS.Signals): boolean {
+  const bit = BigInt(constants.signals[signal] - 1);
+  const lines = textOf(`/proc/${pid}/status`).matchAll(/^Sig(?:Ign|Cgt):\s*([\da-f]+)$/gm);
+  const masks = Array.from(lines, ([, mask]) => BigInt(`0x${mask}`));
+  return masks.length > 0 && masks.every((mask) => ((mask >> bit) & 1n) === 0n);
 }
 
 /** Whether a process group has a process that has not ended. */

@@ -1,7 +1,12 @@
 /** When a sandbox counts as started, and how a program behind a shell stops. */
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { freeRange } from '../../fixtures/free-range.ts';
-import { BEHIND_A_SHELL, GATED_HANDLER, SLOW_TO_STOP } from '../../fixtures/starts-and-stops.ts';
+import {
+  BEHIND_A_SHELL,
+  GATED_HANDLER,
+  IN_A_PIPELINE,
+  SLOW_TO_STOP,
+} from '../../fixtures/starts-and-stops.ts';
 import {
   callOnce,
   hasPython,
@@ -95,12 +100,15 @@ describe.concurrent('a handler with a path for its readiness', () => {
 });
 
 describe.concurrent('a server behind a shell', () => {
-  test.each([...BEHIND_A_SHELL, 'npm start --silent'])('finishes its shutdown: %s', async (line) => {
-    const { id } = await bench.start(SLOW_TO_STOP, program('sh', '-c', line));
-    bench.driver.drain(id, 60_000);
-    const exit = await vi.waitUntil(() => bench.exitsOf(id)[0], WAIT);
-    expect(exit).toMatchObject({ reason: 'drained', log: expect.stringContaining('finished') as string });
-  });
+  test.each([...BEHIND_A_SHELL, IN_A_PIPELINE, 'npm start --silent'])(
+    'finishes its shutdown: %s',
+    async (line) => {
+      const { id } = await bench.start(SLOW_TO_STOP, program('sh', '-c', line));
+      bench.driver.drain(id, 60_000);
+      const exit = await vi.waitUntil(() => bench.exitsOf(id)[0], WAIT);
+      expect(exit).toMatchObject({ reason: 'drained', log: expect.stringContaining('finished') as string });
+    },
+  );
 
   test('is killed after the grace period', async () => {
     const stubborn = nodeProgram(`process.on('SIGTERM', () => {});`);

@@ -10,7 +10,7 @@ import { examineHost } from '../../../src/sandbox/jail/host.ts';
 import { textOf } from '../../../src/sandbox/process/proc.ts';
 import { sandboxId } from '../../../src/lib/ids.ts';
 import { freeRange } from '../../fixtures/free-range.ts';
-import { BEHIND_A_SHELL, SLOW_TO_STOP } from '../../fixtures/starts-and-stops.ts';
+import { BEHIND_A_SHELL, IN_A_PIPELINE, SLOW_TO_STOP } from '../../fixtures/starts-and-stops.ts';
 import { OBEDIENT } from '../../jails/attempts.ts';
 import { atRest, endAll, holdingsOf, NOTHING, startMany } from '../../jails/holdings.ts';
 import { startRequest } from '../../unit/sandbox/fixtures.ts';
@@ -152,7 +152,9 @@ describe.runIf(canIsolate).each(runtimes)('code in a jail of %s', (runtime) => {
     expect(await exitOf(orderly)).toMatchObject({ reason: 'drained', log: 'finished' });
   });
 
-  test.each(BEHIND_A_SHELL)('may finish its work at SIGTERM behind a shell: %s', async (line) => {
+  // The processes inside gVisor are not visible to the worker.
+  const lines = runtime === 'runsc' ? BEHIND_A_SHELL : [...BEHIND_A_SHELL, IN_A_PIPELINE];
+  test.each(lines)('may finish its work at SIGTERM behind a shell: %s', async (line) => {
     const orderly = await bench.start(SLOW_TO_STOP, program('sh', '-c', line));
     bench.driver.drain(orderly.id, 60_000);
     expect(await exitOf(orderly)).toMatchObject({ reason: 'drained', log: 'finished' });
