@@ -22,6 +22,8 @@ PRIMITIVES = ("random", "getrandbits")
 # Modules whose draws may be equal in all clones: names in a clone's own /tmp, a seed that reseed() replaces, and the keys of a dictionary in
 # memory, which FastAPI creates at its import.
 HARMLESS = re.compile(r"(tempfile|numpy\.random(\..+)?|opentelemetry\.context)$")
+# Draws in native code cannot be seen, so a native module counts as drawing if its package is named for ids or random numbers.
+NATIVE_GENERATORS = re.compile(r"uuid|ulid|cuid|ksuid|nanoid|(^|_)(xid|rng)|rand(om|$)")
 # Callers without a file of their own.
 UNKNOWN = ("unidentified code", "/")
 NUMPY = ("numpy", "/")
@@ -194,6 +196,13 @@ def watch_draws() -> None:
     is_watching = True
 
 
+def find_native_generators() -> set[str]:
+    """Without those whose package has registered a callback for forks."""
+    files = {name: str(getattr(module, "__file__", None)) for name, module in list(sys.modules.items()) if NATIVE_GENERATORS.search(name.partition(".")[0])}
+    native = {name.partition(".")[0] for name, file in files.items() if file.endswith(".so") and "lib-dynload" not in file}
+    return native - {name.partition(".")[0] for name, file in files.items() if file in resetting}
+
+
 def stop_watching_draws() -> list[str]:
     """
     Returns the packages, and the application's own files, whose random values all clones would share. A package's file that has registered
@@ -208,7 +217,7 @@ def stop_watching_draws() -> list[str]:
     rebind_module_functions()
     own = {os.path.relpath(file, APPLICATION) for _, file in drawing if is_application_file(file)}
     packages = {module.partition(".")[0] for module, file in drawing if not (is_application_file(file) or file in resetting)}
-    return sorted(own | packages)
+    return sorted(own | packages | find_native_generators())
 
 
 def reseed() -> None:

@@ -135,8 +135,9 @@ export default () => '';`,
   },
   {
     ...PYTHON,
-    shared: ['main.py', ...PYTHON_PACKAGES],
+    shared: ['main.py', 'native_uuid', ...PYTHON_PACKAGES],
     files: {
+      'site-packages/native_uuid.py': '__file__ = "native_uuid.abi3.so"',
       ...Object.fromEntries(
         PYTHON_DRAWS.map((draw, index) => [
           `site-packages/${packageAt(index)}.py`,
@@ -148,7 +149,7 @@ import os, sys
 sys.path.append("site-packages")
 os.urandom(1)
 os.register_at_fork(after_in_child=lambda: None)
-import ${PYTHON_PACKAGES.join(', ')}
+import native_uuid, ${PYTHON_PACKAGES.join(', ')}
 respond = str
 ${PYTHON_SERVER}`,
     },
