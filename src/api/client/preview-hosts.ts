@@ -20,6 +20,8 @@ export interface HostFacts {
 /** A URL, or a host with a dot. `before` is the scheme, or the part of a mail address or user up to the `@`. */
 const MENTION =
   /(?<![\p{L}\d_.*@-])(?<before>[a-z][a-z\d+.-]{0,30}:\/\/(?:[^\s/@,"']*@)?|[\w.+-]*@)?(?<host>(?:\*\.)?[\p{L}\d_-]+(?:\.[\p{L}\d_-]+)*)(?<port>:\d+)?(?<path>\/[\w./~%-]*)?/giu;
+/** The beginning of a URL in another's query, as in `?redirect_uri=`. */
+const ENCODED_URL = /\bhttps?%3A%2F%2F(?:[\w.-]|%3A|%2F)+/gi;
 /** Others, such as `postgres://`, do not lead to a data plane. */
 const WEB = /^(?:$|(?:https?|wss?|grpcs?):)/i;
 const BY_PATH = /^(\/(?:async-)?function\/)([^/]+)/;
@@ -45,9 +47,13 @@ export class PreviewHosts {
   }
 
   moved(text: string): string {
-    return text.replaceAll(MENTION, (all: string, ...rest: unknown[]) => {
-      return this.#moved(rest.at(-1) as Mention) ?? all;
-    });
+    return text
+      .replaceAll(MENTION, (all: string, ...rest: unknown[]) => this.#moved(rest.at(-1) as Mention) ?? all)
+      .replaceAll(ENCODED_URL, (all) => {
+        const url = all.replaceAll(/%3A/gi, ':').replaceAll(/%2F/gi, '/');
+        const moved = this.moved(url);
+        return moved === url ? all : encodeURIComponent(moved);
+      });
   }
 
   /** A page of the preview has another origin, also if it is deployed later, or if a wildcard route serves it. */

@@ -47,6 +47,10 @@ it.each([
   ['wss://u:p@Shop.example.com:8443', 'wss://u:p@pr-12.Shop.example.com:8443'],
   ['localhost,shop.example.com example.com', 'localhost,pr-12.shop.example.com pr-12.example.com'],
   ['{"a":["https://example.com/api/v1"]}', '{"a":["https://pr-12.example.com/api/v1"]}'],
+  [
+    'https://id.example/?to=https%3A%2F%2Fshop.example.com%2Fcb&a=1',
+    'https://id.example/?to=https%3A%2F%2Fpr-12.shop.example.com%2Fcb&a=1',
+  ],
   ['--origin=https://shop.example.com', '--origin=https://pr-12.shop.example.com'],
   ['*.tenants.example.com', '*.pr-12.tenants.example.com'],
   ['https://bücher.example', 'https://pr-12.bücher.example'],
