@@ -39,7 +39,8 @@ it('an installation has under 80 MB in under 500 files', () => {
 
 function filesIn(path: string): string[] {
   const stat = statSync(path, { throwIfNoEntry: false });
-  if (stat === undefined) return [];
+  // Python writes its caches when a function without a jail runs. The build before `npm pack` removes them.
+  if (stat === undefined || path.endsWith('__pycache__')) return [];
   return stat.isDirectory() ? readdirSync(path).flatMap((name) => filesIn(join(path, name))) : [path];
 }
 
