@@ -1,6 +1,6 @@
 /** The last step of `npm run build`: bundles the command line and each process of a cluster into one file, and stores V8's compiled code for each ({@link ./prebuilt.ts}). */
 import { execFileSync } from 'node:child_process';
-import { writeFileSync } from 'node:fs';
+import { rmSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { NODE_FLAGS } from '../config/cluster.ts';
 import { buildDashboard } from './build-dashboard.ts';
@@ -61,6 +61,8 @@ else {
   // The commit changes also when no source file does.
   recordCommit(ROOT);
   buildDashboard(ROOT);
+  // Functions without jails leave them, with the paths of this machine.
+  rmSync(`${PREBUILT}__pycache__`, { recursive: true, force: true });
   if (!isFresh()) {
     await writeBundles(ROOT);
     for (const flags of FLAGS) execFileSync(process.execPath, [...flags, self, 'code'], { stdio: 'inherit' });
