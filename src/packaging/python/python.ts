@@ -66,7 +66,7 @@ export function pythonEnvironment(directory: string): string | undefined {
 }
 
 export interface PythonRun {
-  /** What follows `python`. */
+  /** The arguments of `python`. */
   readonly line: string;
   readonly isScript?: boolean;
   /** The production server in the line. */

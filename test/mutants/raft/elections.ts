@@ -225,8 +225,8 @@ export const elections: readonly Mutant[] = [
     edits: [
       {
         file: 'src/core/raft/replication.ts',
-        find: '  s.successor = successor;\n  resetElectionTimer(s);\n',
-        replace: '  s.successor = successor;\n',
+        find: ' s.successor = successor;\n  resetElectionTimer(s);\n',
+        replace: ' s.successor = successor;\n',
       },
     ],
     checks: ['golden', 'sim'],
