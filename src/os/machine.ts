@@ -1,7 +1,7 @@
 /** Finds the platform and the programs of this machine. */
 import { execFile } from 'node:child_process';
 import { accessSync, constants, readdirSync } from 'node:fs';
-import { basename, delimiter, join } from 'node:path';
+import { basename, delimiter, resolve } from 'node:path';
 import type { Machine } from '../lib/machine.ts';
 
 const PROBE_MS = 10_000;
@@ -9,9 +9,9 @@ const PROBE_MS = 10_000;
 export const OWN_PLATFORM: string = `${process.platform}/${process.arch === 'x64' ? 'amd64' : process.arch}`;
 
 export async function thisMachine(): Promise<Machine> {
-  const usual = await new Promise<readonly string[]>((resolve) => {
+  const usual = await new Promise<readonly string[]>((done) => {
     execFile('python3', ['--version'], { cwd: '/', timeout: PROBE_MS }, (_error, output) =>
-      resolve(/\b3\.\d+/.exec(output) ?? []),
+      done(/\b3\.\d+/.exec(output) ?? []),
     );
   });
   // A version manager has shims also for the versions that are not selected, and those fail.
@@ -27,9 +27,15 @@ export async function thisMachine(): Promise<Machine> {
 }
 
 export function isOnPath(program: string): boolean {
-  return searchPath().some((directory) => {
+  return findOnPath(program) !== undefined;
+}
+
+/** @returns its absolute path */
+export function findOnPath(program: string): string | undefined {
+  const candidates = searchPath().map((directory) => resolve(directory, program));
+  return candidates.find((path) => {
     try {
-      accessSync(join(directory, program), constants.X_OK);
+      accessSync(path, constants.X_OK);
       return true;
     } catch {
       return false;

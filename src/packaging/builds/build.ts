@@ -42,7 +42,7 @@ export async function build<T>(
   const mirror = new Mirror(base, join(entry.path, 'copy', basename(base)));
   let work = '';
   const begin = (next: string): void => options.onWork((work = next.slice(0, PROGRESS_CHARS / 2)));
-  const onOutput = (line: string): void => options.onWork(work, line.trim().slice(0, PROGRESS_CHARS));
+  const onLine = (line: string): void => options.onWork(work, line.trim().slice(0, PROGRESS_CHARS));
   const directory = mirror.placeOf(project.directory);
   const env = environmentOf(surroundings, directory, entry.path);
   const copy: WorkCopy = {
@@ -50,8 +50,8 @@ export async function build<T>(
     root: mirror.placeOf(root),
     scratch: join(entry.path, 'scratch'),
     notify: options.onLine,
-    run: (command, { cwd = directory, env: own, hint } = {}) =>
-      runCommand(command, { cwd, env: { ...env, ...own }, hint, onLine: onOutput }),
+    run: (command, { cwd = directory, env: own, hint, onOutput } = {}) =>
+      runCommand(command, { cwd, env: { ...env, ...own }, hint, onOutput, onLine }),
   };
   begin('waiting for another build of this project');
   return entry.exclusively(async () => {

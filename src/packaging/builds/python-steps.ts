@@ -6,12 +6,13 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { isOnPath, OWN_PLATFORM } from '../../os/machine.ts';
+import { OWN_PLATFORM } from '../../os/machine.ts';
 import type { Project } from '../kinds/project.ts';
 import { entriesOf, ownFiles } from '../files/own-files.ts';
 import { pythonEnvironment } from '../python/python.ts';
 import { headOf, invalidPath } from '../files/source.ts';
 import { collectStaticStep } from './django.ts';
+import { PIP_ENV } from './pip-settings.ts';
 import { runsOnHost } from './python-on-host.ts';
 import {
   includedFiles,
@@ -30,12 +31,12 @@ import {
   type Steps,
   type WorkCopy,
 } from './step.ts';
+import { toolPath, UV } from './tools.ts';
 
 const UV_PLATFORMS: Readonly<Record<string, string>> = {
   'linux/amd64': 'x86_64-manylinux_2_28',
   'linux/arm64': 'aarch64-manylinux_2_28',
 };
-const PIP_ENV = { PIP_DISABLE_PIP_VERSION_CHECK: '1', PIP_ROOT_USER_ACTION: 'ignore', PIP_USER: '0' };
 const HINT = 'fix the cause in its output below; if the workers have these packages, add --no-build';
 const UV_ENV = { UV_PYTHON_DOWNLOADS: 'never', UV_LINK_MODE: 'copy' };
 
@@ -181,16 +182,8 @@ class Installer {
     return this.uv(copy, ['pip', ...install, ...target]);
   }
 
-  /** Where uv is not installed, pip fetches it into the cache. */
   async uv(copy: WorkCopy, words: readonly string[]): Promise<void> {
-    const fetched = join(copy.scratch, 'uv');
-    const program = isOnPath('uv') ? 'uv' : join(fetched, 'bin/uv');
-    if (program !== 'uv' && !existsSync(program))
-      await copy.run(['python3', '-m', 'pip', 'install', '--target', fetched, 'uv'], {
-        cwd: copy.scratch,
-        env: PIP_ENV,
-        hint: 'install uv: https://docs.astral.sh/uv/',
-      });
+    const program = await toolPath(UV, copy);
     await copy.run([program, ...words], { env: UV_ENV, hint: this.#target.hint });
   }
 

@@ -12,6 +12,7 @@ export interface CommandPlace {
   readonly cwd: string;
   readonly env: NodeJS.ProcessEnv;
   readonly hint: string | undefined;
+  readonly onOutput: ((text: string) => void) | undefined;
   /** Called with the last line of the output so far. */
   readonly onLine: (line: string) => void;
 }
@@ -19,7 +20,7 @@ export interface CommandPlace {
 /** @throws BatonError `invalid-argument` with the command and the end of its output */
 export async function runCommand(
   command: readonly string[],
-  { cwd, env, hint, onLine }: CommandPlace,
+  { cwd, env, hint, onOutput, onLine }: CommandPlace,
 ): Promise<void> {
   const [program = '', ...args] = command;
   // In a process group of its own, so that its children can be ended with it.
@@ -40,11 +41,12 @@ export async function runCommand(
   // A process that it left running would hold the pipes open.
   child.once('exit', kill);
   let output = '';
-  for (const stream of [child.stdout, child.stderr])
-    stream.setEncoding('utf8').on('data', (text: string) => {
-      output = (output + text).slice(-KEPT_CHARS);
-      onLine(linesOf(output).at(-1) ?? '');
-    });
+  const show = (text: string): void => {
+    output = (output + text).slice(-KEPT_CHARS);
+    onLine(linesOf(output).at(-1) ?? '');
+  };
+  child.stdout.setEncoding('utf8').on('data', onOutput ?? show);
+  child.stderr.setEncoding('utf8').on('data', show);
   const end = await new Promise<string | number | NodeJS.ErrnoException>((resolve) => {
     child.once('error', resolve).once('close', (code, signal) => resolve(code ?? String(signal)));
   });

@@ -1,12 +1,16 @@
 /** The steps of a build, and the work copy in which they run. */
 import { shellWord } from '../files/source.ts';
 
+export type Variables = Readonly<Record<string, string>>;
+
 export interface RunOptions {
   /** Default: the function's directory in the work copy. */
   readonly cwd?: string;
-  readonly env?: Readonly<Record<string, string>>;
+  readonly env?: Variables;
   /** For the error if the command fails. */
   readonly hint?: string | undefined;
+  /** Gets the standard output, which is then not shown as progress or in an error. */
+  readonly onOutput?: ((text: string) => void) | undefined;
 }
 
 /** The paths are absolute, and in the build cache. */
@@ -28,7 +32,7 @@ interface Shown {
   readonly shown: string;
 }
 
-export interface CommandStep extends Shown, Omit<RunOptions, 'cwd'> {
+export interface CommandStep extends Shown, Pick<RunOptions, 'env' | 'hint'> {
   readonly action: 'command';
   readonly command: readonly string[];
   /** Its working directory, as a path from `Steps.root`. Default: the function's directory. */
@@ -118,6 +122,17 @@ export const NO_STEPS: Steps = { install: [], inputs: [], build: [] };
 
 export function hasSteps({ install, build }: Steps): boolean {
   return install.length + build.length > 0;
+}
+
+/** Runs a command. @returns its standard output */
+export async function outputOf(
+  copy: WorkCopy,
+  command: readonly string[],
+  options: RunOptions = {},
+): Promise<string> {
+  let output = '';
+  await copy.run(command, { ...options, onOutput: (text) => (output += text) });
+  return output;
 }
 
 export function commandText(command: readonly string[]): string {

@@ -1,0 +1,92 @@
+/** Provides the programs that install a project's packages. A missing one is installed into the build cache, outside any project. */
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { BatonError, isBatonError } from '../../lib/errors.ts';
+import { findOnPath } from '../../os/machine.ts';
+import { CacheEntry } from './cache.ts';
+import { PIP_ENV, pipSettingsForUv } from './pip-settings.ts';
+import { outputOf, type WorkCopy } from './step.ts';
+
+export interface Tool {
+  readonly program: string;
+  readonly registry: 'npm' | 'pypi';
+  /** As the registry's client takes them, such as `pnpm@10` or `uv>=0.9`. */
+  readonly packages: readonly string[];
+  /** The program on this machine's PATH is used if its version is in this range. Default: never. */
+  readonly own?: { readonly from: string; readonly below?: string };
+}
+
+export const UV: Tool = { program: 'uv', registry: 'pypi', packages: ['uv>=0.9'], own: { from: '0.9' } };
+
+/**
+ * @returns the absolute path of the program, which has printed its version
+ * @throws BatonError `invalid-argument` if it cannot be installed, or does not run
+ */
+export async function toolPath(tool: Tool, copy: WorkCopy): Promise<string> {
+  const own = await ownProgram(tool, copy);
+  if (own !== undefined) return own;
+  const entry = new CacheEntry(`tool-${tool.program}`, `${tool.packages.join(' ')} ${process.arch}`);
+  const home = join(entry.path, 'tool');
+  const path = join(home, tool.registry === 'npm' ? 'node_modules/.bin' : 'bin', tool.program);
+  return entry.exclusively(async () => {
+    if (entry.state.installed !== undefined && (await versionOf(path, copy)) !== undefined) return path;
+    entry.state = {};
+    copy.notify(`installing ${tool.packages.join(' ')} into the build cache`);
+    rmSync(home, { recursive: true, force: true });
+    mkdirSync(home);
+    await (tool.registry === 'npm' ? installFromNpm : installFromPypi)(tool, home, copy);
+    const version = await versionOf(path, copy);
+    if (version === undefined)
+      throw new BatonError('invalid-argument', `${tool.packages[0]} was installed, but does not run here`, {
+        fields: { path: 'build' },
+        hint: `run ${path} --version to see the cause; it may need a newer ${tool.registry === 'npm' ? 'Node' : 'Python'}`,
+      });
+    entry.state = { installed: version };
+    return path;
+  });
+}
+
+async function ownProgram({ program, own }: Tool, copy: WorkCopy): Promise<string | undefined> {
+  const path = findOnPath(program);
+  if (own === undefined || path === undefined) return undefined;
+  const version = await versionOf(path, copy);
+  const isBelow = (limit: string | undefined): boolean =>
+    limit === undefined || (version ?? '').localeCompare(limit, 'en', { numeric: true }) < 0;
+  return version !== undefined && !isBelow(own.from) && isBelow(own.below) ? path : undefined;
+}
+
+/** An empty file also exits with 0, so only a printed version shows that a program runs. */
+async function versionOf(path: string, copy: WorkCopy): Promise<string | undefined> {
+  try {
+    return /\d+\.\d+\.\d+/.exec(await outputOf(copy, [path, '--version'], { cwd: '/' }))?.[0];
+  } catch (error) {
+    if (isBatonError(error, 'invalid-argument')) return undefined;
+    throw error;
+  }
+}
+
+/** Bun and pnpm put their program in place with an install script, which npm 12 runs only if `allowScripts` names the package. */
+async function installFromNpm({ packages }: Tool, home: string, copy: WorkCopy): Promise<void> {
+  const allowScripts = Object.fromEntries(packages.map((one) => [one.replace(/(?<=.)@.*/, ''), true]));
+  writeFileSync(join(home, 'package.json'), JSON.stringify({ private: true, allowScripts }));
+  const flags = ['--no-audit', '--no-fund', '--ignore-scripts=false', '--include=optional'];
+  await copy.run(['npm', 'install', '--prefix', home, ...flags, ...packages], { cwd: home });
+}
+
+/** uv is one file, which pip fetches. The other tools get a virtual environment each. */
+async function installFromPypi({ program, packages }: Tool, home: string, copy: WorkCopy): Promise<void> {
+  if (program === UV.program)
+    return copy.run(['python3', '-m', 'pip', 'install', '--target', home, ...packages], {
+      cwd: home,
+      env: PIP_ENV,
+      hint: 'install uv: https://docs.astral.sh/uv/',
+    });
+  const uv = await toolPath(UV, copy);
+  const options = {
+    cwd: home,
+    env: await pipSettingsForUv(copy),
+    hint: `install ${program} on this machine`,
+  };
+  await copy.run([uv, 'venv', '--no-project', home], options);
+  await copy.run([uv, 'pip', 'install', '--python', join(home, 'bin/python'), ...packages], options);
+}
