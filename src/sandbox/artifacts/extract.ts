@@ -2,7 +2,7 @@
  * Unpacks a gzip tar as it streams in. tar's own `Unpack` checks every directory above every file for links, which takes most of its time.
  * Here the directory is new and links are made last, so nothing can be written through one.
  */
-import { link, mkdir, symlink } from 'node:fs/promises';
+import { link, mkdir, rm, symlink } from 'node:fs/promises';
 import { dirname, isAbsolute, resolve } from 'node:path';
 import { Parser, type ReadEntry } from 'tar';
 import { BatonError } from '../../lib/errors.ts';
@@ -16,6 +16,8 @@ const PIECE_BYTES = 32_768;
 const MAX_DEPTH = 1_024;
 const FILE_TYPES = new Set(['File', 'OldFile', 'ContiguousFile']);
 const DIRECTORY_TYPES = new Set(['Directory', 'GNUDumpDir']);
+/** tar's parser skips a sparse file of the GNU format, and takes one of the pax format for an ordinary file with other content. */
+const SPARSE_RECORD = /^\d+ GNU\.sparse\./m;
 
 export interface UnpackedLimits {
   readonly bytes: number;
@@ -36,15 +38,27 @@ export async function extract(
   const root = resolve(directory);
   const writer = new FileWriter(root);
   const links: Links = { hard: new Map(), symbolic: new Map() };
+  const directories = new Set([root]);
   let bytes = 0;
   let files = 0;
   const add = (entry: ReadEntry): void => {
     const { type, path: name, linkpath = '' } = entry;
-    bytes += entry.size;
-    if (bytes > limits.bytes || ++files > limits.files)
-      throw new BatonError('too-large', `the unpacked artifact exceeds the size or file limit at ${name}`);
     const path = inside(root, name);
-    if (DIRECTORY_TYPES.has(type)) writer.addDirectory(path, entry.mode);
+    const isDirectory = DIRECTORY_TYPES.has(type);
+    bytes += entry.size;
+    files++;
+    // An archive need not list the directories above its entries.
+    for (let at = dirname(path); path !== root && !directories.has(at); at = dirname(at)) {
+      directories.add(at);
+      files++;
+    }
+    if (isDirectory) directories.add(path);
+    if (bytes > limits.bytes || files > limits.files)
+      throw new BatonError('too-large', `the unpacked artifact exceeds the size or file limit at ${name}`);
+    // Of two entries with one path, the later one counts.
+    links.hard.delete(path);
+    links.symbolic.delete(path);
+    if (isDirectory) writer.addDirectory(path, entry.mode);
     else if (path === root) throw new BatonError('damaged', 'a file or link has no name');
     else if (FILE_TYPES.has(type)) writer.addFile(path, entry);
     else if (type === 'Link') links.hard.set(path, inside(root, linkpath));
@@ -70,6 +84,10 @@ async function parse(
   const ended = new Promise((done) =>
     parser.on('end', done).on('error', (error) => done(errors.push(error))),
   );
+  const refuseSparse = (): void =>
+    void errors.push(new BatonError('damaged', 'the archive has a sparse file; create it without --sparse'));
+  parser.on('ignoredEntry', ({ type }: ReadEntry) => type === 'SparseFile' && refuseSparse());
+  parser.on('meta', (records: string) => SPARSE_RECORD.test(records) && refuseSparse());
   parser.on('entry', (entry: ReadEntry) => {
     // A thrown error could not be caught: tar also calls this from its own callbacks.
     try {
@@ -110,6 +128,17 @@ type Links = Readonly<Record<'hard' | 'symbolic', Map<string, string>>>;
  */
 async function makeLinks({ hard, symbolic }: Links): Promise<void> {
   for (const path of [...hard.keys(), ...symbolic.keys()]) await mkdir(dirname(path), { recursive: true });
-  for (const [path, target] of hard) if (path !== target) await link(target, path);
-  for (const [path, target] of symbolic) await symlink(target, path);
+  for (const [path, target] of hard) if (path !== target) await replace(path, () => link(target, path));
+  for (const [path, target] of symbolic) await replace(path, () => symlink(target, path));
+}
+
+/** A link replaces a file, but never a directory. */
+async function replace(path: string, create: () => Promise<void>): Promise<void> {
+  try {
+    await create();
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error;
+    await rm(path);
+    await create();
+  }
 }

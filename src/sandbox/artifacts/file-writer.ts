@@ -6,6 +6,8 @@ import type { ReadEntry } from 'tar';
 
 /** Files that are open at a time. */
 const PARALLEL = 16;
+/** Without the set-user-ID, set-group-ID and sticky bits. */
+const PERMISSIONS = 0o777;
 
 // A FileHandle of node:fs/promises costs more than the system calls for a small file.
 const open = promisify(fs.open);
@@ -38,7 +40,7 @@ export class FileWriter {
     let descriptor = -1;
     this.#add(path, async () => {
       await this.#directory(dirname(path));
-      this.#descriptors.add((descriptor = await create(path, mode & 0o7777)));
+      this.#descriptors.add((descriptor = await create(path, mode & PERMISSIONS)));
     });
     entry.on('end', () =>
       this.#add(path, async () => {
@@ -78,7 +80,7 @@ export class FileWriter {
   #directory(path: string, mode = 0o777): Promise<unknown> {
     const made =
       this.#directories.get(path) ??
-      this.#directory(dirname(path)).then(() => mkdir(path, (mode & 0o7777) | 0o700));
+      this.#directory(dirname(path)).then(() => mkdir(path, (mode & PERMISSIONS) | 0o700));
     this.#directories.set(path, made);
     return made;
   }

@@ -1,5 +1,6 @@
+import { execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { mkdirSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, statSync, truncateSync } from 'node:fs';
 import { Readable } from 'node:stream';
 import { gzipSync } from 'node:zlib';
 import { Header, Pax, type HeaderData } from 'tar';
@@ -48,6 +49,47 @@ it('keeps contents, times, executable bits and hard links, and the later of two 
   const texts = ['twice', 'c/same', 'a/empty'].map((name) => readFileSync(folder.at(`in/${name}`), 'utf8'));
   expect(texts).toEqual(['second', 'second', '']);
 });
+
+it('keeps the later of a file and a link with one path', async () => {
+  await unpack(
+    tarOf([
+      { path: 'target', content: 'target' },
+      { path: 'symbolic', content: 'earlier' },
+      { path: 'symbolic', type: 'SymbolicLink', linkpath: 'target' },
+      { path: 'hard', content: 'earlier' },
+      { path: 'hard', type: 'Link', linkpath: 'target' },
+      { path: 'file', type: 'SymbolicLink', linkpath: 'target' },
+      { path: 'file', content: 'later' },
+    ]),
+  );
+  const texts = ['symbolic', 'hard', 'file'].map((name) => readFileSync(folder.at(`in/${name}`), 'utf8'));
+  expect(texts).toEqual(['target', 'target', 'later']);
+});
+
+it('drops the set-user-ID, set-group-ID and sticky bits', async () => {
+  await unpack(
+    tarOf([
+      { path: 'a/', type: 'Directory', mode: 0o1755 },
+      { path: 'a/b', mode: 0o6755 },
+    ]),
+  );
+  expect(['in/a', 'in/a/b'].map((name) => statSync(folder.at(name)).mode & 0o7000)).toEqual([0, 0]);
+});
+
+it('counts the directories that an archive does not list', async () => {
+  await unpack(tarOf([{ path: `${'a/'.repeat(99)}file` }]));
+  await expect(unpack(tarOf([{ path: `${'b/'.repeat(100)}file` }]))).rejects.toThrow('file limit');
+});
+
+it.runIf(process.platform === 'linux').for(['gnu', 'pax'])(
+  'rejects a sparse file of the %s format',
+  async (format) => {
+    folder.write({ holes: 'text' });
+    truncateSync(folder.at('holes'), 500_000);
+    const archive = execFileSync('tar', ['-c', '--sparse', `--format=${format}`, '-C', folder.path, 'holes']);
+    await expect(unpack(archive)).rejects.toThrow('the archive has a sparse file');
+  },
+);
 
 const UP: Entry = { path: 'up', type: 'SymbolicLink', linkpath: '..' };
 
