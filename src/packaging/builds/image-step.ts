@@ -1,6 +1,8 @@
 /** Builds a Dockerfile on this machine, and saves the image as an archive. */
 import { spawnSync } from 'node:child_process';
-import { existsSync, readFileSync, rmSync } from 'node:fs';
+import { randomUUID } from 'node:crypto';
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { homedir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { isOnPath } from '../../os/machine.ts';
 import { toolMissing } from '../../sandbox/images/skopeo.ts';
@@ -10,6 +12,8 @@ import { commandText, type ImageStep, type WorkCopy } from './step.ts';
 
 const BUILDERS = ['docker', 'podman', 'buildah'];
 const PROBE_MS = 5_000;
+const SNAP_HINT =
+  'fix the cause in its output below; Docker from a snap cannot read hidden directories, so it needs BATON_BUILD_CACHE=~/baton-builds';
 
 /** @throws BatonError if this machine lacks a builder or skopeo */
 export async function imageStep(project: Project, file: string): Promise<ImageStep> {
@@ -37,12 +41,56 @@ export async function buildImage({ command }: ImageStep, copy: WorkCopy): Promis
   const [builder = ''] = command;
   const tag = `localhost/baton-build:${basename(dirname(copy.scratch)).slice(-16)}`;
   const archive = imageArchive(copy.scratch);
-  // Docker's other builders keep the result to themselves, and an earlier image would be saved: https://docs.docker.com/build/builders/
-  await copy.run([...command, '-t', tag, '.'], { env: { BUILDX_BUILDER: '' } });
   rmSync(archive, { force: true });
+  if (builder === 'docker') return buildWithDocker(command, tag, copy);
+  await copy.run([...command, '-t', tag, '.'], { env: defaultRegistry(copy.scratch) });
   const save =
     builder === 'buildah' ? ['push', tag, `docker-archive:${archive}`] : ['save', '-o', archive, tag];
   await copy.run([builder, ...save]);
+}
+
+/**
+ * A builder in a container keeps its result unless it gets --load, a flag that the legacy builder rejects: https://docs.docker.com/build/builders/
+ * Each build has a new tag, so an earlier image cannot be saved in its place.
+ * @param lasting the tag that keeps the layers for the next build
+ */
+async function buildWithDocker(command: readonly string[], lasting: string, copy: WorkCopy): Promise<void> {
+  const tag = `${lasting}-${randomUUID()}`;
+  const help = spawnSync('docker', ['build', '--help'], { timeout: PROBE_MS, encoding: 'utf8' });
+  const load = /^ +--load\b/m.test(help.stdout ?? '') ? ['--load'] : [];
+  const hint = copy.directory.includes('/.') && isSnap() ? SNAP_HINT : undefined;
+  await copy.run([...command, ...load, '-t', tag, '.'], { env: { BUILDX_BUILDER: '' }, hint });
+  await copy.run(['docker', 'tag', tag, lasting]);
+  try {
+    await copy.run(['docker', 'save', '-o', imageArchive(copy.scratch), tag], { hint });
+  } finally {
+    await copy.run(['docker', 'rmi', tag]);
+  }
+}
+
+function isSnap(): boolean {
+  return spawnSync('sh', ['-c', 'command -v docker'], { encoding: 'utf8' }).stdout.includes('/snap/bin/');
+}
+
+/**
+ * A Dockerfile's short names mean Docker Hub, but Debian's Podman and Buildah have no default registry. They get a copy of their
+ * configuration that has one. Its drop-in files still override that (containers-registries.conf.d(5)).
+ */
+function defaultRegistry(scratch: string): Readonly<Record<string, string>> {
+  const { CONTAINERS_REGISTRIES_CONF: named, REGISTRIES_CONFIG_PATH: earlierName } = process.env;
+  const files = [
+    named,
+    earlierName,
+    join(homedir(), '.config/containers/registries.conf'),
+    '/etc/containers/registries.conf',
+  ];
+  const file = files.find((one) => one !== undefined && existsSync(one));
+  const text = file === undefined ? '' : readFileSync(file, 'utf8');
+  // The second form is that of the file's first version, which cannot be mixed with the key.
+  if (/^\s*(?:unqualified-search-registries|\[registries\b)/m.test(text)) return {};
+  const completed = join(scratch, 'registries.conf');
+  writeFileSync(completed, `unqualified-search-registries = ["docker.io"]\n${text}`);
+  return { CONTAINERS_REGISTRIES_CONF: completed };
 }
 
 export function imageArchive(scratch: string): string {

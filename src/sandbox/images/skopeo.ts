@@ -108,9 +108,9 @@ function withoutNames(said: string): string {
 }
 
 /** @param program skopeo or umoci, which is not there */
-export function toolMissing(program: string): BatonError {
+export function toolMissing(program: string, system: string = process.platform): BatonError {
   return new BatonError('unavailable', `images need ${program}, which is not installed here`, {
-    hint: `install it: apt install ${program}`,
+    hint: `install it: ${system === 'darwin' ? 'brew' : 'apt'} install ${program}`,
   });
 }
 
