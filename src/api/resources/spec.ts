@@ -104,6 +104,11 @@ const sandbox = {
   keepPausedMs: whole(0, 604_800_000).optional(),
   clone: z.boolean().optional(),
   allowSharedRandomness: z.boolean().optional(),
+  interpreter: z
+    .string()
+    .max(limits.pathChars)
+    .regex(/^[^:\0]+\/node$/, 'write the path of a program named node, such as bin/node')
+    .optional(),
   secrets: z.array(z.string()).max(limits.secrets).optional(),
 } satisfies Schemas<Omit<FunctionSpec['sandbox'], 'secretsStamp'>>;
 
@@ -276,6 +281,8 @@ function problemOf(parsed: Parsed): Problem | undefined {
     ];
   if (entry.startsWith('/') || entry.split('/').includes('..'))
     return ['entry', 'must stay inside the artifact', 'give a relative path without ".."'];
+  if (parsed.interpreter !== undefined && runtime !== 'javascript')
+    return ['interpreter', 'applies only to a handler', 'remove it, and name the interpreter in the command'];
   if (runtime === 'program' && command.length === 0)
     return ['command', 'a program needs a command', 'give argv, such as ["python3", "main.py"]'];
   if (image !== undefined && (runtime !== 'image' || !image.endsWith(`:${parsed.artifact}`)))

@@ -47,6 +47,7 @@ export const CAPABILITIES = {
   handlerReadiness: { release: '0.5', replica: 9, worker: 9, dataPlane: 9 }, // a JavaScript handler has a `ready` path
   previewOwners: { release: '0.5', replica: 9, worker: 9, dataPlane: 9 }, // a preview belongs to the prefixes of its function, and to no other
   callChains: { release: '0.5', replica: 9, worker: 9, dataPlane: 9 }, // a function that another one waits for starts above a quota or a worker's capacity
+  interpreters: { release: '0.5', replica: 9, worker: 9, dataPlane: 9 }, // a handler runs with a Node of its own
   packagingKey: { release: '0.5', replica: 9, worker: 9, dataPlane: 9 }, // a revision stores the kind and the build keys of its deployment
 } as const;
 

@@ -4,7 +4,7 @@ import type { StartRequest } from '../../ports/sandbox-driver.ts';
 import { NODE_FLAGS } from '../../runtime/protocol-clones.ts';
 import type { StartModule } from '../../runtime/protocol.ts';
 import type { Command, Places } from '../process/place.ts';
-import { environmentOf, moduleOf, programOf } from '../process/program-command.ts';
+import { freshShimOf, moduleOf, programOf } from '../process/program-command.ts';
 import { withPythonModules } from '../process/python-command.ts';
 import { SHIM, shimArgv } from '../process/stem-cells.ts';
 
@@ -25,10 +25,10 @@ export interface TemplateCommand {
 /** @param port of the template's jail @throws BatonError if it cannot run */
 export function templateCommand(request: StartRequest, places: Places, port: number): TemplateCommand {
   if (request.spec.runtime === 'javascript') {
-    const argv = [...OUTLIVING, ...shimArgv(places.programAt(SHIM), NODE_FLAGS)];
-    const cwd = places.directoryOf(request.artifactDir);
+    const { env, cwd, node } = freshShimOf(request, places);
+    const argv = [...OUTLIVING, ...shimArgv(places.programAt(SHIM), NODE_FLAGS, node)];
     return {
-      command: { argv, env: environmentOf(request, places), cwd, hasChannel: true },
+      command: { argv, env, cwd, hasChannel: true },
       start: { addon: places.share(koffiFile()), ...moduleOf(request, places, { path: '/run/warm-up' }) },
     };
   }

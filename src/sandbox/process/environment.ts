@@ -11,9 +11,9 @@ type Environment = Readonly<Record<string, string>>;
 const READ_AT_START = /^(?:NODE_(?!ENV$|CONFIG)|LANG|LC_|UV_|ICU_|SSL_CERT_|OPENSSL_|LD_|MALLOC_|GLIBC_)/;
 const LOCALE = /^(?:LANG|LC_)/;
 
-/** Whether a process that has started already would do without some of a function's variables. */
+/** Whether a process that has started already would do without the function's own Node, or some of its variables. */
 export function needsFreshProcess({ spec }: StartRequest): boolean {
-  return spec.env.some(({ name }) => READ_AT_START.test(name));
+  return spec.interpreter !== undefined || spec.env.some(({ name }) => READ_AT_START.test(name));
 }
 
 /** What every process of a worker has: not the worker's own variables, which may hold secrets. */

@@ -32,7 +32,7 @@ import { MemoryWatch } from './memory-watch.ts';
 import { freezeWhenIdle, thawAndCheck } from './pausing.ts';
 import type { Enclosure, Place, PlaceOptions, Places, SandboxProcess } from './place.ts';
 import { PlainPlaces } from './plain-places.ts';
-import { environmentOf, moduleOf, programOf, tmpVariable } from './program-command.ts';
+import { freshShimOf, moduleOf, programOf, tmpVariable } from './program-command.ts';
 import { untilListening, untilReady } from './program-start.ts';
 import { PromptRevisions } from './prompt-revisions.ts';
 import { withPythonHooks } from './python-command.ts';
@@ -254,11 +254,10 @@ export class ProcessDriver implements SandboxDriver {
     const { clock, host } = this.#options;
     const { sandbox, spec } = request;
     const beganMs = clock.now();
-    const directory = this.#places.directoryOf(request.artifactDir);
     const isFresh = needsFreshProcess(request);
     const furnish = (place: Place): Promise<void> => place.bring(request);
     const cell = isFresh
-      ? await this.#cells.boot({ env: environmentOf(request, this.#places), cwd: directory, furnish })
+      ? await this.#cells.boot({ ...freshShimOf(request, this.#places), furnish })
       : await this.#cells.take();
     if (!this.#settle(running, cell.place)) return running.ended;
     running.ownPlace = cell.place;

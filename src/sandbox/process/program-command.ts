@@ -1,5 +1,5 @@
 /** What runs a program: a command in the function's files, or a container image. */
-import { join } from 'node:path';
+import { delimiter, dirname, join, resolve } from 'node:path';
 import { BatonError } from '../../lib/errors.ts';
 import type { StartRequest } from '../../ports/sandbox-driver.ts';
 import type { StartModule } from '../../runtime/protocol.ts';
@@ -8,6 +8,7 @@ import { fullEnvironment, ownEnvironment, withAddress } from './environment.ts';
 import type { Command, Places } from './place.ts';
 import { choosePorts } from './port-choice.ts';
 import { foreignBuild, obstacleTo, type ProgramFile } from './program-file.ts';
+import type { OwnStart } from './stem-cells.ts';
 
 export interface Program {
   readonly command: Command;
@@ -42,12 +43,23 @@ export function moduleOf(request: StartRequest, places: Places, listen: StartMod
   };
 }
 
+/**
+ * A new process for a JavaScript function. If that has its own Node, its child processes find it first on the PATH.
+ * @throws BatonError `trial-failed` if that Node cannot run
+ */
+export function freshShimOf(request: StartRequest, places: Places): Omit<OwnStart, 'furnish'> {
+  const { interpreter } = request.spec;
+  const cwd = places.directoryOf(request.artifactDir);
+  const env = environmentOf(request, places);
+  if (interpreter === undefined) return { env, cwd, node: undefined };
+  const obstacle = obstacleTo({ command: [interpreter], directory: request.artifactDir, path: '' });
+  if (obstacle !== undefined) throw new BatonError('trial-failed', obstacle);
+  const node = resolve(cwd, interpreter);
+  return { env: { ...env, PATH: [dirname(node), env['PATH']].filter(Boolean).join(delimiter) }, cwd, node };
+}
+
 /** All variables of a new process. */
-export function environmentOf(
-  request: StartRequest,
-  places: Places,
-  defaults: Command['env'] = {},
-): Command['env'] {
+function environmentOf(request: StartRequest, places: Places, defaults: Command['env'] = {}): Command['env'] {
   const inside = { ...request, artifactDir: places.home ?? places.directoryOf(request.artifactDir) };
   return fullEnvironment(inside, {
     ...callerVariable(request),

@@ -40,9 +40,13 @@ export class Cell extends Shim {
 }
 
 /** @param shim the path of {@link SHIM} inside a place */
-export function shimArgv(shim: string, flags: readonly string[] = []): readonly string[] {
+export function shimArgv(
+  shim: string,
+  flags: readonly string[] = [],
+  node: string = process.execPath,
+): readonly string[] {
   const sources = shim.endsWith('.ts') ? ['--import', createRequire(shim).resolve('tsx')] : [];
-  return [process.execPath, ...sources, ...flags, '--enable-source-maps', '--no-warnings', shim];
+  return [node, ...sources, ...flags, '--enable-source-maps', '--no-warnings', shim];
 }
 
 export interface StemCellOptions {
@@ -59,6 +63,8 @@ export interface StemCellOptions {
 
 /** Of a process for one function. Its variables may name its files, which Node reads before the shim runs. */
 export interface OwnStart extends Pick<Command, 'env' | 'cwd'> {
+  /** Its path inside the place. Undefined: the worker's own. */
+  readonly node: string | undefined;
   readonly furnish: (place: Place) => Promise<void>;
 }
 
@@ -159,7 +165,7 @@ export class StemCells {
     const place = await this.#options.open();
     const { shim } = this.#options;
     const { env, cwd } = own ?? { env: this.#options.env, cwd: dirname(shim) };
-    const argv = shimArgv(shim);
+    const argv = shimArgv(shim, [], own?.node);
     try {
       await own?.furnish(place);
       return new Cell(place, await place.run({ argv, env: { ...env, ...variables }, cwd, hasChannel: true }));

@@ -70,6 +70,7 @@ it.each([
   [8, { clone: true }],
   [9, { clone: true, allowSharedRandomness: true }],
   [9, { packaging: '{}' }],
+  [9, { runtime: 'javascript', entry: 'index.mjs', interpreter: 'bin/node' }],
   [5, { loadBalancing: 'cookie' }],
   [1, { secrets: [] }],
   [6, { secrets: ['A'] }],

@@ -90,9 +90,11 @@ describe('a function document', () => {
   it('is the same after it was a specification, and on the wire, in every key', () => {
     const { jwt: _jwt, ...others } = everything;
     const internal = { ...others, access: 'internal' as const, callers: ['billing', 'shop-*'] };
-    const used = Object.keys({ ...everything, ...internal });
+    const { image: _image, user: _user, port: _port, args: _args, ...code } = everything;
+    const handler = { ...code, runtime: 'javascript' as const, interpreter: 'bin/node' };
+    const used = Object.keys({ ...everything, ...internal, ...handler });
     expect(used.toSorted()).toEqual(keys.filter((key) => key !== 'kind').toSorted());
-    for (const whole of [everything, internal]) {
+    for (const whole of [everything, internal, handler]) {
       expect(toFunctionDocument(parseFunctionDocument(whole))).toEqual(whole);
       const sent = WireDocument.decode(WireDocument.encode(documentToWire(whole)).finish());
       expect(documentFromWire(sent)).toEqual(whole);

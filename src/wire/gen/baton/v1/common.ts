@@ -160,8 +160,9 @@ export interface SandboxSpec {
   readonly noHostPorts?: boolean | undefined;
   readonly keepPausedMs?: number | undefined;
   readonly clone?: boolean | undefined;
-  readonly allowSharedRandomness?:
-    | boolean
+  readonly allowSharedRandomness?: boolean | undefined;
+  readonly interpreter?:
+    | string
     | undefined;
   /** Keys of the secrets that a deployment requires. */
   readonly secrets: readonly string[];
@@ -1012,6 +1013,7 @@ function createBaseSandboxSpec(): SandboxSpec {
     keepPausedMs: undefined,
     clone: undefined,
     allowSharedRandomness: undefined,
+    interpreter: undefined,
     secrets: [],
     secretsStamp: undefined,
     _unknownFields: {},
@@ -1086,6 +1088,9 @@ export const SandboxSpec: MessageFns<SandboxSpec> = {
     }
     if (message.allowSharedRandomness !== undefined) {
       writer.uint32(5048).bool(message.allowSharedRandomness);
+    }
+    if (message.interpreter !== undefined) {
+      writer.uint32(6090).string(message.interpreter);
     }
     for (const v of message.secrets) {
       writer.uint32(1122).string(v!);
@@ -1293,6 +1298,14 @@ export const SandboxSpec: MessageFns<SandboxSpec> = {
             }
 
             message.allowSharedRandomness = reader.bool();
+            continue;
+          }
+          case 761: {
+            if (tag !== 6090) {
+              break;
+            }
+
+            message.interpreter = reader.string();
             continue;
           }
           case 140: {

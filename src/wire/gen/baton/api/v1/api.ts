@@ -326,6 +326,10 @@ export interface FunctionDocument {
   readonly packaging?:
     | string
     | undefined;
+  /** `javascript`: the Node that runs it, as a path in the artifact or an absolute one. Absent: the worker's own. */
+  readonly interpreter?:
+    | string
+    | undefined;
   /**
    * The keys that belong to the function and not to a revision, such as `routes`, with their values as in JSON. In JSON and YAML they are
    * keys of the document itself. Absent in a deployment: all stay as they are.
@@ -4370,6 +4374,7 @@ function createBaseFunctionDocument(): FunctionDocument {
     clone: undefined,
     allowSharedRandomness: undefined,
     packaging: undefined,
+    interpreter: undefined,
     settings: undefined,
     secrets: [],
     _unknownFields: {},
@@ -4522,6 +4527,9 @@ export const FunctionDocument: MessageFns<FunctionDocument> = {
     }
     if (message.packaging !== undefined) {
       writer.uint32(6082).string(message.packaging);
+    }
+    if (message.interpreter !== undefined) {
+      writer.uint32(6090).string(message.interpreter);
     }
     if (message.settings !== undefined) {
       Struct.encode(Struct.wrap(message.settings), writer.uint32(802).fork()).join();
@@ -4943,6 +4951,14 @@ export const FunctionDocument: MessageFns<FunctionDocument> = {
             }
 
             message.packaging = reader.string();
+            continue;
+          }
+          case 761: {
+            if (tag !== 6090) {
+              break;
+            }
+
+            message.interpreter = reader.string();
             continue;
           }
           case 100: {
