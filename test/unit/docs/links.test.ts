@@ -2,6 +2,7 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join, posix } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { manifestOf } from '../../../cluster/host/package-copy.ts';
 import { packageRoot } from '../../../cluster/package-root.ts';
 
 const ROOT = packageRoot();
@@ -63,6 +64,19 @@ describe('the manual', () => {
   it('has no broken relative link or anchor', () => {
     expect(pages).toContain('docs/start/tutorial.md');
     expect(pages.flatMap((page) => broken(page, linksOf(page)))).toEqual([]);
+  });
+
+  it('links only to files that the installed package has', () => {
+    const { files: listed = [] } = manifestOf(ROOT);
+    const isPackaged = (path: string): boolean =>
+      ['README.md', 'LICENSE', ...listed].some((entry) => path === entry || path.startsWith(`${entry}/`));
+    const outside = pages.filter(isPackaged).flatMap((page) =>
+      linksOf(page)
+        .filter((link) => !isPackaged(link.replace(/#.*/, '')))
+        .map((link) => `${page}: ${link}`),
+    );
+    expect(isPackaged('docs/README.md')).toBe(true);
+    expect(outside).toEqual([]);
   });
 
   it('has every page that a source file names', () => {
