@@ -1,10 +1,13 @@
 /** The keys `kind`, `build` and `dockerfile` of a project file, and the flags that override them. */
 import type { Command } from 'commander';
+import { truthOf } from '../api/resources/truth.ts';
 import { isKindName, KINDS } from '../packaging/kinds/names.ts';
 import type { BuildKeys } from '../packaging/kinds/project.ts';
 import { usage } from './flags.ts';
 
 const KIND_NAMES = `${Object.keys(KINDS).join(', ')}, or auto`;
+/** Other formats read these as true, false or nothing. As a command, `yes` would never end. */
+const TRUTH_WORD = /^(?:y|yes|n|no|on|off|0|1|null|none|~)$/i;
 
 export interface GivenBuildKeys extends BuildKeys {
   /** `--kind auto`: baton chooses as for a new function. */
@@ -53,8 +56,10 @@ export function kindKeys(kind: unknown, place: string): GivenBuildKeys {
 /** @throws BatonError `invalid-argument` that names the key */
 export function writtenBuildKeys(build: unknown, dockerfile: unknown, where: string): BuildKeys {
   const valueOf = (key: string, value: unknown, example: string): string | boolean | undefined => {
-    if (value === 'true' || value === 'false') return value === 'true';
-    if (value === undefined || typeof value === 'boolean') return value;
+    const truth = truthOf(value);
+    if (truth === undefined || typeof truth === 'boolean') return truth;
+    if (typeof value === 'string' && TRUTH_WORD.test(value.trim()))
+      throw usage(`${where}: ${key}`, `${value.trim()} is ambiguous`, `write true, false or ${example}`);
     if (typeof value === 'string' && value !== '') return value;
     throw usage(`${where}: ${key}`, 'not a text, true or false', `write ${key}: ${example}`);
   };

@@ -13,6 +13,7 @@ import { limits } from '../../lib/limits.ts';
 import { isMap } from '../../lib/objects.ts';
 import { mebibytesOf, millisecondsOf } from '../../lib/quantities.ts';
 import { invalidField } from './invalid.ts';
+import { truthOf } from './truth.ts';
 
 const DAY_MS = 86_400_000;
 const MIB = 1_048_576;
@@ -23,8 +24,6 @@ const TOKEN = /^[\w!#$%&'+.^`|~-]{1,128}$/;
 
 const numeric = (value: unknown): unknown =>
   typeof value === 'string' && /^\s*\d+\s*$/.test(value) ? Number(value) : value;
-const logical = (value: unknown): unknown =>
-  value === 'true' || value === 'false' ? value === 'true' : value;
 const whole = (min: number, max: number): z.ZodType<number> =>
   z.preprocess(numeric, z.int().min(min).max(max));
 
@@ -49,7 +48,7 @@ const isHttpUrl = (text: string): boolean => {
 };
 const claim = z.string().min(1).max(limits.pathChars);
 
-export const flag: z.ZodType<boolean> = z.preprocess(logical, z.boolean('write true or false'));
+export const flag: z.ZodType<boolean> = z.preprocess(truthOf, z.boolean('write true or false'));
 
 export const access: z.ZodType<AccessMode> = z.enum(ACCESS_MODES);
 
@@ -133,7 +132,7 @@ export const cors: z.ZodType<CorsRule> = z.preprocess(
       methods: namesOrAny((name) => name.toUpperCase()),
       headers: namesOrAny((name) => name.toLowerCase()),
       exposeHeaders: listOf(z.string().regex(TOKEN, 'not a header name').toLowerCase()).default([]),
-      credentials: z.preprocess(logical, z.boolean()).default(false),
+      credentials: z.preprocess(truthOf, z.boolean('write true or false')).default(false),
       maxAgeSeconds: whole(0, 86_400).default(600),
     })
     .refine(({ origins, credentials }) => !credentials || !origins.includes('*'), {

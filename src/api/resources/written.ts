@@ -8,6 +8,7 @@ import { mebibytesOf, milliCpusOf, millisecondsOf } from '../../lib/quantities.t
 import { invalidField } from './invalid.ts';
 import { keyHint, SHORT_KEYS } from './keys.ts';
 import { functionDocumentSchema, refuseLater } from './spec.ts';
+import { truthOf } from './truth.ts';
 
 type Entries = Readonly<Record<string, unknown>>;
 
@@ -85,7 +86,7 @@ function canonicalValue(value: unknown, key: string, known: KeySchema, path: str
     case 'string':
       return textOf(value, path);
     case 'boolean':
-      return truthOf(value, path);
+      return booleanOf(value, path);
     case 'array':
       if (key === 'secrets') return namesOf(value, path);
       return known.items?.type === 'integer' ? numbersOf(value, key, path) : wordsOf(value, path);
@@ -185,10 +186,9 @@ function textOf(value: unknown, path: string): unknown {
   return value;
 }
 
-function truthOf(value: unknown, path: string): boolean {
-  const text = typeof value === 'string' ? value.trim().toLowerCase() : value;
-  if (text === true || text === 'true') return true;
-  if (text === false || text === 'false') return false;
+function booleanOf(value: unknown, path: string): boolean {
+  const truth = truthOf(value);
+  if (typeof truth === 'boolean') return truth;
   throw invalidField(path, 'neither true nor false', 'write true or false, or omit the key');
 }
 

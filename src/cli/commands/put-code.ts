@@ -13,6 +13,7 @@ import type { Context } from '../context.ts';
 import { withDefaultConcurrency } from '../default-concurrency.ts';
 import { demandRepeatedKeys, withImplied, withoutFormatKeys } from '../format-keys.ts';
 import { localPortWarnings } from '../local-ports.ts';
+import { missingTargetWarnings } from '../missing-targets.ts';
 import { noticesOf } from '../notices.ts';
 import { replacedValueWarnings } from '../variable-warnings.ts';
 import { confirmReplacement } from '../origin.ts';
@@ -79,6 +80,7 @@ export async function putCode(context: Context, client: ApiClient, wanted: Wante
         ...removalNotices(current, document),
         ...(await localPortWarnings(client, document)),
         ...(await replacedValueWarnings(client, document)),
+        ...(await missingTargetWarnings(client, document)),
       ]);
     // With another --if-generation the cluster refuses the request, so there is no need to ask.
     if (flags.yes !== true && current !== undefined && ifGeneration === generation) {

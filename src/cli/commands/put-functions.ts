@@ -9,6 +9,7 @@ import type { Described } from '../functions-file.ts';
 import { gunicornCapacity } from '../../packaging/python/gunicorn.ts';
 import { platformOf } from '../../packaging/images/platform.ts';
 import { localPortWarnings } from '../local-ports.ts';
+import { missingTargetWarnings } from '../missing-targets.ts';
 import { noticesOf } from '../notices.ts';
 import { confirmReplacement } from '../origin.ts';
 import { placeholderWarnings } from '../placeholders.ts';
@@ -83,10 +84,12 @@ export async function putFunctions(
   for (const item of await inRouteOrder(client, listed))
     prepared.push(await withLimit(context, client, item));
   await demandSecrets(client, prepared);
+  const names = prepared.map(({ document }) => document.name);
   for (const { document } of prepared)
     tellNotices(context, String(document.name), [
       ...(await localPortWarnings(client, document)),
       ...(await replacedValueWarnings(client, document)),
+      ...(await missingTargetWarnings(client, document, names)),
     ]);
   for (const item of prepared) await demandReplaceable(context, client, item, flags, changes);
   const authorships = new Map<string | undefined, Authorship>();

@@ -1,0 +1,13 @@
+import { expect, it } from 'vitest';
+import { flag } from '../../../src/api/resources/access-settings.ts';
+import { writtenBuildKeys } from '../../../src/cli/build-keys.ts';
+
+it('reads true and false in any case', () => {
+  expect(writtenBuildKeys('FALSE', 'True', 'baton.yaml')).toEqual({ build: false, dockerfile: true });
+  expect(flag.parse('TRUE')).toBe(true);
+});
+
+it.for(['Yes', 'no', 'off', '1', 'null'])('does not take %s for a command or a file', (word) => {
+  expect(() => writtenBuildKeys(word, undefined, 'baton.yaml')).toThrow(`build: ${word} is ambiguous`);
+  expect(() => writtenBuildKeys(undefined, word, 'baton.yaml')).toThrow(`dockerfile: ${word} is ambiguous`);
+});
