@@ -30,7 +30,11 @@ export function readTextFile(file: string): string {
 
 /** For source code, which may be in another encoding: characters that are not valid are replaced. */
 export function readSourceText(file: string): string {
-  const bytes = readBytes(file);
+  return decodeLeniently(readBytes(file));
+}
+
+/** The same for bytes, which may be a part of a file. */
+export function decodeLeniently(bytes: Uint8Array): string {
   return lenientText(bytes, encodingOf(bytes));
 }
 

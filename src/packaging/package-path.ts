@@ -8,6 +8,7 @@ import { demandLoadableAddons } from './builds/native-packages.ts';
 import { PYTHON_MANIFESTS } from './builds/python-requirements.ts';
 import { commandText, hasSteps, type WorkCopy } from './builds/step.ts';
 import { demandNoFormatKeys } from './formats/keys.ts';
+import { demandNoPlatformFunctions } from './formats/server-code.ts';
 import { localImage } from './images/local-image.ts';
 import { platformOf } from './images/platform.ts';
 import type { Output, ProjectPlan } from './kinds/kind.ts';
@@ -189,6 +190,7 @@ async function packageResult(
     const wanted = platformOf(platform.replace(/^\w+/, 'linux'));
     return { ...(await localImage(`docker-archive:${start.archive}`, command, wanted, '.')), origin, kind };
   }
+  if (start.kind === 'site' && request.kind !== 'site') demandNoPlatformFunctions(path, project.directory);
   const directory = (start.kind === 'program' ? start.directory : undefined) ?? copy?.directory;
   const hasPackages = copy !== undefined && existsSync(join(copy.root, 'node_modules'));
   if (hasPackages && start.kind !== 'site')

@@ -2,6 +2,7 @@
 import { accessSync, constants, lstatSync, readdirSync, statSync, type Stats } from 'node:fs';
 import { basename, dirname, join, relative } from 'node:path';
 import { limits } from '../../lib/limits.ts';
+import { GitIgnore } from './git-ignore.ts';
 import {
   ancestorsOf,
   contains,
@@ -12,7 +13,6 @@ import {
   type Rules,
 } from './left-out.ts';
 import { isDependencies } from './own-files.ts';
-import { projectRoot } from './project-root.ts';
 import { mayHoldSecrets } from './secrets.ts';
 import type { Filter, Tree } from '../artifact/tree.ts';
 
@@ -28,7 +28,7 @@ const LARGE = `over ${limits.unnamedBytes / 1_048_576} MiB`;
 export class FileChoice {
   readonly #tree: Tree;
   readonly #own: Rules;
-  readonly #projectRoot: string;
+  readonly #git: GitIgnore;
   readonly #settingFiles: readonly string[];
   /** By the path of their file. */
   readonly #rules = new Map<string, Rules>();
@@ -42,7 +42,7 @@ export class FileChoice {
     this.#settingFiles = settingFiles;
     this.#tree = tree;
     this.#own = ignoreRules(tree.home, IGNORE_FILE);
-    this.#projectRoot = projectRoot(tree.home);
+    this.#git = new GitIgnore(tree.home);
   }
 
   /** Adds what the lines with "!" in .batonignore name. */
@@ -106,7 +106,7 @@ export class FileChoice {
         if (name.startsWith('.') && name !== '.well-known') return 'hidden';
         if (/\.log$|^nohup\.out$/.test(name) || (stat.isDirectory() && isDependencies(source)))
           return 'generated';
-        if (this.#isIgnoredByGit(place, stat)) return 'in .gitignore';
+        if (this.#git.ignores(place, stat.isDirectory())) return 'in .gitignore';
         return dirname(place) === directory && isLarge(source) ? LARGE : undefined;
       }),
     );
@@ -197,7 +197,7 @@ export class FileChoice {
   #isNewlyUntracked(place: string, stat: Stats): boolean {
     if (/\/(?:node_modules|__pycache__)(?:\/|$)/.test(place)) return false;
     const isTaken = (at: string): boolean => this.#untracked.has(at) || this.#own.of(at, true) === 'included';
-    return !ancestorsOf(place).some(isTaken) && this.#isIgnoredByGit(place, stat);
+    return !ancestorsOf(place).some(isTaken) && this.#git.ignores(place, stat.isDirectory());
   }
 
   #noteUntracked(place: string, stat: Stats): void {
@@ -207,18 +207,6 @@ export class FileChoice {
   #leaveOut(path: string, stat: Stats, reason: string): void {
     if (!this.#leftOut.has(path)) this.#leftOut.set(path, { reason, isDirectory: stat.isDirectory() });
   }
-
-  #isIgnoredByGit(place: string, stat: Stats): boolean {
-    for (const directory of ancestorsOf(dirname(place))) {
-      if (!contains(this.#projectRoot, directory)) break;
-      const rules = this.#rulesIn(directory, '.gitignore');
-      // Rules that ignore the deployed directory itself, such as dist/, say nothing about its files.
-      if (rules.of(this.#tree.home, true) === 'ignored') break;
-      const verdict = rules.of(place, stat.isDirectory());
-      if (verdict !== undefined) return verdict === 'ignored';
-    }
-    return false;
-  }
 }
 
 export function listed(names: readonly string[]): string {
@@ -226,7 +214,7 @@ export function listed(names: readonly string[]): string {
   return `${names.slice(0, MAX_NAMED).join(', ')}${more}`;
 }
 
-function isReadable(path: string): boolean {
+export function isReadable(path: string): boolean {
   try {
     accessSync(path, constants.R_OK);
     return true;

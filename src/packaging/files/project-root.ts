@@ -1,9 +1,10 @@
 /** The directories above a function that belong to its project. */
-import { existsSync, readFileSync, realpathSync } from 'node:fs';
+import { existsSync, realpathSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname, join, relative } from 'node:path';
 import ignore from 'ignore';
 import { parse } from 'yaml';
+import { readSourceText } from '../../config/text.ts';
 import { manifestOf } from '../node/installed-packages.ts';
 import { ancestorsOf, contains } from './left-out.ts';
 
@@ -51,7 +52,7 @@ function workspacePatterns(directory: string): readonly string[] | undefined {
 
 function pnpmWorkspace(directory: string): unknown {
   try {
-    return parse(readFileSync(join(directory, 'pnpm-workspace.yaml'), 'utf8'));
+    return parse(readSourceText(join(directory, 'pnpm-workspace.yaml')));
   } catch {
     return undefined;
   }

@@ -2,7 +2,7 @@
 import type { Stats } from 'node:fs';
 import { basename, extname } from 'node:path';
 import { entriesOf } from './own-files.ts';
-import { headOf } from './source.ts';
+import { headTextOf } from './source.ts';
 
 const HEAD_BYTES = 8_192;
 const NAMES = [
@@ -12,11 +12,14 @@ const NAMES = [
   /^id_(?:rsa|dsa|ecdsa|ed25519)|^kubeconfig/,
   /^\.?(?:secrets?|credentials?)$/,
   /(?:^|[._-])(?:secrets?|credentials?|service[_-]?account(?:key)?|api[_-]?keys?)(?:[._-].*)?\.(?:json|ya?ml|toml|ini|txt|csv)$/,
-  /^(?:token|password)s?\.txt$|^token\.json$/,
+  /^(?:token|password)s?\.txt$|^token\.json$|\.token$|^s?ftp-config\.json$/,
   // It has the values of variables.
   /^baton\.ya?ml$/,
 ];
 const CONTENT = /-----BEGIN [A-Z ]*PRIVATE KEY[A-Z ]*-----(?:\\n|\r?\n)|^baton backup \d/;
+/** A token of the API, of a host or for joining. */
+export const CLUSTER_TOKEN: RegExp = /baton_(?:join_|host_)?[\da-f]{64}/;
+const CALLER_KEY = /baton_key_[\da-f]{64}/;
 const PUBLIC_PEM = /-----BEGIN (?:CERTIFICATE|(?:RSA )?PUBLIC KEY)-----/;
 const VARIABLE = /^(?:export )?[A-Z_][A-Z\d_]*=/;
 
@@ -24,7 +27,7 @@ const VARIABLE = /^(?:export )?[A-Z_][A-Z\d_]*=/;
 const CODE_MARK = /^(?:__init__\.py|index\.[cm]?[jt]sx?|package\.json|pyproject\.toml)$/;
 const CODE = /\.(?:pyc?|so|[cm]?[jt]sx?)$|^package\.json$/;
 
-function hasSecretName(path: string): boolean {
+export function hasSecretName(path: string): boolean {
   const name = basename(path).toLowerCase();
   return NAMES.some((pattern) => pattern.test(name));
 }
@@ -40,8 +43,9 @@ export function mayHoldSecrets(path: string, stat: Stats, parents: readonly stri
   if (parents.some((parent) => hasSecretName(parent) && !(isCode && isCodeDirectory(parent)))) return true;
   if (hasSecretName(path)) return !isCodeDirectory(path);
   if (!stat.isFile()) return false;
-  const head = headOf(path, HEAD_BYTES);
+  const head = headTextOf(path, HEAD_BYTES);
   if (CONTENT.test(head) || (extname(name) === '.pem' && !PUBLIC_PEM.test(head))) return true;
+  if (!isCode && (CLUSTER_TOKEN.test(head) || CALLER_KEY.test(head))) return true;
   // A file for --env-file may have any name.
   const lines = head.split('\n').filter((line) => !/^\s*(?:#|$)/.test(line));
   return (

@@ -1,6 +1,7 @@
 /** The file or directory that a user named, and the text of modules. */
 import { closeSync, openSync, readFileSync, readSync, statSync, type Stats } from 'node:fs';
 import { resolve } from 'node:path';
+import { decodeLeniently } from '../../config/text.ts';
 import { BatonError } from '../../lib/errors.ts';
 
 export interface Source {
@@ -40,6 +41,11 @@ export function statOf(path: string): Stats | undefined {
 export function codeOf(file: string): string {
   if (statOf(file) === undefined) return '';
   return readFileSync(file, 'utf8').replaceAll(/^[ \t]*(?:\*|\/\/|\/\*).*$/gm, '');
+}
+
+/** The beginning of a file that may be text, in the encodings that editors save. */
+export function headTextOf(file: string, bytes: number): string {
+  return decodeLeniently(Buffer.from(headOf(file, bytes), 'latin1'));
 }
 
 export function headOf(file: string, bytes = 256): string {

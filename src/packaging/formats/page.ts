@@ -1,6 +1,6 @@
 /** The facts of an HTML page that packaging needs. */
-import { readFileSync } from 'node:fs';
 import { Parser } from 'htmlparser2';
+import { readSourceText } from '../../config/text.ts';
 
 export interface Page {
   /** The `src` of each script as written; empty for an inline script. */
@@ -19,7 +19,7 @@ export function readPage(file: string): Page {
     if (name === 'script') scripts.push(src ?? '');
     links.push(...[src, href].filter((link) => link !== undefined));
   };
-  new Parser({ onopentag }).end(readFileSync(file, 'utf8'));
+  new Parser({ onopentag }).end(readSourceText(file));
   return { scripts, links };
 }
 

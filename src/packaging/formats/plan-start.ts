@@ -14,6 +14,7 @@ import { samEventOf } from './foreign-files.ts';
 import { adapterEntry, PYTHON_ADAPTER, type FormatKeys } from './keys.ts';
 import { moduleHandler } from './lambda-handler.ts';
 import { packageSite, planSite, type SiteOptions } from './site.ts';
+import type { SiteContext } from './site-files.ts';
 
 export interface StartOptions extends FormatKeys {
   /** A program is to run in its own directory. */
@@ -80,7 +81,11 @@ async function planAdapted(
   const site =
     directory === undefined
       ? undefined
-      : await packageSite(shown, directory, { ...options, spa: options.spa ?? false });
+      : await packageSite(shown, directory, {
+          ...options,
+          spa: options.spa ?? false,
+          handlerFiles: plan.sources.files,
+        });
   const config: AdapterConfig = {
     ...worker?.config,
     ...(site && { site: site.config }),
@@ -114,13 +119,13 @@ function siteOptions(
   ofKind: SiteOptions & { readonly directory?: string },
   code: Code,
   { assets }: FormatKeys,
-): SiteOptions & { readonly directory: string | undefined } {
+): SiteOptions & SiteContext & { readonly directory: string | undefined } {
   const { spa = ofKind.spa, handlerFirst = ofKind.handlerFirst, directory: named, from = '' } = assets ?? {};
-  const options = { spa, handlerFirst, settingFiles: code.settingFiles };
-  if (named === undefined) return { ...options, directory: ofKind.directory };
   const [home, built] = code.stat.isDirectory()
     ? [resolve(shown), code.path]
     : [dirname(code.path), dirname(code.path)];
+  const options = { spa, handlerFirst, settingFiles: code.settingFiles, home, built };
+  if (named === undefined) return { ...options, directory: ofKind.directory };
   const directory = [resolve(from, named), resolve(home, named)]
     .map((path) => (contains(home, path) ? join(built, relative(home, path)) : path))
     .find((path) => statOf(path)?.isDirectory() === true);

@@ -1,20 +1,37 @@
 /** Chooses the files of a directory that a site serves. Everything that is chosen is public, so the rest is not packaged at all. */
-import { existsSync, readdirSync, realpathSync, type Stats } from 'node:fs';
-import { join, relative } from 'node:path';
-import { demandFewFiles } from '../artifact/file-count.ts';
-import { listed } from '../files/file-choice.ts';
-import { contains, IGNORE_FILE, ignoreRules, isLeftOut } from '../files/left-out.ts';
-import { projectRoot } from '../files/project-root.ts';
-import { mayHoldSecrets } from '../files/secrets.ts';
-import { statOf } from '../files/source.ts';
+import { existsSync } from 'node:fs';
+import { dirname, join, relative } from 'node:path';
+import { isReadable, listed } from '../files/file-choice.ts';
+import { ancestorsOf, contains, IGNORE_FILE } from '../files/left-out.ts';
+import { entriesOf } from '../files/own-files.ts';
+import { CLUSTER_TOKEN, hasSecretName, mayHoldSecrets } from '../files/secrets.ts';
+import { headTextOf } from '../files/source.ts';
+import { companionsOf, isScript, serverCodeException, type Exception } from './server-code.ts';
+import { listSite, type Listed } from './site-listing.ts';
+import { SiteOrigin } from './site-origin.ts';
+import { referencesIn } from './site-references.ts';
 
-const HIDDEN = /(?:^|\/)\.(?!well-known(?:\/|$))/;
-/** At the top of the directory they belong to tools. A build may have a `node_modules` below. */
-const OF_TOOLS = /^(?:node_modules|baton\.ya?ml|wrangler\.(?:toml|jsonc?)|_worker\.js|_headers|_redirects)$/;
 /** Rules of Netlify and Cloudflare. */
 const RULE_FILES = ['_headers', '_redirects'];
-/** A page about secrets is none. */
-const FOR_BROWSERS = /\.(?:html?|css|m?js|map|svg|png|jpe?g|gif|webp|avif|ico|woff2?|mp[34]|webm|pdf|wasm)$/i;
+const PAGE = /\.html?$/i;
+const MEDIA = /\.(?:png|jpe?g|gif|webp|avif|ico|bmp|woff2?|[ot]tf|eot|mp[34]|m4[av]|ogg|wav|webm|mov|wasm)$/i;
+const SCRIPT_OR_STYLE = /\.(?:css|m?js|svg)$/i;
+/** The data of a page, as Next.js, Gatsby, Nuxt, SvelteKit and Hugo write it. */
+const PAGE_DATA =
+  /(?:^|\/)(?:index\.(?:txt|xml)|__next\..*\.txt|page-data\.json|_payload\.json|__data\.json)$/;
+const DOCUMENT = /\.(?:json|webmanifest|xml|xsl|rss|atom|txt|pdf|map|vtt|glb|gltf)$|^\.well-known\/|^CNAME$/i;
+const MAX_SEARCHED_BYTES = 16 * 1_048_576;
+
+export interface SiteContext {
+  /** The function's directory. */
+  readonly home: string;
+  /** Its work copy after a build, or else `home`. */
+  readonly built: string;
+  /** Files that the function's settings were read from. */
+  readonly settingFiles: readonly string[];
+  /** The sources of the handler beside the site. Undefined: there is no handler. */
+  readonly handlerFiles?: readonly string[];
+}
 
 export interface SiteFiles {
   /** Absolute paths, by their path below the directory, in a fixed order. */
@@ -22,58 +39,151 @@ export interface SiteFiles {
   readonly notices: readonly string[];
 }
 
-/**
- * @param directory without links
- * @param settingFiles files that the function's settings were read from
- */
-export function siteFiles(directory: string, settingFiles: readonly string[]): SiteFiles {
-  const root = projectRoot(directory);
-  const rules = [
-    ...[...new Set([directory, root])].map((at) => ignoreRules(at, IGNORE_FILE)),
-    ignoreRules(directory, '.assetsignore'),
-    // Rules that ignore the site itself, such as dist/, say nothing about its files.
-  ].filter((one) => one.of(directory, true) !== 'ignored');
-  const files = new Map<string, string>();
-  const refused: string[] = [];
-  const objection = (source: string, stat: Stats): string | undefined => {
-    if (
-      !contains(root, source) ||
-      HIDDEN.test(relative(contains(directory, source) ? directory : root, source))
-    )
-      return 'a link to a hidden file, or out of the project';
-    const isSecret = stat.isFile() && !FOR_BROWSERS.test(source) && mayHoldSecrets(source, stat, []);
-    return isSecret || settingFiles.includes(source) ? 'may hold secrets' : undefined;
-  };
-  const walk = (folder: string, above: readonly string[]): void => {
-    for (const entry of readdirSync(folder).sort()) {
-      const place = join(folder, entry);
-      const name = relative(directory, place);
-      const stat = HIDDEN.test(name) || OF_TOOLS.test(name) || isLeftOut(place) ? undefined : statOf(place);
-      if (stat === undefined) continue;
-      const verdict = rules.map((one) => one.of(place, stat.isDirectory())).find(Boolean);
-      const source = realpathSync(place);
-      if (verdict === 'ignored' || above.includes(source)) continue;
-      const reason = verdict === 'included' ? undefined : objection(source, stat);
-      if (reason !== undefined) refused.push(`${name} (${reason})`);
-      else if (stat.isDirectory()) walk(place, [...above, source]);
-      else if (stat.isFile()) files.set(name.normalize(), source);
-    }
-  };
-  demandFewFiles(directory, directory, (place, isDirectory) => {
-    const name = place.slice(directory.length + 1);
-    return (
-      HIDDEN.test(name) ||
-      OF_TOOLS.test(name) ||
-      rules.some((one) => one.of(place, isDirectory) === 'ignored')
+interface Objection {
+  readonly reason: string;
+  readonly unless: Exception;
+}
+
+const SECRET: Objection = { reason: 'may hold secrets', unless: 'never' };
+const IGNORED = 'in .gitignore';
+const SERVER_CODE = 'server code';
+
+const isPagePart = (name: string): boolean => MEDIA.test(name) || SCRIPT_OR_STYLE.test(name);
+const isUsual = (name: string): boolean => PAGE.test(name) || isPagePart(name) || DOCUMENT.test(name);
+
+/** Git ignores the output of builds. They also write scripts, images and sitemaps into the directories that they then copy. */
+function isBuiltForWeb(name: string, origin: SiteOrigin): boolean {
+  if (!isUsual(name) || !origin.isGenerated(name)) return false;
+  return isPagePart(name) || name.endsWith('.xml') || origin.copiedFrom(name) === undefined;
+}
+
+/** @param directory without links */
+export function siteFiles(directory: string, context: SiteContext): SiteFiles {
+  const origin = new SiteOrigin(directory, context.home, context.built);
+  const { files: all, strayLinks } = listSite(directory, origin);
+  const sources = new Map(all.map(({ name, source }) => [name, source]));
+  const isIgnored = ({ name, source, includedAs }: Listed): boolean =>
+    includedAs === undefined &&
+    [name, relative(directory, source)].some(
+      (path) => origin.isIgnored(path, false) && !isBuiltForWeb(path, origin),
     );
-  });
-  walk(directory, [directory]);
+  const ignored = new Set(all.filter(isIgnored).map(({ name }) => name));
+  const objections = new Map<string, Objection>();
+  for (const file of all) {
+    const objection = objectionTo(file, directory, origin, context);
+    if (objection !== undefined) objections.set(file.name, objection);
+    // The pages of a handler are not known, so its scripts and images may be in use.
+    else if (ignored.has(file.name) && !(context.handlerFiles !== undefined && isPagePart(file.name)))
+      objections.set(file.name, { reason: IGNORED, unless: isUsual(file.name) ? 'named' : 'never' });
+  }
+  admitUsed(sources, objections);
+  const servers = [...objections].filter(([, { reason }]) => reason === SERVER_CODE).map(([name]) => name);
+  if (servers.length > 0) {
+    const companions = companionsOf(servers, sources);
+    for (const { name, includedAs } of all)
+      if (
+        companions.has(name) &&
+        includedAs === undefined &&
+        !objections.has(name) &&
+        !(origin.isGenerated(name) && isUsual(name))
+      )
+        objections.set(name, { reason: SERVER_CODE, unless: 'named' });
+    admitUsed(sources, objections);
+  }
+  const served = all.filter(({ name }) => !objections.has(name));
+  const unasked = served.filter(({ includedAs }) => includedAs === undefined).map(({ name }) => name);
   const ruleFiles = RULE_FILES.filter((name) => existsSync(join(directory, name)));
   const notices = [
-    refused.length > 0 &&
-      `not served: ${listed(refused)}; to serve one, add the line "!/PATH" to ${IGNORE_FILE}`,
-    ruleFiles.length > 0 &&
-      `warning: the rules in ${ruleFiles.join(' and ')} are not applied; use a handler for them`,
+    ...withheldNotice(objections, strayLinks, served),
+    ...publicNotice(
+      `although ${IGNORED}`,
+      unasked.filter((name) => ignored.has(name)),
+    ),
+    ...publicNotice(
+      'although not usual on the web',
+      unasked.filter((name) => !isUsual(name)),
+    ),
+    ...(ruleFiles.length > 0
+      ? [`warning: the rules in ${ruleFiles.join(' and ')} are not applied; use a handler for them`]
+      : []),
   ];
-  return { files, notices: notices.filter((notice) => notice !== false) };
+  return { files: new Map(served.map(({ name, source }) => [name, source])), notices };
+}
+
+function objectionTo(
+  file: Listed,
+  directory: string,
+  origin: SiteOrigin,
+  { settingFiles, handlerFiles = [] }: SiteContext,
+): Objection | undefined {
+  const { name, source, includedAs } = file;
+  if (includedAs === name) return undefined;
+  if (!isReadable(source)) return { reason: 'unreadable', unless: 'never' };
+  const isGenerated = origin.isGenerated(name);
+  if (settingFiles.includes(source) || isSecret(file, directory, isGenerated)) return SECRET;
+  if (includedAs !== undefined) return undefined;
+  const isOfHandler = isScript(name) && handlerFiles.includes(source);
+  const unless = isOfHandler ? 'loaded' : serverCodeException(name, source, isGenerated);
+  return unless && { reason: SERVER_CODE, unless };
+}
+
+/** As for modules, but a page about secrets is none, and no file may have a token of the cluster. */
+function isSecret(
+  { name, source, stat, includedAs = '' }: Listed,
+  directory: string,
+  isGenerated: boolean,
+): boolean {
+  const place = join(directory, name);
+  const parents = [place, source]
+    .flatMap((path) => ancestorsOf(dirname(path)))
+    .filter((at) => !contains(at, join(directory, includedAs)) && hasSecretName(at));
+  const isChapter = (at: string): boolean => isGenerated || entriesOf(at).some((one) => PAGE.test(one.name));
+  if (PAGE.test(source) || isPagePart(source) || PAGE_DATA.test(source)) {
+    if (!PAGE.test(source) && !parents.every(isChapter)) return true;
+  } else if (mayHoldSecrets(source, stat, parents) || (place !== source && mayHoldSecrets(place, stat, [])))
+    return true;
+  return (
+    !MEDIA.test(source) && CLUSTER_TOKEN.test(headTextOf(source, Math.min(stat.size, MAX_SEARCHED_BYTES)))
+  );
+}
+
+/** Removes the objections to files that the pages use, directly or through other files. */
+function admitUsed(sources: ReadonlyMap<string, string>, objections: Map<string, Objection>): void {
+  if ([...objections.values()].every(({ unless }) => unless === 'never')) return;
+  const used = new Set([...sources.keys()].filter((name) => PAGE.test(name) && !objections.has(name)));
+  for (const user of used) {
+    for (const { name, isLoaded } of referencesIn(user, sources.get(user) ?? '')) {
+      const unless = objections.get(name)?.unless;
+      if (!sources.has(name) || unless === 'never' || (unless === 'loaded' && !isLoaded)) continue;
+      objections.delete(name);
+      used.add(name);
+    }
+  }
+}
+
+/** Names a directory instead of its files if none of them is served. */
+function withheldNotice(
+  objections: ReadonlyMap<string, Objection>,
+  strayLinks: readonly string[],
+  served: readonly Listed[],
+): readonly string[] {
+  const parentsOf = (name: string): readonly string[] => ancestorsOf(dirname(name)).toReversed().slice(1);
+  const inUse = new Set(served.flatMap(({ name }) => parentsOf(name)));
+  const byReason = new Map<string, Set<string>>();
+  if (strayLinks.length > 0)
+    byReason.set('a link to a hidden or ignored file, or out of the project', new Set(strayLinks));
+  for (const [name, { reason }] of objections) {
+    const whole = parentsOf(name).find((parent) => !inUse.has(parent));
+    const shown = whole === undefined || reason === SECRET.reason ? name : `${whole}/`;
+    byReason.set(reason, (byReason.get(reason) ?? new Set<string>()).add(shown));
+  }
+  if (byReason.size === 0) return [];
+  const groups = [...byReason].map(([reason, names]) => `${listed([...names])} (${reason})`);
+  return [`not served: ${groups.join('; ')}; to serve one, add the line "!/PATH" to ${IGNORE_FILE}`];
+}
+
+function publicNotice(remark: string, names: readonly string[]): readonly string[] {
+  return names.length === 0
+    ? []
+    : [`public ${remark}: ${listed(names)}; to withhold one, add it to ${IGNORE_FILE}`];
 }

@@ -12,7 +12,7 @@ import { invalidPath } from '../files/source.ts';
 import { Tree } from '../artifact/tree.ts';
 import { adapterEntries } from './adapter.ts';
 import { OWN_ORIGIN, readPage, targetOf } from './page.ts';
-import { siteFiles } from './site-files.ts';
+import { siteFiles, type SiteContext } from './site-files.ts';
 
 const SCRIPT_OR_STYLE = /\.(?:m?js|css)$/;
 const NOT_RELATIVE = /^(?:\/|https?:)/;
@@ -21,8 +21,6 @@ export interface SiteOptions {
   /** Whether deep links get the index page. Undefined: they do if the files look like a single-page application. */
   readonly spa?: boolean | undefined;
   readonly handlerFirst?: readonly string[] | undefined;
-  /** Files that the function's settings were read from. */
-  readonly settingFiles?: readonly string[] | undefined;
 }
 
 export interface PackagedSite {
@@ -39,7 +37,7 @@ export interface PackagedSite {
 export async function planSite(
   shown: string,
   directory: string,
-  options: SiteOptions & { readonly entry: string },
+  options: SiteOptions & SiteContext & { readonly entry: string },
 ): Promise<Plan> {
   const { config, entries, notices } = await packageSite(shown, directory, options);
   const count = Object.keys(config.files).length;
@@ -62,10 +60,10 @@ export async function planSite(
 export async function packageSite(
   shown: string,
   directory: string,
-  options: SiteOptions,
+  options: SiteOptions & SiteContext,
 ): Promise<PackagedSite> {
   const home = realpathSync(directory);
-  const { files, notices } = siteFiles(home, options.settingFiles ?? []);
+  const { files, notices } = siteFiles(home, options);
   const tree = new Tree(shown, home);
   for (const [name, source] of files) tree.add(source, { at: join(home, name) });
   const top = `${ADAPTER_DIRECTORY}/${SITE_DIRECTORY}`;

@@ -90,7 +90,7 @@ describe('a static site', () => {
       expect([path, (await get(`/${path}`)).status]).toEqual([path, 404]);
     expect(await get('/.well-known/security.txt')).toMatchObject({ text: 'contact' });
     expect(await get('/secrets/')).toMatchObject({ text: 'a chapter' });
-    expect(packaged.notices[1]).toMatch(/^not served: out\.txt .*server\.key .*settings\.txt /);
+    expect(packaged.notices[1]).toMatch(/^not served: out\.txt, settings\.txt .*server\.key /);
   });
 
   it('gives the page of an application to deep links, and never to a missing script', async () => {

@@ -1,0 +1,88 @@
+/** Recognizes server code among the files of a site. */
+import { basename, join, posix, relative } from 'node:path';
+import { hasHashedName } from '../../lib/hashed-name.ts';
+import { ownFiles } from '../files/own-files.ts';
+import { codeOf, invalidPath, statOf } from '../files/source.ts';
+import { referencesIn } from './site-references.ts';
+
+const SCRIPT = /\.[cm]?[jt]sx?$/;
+/** A web server runs these in place of sending them. */
+const SERVER_PAGE = /\.(?:php\d?|phtml|as[ph]x?|cshtml|jsp|cfm|cgi)(?:\.\w+|~)?$|(?:^|\/)cgi-bin\//i;
+const OTHER_LANGUAGE = /\.(?:pyc?|rb|pl|go|java|kt|cs|rs|exs?)$/;
+const PLATFORM_DIRECTORY = /^(?:netlify\/(?:edge-)?functions|supabase\/functions|_worker\.js)\//;
+const SERVER_DIRECTORY = /^(?:api|functions|lambda|server|backend)\//;
+const EXPORTS = /\bexport\s|\bmodule\.exports\b|\bexports\.\w|\brequire\(/;
+const SERVER_PACKAGES =
+  'express|fastify|koa|hono|@hapi/hapi|nodemailer|pg|mysql2?|mongodb|mongoose|dotenv|firebase-(?:admin|functions)|@netlify/functions|@vercel/node';
+const SERVER_SIGNS = [
+  new RegExp(String.raw`\b(?:require\(|from|import)\s*["'](?:${SERVER_PACKAGES})["'/]`),
+  /\bcreateServer\s*\(|\b(?:Deno|Bun)\.serve\s*\(/,
+  /\bexports\.handler\s*=|\bexport\s+(?:const|(?:async\s+)?function)\s+onRequest/,
+];
+/** A larger script is a bundle for browsers, which may contain any text. */
+const MAX_SCRIPT_BYTES = 131_072;
+/** Pages and media beside server code are still a part of the site. */
+const PAGE_OR_MEDIA = /\.(?:html?|css|svg|png|jpe?g|gif|webp|avif|ico|woff2?|ttf|otf|mp[34]|webm|pdf)$/i;
+
+/** The use by a page that shows a file to be meant for browsers after all. */
+export type Exception = 'never' | 'loaded' | 'named';
+
+/** @param isGenerated a build wrote it */
+export function serverCodeException(
+  name: string,
+  source: string,
+  isGenerated: boolean,
+): Exception | undefined {
+  if (PLATFORM_DIRECTORY.test(name) || (SERVER_PAGE.test(name) && !PAGE_OR_MEDIA.test(name))) return 'never';
+  const isInServer = SERVER_DIRECTORY.test(name);
+  if (OTHER_LANGUAGE.test(name)) return isInServer ? 'loaded' : isGenerated ? undefined : 'named';
+  if (!SCRIPT.test(name) || (isGenerated && hasHashedName(`/${name}`))) return undefined;
+  if (!isInServer && (statOf(source)?.size ?? 0) > MAX_SCRIPT_BYTES) return undefined;
+  const code = codeOf(source);
+  return (isInServer && EXPORTS.test(code)) || SERVER_SIGNS.some((sign) => sign.test(code))
+    ? 'loaded'
+    : undefined;
+}
+
+export const isScript = (name: string): boolean => SCRIPT.test(name);
+
+/**
+ * The modules and data that server code imports, and those in its directory.
+ * @param files the sources of all files of the site, by name
+ */
+export function companionsOf(
+  servers: readonly string[],
+  files: ReadonlyMap<string, string>,
+): ReadonlySet<string> {
+  const found = new Set(servers);
+  for (const name of found) {
+    const imports = isScript(name) ? referencesIn(name, files.get(name) ?? '') : [];
+    for (const { name: path } of imports.filter(({ isLoaded }) => isLoaded))
+      for (const ending of ['', '.js', '.ts', '.json', '/index.js', '/index.ts'])
+        if (files.has(path + ending)) found.add(path + ending);
+  }
+  const directories = [
+    ...new Set(servers.map((name) => SERVER_DIRECTORY.exec(name)?.[0] ?? `${posix.dirname(name)}/`)),
+  ];
+  const beside = [...files.keys()].filter((name) => directories.some((one) => name.startsWith(one)));
+  return new Set([...found, ...beside].filter((name) => !PAGE_OR_MEDIA.test(name)));
+}
+
+/**
+ * A site would lack the functions that Vercel or Netlify run beside it.
+ * @throws BatonError `invalid-argument`
+ */
+export function demandNoPlatformFunctions(shown: string, directory: string): void {
+  const has = (path: string): boolean => statOf(join(directory, path)) !== undefined;
+  const places = ['netlify/functions', 'netlify/edge-functions', ...(has('vercel.json') ? ['api'] : [])];
+  if (!places.some(has)) return;
+  const first = ownFiles(directory)
+    .files.map((file) => relative(directory, file))
+    .filter((name) => places.some((place) => name.startsWith(`${place}/`)))
+    .find((name) => isScript(name) || OTHER_LANGUAGE.test(basename(name)));
+  if (first === undefined) return;
+  throw invalidPath(
+    `${join(shown, first)}: a function for ${first.startsWith('api/') ? 'Vercel' : 'Netlify'}, which a static site does not run`,
+    'add --kind site to deploy only the pages; deploy each function as a handler with a route (docs/functions/handlers.md)',
+  );
+}

@@ -1,0 +1,94 @@
+/** Lists the files below a site's directory, without hidden files, those of tools, and the paths in baton's ignore files. */
+import { readdirSync, realpathSync, type Stats } from 'node:fs';
+import { join, relative } from 'node:path';
+import { demandFewFiles } from '../artifact/file-count.ts';
+import { ancestorsOf, contains, IGNORE_FILE, ignoreRules, isLeftOut, type Rules } from '../files/left-out.ts';
+import { isDependencies } from '../files/own-files.ts';
+import { projectRoot } from '../files/project-root.ts';
+import { statOf } from '../files/source.ts';
+import type { SiteOrigin } from './site-origin.ts';
+
+const HIDDEN = /(?:^|\/)\.(?!well-known(?:\/|$))/;
+/** At the top of the directory they belong to tools. A build may have a `node_modules` below. */
+const OF_TOOLS = /^(?:node_modules|baton\.ya?ml|wrangler\.(?:toml|jsonc?)|_worker\.js|_headers|_redirects)$/;
+
+export interface Listed {
+  /** Its path below the directory. */
+  readonly name: string;
+  /** Absolute, without links. */
+  readonly source: string;
+  readonly stat: Stats;
+  /** The name that a line with "!" includes: its own, or that of a directory above it. */
+  readonly includedAs: string | undefined;
+}
+
+export interface Listing {
+  /** In a fixed order. */
+  readonly files: readonly Listed[];
+  /** The names of links to hidden or ignored files, or out of the project. */
+  readonly strayLinks: readonly string[];
+}
+
+/** @param directory without links */
+export function listSite(directory: string, origin: SiteOrigin): Listing {
+  const root = projectRoot(directory);
+  const ownRules = ownRulesOf(directory, origin);
+  const verdictOf = (name: string, isDirectory: boolean): ReturnType<Rules['of']> => {
+    const copied = origin.isGenerated(name) ? origin.copiedFrom(name) : undefined;
+    const own = ownRules(join(origin.directory, name), isDirectory);
+    return own ?? (copied === undefined ? undefined : ownRules(copied, isDirectory));
+  };
+  const isStray = (source: string, isDirectory: boolean): boolean => {
+    const target = relative(directory, source);
+    return (
+      !contains(root, source) ||
+      HIDDEN.test(contains(directory, source) ? target : relative(root, source)) ||
+      OF_TOOLS.test(target) ||
+      verdictOf(target, isDirectory) === 'ignored'
+    );
+  };
+  const files: Listed[] = [];
+  const strayLinks: string[] = [];
+  const walk = (folder: string, above: readonly string[], includedAbove: string | undefined): void => {
+    for (const entry of readdirSync(folder).sort()) {
+      const place = join(folder, entry);
+      const name = relative(directory, place);
+      const stat = HIDDEN.test(name) || OF_TOOLS.test(name) || isLeftOut(place) ? undefined : statOf(place);
+      if (stat === undefined) continue;
+      const verdict = verdictOf(name, stat.isDirectory());
+      const source = realpathSync(place);
+      if (verdict === 'ignored' || above.includes(source)) continue;
+      const includedAs = verdict === 'included' ? name.normalize() : includedAbove;
+      if (source !== place && verdict !== 'included' && isStray(source, stat.isDirectory()))
+        strayLinks.push(name);
+      else if (stat.isFile()) files.push({ name: name.normalize(), source, stat, includedAs });
+      else if (stat.isDirectory() && !(isDependencies(place) && origin.isIgnored(name, true)))
+        walk(place, [...above, source], includedAs);
+    }
+  };
+  demandFewFiles(directory, directory, (place, isDirectory) => {
+    const name = place.slice(directory.length + 1);
+    return (
+      HIDDEN.test(name) ||
+      OF_TOOLS.test(name) ||
+      ownRules(join(origin.directory, name), isDirectory) === 'ignored' ||
+      (isDirectory && origin.isIgnored(name, true))
+    );
+  });
+  walk(directory, [directory], undefined);
+  return { files, strayLinks };
+}
+
+/** The nearest file with a matching rule decides. The result takes paths in the project, not in its work copy. */
+function ownRulesOf(served: string, { directory, home }: SiteOrigin): Rules['of'] {
+  const root = projectRoot(home);
+  const ofOutput = ignoreRules(served, '.assetsignore');
+  const rules = ancestorsOf(directory)
+    .filter((at) => contains(root, at))
+    .map((at) => ignoreRules(at, IGNORE_FILE))
+    // Rules that ignore the site itself, such as dist/, say nothing about its files.
+    .filter((one) => one.of(directory, true) !== 'ignored');
+  return (path, isDirectory) =>
+    rules.map((one) => one.of(path, isDirectory)).find(Boolean) ??
+    ofOutput.of(join(served, relative(directory, path)), isDirectory);
+}
