@@ -12,6 +12,36 @@ export interface SiteFile {
   readonly bytes: number;
   /** Of the content. */
   readonly hash: string;
+  /** A build has named it by its content. */
+  readonly isImmutable?: boolean;
+}
+
+/** The requests that a rule applies to. */
+export interface RuleSource {
+  /** A regular expression for the decoded path. Its named groups are the placeholders. */
+  readonly pattern: string;
+  readonly host?: string;
+  /** The rule does not apply to HTTPS. */
+  readonly isPlainHttp?: boolean;
+}
+
+export interface HeaderRule extends RuleSource {
+  /** Names are in lower case. Null removes the header. */
+  readonly headers: readonly (readonly [name: string, value: string | null])[];
+}
+
+export interface RedirectRule extends RuleSource {
+  /** A path or a URL, encoded. */
+  readonly to: string;
+  /** Outside 3xx, the file at `to` is sent with this status. */
+  readonly status: number;
+  /** It also applies where the site has a file. */
+  readonly isForced: boolean;
+}
+
+export interface SiteRules {
+  readonly headers: readonly HeaderRule[];
+  readonly redirects: readonly RedirectRule[];
 }
 
 export interface SiteConfig {
@@ -23,6 +53,7 @@ export interface SiteConfig {
   readonly base?: string | undefined;
   /** Paths that go to the handler although they match a file: `*` is any text, and a leading `!` makes an exception. */
   readonly handlerFirst: readonly string[];
+  readonly rules?: SiteRules | undefined;
 }
 
 /** API Gateway's payload formats, or the request's body as it is. */

@@ -9,10 +9,19 @@ const UUID = /[\da-f]{8}(?:-[\da-f]{4}){3}-/;
 const BASE32 = /-(?=[A-Z]*\d)[A-Z2-7]{8}\.(?:js|css)(?:\.map)?$/;
 /** Of Vite and Rollup. */
 const BASE64 = /\/assets\/.*[.-]([\w-]{8})\.\w+(?:\.map)?$/;
+const VITE_ENTRY = /\/(?:index|main|entry\.client)[.-][\w-]{8}\.\w+$/;
 /** As in `Inter-SemiBold.woff2` or `logo-Dark_2x.png`. */
 const WORDS = /^(?:[A-Z]?[a-z]{2,}|\d|[x_-])+$|^[^a-z]+$|^[^A-Z]+$/;
 /** Bounds the time of these patterns for the path of a request. */
 const MAX_PATH_CHARS = 512;
+
+/** Whether it is a script or style sheet whose name only a bundler would write. Vite's form of a hash also fits `jquery.scrollTo.js`. */
+export function isHashedEntry(path: string): boolean {
+  if (!/\.(?:m?js|css)$/.test(path) || !hasHashedName(path)) return false;
+  return (
+    VITE_ENTRY.test(path) || [HASHED_DIRECTORY, HEXADECIMAL, BASE32].some((pattern) => pattern.test(path))
+  );
+}
 
 /** @param path in the site, from `/` */
 export function hasHashedName(path: string): boolean {

@@ -1,5 +1,4 @@
 /** Chooses the files of a directory that a site serves. Everything that is chosen is public, so the rest is not packaged at all. */
-import { existsSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { isReadable, listed } from '../files/file-choice.ts';
 import { ancestorsOf, contains, IGNORE_FILE } from '../files/left-out.ts';
@@ -11,8 +10,6 @@ import { listSite, type Listed } from './site-listing.ts';
 import { SiteOrigin } from './site-origin.ts';
 import { referencesIn } from './site-references.ts';
 
-/** Rules of Netlify and Cloudflare. */
-const RULE_FILES = ['_headers', '_redirects'];
 const PAGE = /\.html?$/i;
 const MEDIA = /\.(?:png|jpe?g|gif|webp|avif|ico|bmp|woff2?|[ot]tf|eot|mp[34]|m4[av]|ogg|wav|webm|mov|wasm)$/i;
 const SCRIPT_OR_STYLE = /\.(?:css|m?js|svg)$/i;
@@ -37,6 +34,7 @@ export interface SiteFiles {
   /** Absolute paths, by their path below the directory, in a fixed order. */
   readonly files: ReadonlyMap<string, string>;
   readonly notices: readonly string[];
+  readonly origin: SiteOrigin;
 }
 
 interface Objection {
@@ -92,7 +90,6 @@ export function siteFiles(directory: string, context: SiteContext): SiteFiles {
   }
   const served = all.filter(({ name }) => !objections.has(name));
   const unasked = served.filter(({ includedAs }) => includedAs === undefined).map(({ name }) => name);
-  const ruleFiles = RULE_FILES.filter((name) => existsSync(join(directory, name)));
   const notices = [
     ...withheldNotice(objections, strayLinks, served),
     ...publicNotice(
@@ -103,11 +100,8 @@ export function siteFiles(directory: string, context: SiteContext): SiteFiles {
       'although not usual on the web',
       unasked.filter((name) => !isUsual(name)),
     ),
-    ...(ruleFiles.length > 0
-      ? [`warning: the rules in ${ruleFiles.join(' and ')} are not applied; use a handler for them`]
-      : []),
   ];
-  return { files: new Map(served.map(({ name, source }) => [name, source])), notices };
+  return { files: new Map(served.map(({ name, source }) => [name, source])), notices, origin };
 }
 
 function objectionTo(

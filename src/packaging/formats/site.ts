@@ -11,10 +11,13 @@ import { sizeNotices } from '../artifact/sizes.ts';
 import { invalidPath } from '../files/source.ts';
 import { Tree } from '../artifact/tree.ts';
 import { adapterEntries } from './adapter.ts';
+import { hashedFiles } from './hashed-files.ts';
 import { OWN_ORIGIN, readPage, targetOf } from './page.ts';
 import { siteFiles, type SiteContext } from './site-files.ts';
+import { readSiteRules } from './site-rules.ts';
 
 const SCRIPT_OR_STYLE = /\.(?:m?js|css)$/;
+const JSON_WITHOUT_EXTENSION = /\/apple-app-site-association$/;
 const NOT_RELATIVE = /^(?:\/|https?:)/;
 
 export interface SiteOptions {
@@ -63,13 +66,19 @@ export async function packageSite(
   options: SiteOptions & SiteContext,
 ): Promise<PackagedSite> {
   const home = realpathSync(directory);
-  const { files, notices } = siteFiles(home, options);
+  const { files, notices, origin } = siteFiles(home, options);
+  const { rules, notices: ofRules } = readSiteRules(home, options.home);
+  const hashed = hashedFiles(files, origin);
   const tree = new Tree(shown, home);
   for (const [name, source] of files) tree.add(source, { at: join(home, name) });
   const top = `${ADAPTER_DIRECTORY}/${SITE_DIRECTORY}`;
   const entries = tree.entries().map((entry) => ({ ...entry, path: `${top}/${entry.path}` }));
   const described: Record<string, SiteFile> = {};
-  for (const [name, source] of files) described[`/${name}`] = await describe(`/${name}`, source);
+  for (const [name, source] of files)
+    described[`/${name}`] = {
+      ...(await describe(`/${name}`, source)),
+      ...(hashed.has(name) && { isImmutable: true }),
+    };
   const { base, notice } = baseOf(files);
   return {
     config: {
@@ -77,9 +86,15 @@ export async function packageSite(
       base,
       fallback: fallbackOf(shown, files, options.spa),
       handlerFirst: options.handlerFirst ?? [],
+      rules,
     },
     entries: [{ kind: 'directory', path: top }, ...entries],
-    notices: [...notices, ...(notice === undefined ? [] : [notice]), ...sizeNotices(home, tree.contents)],
+    notices: [
+      ...notices,
+      ...ofRules,
+      ...(notice === undefined ? [] : [notice]),
+      ...sizeNotices(home, tree.contents),
+    ],
   };
 }
 
@@ -91,7 +106,8 @@ async function describe(path: string, source: string): Promise<SiteFile> {
     const { code } = error as NodeJS.ErrnoException;
     throw invalidPath(`${source}: cannot be read: ${code}`, 'make it readable, or add it to .batonignore');
   }
-  const type = mime.getType(extname(path)) ?? 'application/octet-stream';
+  const type =
+    mime.getType(JSON_WITHOUT_EXTENSION.test(path) ? 'json' : extname(path)) ?? 'application/octet-stream';
   return {
     type: type.startsWith('text/') ? `${type}; charset=utf-8` : type,
     bytes: statSync(source).size,

@@ -8,7 +8,6 @@ import fresh from 'fresh';
 import Negotiator from 'negotiator';
 import parseRange from 'range-parser';
 import type { SiteFile } from '../../lib/formats.ts';
-import { hasHashedName } from '../../lib/hashed-name.ts';
 
 export type SiteRequest = Pick<Request, 'method' | 'url' | 'headers'>;
 
@@ -38,12 +37,12 @@ export class FileResponses {
     this.#directory = directory;
   }
 
-  async of(request: SiteRequest, path: string, file: SiteFile, status: 200 | 404): Promise<Response> {
+  async of(request: SiteRequest, path: string, file: SiteFile, status: number): Promise<Response> {
     const source = join(this.#directory, path);
     const range = status === 200 ? rangeOf(request, file) : undefined;
     const encoding = range === undefined ? encodingOf(request, file) : undefined;
     const etag = encoding === undefined ? `"${file.hash}"` : `"${file.hash}-${encoding}"`;
-    const headers = new Headers({ 'cache-control': cacheControlOf(path, status) });
+    const headers = new Headers({ 'cache-control': cacheControlOf(file, status) });
     if (isCompressible(file)) headers.set('vary', 'Accept-Encoding');
     if (status === 200) {
       headers.set('etag', etag);
@@ -101,10 +100,10 @@ function streamOf(source: string, start: number, end: number): ReadableStream<Ui
   );
 }
 
-function cacheControlOf(path: string, status: number): string {
+function cacheControlOf({ isImmutable }: SiteFile, status: number): string {
   if (status !== 200) return 'no-store';
   // Without `public`, shared caches keep no response to a request with credentials.
-  return hasHashedName(path) ? 'max-age=31536000, immutable' : 'no-cache';
+  return isImmutable === true ? 'max-age=31536000, immutable' : 'no-cache';
 }
 
 function isCompressible({ type, bytes }: SiteFile): boolean {

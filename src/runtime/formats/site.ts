@@ -1,20 +1,23 @@
 /** Chooses the file of a static site for a request. Only paths in the site's list are served, so no URL is ever resolved on the disk. */
-import type { SiteConfig } from '../../lib/formats.ts';
+import type { RedirectRule, SiteConfig } from '../../lib/formats.ts';
 import { hasHashedName } from '../../lib/hashed-name.ts';
 import { earlierScript } from './earlier-scripts.ts';
 import { FileResponses, type SiteRequest } from './file-responses.ts';
+import { Rules } from './site-rules.ts';
 
 const NOT_FOUND_PAGE = '404.html';
 
 export class Site {
   readonly #config: SiteConfig;
   readonly #responses: FileResponses;
+  readonly #rules: Rules | undefined;
   /** The top directories that have scripts with hashed names. */
   #scriptRoots: ReadonlySet<string> | undefined;
 
   constructor(config: SiteConfig, directory: string) {
     this.#config = config;
     this.#responses = new FileResponses(directory);
+    this.#rules = config.rules && new Rules(config.rules);
   }
 
   /** The response of a site that has no handler. */
@@ -24,7 +27,8 @@ export class Site {
     if (!isRead(request)) return plain(405, 'Method Not Allowed', { allow: 'GET, HEAD' });
     // Crawlers and curl accept anything.
     const isPage = acceptsHtml(request) || (acceptsAnything(request) && !/\.[^/]*$/.test(path));
-    return (await this.#find(request, path, isPage)) ?? this.#notFound(request, path);
+    const found = await this.#find(request, path, isPage, () => true);
+    return this.#withHeaders(request, path, found ?? (await this.#notFound(request, path)));
   }
 
   /** For a handler, which may read the body: it is not compressed. */
@@ -39,16 +43,64 @@ export class Site {
     const path = pathOf(request);
     if (path === undefined || !isRead(request) || request.headers.has('upgrade')) return undefined;
     if (isHandlerFirst(this.#config.handlerFirst, path)) return undefined;
-    return this.#find(request, path, acceptsHtml(request));
+    const isPage = acceptsHtml(request);
+    // A rule for all missing paths must leave the handler its requests.
+    const applies = (rule: RedirectRule): boolean => isRedirect(rule) || (isPage && rule.status === 200);
+    const found = await this.#find(request, path, isPage, applies);
+    return found && this.#withHeaders(request, path, found);
   }
 
-  async #find(request: SiteRequest, asked: string, isPage: boolean): Promise<Response | undefined> {
+  /** @param applies whether a rule without `!` may answer */
+  async #find(
+    request: SiteRequest,
+    asked: string,
+    isPage: boolean,
+    applies: (rule: RedirectRule) => boolean,
+  ): Promise<Response | undefined> {
+    const path = this.#withoutBase(asked);
+    const rules = this.#rules?.redirectsOf(request, asked) ?? [];
+    // The first matching rule decides, and yields to a file unless it is forced.
+    const [rule] = rules.filter((one) => (one.isForced || applies(one)) && !isLoop(one, request));
+    const byRule = (): Promise<Response> | Response | undefined => rule && this.#follow(request, rule);
+    return (
+      (rule?.isForced === true ? byRule() : undefined) ??
+      this.#match(request, path) ??
+      (await this.#earlierScript(request, path)) ??
+      byRule() ??
+      this.#fallback(request, path, isPage)
+    );
+  }
+
+  #withoutBase(path: string): string {
     const { base = '' } = this.#config;
-    const path = asked.startsWith(`${base}/`) ? asked.slice(base.length) : asked;
-    const found = this.#match(request, path) ?? this.#fallback(request, path, isPage);
-    if (found !== undefined || !isHashedScript(path)) return found;
-    this.#scriptRoots ??= new Set(Object.keys(this.#config.files).filter(isHashedScript).map(rootOf));
+    return path.startsWith(`${base}/`) ? path.slice(base.length) : path;
+  }
+
+  #earlierScript(request: SiteRequest, path: string): Promise<Response | undefined> | undefined {
+    if (!isHashedScript(path)) return undefined;
+    const { files } = this.#config;
+    this.#scriptRoots ??= new Set(
+      Object.keys(files)
+        .filter((name) => files[name]?.isImmutable === true && isHashedScript(name))
+        .map(rootOf),
+    );
     return this.#scriptRoots.has(rootOf(path)) ? earlierScript(request) : undefined;
+  }
+
+  /** Undefined: the site has no file at the rule's target. */
+  #follow(request: SiteRequest, rule: RedirectRule): Promise<Response> | Response | undefined {
+    const { to, status } = rule;
+    if (isRedirect(rule)) return plain(status, 'Redirect', { location: locationOf(to, request) });
+    const path = this.#withoutBase(pathOf({ url: `http://localhost${to}` }) ?? '');
+    const file = [path, `${path}.html`, `${path.replace(/\/$/, '')}/index.html`].find((one) =>
+      this.#has(one),
+    );
+    return file === undefined ? undefined : this.#file(request, file, status);
+  }
+
+  #withHeaders(request: SiteRequest, path: string, response: Response): Response {
+    this.#rules?.setHeaders(request, path, response);
+    return response;
   }
 
   #match(request: SiteRequest, path: string): Promise<Response> | Response | undefined {
@@ -83,14 +135,14 @@ export class Site {
     return Object.hasOwn(this.#config.files, path);
   }
 
-  #file(request: SiteRequest, path: string, status: 200 | 404 = 200): Promise<Response> | undefined {
+  #file(request: SiteRequest, path: string, status = 200): Promise<Response> | undefined {
     const file = this.#has(path) ? this.#config.files[path] : undefined;
     return file && this.#responses.of(request, path, file, status);
   }
 }
 
 /** Undefined: its escapes are invalid. */
-function pathOf({ url }: SiteRequest): string | undefined {
+function pathOf({ url }: Pick<SiteRequest, 'url'>): string | undefined {
   try {
     return decodeURIComponent(new URL(url).pathname).normalize();
   } catch {
@@ -100,6 +152,7 @@ function pathOf({ url }: SiteRequest): string | undefined {
 
 const isHashedScript = (path: string): boolean => /\.(?:m?js|css)$/.test(path) && hasHashedName(path);
 const rootOf = (path: string): string => /^\/[^/]*\//.exec(path)?.[0] ?? '/';
+const isRedirect = ({ status }: RedirectRule): boolean => status >= 300 && status < 400;
 const isRead = ({ method }: SiteRequest): boolean => method === 'GET' || method === 'HEAD';
 const acceptsHtml = ({ headers }: SiteRequest): boolean =>
   /\btext\/html\b/i.test(headers.get('accept') ?? '');
@@ -131,6 +184,18 @@ function matches(pattern: string, path: string): boolean {
 function redirect({ url }: SiteRequest, from: string, path: string, end: string): Response {
   const name = encodeURIComponent(path.slice(path.lastIndexOf('/') + 1));
   return plain(307, 'Temporary Redirect', { location: `${from}${name}${end}${new URL(url).search}` });
+}
+
+/** A final slash is optional in a rule, so `/docs /docs/` also matches its own target. */
+function isLoop(rule: RedirectRule, { url }: SiteRequest): boolean {
+  return isRedirect(rule) && rule.to === new URL(url).pathname;
+}
+
+/** Keeps the request's query unless the target has one, and the prefix under which the site was called. */
+function locationOf(to: string, { url, headers }: SiteRequest): string {
+  const given = headers.get('x-forwarded-prefix') ?? '';
+  const prefix = to.startsWith('/') && /^(?:\/[^/\\]+)+$/.test(given) ? given : '';
+  return prefix + (to.includes('?') ? to : to.replace(/#|$/, (end) => new URL(url).search + end));
 }
 
 function plain(status: number, text: string, headers: Readonly<Record<string, string>> = {}): Response {

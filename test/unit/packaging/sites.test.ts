@@ -9,6 +9,7 @@ import { project, served, type Call } from './served.ts';
 
 const PAGE = { headers: { accept: 'text/html,*/*' } };
 const APP = '<script type="module" src="/main.js"></script>';
+const BUILT = '<script type="module" src="/assets/index-BxKq3_aZ.js"></script>';
 const site = async (files: Record<string, string | Buffer>): Promise<Call> =>
   served(await packageFunction(project(files)));
 
@@ -113,7 +114,7 @@ describe('a static site', () => {
 
   it('sends ranges, and compresses text in a coding that the caller accepts', async () => {
     const [video, script] = [randomBytes(200_000), 'console.log(1);\n'.repeat(9_000)];
-    const get = await site({ 'index.html': '', 'a.mp4': video, 'assets/index-BxKq3_aZ.js': script });
+    const get = await site({ 'index.html': BUILT, 'a.mp4': video, 'assets/index-BxKq3_aZ.js': script });
     const part = await get('/a.mp4', { headers: { range: 'bytes=100000-' } });
     expect(part).toMatchObject({ status: 206, headers: { 'content-range': 'bytes 100000-199999/200000' } });
     expect(part.bytes.equals(video.subarray(100_000))).toBe(true);
@@ -138,6 +139,23 @@ describe('a static site', () => {
     await expect(packageFunction(project({ 'index.html': '', 'db.php': '' }))).rejects.toThrow(
       /nothing to run/,
     );
+  });
+
+  it('has browsers revalidate the files that a person named, also in the output of a build', async () => {
+    const [hashed, named] = ['assets/index-BxKq3_aZ.js', 'assets/jquery.flexGrid.js'];
+    const byHand = await site({ 'index.html': `<script src="${named}"></script>`, [named]: '' });
+    const built = await site({
+      'dist/index.html': BUILT,
+      [`dist/${hashed}`]: '',
+      [`dist/${named}`]: '',
+      [`src/${named}`]: '',
+    });
+    const replies = [await byHand(`/${named}`), await built(`/${named}`), await built(`/${hashed}`)];
+    expect(replies.map(({ headers }) => headers['cache-control'])).toEqual([
+      'no-cache',
+      'no-cache',
+      'max-age=31536000, immutable',
+    ]);
   });
 
   it('caches only names with a hash for good', () => {
