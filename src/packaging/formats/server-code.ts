@@ -1,5 +1,5 @@
 /** Recognizes server code among the files of a site. */
-import { basename, join, posix, relative } from 'node:path';
+import { join, posix, relative } from 'node:path';
 import { hasHashedName } from '../../lib/hashed-name.ts';
 import { ownFiles } from '../files/own-files.ts';
 import { codeOf, invalidPath, statOf } from '../files/source.ts';
@@ -11,7 +11,8 @@ const SERVER_PAGE = /\.(?:php\d?|phtml|as[ph]x?|cshtml|jsp|cfm|cgi)(?:\.\w+|~)?$
 const OTHER_LANGUAGE = /\.(?:pyc?|rb|pl|go|java|kt|cs|rs|exs?)$/;
 const PLATFORM_DIRECTORY = /^(?:netlify\/(?:edge-)?functions|supabase\/functions|_worker\.js)\//;
 const SERVER_DIRECTORY = /^(?:api|functions|lambda|server|backend)\//;
-const EXPORTS = /\bexport\s|\bmodule\.exports\b|\bexports\.\w|\brequire\(/;
+const EXPORTS =
+  /\bexport\s+(?:default|const|async|function|class|\{)|\bmodule\.exports\b|\bexports\.\w|\brequire\(/;
 const SERVER_PACKAGES =
   'express|fastify|koa|hono|@hapi/hapi|nodemailer|pg|mysql2?|mongodb|mongoose|dotenv|firebase-(?:admin|functions)|@netlify/functions|@vercel/node';
 const SERVER_SIGNS = [
@@ -36,7 +37,7 @@ export function serverCodeException(
   if (PLATFORM_DIRECTORY.test(name) || (SERVER_PAGE.test(name) && !PAGE_OR_MEDIA.test(name))) return 'never';
   const isInServer = SERVER_DIRECTORY.test(name);
   if (OTHER_LANGUAGE.test(name)) return isInServer ? 'loaded' : isGenerated ? undefined : 'named';
-  if (!SCRIPT.test(name) || (isGenerated && hasHashedName(`/${name}`))) return undefined;
+  if (!SCRIPT.test(name) || hasHashedName(`/${name}`)) return undefined;
   if (!isInServer && (statOf(source)?.size ?? 0) > MAX_SCRIPT_BYTES) return undefined;
   const code = codeOf(source);
   return (isInServer && EXPORTS.test(code)) || SERVER_SIGNS.some((sign) => sign.test(code))
@@ -79,7 +80,7 @@ export function demandNoPlatformFunctions(shown: string, directory: string): voi
   const first = ownFiles(directory)
     .files.map((file) => relative(directory, file))
     .filter((name) => places.some((place) => name.startsWith(`${place}/`)))
-    .find((name) => isScript(name) || OTHER_LANGUAGE.test(basename(name)));
+    .find((name) => isScript(name) || OTHER_LANGUAGE.test(name));
   if (first === undefined) return;
   throw invalidPath(
     `${join(shown, first)}: a function for ${first.startsWith('api/') ? 'Vercel' : 'Netlify'}, which a static site does not run`,

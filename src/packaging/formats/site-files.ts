@@ -1,4 +1,5 @@
 /** Chooses the files of a directory that a site serves. Everything that is chosen is public, so the rest is not packaged at all. */
+import { realpathSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { isReadable, listed } from '../files/file-choice.ts';
 import { ancestorsOf, contains, IGNORE_FILE } from '../files/left-out.ts';
@@ -68,11 +69,14 @@ export function siteFiles(directory: string, context: SiteContext): SiteFiles {
   const ignored = new Set(all.filter(isIgnored).map(({ name }) => name));
   const objections = new Map<string, Objection>();
   for (const file of all) {
-    const objection = objectionTo(file, directory, origin, context);
+    const isPrivate = ignored.has(file.name) && !isUsual(file.name);
+    const objection: Objection | undefined = isPrivate
+      ? { reason: IGNORED, unless: 'never' }
+      : objectionTo(file, directory, origin, context);
     if (objection !== undefined) objections.set(file.name, objection);
     // The pages of a handler are not known, so its scripts and images may be in use.
     else if (ignored.has(file.name) && !(context.handlerFiles !== undefined && isPagePart(file.name)))
-      objections.set(file.name, { reason: IGNORED, unless: isUsual(file.name) ? 'named' : 'never' });
+      objections.set(file.name, { reason: IGNORED, unless: 'named' });
   }
   admitUsed(sources, objections);
   const servers = [...objections].filter(([, { reason }]) => reason === SERVER_CODE).map(([name]) => name);
@@ -90,8 +94,10 @@ export function siteFiles(directory: string, context: SiteContext): SiteFiles {
   }
   const served = all.filter(({ name }) => !objections.has(name));
   const unasked = served.filter(({ includedAs }) => includedAs === undefined).map(({ name }) => name);
+  const home = realpathSync(context.home);
+  const place = contains(home, origin.directory) ? relative(home, origin.directory) : '';
   const notices = [
-    ...withheldNotice(objections, strayLinks, served),
+    ...withheldNotice(objections, strayLinks, served, join('/', place, 'PATH')),
     ...publicNotice(
       `although ${IGNORED}`,
       unasked.filter((name) => ignored.has(name)),
@@ -160,6 +166,7 @@ function withheldNotice(
   objections: ReadonlyMap<string, Objection>,
   strayLinks: readonly string[],
   served: readonly Listed[],
+  rule: string,
 ): readonly string[] {
   const parentsOf = (name: string): readonly string[] => ancestorsOf(dirname(name)).toReversed().slice(1);
   const inUse = new Set(served.flatMap(({ name }) => parentsOf(name)));
@@ -173,7 +180,7 @@ function withheldNotice(
   }
   if (byReason.size === 0) return [];
   const groups = [...byReason].map(([reason, names]) => `${listed([...names])} (${reason})`);
-  return [`not served: ${groups.join('; ')}; to serve one, add the line "!/PATH" to ${IGNORE_FILE}`];
+  return [`not served: ${groups.join('; ')}; to serve one, add the line "!${rule}" to ${IGNORE_FILE}`];
 }
 
 function publicNotice(remark: string, names: readonly string[]): readonly string[] {

@@ -1,12 +1,13 @@
 /** Relates the files of a site to its project: whether a build wrote them, and whether Git ignores them. */
 import { existsSync, realpathSync } from 'node:fs';
-import { dirname, join, relative } from 'node:path';
+import { basename, dirname, join, relative } from 'node:path';
 import { GitIgnore } from '../files/git-ignore.ts';
 import { contains } from '../files/left-out.ts';
 import { statOf } from '../files/source.ts';
 
 /** Builds copy these directories into their output unchanged. */
 const COPIED = ['public', 'static'];
+const OUTPUT = /^(?:dist|build|out|_site)$/;
 
 export class SiteOrigin {
   /** The site's directory in the project. It may exist only in the work copy. */
@@ -26,7 +27,7 @@ export class SiteOrigin {
     this.directory = contains(copy, served) ? join(deployed, relative(copy, served)) : served;
     const parent = dirname(this.directory);
     const isBelowProject = this.directory === deployed && existsSync(join(parent, 'package.json'));
-    const isDeployedOutput = isBelowProject && new GitIgnore(parent).ignores(deployed, true);
+    const isDeployedOutput = isBelowProject && OUTPUT.test(basename(deployed));
     this.home = isDeployedOutput ? parent : contains(deployed, this.directory) ? deployed : parent;
     this.#git = new GitIgnore(this.home);
     this.#isOutput = this.#git.ignores(join(this.directory, 'index.html'), false);
