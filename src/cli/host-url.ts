@@ -9,3 +9,12 @@ export function hostUrl(url: string): string | undefined {
   const [, scheme, port, address] = LOCAL.exec(url) ?? [];
   return port === undefined ? undefined : `${scheme}://${address}.${DEFAULT_DOMAIN}:${port}`;
 }
+
+/** Puts the URL of a site or a program before the others, and lists none twice. */
+export function inPrintedOrder(
+  { applicationUrl }: { readonly applicationUrl?: string | undefined },
+  urls: readonly (string | undefined)[],
+): readonly string[] {
+  const others = urls.filter((url) => `${url}/` !== applicationUrl);
+  return [...new Set([applicationUrl, ...others])].filter((url) => url !== undefined);
+}

@@ -6,6 +6,7 @@ import { until } from '../lib/waiting.ts';
 import type { Packaged } from '../packaging/packaged.ts';
 import type { Sources } from '../packaging/artifact/plan.ts';
 import { hostUrl } from '../cli/host-url.ts';
+import { djangoWarnings } from '../cli/host-warnings.ts';
 import { prepare, type Prepared } from '../cli/prepare.ts';
 import { working, workProgress } from '../cli/progress.ts';
 import { printable, renderError, type Terminal } from '../cli/terminal.ts';
@@ -32,6 +33,8 @@ interface Watched {
   secrets?: string;
   readonly news: ErrorNews;
   readonly files: ProgramFiles;
+  /** Of a site or a program. */
+  applicationUrl?: string | undefined;
   /** The URLs of its routes, and those that were printed. */
   routeUrls?: readonly string[];
   printedUrls?: readonly string[];
@@ -112,6 +115,9 @@ export class DevLoop {
           this.#terminal.err(`${name}: restarted with the new secrets\n`);
         watched.secrets = secrets;
         this.#serve(name, watched, generation, changed);
+        const urls = { applicationUrl: watched.applicationUrl, urls: [], routeUrls: [] };
+        notes.push(...djangoWarnings(packaged?.hostSettings, urls).map((warning) => `${name}: ${warning}`));
+        this.#tell(notes);
       });
       isBroken ||= !isDone;
     }
@@ -130,7 +136,11 @@ export class DevLoop {
       { ifGeneration: undefined, trial: true },
     );
     if (document['access'] === 'key') await this.#keys.provide(reply.name);
-    this.#watchedOf(reply.name).routeUrls = reply.routeUrls.map(localRouteUrl);
+    const watched = this.#watchedOf(reply.name);
+    watched.routeUrls = reply.routeUrls.map(localRouteUrl);
+    // Only at its route do the application's links reach the other functions of the project.
+    const rootRoute = watched.routeUrls.find((url) => /^\w+:\/\/[^*/]+$/.test(url));
+    watched.applicationUrl = reply.applicationUrl && (rootRoute ?? reply.applicationUrl);
     const { name, generation, added, changed, triggers } = reply;
     if (generation === 1 || [...added, ...changed].includes('triggers'))
       for (const line of triggerLines(triggers)) this.#terminal.err(`${name}: ${line}\n`);
@@ -238,10 +248,11 @@ export class DevLoop {
     watched.generation = generation;
     const url = `${this.#cluster.url}/function/${name}`;
     const of = changed.length === 0 ? '' : ` (${changed.join(', ')})`;
-    this.#terminal.err(before === 0 ? `serving ${url}\n` : `generation ${generation} at ${url}${of}\n`);
-    if (before === 0) this.#terminal.out(`${url}\n${hostUrl(url) ?? url}\n`);
-    const { routeUrls = [], printedUrls = [] } = watched;
-    for (const one of routeUrls) if (!printedUrls.includes(one)) this.#terminal.out(`${one}\n`);
+    const { applicationUrl: first = url, routeUrls = [], printedUrls = [] } = watched;
+    this.#terminal.err(before === 0 ? `serving ${first}\n` : `generation ${generation} at ${first}${of}\n`);
+    const own = before === 0 ? [first, url, hostUrl(url) ?? url] : [];
+    for (const one of new Set([...own, ...routeUrls.filter((route) => !printedUrls.includes(route))]))
+      this.#terminal.out(`${one}\n`);
     watched.printedUrls = routeUrls;
   }
 }

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { demandFewFiles, skippedOfProgram } from './artifact/file-count.ts';
 import { build, type OnWork } from './builds/build.ts';
 import { developmentFiles } from './builds/development-packages.ts';
+import { hostSettingsOf } from './builds/django.ts';
 import { demandLoadableAddons } from './builds/native-packages.ts';
 import { PYTHON_MANIFESTS } from './builds/python-requirements.ts';
 import { commandText, hasSteps, type WorkCopy } from './builds/step.ts';
@@ -79,7 +80,8 @@ export async function packagePath(request: PathRequest): Promise<Packaged> {
     packaged = await build(project, plan.steps, options, async (copy, sources) => {
       const { variables: env } = await project.surroundings();
       const result = await packageResult(project, plan, copy, { ...request, env });
-      return { ...result, isBuilt: true, sources: sourcesOf(sources) };
+      const hostSettings = hostSettingsOf(plan.steps, copy);
+      return { ...result, isBuilt: true, sources: sourcesOf(sources), hostSettings };
     });
   } else {
     const notable = isInPlace ? [] : unusedBy(project, plan).filter(isNotable);

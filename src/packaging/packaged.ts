@@ -1,6 +1,7 @@
 /** Code or a container image, ready to be deployed. */
 import type { Uploaded } from '../api/client/client.ts';
 import type { ImagePorts } from '../sandbox/process/port-choice.ts';
+import type { HostSettings } from './builds/django.ts';
 import type { Implied } from './formats/keys.ts';
 import type { KindName } from './kinds/names.ts';
 import type { PackagedFunction } from './package-function.ts';
@@ -30,6 +31,8 @@ export interface Packaged {
   readonly isBuildable?: boolean;
   /** Keys that follow from its format, unless the user sets them. */
   readonly implied?: Implied | undefined;
+  /** Of a Django project that was built. */
+  readonly hostSettings?: HostSettings | undefined;
   /** Undefined: it is not an image. */
   readonly imagePorts?: ImagePorts;
   /** An image's Entrypoint and Cmd. */

@@ -7,6 +7,7 @@ import type { Browser, Locator, Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { batonProgram } from '../../cluster/package-root.ts';
 import { chromiumPath, launchBrowser } from '../dashboard/browser.ts';
+import { Folder } from '../unit/cli/folder.ts';
 import { http, TestCluster, until } from './harness.ts';
 
 const MARKUP = '<img src=x onerror="document.title=1"><b>bold</b>';
@@ -16,6 +17,17 @@ const HANDLER = `export default async (request, env, ctx) => {
   if (pathname === '/fail' || (pathname === '/flaky' && ctx.attempt <= 2)) return new Response('no', { status: 500 });
   return new Response(env.VERSION + (await request.text()), { headers: { 'content-type': 'text/html' } });
 };`;
+/** Like a framework's pages, it links its assets, pages and form from the root, and checks a form's origin. */
+const APPLICATION = `require('node:http').createServer(({ url, method, headers }, response) => {
+  const send = (type, body) => response.writeHead(200, { 'content-type': type }).end(body);
+  const head = '<link rel=icon href=data:,><link rel=stylesheet href=./a.css><script src=/b.js></script>';
+  if (url === '/a.css') return send('text/css', 'p { color: red }');
+  if (url === '/b.js') return send('text/javascript', '');
+  if (url === '/') return send('text/html', head + '<a href=/order>Order</a>');
+  if (url === '/order' && method === 'GET') return send('text/html', head + '<form method=post><button>Send</button></form>');
+  if (url === '/order' && headers.origin === 'http://' + headers.host) return response.writeHead(303, { location: '/thanks' }).end();
+  return url === '/thanks' ? send('text/html', head + '<p>Thanks') : response.writeHead(404).end();
+}).listen(process.env.PORT);`;
 const WAIT_MS = 40_000;
 
 describe.skipIf(chromiumPath === undefined)('the dashboard', { timeout: 120_000 }, () => {
@@ -167,6 +179,28 @@ describe.skipIf(chromiumPath === undefined)('the dashboard', { timeout: 120_000 
     await page.getByLabel('Headers').fill('host: shop.example.com');
     await button('Send').click();
     await shows(page.getByRole('alert'), '"host" cannot be set');
+  });
+
+  it('shows the first URL that a deployment prints, where the assets, links and form of an application work', async () => {
+    const folder = new Folder();
+    folder.write({ 'store/Procfile': 'web: node server.js', 'store/server.js': APPLICATION });
+    const { stdout, stderr } = await cluster
+      .baton('deploy', folder.at('store'))
+      .finally(() => folder.remove());
+    const [first = ''] = /http\S+/.exec(stdout) ?? [];
+    expect(first, stderr).toBe(`http://store.baton.localhost:${new URL(plane()).port}`);
+    await open('functions/store');
+    await shows(page.locator('.page-head'), first);
+    await page.goto('about:blank');
+    const loaded = new Set<string>();
+    page.on('requestfailed', (request) => request.url().startsWith(first) && problems.push(request.url()));
+    page.on('response', (one) => (one.status() < 400 ? loaded.add(one.url()) : problems.push(one.url())));
+    await page.goto(first);
+    await link('Order').click();
+    await page.waitForURL(`${first}/order`);
+    await button('Send').click();
+    await page.waitForURL(`${first}/thanks`);
+    expect([...loaded]).toEqual(expect.arrayContaining([`${first}/a.css`, `${first}/b.js`]));
   });
 
   it('retries a dead letter, and shows its attempts and the next ticks', async () => {

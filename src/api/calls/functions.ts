@@ -1,7 +1,7 @@
 /** API calls for functions, their revisions and their traffic. */
 import { z } from 'zod';
 import { splitAddress } from '../../core/model/address.ts';
-import type { FunctionRecord } from '../../core/model/function.ts';
+import { mainRevision, type FunctionRecord } from '../../core/model/function.ts';
 import { hasRole, reaches, type ApiToken } from '../../core/model/token.ts';
 import { holdWarnings } from '../../core/triggers/changes.ts';
 import { functionUid, type Digest, type FunctionName } from '../../lib/ids.ts';
@@ -9,6 +9,7 @@ import { limits } from '../../lib/limits.ts';
 import { isMap } from '../../lib/objects.ts';
 import * as api from '../../wire/gen/baton/api/v1/api.ts';
 import { unknownFunction } from '../errors.ts';
+import { applicationUrls } from '../resources/application-urls.ts';
 import { commitText, parseAuthor } from '../resources/audit.ts';
 import { canaryView, parseSteps, planOf } from '../resources/canary.ts';
 import { demandOnlySettings, documentFromWire, writtenToWire } from '../resources/document.ts';
@@ -59,8 +60,11 @@ export const listFunctions: Call<'listFunctions'> = {
     const records = (await backend.read()).list().filter(({ name }) => reaches(by, name));
     const scaleOf = allScales(backend.leading());
     const callers = callersOf(backend.leading());
-    const rowOf = (record: FunctionRecord): api.FunctionMessage =>
-      shownTo(by, functionView(record, scaleOf, callers));
+    const dataPlanes = backend.leading().dataPlanes();
+    const rowOf = (record: FunctionRecord): api.FunctionMessage => ({
+      ...shownTo(by, functionView(record, scaleOf, callers)),
+      ...applicationUrls(record, mainRevision(record).spec.sandbox, backend.https.table(), dataPlanes),
+    });
     const page = pageOf(
       records,
       request,
@@ -91,6 +95,12 @@ export const getFunction: Call<'getFunction'> = {
     const main = record.routes[0] && leader.scale(record.routes[0].revision);
     return {
       ...shownTo(by, view),
+      ...applicationUrls(
+        record,
+        mainRevision(record).spec.sandbox,
+        backend.https.table(),
+        leader.dataPlanes(),
+      ),
       scale: main && scaleReportOf(main),
       revisions: revisionViews(record, scaleOf),
       triggers: record.settings?.triggers === undefined ? [] : backend.triggers().view(record),
@@ -179,6 +189,7 @@ export const putFunction: Call<'putFunction'> = {
       generation: record.generation,
       specIndex: record.specIndex,
       urls: urlsOf(name, callers),
+      ...applicationUrls(record, spec.sandbox, backend.https.table(), backend.leading().dataPlanes()),
       routeUrls: (record.settings?.routes ?? []).flatMap(
         (one) => urlOfRoute(one, backend.https.table(), backend.leading().dataPlanes()) || [],
       ),

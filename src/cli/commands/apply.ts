@@ -3,11 +3,13 @@ import { messageOption } from '../authorship.ts';
 import type { Context } from '../context.ts';
 import { functionsIn, type Described } from '../functions-file.ts';
 import { PLATFORM_HELP } from '../../packaging/images/platform.ts';
+import { djangoWarnings } from '../host-warnings.ts';
 import { working } from '../progress.ts';
 import type { UserCommand } from '../user-command.ts';
 import {
   noteKeptSettings,
   outcomeOf,
+  tellNotices,
   tellTrial,
   versionText,
   warnLaggards,
@@ -51,7 +53,8 @@ async function apply(context: Context, flags: ApplyFlags): Promise<void> {
   });
   const replies = deployed.map(({ reply }) => reply);
   if (!flags.trial) context.progress('registered without trial starts');
-  for (const reply of replies) {
+  for (const { reply, described: one } of deployed) {
+    tellNotices(context, reply.name, djangoWarnings(one.packaged?.hostSettings, reply));
     tellTrial(context, reply);
     noteKeptSettings(context, reply);
     warnOfTriggers(context, reply);

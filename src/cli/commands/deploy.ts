@@ -1,5 +1,5 @@
 /** `baton deploy` packages code as the next revision of a function, or the functions of a project file. */
-import { dirname, resolve } from 'node:path';
+import { basename, dirname, resolve } from 'node:path';
 import type { Command } from 'commander';
 import type { PutFunctionReply } from '../../api/client/client.ts';
 import { functionName } from '../../lib/ids.ts';
@@ -12,7 +12,9 @@ import { percentage, usage, wholeNumber } from '../flags.ts';
 import { canaryText } from '../figures.ts';
 import { formatKeysOf, isFormatChange } from '../format-keys.ts';
 import type { Described } from '../functions-file.ts';
-import { hostUrl } from '../host-url.ts';
+import { hostUrl, inPrintedOrder } from '../host-url.ts';
+import { djangoWarnings, missingHostWarnings } from '../host-warnings.ts';
+import { commandText } from '../../packaging/builds/step.ts';
 import { demandNoFormatKeys } from '../../packaging/formats/keys.ts';
 import { PLATFORM_HELP, platformOf } from '../../packaging/images/platform.ts';
 import type { Packaged } from '../../packaging/packaged.ts';
@@ -29,6 +31,7 @@ import {
   outcomeOf,
   suggestClones,
   suggestPausing,
+  tellNotices,
   tellTrial,
   versionText,
   warnLaggards,
@@ -151,7 +154,16 @@ async function deploy(
   };
   if (flags.plan === true) return planTarget(context, path, overrides, flags);
   const deployed = await working(context.terminal, () => deployTarget(context, path, overrides, flags));
-  for (const { reply, described } of deployed) tell(context, reply, described, flags);
+  const source = flags.image === undefined ? [path ?? []].flat() : ['--image', flags.image];
+  for (const { reply, described } of deployed) {
+    tell(context, reply, described, flags);
+    tellNotices(context, reply.name, [
+      ...(flags.preview === undefined
+        ? missingHostWarnings(reply, redeploy(source, reply.name, command))
+        : []),
+      ...djangoWarnings(described.packaged?.hostSettings, reply),
+    ]);
+  }
   for (const [file, names] of untakenVariables(deployed.map(({ described }) => described)))
     context.progress(`variables in ${file} are not set: ${keysText(names)}; --env-file ${file} sets them`);
   const answers = deployed.map(answerOf);
@@ -170,6 +182,15 @@ async function deploy(
       .join(''),
   );
   demandCompleted(ended);
+}
+
+function redeploy(
+  source: readonly string[],
+  name: string,
+  command: readonly string[],
+): (flags: string) => string {
+  const end = command.length === 0 ? '' : ` -- ${commandText(command)}`;
+  return (flags) => `baton deploy ${commandText([...source, '--name', name])} ${flags}${end}`;
 }
 
 /** After a cancellation, `traffic` stays that of the deployment. */
@@ -297,7 +318,10 @@ async function deployPackaged(
     (client) => putCode(context, client, wanted),
     flags.replica,
   );
-  return { reply, described: { document, path: code.path, base: undefined, where: '' } };
+  return {
+    reply,
+    described: { document, path: code.path, packaged: code.packaged, base: undefined, where: '' },
+  };
 }
 
 function tell(
@@ -361,9 +385,17 @@ function answerOf({ reply, described }: Deployed): Answer {
 }
 
 function textOf(reply: PutFunctionReply, { urls, tagUrls, hostUrls }: Answer): string {
+  // The tag is the end of its URL by path, and of the first label of its host name.
+  const tagHostUrl = tagUrls[0] && reply.hostUrl?.replace(`//${reply.name}.`, `//${basename(tagUrls[0])}.`);
   const where =
     urls.length === 0
       ? ['no data plane is live yet']
-      : [...urls, ...tagUrls, ...hostUrls.slice(0, 1), ...reply.routeUrls];
+      : inPrintedOrder(reply, [
+          tagHostUrl,
+          ...urls,
+          ...tagUrls,
+          reply.hostUrl ?? hostUrls[0],
+          ...reply.routeUrls,
+        ]);
   return `${versionText(reply)}${[...where, ...certificateLines(reply.certificates), ...triggerLines(reply.triggers)].map((line) => `  ${line}\n`).join('')}`;
 }

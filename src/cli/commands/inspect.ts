@@ -107,7 +107,7 @@ const functionColumns: readonly Column<FunctionRow>[] = [
   { title: 'IN FLIGHT', value: ({ concurrency }) => concurrency },
   { title: 'UID', value: ({ uid }) => uid, wide: true },
   { title: 'WHY', value: ({ reason }) => reason, wide: true },
-  { title: 'URL', value: ({ urls }) => urls[0] ?? '-' },
+  { title: 'URL', value: ({ applicationUrl, urls }) => applicationUrl ?? urls[0] ?? '-' },
 ];
 
 /** The revision, or the shares if several have traffic. */

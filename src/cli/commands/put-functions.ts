@@ -36,7 +36,7 @@ export interface PutFlags extends CanaryFlags {
 
 export interface Deployed {
   readonly reply: PutFunctionReply;
-  readonly described: Described;
+  readonly described: Described & Partial<Pick<Prepared, 'packaged'>>;
 }
 
 export async function prepareAll(

@@ -11,7 +11,7 @@ import {
 import { defaultTarget, parseFunctionDocument, toFunctionDocument } from '../../api/resources/spec.ts';
 import { keysText } from '../commands/answers.ts';
 import { triggerLines } from '../commands/trigger.ts';
-import { hostUrl } from '../host-url.ts';
+import { hostUrl, inPrintedOrder } from '../host-url.ts';
 import { ageText } from '../output.ts';
 import { canaryText } from '../figures.ts';
 import { amount, counted, millis } from '../quantities.ts';
@@ -52,7 +52,12 @@ export function functionSummary(
     layout.headline(`Function ${fn.name}`, ...stateOf(fn, recent)),
     layout.fields([
       ['Waiting', (scale?.waitingFor ?? []).map((line) => masked(line, env))],
-      ['URLs', url === undefined ? ['none: no data plane is live'] : [...urls, hostUrl(url), ...tagUrls]],
+      [
+        'URLs',
+        url === undefined
+          ? ['none: no data plane is live']
+          : inPrintedOrder(fn, [...urls, fn.hostUrl ?? hostUrl(url), ...tagUrls]),
+      ],
       ['Runtime', [[spec?.runtime, spec?.image, spec?.command.join(' ')].filter(Boolean).join(', ')]],
       ['Source', [fn.origin]],
       ['Deployed', deployedLines(fn)],

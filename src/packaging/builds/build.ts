@@ -1,7 +1,6 @@
 /** Runs the steps of a recipe in a work copy of the project. */
 import { mkdirSync, readFileSync, realpathSync } from 'node:fs';
 import { basename, delimiter, dirname, join, resolve } from 'node:path';
-import { readSourceText } from '../../config/text.ts';
 import { manifestOf } from '../node/installed-packages.ts';
 import type { Project, Surroundings } from '../kinds/project.ts';
 import { ancestorsOf, contains } from '../files/left-out.ts';
@@ -128,7 +127,7 @@ function pathsOutside(directory: string, root: string, others: readonly string[]
 /** Whether it is a file of variables that sets one of the function's secrets. */
 function hasSecret(path: string, { secrets }: Surroundings): boolean {
   if (!/^\.env|\.env$|^\.dev\.vars/.test(basename(path)) || statOf(path)?.isFile() !== true) return false;
-  const names = readSourceText(path).matchAll(/^\s*(?:export\s+)?(\w+)\s*=/gm);
+  const names = readFileSync(path, 'utf8').matchAll(/^\s*(?:export\s+)?(\w+)\s*=/gm);
   return [...names].some(([, name = '']) => secrets.includes(name));
 }
 

@@ -2,18 +2,31 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { GUNICORN } from '../python/gunicorn.ts';
-import type { Step, WorkCopy } from './step.ts';
+import type { Step, Steps, WorkCopy } from './step.ts';
 
 const SERVER = 'baton_wsgi';
+const HOSTS_FILE = 'hosts.json';
+
+/** The settings by which Django accepts the host and the origin of a request. */
+export interface HostSettings {
+  readonly allowedHosts: readonly string[];
+  readonly trustedOrigins: readonly string[];
+  readonly hasProxyHeader: boolean;
+}
 
 /** Collects the files, also without a STATIC_ROOT, and writes a module that serves them with WhiteNoise in front of the application. */
 const COLLECT = `
+import json
 import os
 from django.apps import apps
 from django.conf import settings
 from django.core.management import call_command
 with open(os.environ["HOSTS_FILE"], "w") as file:
-    file.write(" ".join(settings.ALLOWED_HOSTS or ([".localhost", "127.0.0.1"] if settings.DEBUG else [])))
+    json.dump({
+        "allowedHosts": [str(host) for host in settings.ALLOWED_HOSTS or ([".localhost", "127.0.0.1", "[::1]"] if settings.DEBUG else [])],
+        "trustedOrigins": [str(origin) for origin in settings.CSRF_TRUSTED_ORIGINS],
+        "hasProxyHeader": bool(settings.SECURE_PROXY_SSL_HEADER),
+    }, file)
 if apps.is_installed("django.contrib.staticfiles") and settings.STATIC_URL:
     settings.STATIC_ROOT = settings.STATIC_ROOT or os.path.abspath("staticfiles")
     root = os.path.relpath(settings.STATIC_ROOT)
@@ -30,19 +43,20 @@ if apps.is_installed("django.contrib.staticfiles") and settings.STATIC_URL:
 export const collectStaticStep: Step = { action: 'collect-static', shown: 'python manage.py collectstatic' };
 
 export async function collectStatic(copy: WorkCopy): Promise<void> {
-  const file = join(copy.scratch, 'hosts');
   await copy.run(
     ['.venv/bin/python', 'manage.py', 'shell', '-c', 'import os; exec(os.environ["COLLECT"], {})'],
     {
-      env: { COLLECT, HOSTS_FILE: file },
+      env: { COLLECT, HOSTS_FILE: join(copy.scratch, HOSTS_FILE) },
       hint: 'the settings must load on this machine and without secrets; to skip this step, pass --build-command true',
     },
   );
-  const hosts = readFileSync(file, 'utf8').split(' ').filter(Boolean);
-  if (!hosts.includes('*'))
-    copy.notify(
-      `warning: Django returns 400 unless the host name is in ALLOWED_HOSTS, which has ${hosts.join(', ') || 'none'}; add the names by which the function is called`,
-    );
+}
+
+/** @returns undefined unless these steps have read the settings */
+export function hostSettingsOf({ build }: Steps, copy: WorkCopy): HostSettings | undefined {
+  const file = join(copy.scratch, HOSTS_FILE);
+  if (!build.some(({ action }) => action === 'collect-static') || !existsSync(file)) return undefined;
+  return JSON.parse(readFileSync(file, 'utf8')) as HostSettings;
 }
 
 /** @returns undefined unless `collectStaticStep` wrote the module */

@@ -53,8 +53,9 @@ export function FunctionPage({ name }: { name: string }): VNode {
   );
 }
 
-/** Its own domain if it has one, otherwise its URL at a data plane. */
+/** The URL of a site or a program. For a handler: its own domain if it has one, otherwise its URL at a data plane. */
 function addressOf(fn: api.FunctionMessage): string | undefined {
+  if (fn.applicationUrl !== undefined) return fn.applicationUrl;
   const [first, ...others] = routesOf(fn);
   if (first === undefined) return fn.urls[0];
   return others.length === 0 ? first.route : `${first.route} and ${others.length} more`;

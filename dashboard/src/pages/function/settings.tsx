@@ -37,6 +37,14 @@ export function Settings({ fn }: TabProps): VNode {
                 </td>
               </tr>
             ))}
+            {fn.hostUrl && (
+              <tr>
+                <td>
+                  <code>{fn.hostUrl}</code>
+                </td>
+                <td class="number">host name</td>
+              </tr>
+            )}
             {fn.urls.map((url) => (
               <tr key={url}>
                 <td>

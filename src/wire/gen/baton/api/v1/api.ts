@@ -424,6 +424,14 @@ export interface PutFunctionReply {
   readonly generation: number;
   readonly specIndex: number;
   readonly urls: readonly string[];
+  /** Of a site or a program: the URL to open. It is a route or `host_url`, or else a URL by path with a final slash. */
+  readonly applicationUrl?:
+    | string
+    | undefined;
+  /** Of a site or a program: its URL under the data planes' domain. Absent if that name does not lead to the cluster. */
+  readonly hostUrl?:
+    | string
+    | undefined;
   /** Data planes that did not apply the change in time, or fell silent in the last five minutes; empty for a new function. */
   readonly laggards: readonly string[];
   /** The reason if a requested trial was skipped; empty otherwise. */
@@ -585,6 +593,14 @@ export interface FunctionMessage {
   /** The reason for the current scale. */
   readonly reason: string;
   readonly urls: readonly string[];
+  /** Of a site or a program: the URL to open. It is a route or `host_url`, or else a URL by path with a final slash. */
+  readonly applicationUrl?:
+    | string
+    | undefined;
+  /** Of a site or a program: its URL under the data planes' domain. Absent if that name does not lead to the cluster. */
+  readonly hostUrl?:
+    | string
+    | undefined;
   /** Its open asynchronous calls. Absent in lists, and if it has none and is not paused. */
   readonly calls?:
     | CallBacklog
@@ -5669,6 +5685,8 @@ function createBasePutFunctionReply(): PutFunctionReply {
     generation: 0,
     specIndex: 0,
     urls: [],
+    applicationUrl: undefined,
+    hostUrl: undefined,
     laggards: [],
     trialSkipped: "",
     revision: 0,
@@ -5708,6 +5726,12 @@ export const PutFunctionReply: MessageFns<PutFunctionReply> = {
     }
     for (const v of message.urls) {
       writer.uint32(42).string(v!);
+    }
+    if (message.applicationUrl !== undefined) {
+      writer.uint32(6162).string(message.applicationUrl);
+    }
+    if (message.hostUrl !== undefined) {
+      writer.uint32(6170).string(message.hostUrl);
     }
     for (const v of message.laggards) {
       writer.uint32(50).string(v!);
@@ -5828,6 +5852,22 @@ export const PutFunctionReply: MessageFns<PutFunctionReply> = {
             }
 
             message.urls.push(reader.string());
+            continue;
+          }
+          case 770: {
+            if (tag !== 6162) {
+              break;
+            }
+
+            message.applicationUrl = reader.string();
+            continue;
+          }
+          case 771: {
+            if (tag !== 6170) {
+              break;
+            }
+
+            message.hostUrl = reader.string();
             continue;
           }
           case 6: {
@@ -6999,6 +7039,8 @@ function createBaseFunctionMessage(): FunctionMessage {
     concurrency: 0,
     reason: "",
     urls: [],
+    applicationUrl: undefined,
+    hostUrl: undefined,
     calls: undefined,
     scale: undefined,
     revision: 0,
@@ -7048,6 +7090,12 @@ export const FunctionMessage: MessageFns<FunctionMessage> = {
     }
     for (const v of message.urls) {
       writer.uint32(90).string(v!);
+    }
+    if (message.applicationUrl !== undefined) {
+      writer.uint32(6162).string(message.applicationUrl);
+    }
+    if (message.hostUrl !== undefined) {
+      writer.uint32(6170).string(message.hostUrl);
     }
     if (message.calls !== undefined) {
       CallBacklog.encode(message.calls, writer.uint32(1282).fork()).join();
@@ -7192,6 +7240,22 @@ export const FunctionMessage: MessageFns<FunctionMessage> = {
             }
 
             message.urls.push(reader.string());
+            continue;
+          }
+          case 770: {
+            if (tag !== 6162) {
+              break;
+            }
+
+            message.applicationUrl = reader.string();
+            continue;
+          }
+          case 771: {
+            if (tag !== 6170) {
+              break;
+            }
+
+            message.hostUrl = reader.string();
             continue;
           }
           case 160: {

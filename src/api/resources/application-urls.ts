@@ -1,0 +1,52 @@
+/** The URLs of sites and programs. Their links and redirects begin at `/`, so they do not work under `/function/NAME`. */
+import type { DataPlaneRow } from '../../core/leader/types.ts';
+import type { ReadonlyTables } from '../../core/metadata/tables.ts';
+import type { RoutedFunction, SandboxSpec } from '../../core/model/function.ts';
+import { splitRoute, type HostRoute } from '../../core/model/host-route.ts';
+import { ADAPTER_DIRECTORY } from '../../lib/formats.ts';
+import { DEFAULT_DOMAIN } from '../../lib/host-port.ts';
+import type * as api from '../../wire/gen/baton/api/v1/api.ts';
+import { routeUrl, urlsOf } from './function-views.ts';
+import { urlOfRoute } from './https-views.ts';
+
+const LOOPBACK = /^https?:\/\/(?:127\.\d+\.\d+\.\d+|localhost|\[::1\]):/;
+
+/** Names below `localhost` lead to the caller's own machine (RFC 6761, section 6.3). */
+const isLocalName = (host: string): boolean => `.${host}`.endsWith('.localhost');
+
+/** @returns no fields for a handler, for an internal function, and while no data plane is live */
+export function applicationUrls(
+  { name, settings }: Pick<RoutedFunction, 'name' | 'settings'>,
+  { runtime, entry }: Pick<SandboxSpec, 'runtime' | 'entry'>,
+  table: ReadonlyTables['https'],
+  dataPlanes: readonly DataPlaneRow[],
+): Pick<api.FunctionMessage, 'applicationUrl' | 'hostUrl'> {
+  const isHandler = runtime === 'javascript' && !entry.startsWith(`${ADAPTER_DIRECTORY}/`);
+  const plane = dataPlanes.find(({ live, caller }) => live && caller !== '');
+  if (isHandler || settings?.access === 'internal' || plane === undefined) return {};
+  const hostUrl = hostUrlOf(name, plane, table, dataPlanes);
+  // No DNS name leads to a cluster that only listens on loopback.
+  const isLocal = LOOPBACK.test(plane.caller) && !Object.values(plane.info?.publicPorts ?? {}).some(Boolean);
+  const routes = (settings?.routes ?? []).filter((route) => {
+    const { host, stripPrefix, path, isAsync } = splitRoute(route);
+    return !isAsync && !host.startsWith('*') && !(stripPrefix && path) && (!isLocal || isLocalName(host));
+  });
+  const route: HostRoute | undefined = routes.find((one) => splitRoute(one).path === '') ?? routes[0];
+  const named = route === undefined ? hostUrl : urlOfRoute(route, table, dataPlanes);
+  // With the final slash, at least relative links work.
+  const applicationUrl = named ?? `${urlsOf(name, [plane.caller]).join()}/`;
+  return { applicationUrl, ...(hostUrl !== undefined && { hostUrl }) };
+}
+
+function hostUrlOf(
+  name: string,
+  { caller, domain }: DataPlaneRow,
+  table: ReadonlyTables['https'],
+  dataPlanes: readonly DataPlaneRow[],
+): string | undefined {
+  const host = `${name}.${domain || DEFAULT_DOMAIN}`;
+  if (isLocalName(host)) return LOOPBACK.test(caller) ? routeUrl(host, caller) : undefined;
+  // Unlike a route, this host gets no certificate by an order.
+  const hasCertificate = table.certificates.find(host, 0) !== undefined;
+  return hasCertificate ? urlOfRoute(host, table, dataPlanes) : routeUrl(host, caller);
+}

@@ -1,0 +1,57 @@
+import { expect, it } from 'vitest';
+import { applicationUrls } from '../../../src/api/resources/application-urls.ts';
+import type { DataPlaneRow } from '../../../src/core/leader/types.ts';
+import { functionName } from '../../../src/lib/ids.ts';
+import { adapterEntry } from '../../../src/packaging/formats/keys.ts';
+
+type Arguments = Parameters<typeof applicationUrls>;
+
+const LOCAL = { caller: 'http://127.0.0.1:8080', domain: 'baton.localhost' };
+const REMOTE = { ...LOCAL, caller: 'http://10.0.0.7:8080' };
+const DOMAIN = { ...REMOTE, domain: 'fn.example' };
+const PUBLIC = { ...DOMAIN, info: { publicPorts: { https: 443, http: 80 } } };
+const PROGRAM: Arguments[1] = { runtime: 'program', entry: '' };
+
+function firstUrl(
+  plane: object,
+  settings: object = {},
+  sandbox = PROGRAM,
+  certified = '',
+): string | undefined {
+  const table = { certificates: { find: (host: string) => (host === certified ? {} : undefined) } };
+  const planes = [{ live: true, ...plane } as DataPlaneRow];
+  const record = { name: functionName('shop'), settings };
+  return applicationUrls(record, sandbox, table as unknown as Arguments[2], planes).applicationUrl;
+}
+
+it.each([
+  ['a local cluster', LOCAL, [], 'http://shop.baton.localhost:8080'],
+  ['a local cluster, which no DNS name leads to', LOCAL, ['a.example'], 'http://shop.baton.localhost:8080'],
+  ['a local cluster with a local route', LOCAL, ['a.localhost'], 'http://a.localhost:8080'],
+  ['a cluster with a domain', DOMAIN, [], 'http://shop.fn.example:8080'],
+  ['a cluster without a domain', REMOTE, [], 'http://10.0.0.7:8080/function/shop/'],
+  ['a route for a whole host', DOMAIN, ['a.example/b', '*.c.example', 'c.example'], 'http://c.example:8080'],
+  ['a route for a path', DOMAIN, ['a.example/b'], 'http://a.example:8080/b'],
+  [
+    'routes that show no page',
+    DOMAIN,
+    [
+      { route: 'a.example', async: true },
+      { route: 'a.example/b', stripPrefix: true },
+    ],
+    'http://shop.fn.example:8080',
+  ],
+])('the first URL of a program, with %s', (_, plane, routes, url) => {
+  expect(firstUrl(plane, { routes })).toBe(url);
+});
+
+it('a host name has HTTPS only with a certificate', () => {
+  expect(firstUrl(PUBLIC)).toBe('http://shop.fn.example:8080');
+  expect(firstUrl(PUBLIC, {}, PROGRAM, 'shop.fn.example')).toBe('https://shop.fn.example');
+});
+
+it('a site has one, but a handler and an internal function have none', () => {
+  expect(firstUrl(LOCAL, {}, { runtime: 'javascript', entry: adapterEntry() })).toBeDefined();
+  expect(firstUrl(LOCAL, {}, { runtime: 'javascript', entry: 'index.mjs' })).toBeUndefined();
+  expect(firstUrl(LOCAL, { access: 'internal' })).toBeUndefined();
+});

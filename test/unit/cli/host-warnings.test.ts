@@ -1,0 +1,44 @@
+import { describe, expect, it } from 'vitest';
+import { djangoWarnings, missingHostWarnings } from '../../../src/cli/host-warnings.ts';
+
+const at = (applicationUrl: string) => ({ applicationUrl, urls: [], routeUrls: [] });
+const NONE = { allowedHosts: [], trustedOrigins: [], hasProxyHeader: false };
+const redeploy = (flags: string): string => `baton deploy shop ${flags}`;
+
+it('an application without a host name gets the command that adds one', () => {
+  expect(missingHostWarnings(at('http://10.0.0.7:8080/function/shop/'), redeploy)).toEqual([
+    expect.stringMatching(/HOST at 10\.0\.0\.7, and run: baton deploy shop --set routes=HOST$/),
+  ]);
+  expect(missingHostWarnings(at('http://shop.fn.example:8080'), redeploy)).toEqual([]);
+  expect(missingHostWarnings({ urls: [], routeUrls: [] }, redeploy)).toEqual([]);
+});
+
+describe('Django', () => {
+  it('gets the host that ALLOWED_HOSTS lacks, also from an older cluster', () => {
+    const settings = { ...NONE, allowedHosts: ['localhost', 'baton.localhost'] };
+    const older = { urls: ['http://127.0.0.1:8080/function/shop'], routeUrls: [] };
+    for (const reply of [at('http://shop.baton.localhost:8080'), older])
+      expect(djangoWarnings(settings, reply)).toEqual([
+        expect.stringContaining('add "shop.baton.localhost" to ALLOWED_HOSTS'),
+      ]);
+  });
+
+  it.each(['*', '.example.com', '.shop.example.com', 'Shop.Example.com'])(
+    'accepts the host by %s',
+    (host) => {
+      expect(djangoWarnings({ ...NONE, allowedHosts: [host] }, at('http://shop.example.com:8080'))).toEqual(
+        [],
+      );
+    },
+  );
+
+  it('gets the origin for its forms behind HTTPS, unless it trusts the origin or the proxy', () => {
+    const warnings = (more: object): readonly string[] =>
+      djangoWarnings({ ...NONE, allowedHosts: ['*'], ...more }, at('https://shop.example.com'));
+    expect(warnings({ trustedOrigins: ['http://shop.example.com'] })).toEqual([
+      expect.stringContaining('add "https://shop.example.com" to CSRF_TRUSTED_ORIGINS'),
+    ]);
+    expect(warnings({ trustedOrigins: ['https://*.example.com'] })).toEqual([]);
+    expect(warnings({ hasProxyHeader: true })).toEqual([]);
+  });
+});
