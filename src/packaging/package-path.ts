@@ -14,6 +14,7 @@ import { localImage } from './images/local-image.ts';
 import { platformOf } from './images/platform.ts';
 import type { Output, ProjectPlan } from './kinds/kind.ts';
 import type { KindName } from './kinds/names.ts';
+import { uninstalledManifest } from './kinds/other-languages.ts';
 import { resultOf } from './kinds/outputs.ts';
 import { Project, type ProjectRequest } from './kinds/project.ts';
 import { projectPlan } from './kinds/table.ts';
@@ -161,7 +162,10 @@ function projectAt(request: PathRequest): Project | undefined {
 async function shownPlan(project: Project, plan: ProjectPlan): Promise<ShownPlan> {
   const { name, reason, steps, files = 'the directory', start } = plan;
   const isBuilt = hasSteps(steps);
-  const unbuilt = project.mayBuild ? 'it needs no installation and no build' : 'building is switched off';
+  const needs = uninstalledManifest(project, start)
+    ? 'baton does not install its packages'
+    : 'it needs no installation and no build';
+  const unbuilt = project.mayBuild ? needs : 'building is switched off';
   // Without a build, the command is known exactly.
   const result = isBuilt ? undefined : (await resultOf(plan, project, undefined)).start;
   return {

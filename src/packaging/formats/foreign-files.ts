@@ -1,4 +1,4 @@
-/** Recognizes the deployment files of SAM, OpenFaaS and Knative. baton does not import them, but derives the commands that replace them. */
+/** Recognizes the deployment files of SAM, the Serverless Framework, OpenFaaS and Knative. baton does not import them, but derives the commands that replace them. */
 import { existsSync, readFileSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { parseAllDocuments } from 'yaml';
@@ -9,9 +9,10 @@ import { manifestOf } from '../node/installed-packages.ts';
 import { ModuleSyntax } from '../node/module-syntax.ts';
 import { invalidPath, shellWord, statOf } from '../files/source.ts';
 
+const SERVERLESS_FILES = ['serverless.yml', 'serverless.yaml'];
 const FILES = ['template', 'stack', 'service'].flatMap((name) => [`${name}.yaml`, `${name}.yml`]);
 /** Spares baton's own files a second parse. */
-const MARK = /AWS::Serverless|openfaas|serving\.knative\.dev/;
+const MARK = /AWS::Serverless|openfaas|serving\.knative\.dev|^provider:/m;
 const MAX_COMMANDS = 3;
 /** The port of OpenFaaS's watchdog. */
 const WATCHDOG_PORT = 8_080;
@@ -22,6 +23,9 @@ interface ForeignFunction {
   readonly directory?: string;
   /** Of a Lambda function. */
   readonly event?: LambdaEvent;
+  /** Of the Serverless Framework: its handler, and the flags and keys that give it its settings. */
+  readonly handler?: string;
+  readonly settings?: string;
 }
 
 interface ForeignFile {
@@ -31,7 +35,7 @@ interface ForeignFile {
 
 const at = (value: unknown, ...keys: readonly (string | number)[]): unknown =>
   keys.reduce((inner: unknown, key) => (Object(inner) as Record<string, unknown>)[key], value);
-const textAt = (value: unknown, ...keys: readonly (string | number)[]): string | undefined => {
+export const textAt = (value: unknown, ...keys: readonly (string | number)[]): string | undefined => {
   const found = at(value, ...keys);
   return typeof found === 'string' ? found : undefined;
 };
@@ -45,19 +49,28 @@ const entriesAt = (value: unknown, ...keys: readonly string[]): readonly [string
 export function foreignFileError(file: string, text: string): BatonError | undefined {
   const foreign = parse(dirname(file), text);
   if (foreign === undefined) return undefined;
-  const hints = foreign.functions.map(({ hint }) => hint);
+  return invalidPath(`${file}: ${foreign.kind}, which baton does not import`, commandsOf(foreign.functions));
+}
+
+export function commandsOf(functions: readonly ForeignFunction[]): string {
+  const hints = functions.map(({ hint }) => hint);
   const more = hints.length > MAX_COMMANDS ? [`and likewise for ${hints.length - MAX_COMMANDS} more`] : [];
-  return invalidPath(
-    `${file}: ${foreign.kind}, which baton does not import`,
-    [...hints.slice(0, MAX_COMMANDS), ...more].join('; '),
-  );
+  return [...hints.slice(0, MAX_COMMANDS), ...more].join('; ');
+}
+
+export function serverlessFunctionsIn(
+  shown: string,
+): { readonly file: string; readonly functions: readonly ForeignFunction[] } | undefined {
+  const [file] = filesIn(shown, SERVERLESS_FILES);
+  const functions = file === undefined ? undefined : parse(shown, readFileSync(file, 'utf8'))?.functions;
+  return functions && { file: basename(file ?? ''), functions };
 }
 
 /** For a directory that has nothing else to run. */
 export function foreignProjectError(shown: string): BatonError | undefined {
   return (
     openFaasError(shown, 'handler.py') ??
-    filesIn(shown)
+    filesIn(shown, [...FILES, ...SERVERLESS_FILES])
       .map((file) => foreignFileError(file, readFileSync(file, 'utf8')))
       .find((error) => error !== undefined)
   );
@@ -89,13 +102,13 @@ export function samEventOf(directory: string): LambdaEvent | undefined {
   return functions.length === 1 ? functions[0]?.event : undefined;
 }
 
-function filesIn(directory: string): readonly string[] {
-  return FILES.map((name) => join(directory, name)).filter((file) => statOf(file)?.isFile() === true);
+function filesIn(directory: string, names: readonly string[]): readonly string[] {
+  return names.map((name) => join(directory, name)).filter((file) => statOf(file)?.isFile() === true);
 }
 
 function describedAbove(directory: string): readonly ForeignFunction[] {
   return [directory, join(directory, '..')]
-    .flatMap(filesIn)
+    .flatMap((one) => filesIn(one, FILES))
     .flatMap((file) => parse(dirname(file), readFileSync(file, 'utf8'))?.functions ?? [])
     .filter((one) => one.directory !== undefined && resolve(one.directory) === resolve(directory));
 }
@@ -108,6 +121,10 @@ function parse(directory: string, text: string): ForeignFile | undefined {
   );
   const kinds = [
     { kind: 'an AWS SAM template', functions: documents.flatMap((one) => samFunctions(directory, one)) },
+    {
+      kind: 'a service of the Serverless Framework',
+      functions: documents.flatMap((one) => serverlessFunctions(directory, one)),
+    },
     { kind: 'an OpenFaaS stack', functions: documents.flatMap((one) => openFaasFunctions(directory, one)) },
     { kind: 'a Knative service', functions: documents.flatMap((one) => knativeFunctions(directory, one)) },
   ];
@@ -121,16 +138,48 @@ function samFunctions(base: string, template: unknown): readonly ForeignFunction
     const property = (key: string): string | undefined =>
       textAt(resource, 'Properties', key) ?? textAt(template, 'Globals', 'Function', key);
     const [handler, runtime = 'an image'] = [property('Handler'), property('Runtime')];
-    if (handler === undefined || !/^(?:nodejs|python)/.test(runtime))
-      return {
-        hint: `${id} uses ${runtime}, and baton runs only the handlers of Node and Python: make it a server that listens on $PORT`,
-      };
+    if (handler === undefined || !/^(?:nodejs|python)/.test(runtime)) return otherRuntime(id, runtime);
     const types = new Set(entriesAt(resource, 'Properties', 'Events').map(([, one]) => at(one, 'Type')));
     const isHttp = types.has('HttpApi') || at(resource, 'Properties', 'FunctionUrlConfig') !== undefined;
     const event = types.has('Api') ? '1.0' : isHttp ? '2.0' : 'json';
     const directory = join(base, property('CodeUri') ?? '.');
     const keys = `--set lambda.handler=${shellWord(handler)} --set lambda.event=${event}`;
     return { hint: `baton deploy ${shellWord(directory)} --name ${nameOf(id)} ${keys}`, directory, event };
+  });
+}
+
+function otherRuntime(id: string, runtime: string): ForeignFunction {
+  return {
+    hint: `${id} uses ${runtime}, and baton runs only the handlers of Node and Python: make it a server that listens on $PORT`,
+  };
+}
+
+/** https://www.serverless.com/framework/docs/providers/aws/guide/serverless.yml */
+function serverlessFunctions(base: string, service: unknown): readonly ForeignFunction[] {
+  if (at(service, 'provider', 'name') !== 'aws') return [];
+  return entriesAt(service, 'functions').map(([id, one]) => {
+    const handler = textAt(one, 'handler');
+    const runtime = textAt(one, 'runtime') ?? textAt(service, 'provider', 'runtime') ?? 'nodejs';
+    if (handler === undefined) return otherRuntime(id, 'an image');
+    if (!/^(?:nodejs|python|\$\{)/.test(runtime)) return otherRuntime(id, runtime);
+    const types = new Set(
+      entriesAt(one, 'events').flatMap(([, event]) => entriesAt(event).map(([type]) => type)),
+    );
+    const ofHttpApi = String(at(service, 'provider', 'httpApi', 'payload')).startsWith('1') ? '1.0' : '2.0';
+    const isHttp = types.has('httpApi') || at(one, 'url') !== undefined;
+    const event = types.has('http') ? '1.0' : isHttp ? ofHttpApi : 'json';
+    // Only the framework can resolve its variables and CloudFormation's functions.
+    const env = new Map([...entriesAt(service, 'provider', 'environment'), ...entriesAt(one, 'environment')]);
+    const known = [...env].map(
+      ([name, value]) => [name, isMap(value) || String(value).includes('${') ? 'VALUE' : value] as const,
+    );
+    const others = [...types].filter((type) => type !== 'http' && type !== 'httpApi');
+    const lost =
+      others.length === 0 ? '' : ` (without its events ${others.join(', ')}; see the key triggers)`;
+    const settings = `--set lambda.event=${event}${variables(known)}${lost}`;
+    const name = nameOf(`${textAt(service, 'service') ?? ''}-${id}`);
+    const hint = `baton deploy ${shellWord(base)} --name ${name} --set lambda.handler=${shellWord(handler)} ${settings}`;
+    return { hint, handler, settings };
   });
 }
 
@@ -171,7 +220,7 @@ function variables(pairs: readonly (readonly [string, unknown])[]): string {
 }
 
 /** `HelloWorldFunction` → `hello-world-function` */
-function nameOf(id: string): string {
+export function nameOf(id: string): string {
   const words =
     id
       .replaceAll(/(?<=[a-z\d])(?=[A-Z])/g, '-')

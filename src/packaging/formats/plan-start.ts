@@ -1,5 +1,5 @@
 /** Plans the artifact for a start. A site, a Worker, a Lambda handler and a function with assets get an adapter; other code stays as it is. */
-import { readFileSync } from 'node:fs';
+import { readFileSync, realpathSync } from 'node:fs';
 import { dirname, join, relative, resolve } from 'node:path';
 import type { AdapterConfig, LambdaConfig } from '../../lib/formats.ts';
 import { limits } from '../../lib/limits.ts';
@@ -13,6 +13,7 @@ import { adapterEntries, pythonAdapter } from './adapter.ts';
 import { samEventOf } from './foreign-files.ts';
 import { adapterEntry, PYTHON_ADAPTER, type FormatKeys } from './keys.ts';
 import { moduleHandler } from './lambda-handler.ts';
+import { nodeSignatureError } from './platform-functions.ts';
 import { packageSite, planSite, type SiteOptions } from './site.ts';
 import type { SiteContext } from './site-files.ts';
 
@@ -63,6 +64,12 @@ async function planAdapted(
   const isHandler = plan.runtime === 'javascript' || worker !== undefined;
   const handler = start.lambda ?? (isHandler ? (await moduleHandler(start.entry))?.name : undefined);
   if (keys.lambda !== undefined && handler === undefined) throw noHandler(shown);
+  const home = code.stat.isDirectory() ? code.path : dirname(code.path);
+  const wrongSignature =
+    isHandler &&
+    handler === undefined &&
+    (await nodeSignatureError(shown, realpathSync(home), realpathSync(start.entry)));
+  if (wrongSignature) throw wrongSignature;
   const lambda = handler === undefined ? undefined : lambdaOf(shown, handler, keys);
   const { directory, ...options } = siteOptions(shown, worker?.site ?? {}, code, keys);
   if (keys.assets !== undefined && directory === undefined)

@@ -3,6 +3,7 @@ import { stepsForCommand, stepsForLine } from '../builds/needed-steps.ts';
 import { commandText, hasSteps } from '../builds/step.ts';
 import { procfileLine } from '../programs/start-command.ts';
 import type { Finding, Recipe, Row } from './kind.ts';
+import { otherLanguageSteps } from './other-languages.ts';
 import type { Project } from './project.ts';
 
 export const givenCommand: Row = {
@@ -14,7 +15,7 @@ export const givenCommand: Row = {
   async plan(project) {
     const { command } = project.request;
     const start = commandText(command);
-    const steps = await stepsForCommand(project, start);
+    const steps = otherLanguageSteps(project, start) ?? (await stepsForCommand(project, start));
     return { name: 'program', steps, output: { type: 'given-command', command }, start };
   },
 };
@@ -35,7 +36,7 @@ export async function procfileRecipe(project: Project, written: string): Promise
   const [, name = ''] = /^(?:yarn|pnpm|bun|npm)(?: run)? ([\w:-]+)$/.exec(written) ?? [];
   const script = project.script(`pre${name}`) === undefined ? project.script(name) : `npm run ${name}`;
   const steps = await (script === undefined
-    ? stepsForCommand(project, written)
+    ? (otherLanguageSteps(project, written) ?? stepsForCommand(project, written))
     : stepsForLine(project, script));
   const line = (hasSteps(steps) ? script : undefined) ?? written;
   const uses = ['process web', `script ${name}`];

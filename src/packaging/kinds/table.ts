@@ -2,16 +2,19 @@
 import { commandStep, NO_STEPS } from '../builds/step.ts';
 import { invalidPath } from '../files/source.ts';
 import { foreignProjectError, openFaasHandlerError } from '../formats/foreign-files.ts';
+import { platformFunctions } from '../formats/platform-functions.ts';
 import { demandSameKind } from './change.ts';
 import { givenCommand, procfile } from './commands.ts';
 import { executable, goModule } from './compiled.ts';
 import { askedDockerfile, dockerfile } from './dockerfile.ts';
+import { FOREIGN, needsFramework } from './foreign.ts';
 import { framework } from './frameworks.ts';
 import { functionsFramework } from './functions-framework.ts';
 import type { Finding, ProjectPlan, Row } from './kind.ts';
 import { namedLambda, pythonLambda } from './lambda.ts';
 import { KINDS } from './names.ts';
 import { firstModule, listeningServer, serverModule, startScript, unbuiltPackage } from './node.ts';
+import { otherLanguageHint } from './other-languages.ts';
 import type { Project } from './project.ts';
 import { pythonApplication } from './python-application.ts';
 import { bundledSite, pageWithScript, staticSite } from './site.ts';
@@ -93,7 +96,9 @@ async function choose(project: Project): Promise<Choice | undefined> {
   const openFaas = kind === undefined ? await openFaasHandlerError(project.shown) : undefined;
   if (openFaas !== undefined) throw openFaas;
   const rows = DETECTED.filter(({ kinds }) => kind === undefined || kinds.includes(kind));
-  return firstOf([...rows, customBuild], project);
+  const choice = await firstOf(rows, project);
+  if (choice === undefined) return firstOf([...FOREIGN, customBuild], project);
+  return (await needsFramework(project, choice.found)) ? firstOf(FOREIGN, project) : choice;
 }
 
 async function firstOf(rows: readonly Row[], project: Project): Promise<Choice | undefined> {
@@ -113,6 +118,12 @@ function nothingToRun(project: Project): Error {
     );
   const foreign = foreignProjectError(shown);
   if (foreign !== undefined) return foreign;
+  const [functions] = platformFunctions(shown);
+  if (functions !== undefined)
+    return invalidPath(
+      `${shown}: ${functions.place} has functions for ${functions.platform}, which baton deploys one by one`,
+      functions.hint,
+    );
   if (typeof manifest.main === 'string' && manifest.main !== '')
     return invalidPath(
       `${shown}: "main" in package.json names ${JSON.stringify(manifest.main)}, which does not exist`,
@@ -121,14 +132,11 @@ function nothingToRun(project: Project): Error {
   const hints = [
     ['Dockerfile', 'its Dockerfile needs a build; remove --no-build or the key build'],
     ['go.mod', 'build it first, in that directory: go build'],
-    [
-      'Cargo.toml',
-      `add --build-command 'CARGO_TARGET_DIR=../target cargo install --path . --root . && mv bin/* .'`,
-    ],
   ] as const;
   return invalidPath(
     `${shown}: nothing to run in this directory`,
     hints.find(([file]) => project.has(file))?.[1] ??
+      otherLanguageHint(project) ??
       'add an index.ts, index.js or main.py, a "start" script, a Procfile or a Dockerfile, or give the start command after "--"',
   );
 }

@@ -3,8 +3,11 @@ import { join } from 'node:path';
 import { parse as parseToml } from 'smol-toml';
 import { readSourceText } from '../../config/text.ts';
 import { isMap } from '../../lib/objects.ts';
+import { commandsOf, serverlessFunctionsIn } from '../formats/foreign-files.ts';
+import { platformFunctions } from '../formats/platform-functions.ts';
 import { procfileProcesses } from '../programs/start-command.ts';
 import type { ProjectPlan } from './kind.ts';
+import { uninstalledManifest } from './other-languages.ts';
 import type { Project } from './project.ts';
 
 /** The files of other platforms, each with the kind that reads it, if there is one. */
@@ -68,7 +71,12 @@ export function unusedBy(project: Project, plan: ProjectPlan): readonly Unused[]
   // An image's build may use any of them.
   const inFiles =
     plan.kind === 'dockerfile' ? [] : [...nodeScripts(project, plan), ...pythonScripts(project, plan)];
-  const all = [...processes(project), ...inFiles, ...platformFiles(project, plan)];
+  const all = [
+    ...processes(project),
+    ...inFiles,
+    ...platformFiles(project, plan),
+    ...foreignCode(project, plan),
+  ];
   return all.filter(({ type, name }) => plan.uses?.includes(`${type} ${name}`) !== true);
 }
 
@@ -155,6 +163,29 @@ function platformFiles(project: Project, plan: ProjectPlan): readonly Unused[] {
     .filter(([name]) => project.has(name))
     .map(([name, kind]) => {
       const isAlternative = kind !== undefined && kind !== plan.kind;
-      return { type: 'file', name, file: name, ...(isAlternative && { hint: `--kind ${kind} uses it` }) };
+      const hint = isAlternative ? `--kind ${kind} uses it` : serverlessHint(project, plan, name);
+      return { type: 'file', name, file: name, ...(hint !== undefined && { hint }) };
     });
+}
+
+function serverlessHint(project: Project, { kind }: ProjectPlan, name: string): string | undefined {
+  const { file, functions = [] } =
+    (name.startsWith('serverless.y') && serverlessFunctionsIn(project.shown)) || {};
+  if (file !== name) return undefined;
+  const settings = kind === 'lambda' && functions.length === 1 ? functions[0]?.settings : undefined;
+  return settings === undefined
+    ? `its functions are deployed by: ${commandsOf(functions)}`
+    : `its settings are ${settings}`;
+}
+
+/** The server functions beside a site, and the packages of a language that baton does not install. */
+function foreignCode(project: Project, { kind, start }: ProjectPlan): readonly Unused[] {
+  const functions = (kind === 'site' ? platformFunctions(project.shown) : []).map(
+    ({ platform, place, hint }) => ({
+      file: place,
+      hint: `functions for ${platform} run only if you give the site --set routes=HOST, and deploy each: ${hint}`,
+    }),
+  );
+  const manifest = uninstalledManifest(project, start) ?? [];
+  return functions.concat(manifest).map(({ file, hint }) => ({ type: 'file', name: file, file, hint }));
 }

@@ -1,12 +1,13 @@
 /** Facts about a JavaScript or TypeScript module from its syntax tree. The module is not run. */
-import { parse, type AnyNode, type Program } from 'acorn';
-import { fullAncestor } from 'acorn-walk';
+import { parse, type AnyNode, type Function as FunctionNode, type Program } from 'acorn';
+import { full, fullAncestor } from 'acorn-walk';
 import { build } from 'esbuild';
 
 /** The names in AWS's templates and console, and in those of the Serverless Framework. */
 export const LAMBDA_NAMES: readonly string[] = ['lambdaHandler', 'lambda_handler', 'handler'];
 const HANDLER_NAMES = new Set(['default', 'fetch', 'scheduled', ...LAMBDA_NAMES]);
 const HOOKS = new Set(['beforeFreeze', 'afterResume']);
+const RESPONSE_CALL = /\.(?:end|write|writeHead|setHeader|send|json|status|redirect)\(/;
 /** Stands for the exports of a CommonJS module that only its run would show. */
 const UNKNOWN = '*';
 
@@ -70,6 +71,24 @@ export class ModuleSyntax {
     return this.#collect(({ node }) => ('params' in node ? [node.params.map(nameOf).join()] : []));
   }
 
+  /** The methods of Node's or Vercel's response that the default export calls on its second parameter. */
+  get responseMethods(): readonly string[] {
+    const handler = RESPONSE_CALL.test(this.#code) ? defaultFunctionOf(treeOf(this.#code)) : undefined;
+    const response = handler?.params[1]?.type === 'Identifier' ? handler.params[1].name : '';
+    if (handler === undefined || !/^_?res/.test(response)) return [];
+    const found = new Set<string>();
+    full(handler.body, (node) => {
+      const callee = node.type === 'CallExpression' ? node.callee : undefined;
+      if (
+        callee?.type === 'MemberExpression' &&
+        callee.object.type === 'Identifier' &&
+        callee.object.name === response
+      )
+        found.add(nameOf(callee) ?? '');
+    });
+    return [...found].filter((name) => RESPONSE_CALL.test(`.${name}(`));
+  }
+
   #collect(visit: (place: Place) => readonly string[]): readonly string[] {
     const tree = treeOf(this.#code);
     if (tree === undefined) return [UNKNOWN];
@@ -91,6 +110,25 @@ function treeOf(code: string): Program | undefined {
   } catch {
     return undefined;
   }
+}
+
+/** The function that is the default export or `module.exports`, in place or by a top-level name. */
+function defaultFunctionOf(tree: Program | undefined): FunctionNode | undefined {
+  const values = new Map<string | undefined, AnyNode | null | undefined>();
+  for (const statement of tree?.body ?? []) {
+    const node = (statement.type === 'ExportNamedDeclaration' && statement.declaration) || statement;
+    if (node.type === 'FunctionDeclaration') values.set(node.id.name, node);
+    if (node.type === 'VariableDeclaration')
+      for (const { id, init } of node.declarations) values.set(nameOf(id), init);
+    if (node.type === 'ExportDefaultDeclaration') values.set('default', node.declaration);
+    if (node.type === 'ExpressionStatement' && node.expression.type === 'AssignmentExpression') {
+      const { left, right } = node.expression;
+      if (left.type === 'MemberExpression' && nameOf(left) === 'exports') values.set('default', right);
+    }
+  }
+  const exported = values.get('default');
+  const value = exported?.type === 'Identifier' ? values.get(exported.name) : exported;
+  return value && 'params' in value ? value : undefined;
 }
 
 /** The name of a variable, a property or a string, where the code gives it literally. */

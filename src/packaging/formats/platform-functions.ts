@@ -1,0 +1,97 @@
+/** The server functions of Vercel and Netlify. baton does not serve their directories, but gives the command that deploys a function. */
+import { readFileSync } from 'node:fs';
+import { basename, extname, join, relative } from 'node:path';
+import { parse as parseToml } from 'smol-toml';
+import type { BatonError } from '../../lib/errors.ts';
+import { entriesOf } from '../files/own-files.ts';
+import { invalidPath, shellWord } from '../files/source.ts';
+import { ModuleSyntax } from '../node/module-syntax.ts';
+import { nameOf, textAt } from './foreign-files.ts';
+
+const MODULE = /^[^_.].*(?<!\.d)\.[cm]?[jt]s$/;
+/** The methods of Node's own response. Vercel adds others, which Express has too: https://vercel.com/docs/functions/runtimes/node-js */
+const OF_NODE = new Set(['end', 'write', 'writeHead', 'setHeader']);
+
+export interface PlatformFunctions {
+  readonly platform: string;
+  /** Their directory, from the project's. */
+  readonly place: string;
+  readonly hint: string;
+}
+
+export function platformFunctions(shown: string): readonly PlatformFunctions[] {
+  return [netlifyFunctions(shown), vercelFunctions(shown)].filter((one) => one !== undefined);
+}
+
+/** A handler with Node's signature would start, and then fail every request. */
+export async function nodeSignatureError(
+  shown: string,
+  home: string,
+  file: string,
+): Promise<BatonError | undefined> {
+  const methods = (await ModuleSyntax.of(file))?.responseMethods ?? [];
+  if (methods.length === 0) return undefined;
+  const path = relative(home, file);
+  const isPlain = !path.startsWith('api/') && methods.every((name) => OF_NODE.has(name));
+  return invalidPath(
+    `${shown}: the handler in ${path} has the (request, response) signature of Node and Vercel, but would be called with (request, env, ctx)`,
+    isPlain
+      ? 'write "export default createServer(handler)", with createServer from "node:http"'
+      : expressHint(path),
+  );
+}
+
+function expressHint(path: string): string {
+  return `run npm install express, and deploy a file vercel.mjs with: import express from 'express'; import handler from ${JSON.stringify(`./${path}`)}; export default express().use(express.json(), handler);`;
+}
+
+/** https://docs.netlify.com/build/functions/get-started/ */
+function netlifyFunctions(shown: string): PlatformFunctions | undefined {
+  const place = netlifyDirectory(shown);
+  const functions = modulesIn(shown, place);
+  const [first] = functions;
+  if (first === undefined) return undefined;
+  const file = join(shown, first.path);
+  // The older form is a Lambda handler, and the newer one is a handler as baton's.
+  const event = /^export default\b/m.test(readFileSync(file, 'utf8')) ? '' : ' --set lambda.event=1.0';
+  const route = shellWord(`HOST/.netlify/functions/${first.name}`);
+  const command = `baton deploy ${shellWord(file)} --name ${nameOf(first.name)}${event} --set routes=${route}`;
+  return { platform: 'Netlify', place, hint: `${command}${likewise(functions.length)}` };
+}
+
+function netlifyDirectory(shown: string): string {
+  let config: unknown;
+  try {
+    config = parseToml(readFileSync(join(shown, 'netlify.toml'), 'utf8'));
+  } catch {
+    // The default applies without a readable file.
+  }
+  return (
+    textAt(config, 'functions', 'directory') ?? textAt(config, 'build', 'functions') ?? 'netlify/functions'
+  );
+}
+
+function vercelFunctions(shown: string): PlatformFunctions | undefined {
+  const functions = modulesIn(shown, 'api');
+  const [first] = functions;
+  if (first === undefined) return undefined;
+  const route = shellWord(first.name === 'index' ? 'HOST/api' : `HOST/api/${first.name}`);
+  const command = `baton deploy ${shellWord(join(shown, first.path))} --name ${nameOf(`api-${first.name}`)} --set routes=${route}`;
+  return { platform: 'Vercel', place: 'api', hint: `${command}${likewise(functions.length)}` };
+}
+
+const likewise = (count: number): string => (count > 1 ? `, and likewise for ${count - 1} more` : '');
+
+/** A function is NAME.js, NAME/NAME.js or NAME/index.js. */
+function modulesIn(shown: string, place: string): readonly { name: string; path: string }[] {
+  const stem = (name: string): string => basename(name, extname(name));
+  const modules = entriesOf(join(shown, place)).flatMap((entry) => {
+    const { name } = entry;
+    if (!entry.isDirectory()) return MODULE.test(name) ? [{ name: stem(name), path: join(place, name) }] : [];
+    const inner = entriesOf(join(shown, place, name)).find(
+      (one) => MODULE.test(one.name) && [name, 'index'].includes(stem(one.name)),
+    );
+    return inner === undefined ? [] : [{ name, path: join(place, name, inner.name) }];
+  });
+  return modules.toSorted((a, b) => a.path.localeCompare(b.path));
+}

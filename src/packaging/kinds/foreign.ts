@@ -1,0 +1,70 @@
+/** Projects for the Serverless Framework and for Streamlit. These rows apply only where the table's choice could not serve. */
+import { join, resolve } from 'node:path';
+import { pythonSteps } from '../builds/python-steps.ts';
+import { serverlessFunctionsIn } from '../formats/foreign-files.ts';
+import { findHandler } from '../formats/lambda-handler.ts';
+import { ModuleSyntax } from '../node/module-syntax.ts';
+import { PythonModules } from '../python/probe.ts';
+import type { Finding, Row } from './kind.ts';
+import { namedLambda } from './lambda.ts';
+import type { Project } from './project.ts';
+import { serverModuleOf } from './servers.ts';
+
+const STREAMLIT_FILES = ['streamlit_app.py', 'app.py', 'main.py', 'Home.py', 'Hello.py'];
+
+const serverlessLambda: Row<Finding & { readonly handler: string }> = {
+  kinds: ['lambda'],
+  detect({ shown }) {
+    const functions = serverlessFunctionsIn(shown)?.functions ?? [];
+    const handler = functions.length === 1 ? functions[0]?.handler : undefined;
+    if (handler === undefined) return undefined;
+    return {
+      kind: 'lambda',
+      reason: `the Serverless Framework’s file names ${handler}`,
+      isDeclared: true,
+      handler,
+    };
+  },
+  plan: (project, found) => namedLambda.plan(project, found),
+};
+
+/** https://docs.streamlit.io/develop/api-reference/cli/run */
+const streamlit: Row<Finding & { readonly file: string }> = {
+  kinds: ['python'],
+  detect({ directory }) {
+    const modules = new PythonModules(directory, STREAMLIT_FILES);
+    const file = STREAMLIT_FILES.find((name) => {
+      const imports = modules.get(name)?.imports ?? [];
+      // A script that imports streamlit.web starts the server by itself.
+      return imports.includes('streamlit') && !imports.some((one) => one.startsWith('streamlit.web'));
+    });
+    return file === undefined ? undefined : { kind: 'python', reason: `${file} imports streamlit`, file };
+  },
+  async plan(project, { file }) {
+    const line = `streamlit run ${file} --server.address "$HOST" --server.port "$PORT" --server.headless true`;
+    const steps = await pythonSteps(project, { line });
+    return { name: 'Streamlit', steps, output: { type: 'shell', line }, start: line };
+  },
+};
+
+export const FOREIGN: readonly Row[] = [serverlessLambda, streamlit];
+
+/** Whether the table has chosen a module or a script that only its own framework can run. */
+export async function needsFramework(project: Project, { kind }: Finding): Promise<boolean> {
+  if (kind !== 'module' && kind !== 'python') return false;
+  const { directory, shown } = project;
+  const handlerFiles = (serverlessFunctionsIn(shown)?.functions ?? []).map(
+    ({ handler }) => handler && findHandler(directory, handler)?.file,
+  );
+  if (kind === 'module') {
+    const file = handlerFiles.length === 0 ? undefined : await serverModuleOf(project);
+    if (file === undefined || !handlerFiles.includes(resolve(file))) return false;
+    return (await ModuleSyntax.of(file))?.mayExportHandler === false;
+  }
+  const { entry } = project.python;
+  if (entry?.type !== 'script') return false;
+  return (
+    handlerFiles.includes(join(directory, entry.file)) ||
+    (await streamlit.detect(project))?.file === entry.file
+  );
+}

@@ -1,0 +1,131 @@
+/** Languages for which baton installs nothing, each with the flags or the Dockerfile that deploy its projects. */
+import { readFileSync } from 'node:fs';
+import { dirname, extname, join } from 'node:path';
+import { commandStep, NO_STEPS, type Steps } from '../builds/step.ts';
+import { entriesOf } from '../files/own-files.ts';
+import type { Project } from './project.ts';
+
+interface Language {
+  readonly files: readonly string[];
+  /** Matches a start command that needs the project's packages. With `build`, the match is the path of the build's output. */
+  readonly started: RegExp;
+  readonly build?: (project: Project) => readonly string[];
+  readonly hint: (project: Project) => string;
+}
+
+const wrapped = (project: Project, tool: string): readonly string[] =>
+  project.has(`${tool}w`) ? ['sh', `${tool}w`] : [tool];
+const maven = (project: Project): readonly string[] => [
+  ...wrapped(project, 'mvn'),
+  '-B',
+  '-DskipTests',
+  'package',
+];
+const runsJar = (build: readonly string[], jar: string): string =>
+  `add --build-command '${build.join(' ')}' -- sh -c 'exec java -Dserver.port=$PORT -jar ${jar}'; the workers need Java`;
+const dockerfile = (...lines: readonly string[]): string =>
+  `add a Dockerfile with the lines ${lines.map((line) => `"${line}"`).join(', ')}, and deploy with --dockerfile`;
+
+const GRADLE_FILES = ['build.gradle', 'build.gradle.kts'];
+
+const LANGUAGES: readonly Language[] = [
+  {
+    files: ['pom.xml'],
+    started: /(?<=^|\s|\.\/)target\/[\w./*-]*\.[jw]ar\b/,
+    build: maven,
+    // The shade plugin leaves the jar without dependencies as original-*.jar.
+    hint: (project) => runsJar(maven(project), '$(ls -S target/*.jar | head -1)'),
+  },
+  {
+    files: GRADLE_FILES,
+    started: /(?<=^|\s|\.\/)build\/(?:libs|install)\/[\w./*-]+/,
+    build: (project) => [...wrapped(project, 'gradle'), '--no-daemon', ...gradleTasks(project)],
+    hint: (project) =>
+      runsJar([...wrapped(project, 'gradle'), 'assemble'], '$(ls -S build/libs/*.jar | head -1)'),
+  },
+  {
+    files: ['Cargo.toml'],
+    started: /(?<=^|\s|\.\/)target\/release\/[\w-]+/,
+    build: () => ['cargo', 'build', '--release'],
+    hint: () =>
+      `add --build-command 'CARGO_TARGET_DIR=../target cargo install --path . --root . && mv bin/* .'`,
+  },
+  {
+    files: ['Gemfile'],
+    started: /\b(?:bundle|rails|puma|rackup)\b/,
+    hint: (project) =>
+      dockerfile(
+        `FROM ruby:${rubyVersion(project)}`,
+        'WORKDIR /app',
+        'COPY . .',
+        'RUN bundle install',
+        project.has('bin/rails')
+          ? 'CMD bundle exec rails server -b 0.0.0.0 -p $PORT'
+          : 'CMD bundle exec rackup -o 0.0.0.0 -p $PORT',
+      ),
+  },
+  {
+    files: ['composer.json', 'index.php', 'public/index.php'],
+    started: /\bheroku-php-|\bartisan\b/,
+    hint: (project) =>
+      dockerfile(
+        `FROM ${project.has('composer.json') ? 'composer:2' : 'php:8-cli'}`,
+        'WORKDIR /app',
+        'COPY . .',
+        ...(project.has('composer.json') ? ['RUN composer install --no-dev'] : []),
+        `CMD php -S 0.0.0.0:$PORT -t ${['public', 'web'].find((at) => project.has(`${at}/index.php`)) ?? '.'}`,
+      ),
+  },
+];
+
+const textOf = (project: Project, file: string): string =>
+  project.has(file) ? readFileSync(join(project.directory, file), 'utf8') : '';
+
+function rubyVersion(project: Project): string {
+  return /\d+\.\d+(?:\.\d+)?/.exec(textOf(project, '.ruby-version'))?.[0] ?? '3';
+}
+
+/** `assemble` does not write build/install. */
+function gradleTasks(project: Project): readonly string[] {
+  const line = `${textOf(project, 'Procfile')} ${project.request.command.join(' ')}`;
+  return [line.includes('build/install/') ? 'installDist' : 'assemble'];
+}
+
+function languagesOf(project: Project): readonly (Language & { readonly file: string })[] {
+  return LANGUAGES.flatMap((language) => {
+    const file = language.files.find((name) => project.has(name));
+    return file === undefined ? [] : [{ ...language, file }];
+  });
+}
+
+/** For a directory that has nothing to run. */
+export function otherLanguageHint(project: Project): string | undefined {
+  return languagesOf(project)[0]?.hint(project);
+}
+
+/** The project's own build, if the start command needs its output and that is missing. */
+export function otherLanguageSteps(project: Project, line: string): Steps | undefined {
+  const { build, started } = languagesOf(project).find(({ started }) => started.test(line)) ?? {};
+  const [output] = started?.exec(line) ?? [];
+  if (build === undefined || output === undefined) return undefined;
+  if (!project.mayBuild || (hasOutput(project, output) && !project.isBuildAsked)) return undefined;
+  return { ...NO_STEPS, build: [commandStep(build(project))] };
+}
+
+function hasOutput(project: Project, path: string): boolean {
+  if (!path.includes('*')) return project.has(path);
+  return entriesOf(join(project.directory, dirname(path))).some(({ name }) => name.endsWith(extname(path)));
+}
+
+/** The manifest whose packages the start command needs, although nothing installs them. */
+export function uninstalledManifest(
+  project: Project,
+  line: string,
+): { file: string; hint: string } | undefined {
+  const found = languagesOf(project).find(({ started, build }) => build === undefined && started.test(line));
+  if (found === undefined || typeof project.request.build === 'string') return undefined;
+  return {
+    file: found.file,
+    hint: `unless the workers have its language and packages, ${found.hint(project)}`,
+  };
+}
