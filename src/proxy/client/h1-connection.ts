@@ -350,6 +350,7 @@ export class H1Connection implements Exchange {
     if (this.#phase === 'body' && this.#limitsItself) return this.#finish(false, true);
     this.#phase = 'lingering';
     this.#socket.resume();
+    this.#outbox.flush();
     this.#socket.end();
     this.#arm(lingerMs, () => this.#finish(false));
   }

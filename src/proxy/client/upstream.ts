@@ -7,6 +7,7 @@ import type { SandboxAddress } from '../../core/model/sandbox.ts';
 import type { Exchange, Upstream, UpstreamHandlers, UpstreamRequest } from '../../ports/upstream.ts';
 import { HostNames } from './host-names.ts';
 import { HostWatch } from './host-watch.ts';
+import { atTurnEnd } from '../common/turn-end.ts';
 import { H1Connection, type ConnectionOptions } from './h1-connection.ts';
 import { H2Upstream } from './h2-upstream.ts';
 
@@ -80,7 +81,7 @@ export class SocketUpstream implements Upstream {
     if (request.isGrpc === true) return this.#http2.send(request, handlers);
     const waiting: Waiting = { request, handlers, canceled: false, connection: undefined };
     // Handlers never run within the call of `send`, even if the socket fails at once.
-    queueMicrotask(() => this.#start(waiting));
+    atTurnEnd(() => this.#start(waiting));
     return { cancel: () => this.#cancel(waiting, 'cancel'), abandon: () => this.#cancel(waiting, 'abandon') };
   }
 

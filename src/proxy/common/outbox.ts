@@ -1,8 +1,9 @@
 /**
  * Joins what is written to a socket within one turn of the event loop: a head and a small body are one system call. Large pieces are not
- * copied.
+ * copied. Whoever ends the socket calls `flush` first.
  */
 import type { Socket } from 'node:net';
+import { atTurnEnd } from './turn-end.ts';
 
 /** Up to this size a copy costs less than a second buffer in the system call. */
 const COPIED_BYTES = 16_384;
@@ -32,7 +33,7 @@ export class Outbox {
     if (this.#bytes >= COPIED_BYTES) return this.flush();
     if (!this.#isScheduled) {
       this.#isScheduled = true;
-      queueMicrotask(this.#onTurnEnd);
+      atTurnEnd(this.#onTurnEnd);
     }
     return !this.#socket.writableNeedDrain;
   }

@@ -131,7 +131,7 @@ export class Answer implements ByteSink {
     const { outbox } = this.#channel;
     if (this.#isChunked)
       outbox.add(lastChunk(trailers !== undefined && this.#channel.takesTrailers ? trailers : undefined));
-    outbox.flush();
+    outbox.send();
     this.#channel.onAnswered();
   }
 

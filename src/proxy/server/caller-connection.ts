@@ -98,6 +98,8 @@ export class CallerConnection implements Carrier {
     socket.on('drain', () => this.#onDrain());
     // A caller that closes its side has left.
     socket.on('end', () => this.#onLeft());
+    // Node's own listener rejects later writes.
+    socket.prependListener('end', () => this.outbox.flush());
     socket.on('close', () => this.#onLeft());
     socket.on('error', () => undefined);
   }
@@ -312,6 +314,7 @@ export class CallerConnection implements Carrier {
   /** CN3, CN4 @param mayStillSend what comes is read and discarded for a while */
   #end(mayStillSend: boolean): void {
     this.#isEnding = true;
+    this.outbox.flush();
     if (!mayStillSend) return this.#socket.destroySoon();
     this.#discardingMs = this.#callers.clock.nowMs;
     this.#resume();
@@ -319,6 +322,7 @@ export class CallerConnection implements Carrier {
   }
 
   breakOff(): void {
+    this.outbox.flush();
     // Where the end of the connection ends the answer, only a reset shows that it is incomplete.
     const isLost = this.#open[0]?.answer?.endsWithConnection === true;
     if (isLost) reset(this.#socket);
@@ -335,7 +339,9 @@ export class CallerConnection implements Carrier {
   closeIfIdle(unusedMs: number): void {
     const isWithin = this.#open.length > 0 || this.#upload !== undefined || this.#parser.isBegun;
     if (isWithin || this.#isPaused || this.#isEnding) return;
-    if (performance.now() - this.#usedMs >= unusedMs) this.#socket.destroySoon();
+    if (performance.now() - this.#usedMs < unusedMs) return;
+    this.outbox.flush();
+    this.#socket.destroySoon();
   }
 
   /** Ends what has taken too long. Called in regular intervals. */

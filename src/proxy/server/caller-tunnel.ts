@@ -117,6 +117,7 @@ export class CallerTunnel implements ByteSink {
   }
 
   breakOff(): void {
+    this.#outbox.flush();
     reset(this.#socket);
   }
 
