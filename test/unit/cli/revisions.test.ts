@@ -105,7 +105,7 @@ describe('a second deployment', () => {
     ];
     expect(await deploy(...first)).toEqual({
       code: 0,
-      out: 'hello, generation 1\n  revision 1, all traffic\n  http://dp/function/hello\n',
+      out: 'hello, generation 1\n  revision 1, all traffic\n  http://dp/function/hello/\n',
       err: '',
     });
     expect((await deploy()).out).toContain('hello, unchanged\n  generation 1, revision 1, all traffic\n');
@@ -278,6 +278,6 @@ describe('traffic', () => {
 
 it('a first version has all the traffic, and says so to who asked for less; a tag has an address', async () => {
   const { out, err } = await deploy('--traffic', '10', '--tag', 'next');
-  expect(out).toMatch(/http:\/\/dp\/function\/hello\n {2}http:\/\/dp\/function\/hello--next\n$/);
+  expect(out).toMatch(/http:\/\/dp\/function\/hello\/\n {2}http:\/\/dp\/function\/hello--next\n$/);
   expect(err).toBe('hello: this revision gets all traffic, because it is the only one\n');
 });
