@@ -281,6 +281,7 @@ export class DataPlane {
       link: this.#link,
       dispatcher: this.#dispatcher,
       endpoints: () => this.#tables.endpoints,
+      storedSeq: () => this.#tables.storedSeq,
       specs: this.#tables.acknowledged,
       routes: this.#tables.routes,
       times: this.#times,

@@ -158,6 +158,8 @@ export const limits = {
   resumeMs: 5_000,
   /** Time for the shutdown of a paused sandbox that is evicted. */
   evictionGraceMs: 10_000,
+  /** Twice the time for which a data plane uses a TCP endpoint that no leader confirms (ET3). */
+  portRestMs: 600_000,
   /** Paused sandboxes leave a tenth of the host's memory available, and at least this. */
   pauseReserveMiB: 256,
   /** A template ends after this long without a fork, or after `keepPaused` if that is longer. */

@@ -79,6 +79,8 @@ export interface SandboxDriver {
    */
   resume(paused: SandboxId, request: ResumeRequest): Promise<StartedSandbox>;
   kill(sandbox: SandboxId): void;
+  /** No data plane holds the address that this sandbox has or had, so its port need not rest. */
+  freeAddress?(sandbox: SandboxId): void;
   /** Every sandbox that was started, or was starting, ends in exactly one exit. */
   onExit(handler: (exit: SandboxExit) => void): void;
   onLog(handler: (line: LogLine) => void): void;

@@ -32,6 +32,7 @@ export function decodeBeacon(bytes: Uint8Array): Beacon {
       fence: fenceFrom(beacon.fence),
       endpointSeq: beacon.endpointSeq,
       digest: { high, low },
+      ...(beacon.storedSeq !== undefined && { storedSeq: beacon.storedSeq }),
       specIndex: beacon.specIndex,
       ...(beacon.specDigest === undefined ? {} : { specDigest: beacon.specDigest }),
       ...(beacon.leaseMs === undefined ? {} : { leaseMs: beacon.leaseMs }),

@@ -102,6 +102,7 @@ function reportFrom(report: wire.DataPlaneReport): Extract<DataPlaneMessage, { k
     peer: report.peer,
     fence: fenceFrom(report.fence),
     endpointSeq: report.endpointSeq,
+    ...(report.storedSeq !== undefined && { storedSeq: report.storedSeq }),
     specIndex: report.specIndex,
     loads: loadsFrom(report.loads),
     withdrawing: report.withdrawing.map(({ sandbox, inFlight }) => ({

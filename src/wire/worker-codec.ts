@@ -68,8 +68,14 @@ function commandFrom(command: Command): WorkerCommand {
       };
     }
     case 'drain': {
-      const { sandbox, graceMs, pause } = command.value;
-      return { kind: 'drain', sandbox: sandboxId(sandbox), graceMs, ...(pause === true && { pause }) };
+      const { sandbox, graceMs, pause, withdrawSeq } = command.value;
+      return {
+        kind: 'drain',
+        sandbox: sandboxId(sandbox),
+        graceMs,
+        ...(pause === true && { pause }),
+        ...(withdrawSeq !== undefined && { withdrawSeq }),
+      };
     }
     case 'kill':
       return { kind: 'kill', sandbox: sandboxId(command.value.sandbox) };

@@ -46,7 +46,7 @@ export class Worker {
   #flushing = false;
   #timer: Timer | undefined;
   #timerMs = Number.POSITIVE_INFINITY;
-  /** The encoded fence of the last decoded beacon. A worker reads only the fence, so later beacons with it need no decoding. */
+  /** The encoded fence of the last decoded beacon. Later beacons with it rarely need decoding. */
   #beaconFence: Uint8Array = NO_PAYLOAD;
   #onEmpty: () => void = () => undefined;
   #stopping = false;
@@ -155,7 +155,7 @@ export class Worker {
     };
     this.#subscriptions.push(
       bus.subscribe(this.#subjects.beacons, (message) => {
-        if (!hasFence(message.payload, this.#beaconFence))
+        if (this.#core?.awaitsStoredSeq === true || !hasFence(message.payload, this.#beaconFence))
           this.#guard('beacon', message, (news) => this.#hear(news));
       }),
     );
@@ -196,9 +196,9 @@ export class Worker {
   }
 
   #hear({ payload }: BusMessage): void {
-    const { fence } = decodeBeacon(payload);
+    const { fence, storedSeq } = decodeBeacon(payload);
     const core = this.#running();
-    core.onBeacon(fence, this.#ports.clock.now());
+    core.onBeacon(fence, this.#ports.clock.now(), storedSeq);
     // The core counts beacons with a lower fence, so each must reach it.
     this.#beaconFence = compareFence(fence, core.fence) < 0 ? NO_PAYLOAD : encodedFenceOf(payload);
   }
@@ -327,6 +327,9 @@ export class Worker {
       case 'kill':
         // One whose artifact is still being fetched has nothing to kill: its start finds that it is not wanted any more.
         return driver.kill(effect.sandbox);
+      case 'free-addresses':
+        for (const sandbox of effect.sandboxes) driver.freeAddress?.(sandbox);
+        return;
       case 'forget-artifacts':
         for (const digest of effect.digests)
           this.#ports.artifacts.forget(digest).catch((error: unknown) => {

@@ -177,6 +177,7 @@ export class Inbox implements LeaderService {
     // A pull that begins gets a snapshot as of the last batch, so pending changes are published first.
     if (pull.bound === 0) this.#publisher.publish();
     this.#calls.index?.greet();
+    this.#term.leader.expectReport(dataPlaneId(from), this.#term.ports.clock.now());
     const heard = this.#term.leader.heardIncarnation(dataPlaneId(from));
     const part = this.#snapshots.serve(pull, from, this.#term.ports.clock.now());
     this.#reply(message, encodePullReply({ fence: this.#term.fence, ...part, heard }));

@@ -178,6 +178,7 @@ export class Publisher implements LeaderService {
       fence,
       endpointSeq: leader.endpointSeq,
       digest: leader.digest(),
+      storedSeq: leader.storedSeq(),
       specIndex: this.functions.specIndex,
       specDigest: raft.state.tables.functions.digest,
       leaseMs: config.leaseMs,

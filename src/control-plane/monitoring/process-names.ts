@@ -3,6 +3,7 @@ import { changedProcesses } from '../../core/leader/known-processes.ts';
 import { CAPABILITIES } from '../../core/model/capabilities.ts';
 import type { KnownProcess } from '../../core/model/metadata.ts';
 import { explain } from '../../lib/errors.ts';
+import { dataPlaneId } from '../../lib/ids.ts';
 import type { Timer } from '../../ports/system.ts';
 import type { Leadership } from '../leader/leadership.ts';
 import type { LeaderService } from '../leader/service.ts';
@@ -21,6 +22,9 @@ export class ProcessNames implements LeaderService {
   }
 
   start(): void {
+    const { raft, ports, leader } = this.#term;
+    for (const { id, isDataPlane, lostMs } of raft.state.tables.processes.list())
+      if (isDataPlane && lostMs === 0) leader.expectReport(dataPlaneId(id), ports.clock.now());
     this.#begin();
   }
 

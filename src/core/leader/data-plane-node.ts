@@ -22,6 +22,7 @@ export class DataPlaneNode {
   domain = '';
   fence: Fence = NO_FENCE;
   endpointSeq = 0;
+  storedSeq = 0;
   specIndex = 0;
   /** Functions whose newest routes it does not follow yet. */
   unfollowed: ReadonlySet<FunctionUid> = new Set();

@@ -54,6 +54,7 @@ function admit(s: LeaderState, id: DataPlaneId, incarnation: Incarnation): DataP
     node.reportedAt = 0;
     node.demanded.clear();
     node.endpointSeq = 0;
+    node.storedSeq = 0;
     node.specIndex = 0;
     node.unfollowed = new Set();
     node.withdrawing = new Map();
@@ -172,6 +173,8 @@ export function onReport(s: LeaderState, id: DataPlaneId, report: DataPlaneRepor
   if (report.info !== undefined) node.infoMs = s.nowMs;
   node.fence = report.fence;
   node.endpointSeq = report.endpointSeq;
+  node.storedSeq = report.storedSeq ?? 0;
+  s.unreported.delete(id);
   const follows = report.specIndex !== node.specIndex || report.unfollowed.length !== node.unfollowed.size;
   node.specIndex = report.specIndex;
   node.unfollowed = new Set(report.unfollowed);

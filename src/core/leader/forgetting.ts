@@ -11,6 +11,7 @@ export const isListed = (node: { readonly heardMs: number; readonly hiddenUntilM
 /** @returns the ids that the leader knows */
 export function forget(s: LeaderState, ids: readonly string[]): string[] {
   return ids.filter((id) => {
+    s.unreported.delete(id as DataPlaneId);
     const nodes = [s.workers.get(id as WorkerId), s.dataPlanes.get(id as DataPlaneId)].filter(
       (node) => node !== undefined,
     );

@@ -53,6 +53,7 @@ import type {
 } from './types.ts';
 import { checkWorkers, onWorkerProbed, onWorkerReport } from './workers.ts';
 import { forget, isListed } from './forgetting.ts';
+import { storedSeq } from './stored-seq.ts';
 import { heardProcesses, type HeardProcess } from './known-processes.ts';
 
 const LIVENESS_EVERY_MS = 50;
@@ -310,6 +311,15 @@ export class Leader {
 
   get endpointSeq(): number {
     return this.#s.writer.seq;
+  }
+
+  storedSeq(): number {
+    return storedSeq(this.#s);
+  }
+
+  /** It may hold endpoints: it ran under an earlier leader, or has pulled a snapshot. */
+  expectReport(dataPlane: DataPlaneId, nowMs: number): void {
+    this.#s.unreported.set(dataPlane, nowMs);
   }
 
   get isReconciled(): boolean {

@@ -73,6 +73,8 @@ export class LeaderState {
   /** The same workers in order of arrival, for round-robin placement. */
   readonly #roster: WorkerNode[] = [];
   readonly dataPlanes: Map<DataPlaneId, DataPlaneNode> = new Map();
+  /** Data planes that may hold endpoints and have not reported since this time (stored-seq.ts). */
+  readonly unreported: Map<DataPlaneId, number> = new Map();
   readonly revisions: Revisions<RevisionNode>;
   readonly placed: Map<SandboxId, Placed> = new Map();
   readonly withdrawing: Set<Placed> = new Set();

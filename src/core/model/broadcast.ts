@@ -20,6 +20,8 @@ export interface Beacon {
   readonly endpointSeq: number;
   /** Covers the confirmed entries as of endpointSeq. */
   readonly digest: TableDigest;
+  /** Every data plane has stored the endpoint batches up to this one. Undefined: none. */
+  readonly storedSeq?: number | undefined;
   readonly specIndex: number;
   /** The sum of `routingDigest` over the functions as of specIndex. Undefined: the leader's release computes none. */
   readonly specDigest?: number | undefined;

@@ -54,9 +54,15 @@ export type WorkerCommand =
     })
   /**
    * The sandbox accepts no new requests, finishes those in flight, then exits. It is killed after `graceMs`. With `pause`, an idle one is
-   * paused instead. A paused one is evicted.
+   * paused instead. A paused one is evicted. `withdrawSeq` is the endpoint batch that withdrew it.
    */
-  | { readonly kind: 'drain'; readonly sandbox: SandboxId; readonly graceMs: number; readonly pause?: true }
+  | {
+      readonly kind: 'drain';
+      readonly sandbox: SandboxId;
+      readonly graceMs: number;
+      readonly pause?: true;
+      readonly withdrawSeq?: number;
+    }
   | { readonly kind: 'kill'; readonly sandbox: SandboxId }
   | ({ readonly kind: 'cordon' } & Cordon)
   /** Deletes artifacts that no function uses any more. */

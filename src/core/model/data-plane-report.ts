@@ -38,6 +38,8 @@ export interface DataPlaneReport {
   /** Fence and seq of the last endpoint batch (or snapshot) applied. */
   readonly fence: Fence;
   readonly endpointSeq: number;
+  /** The last batch of that fence that is in its table file. Undefined: none. */
+  readonly storedSeq?: number | undefined;
   readonly specIndex: number;
   readonly loads: readonly RevisionLoad[];
   /** Requests in flight on endpoints being withdrawn. An endpoint that is missing here has none, once its withdrawal was applied. */

@@ -55,6 +55,8 @@ export type WorkerEffect =
   /** Answered by `onPaused`, or by `onGone` if it had to be drained instead. */
   | { readonly kind: 'pause'; readonly sandbox: SandboxId; readonly graceMs: number }
   | { readonly kind: 'kill'; readonly sandbox: SandboxId }
+  /** No data plane holds their addresses any more. */
+  | { readonly kind: 'free-addresses'; readonly sandboxes: readonly SandboxId[] }
   | { readonly kind: 'forget-artifacts'; readonly digests: readonly Digest[] }
   /** For seconds, all beacons have had this fence, which is below the worker's. */
   | { readonly kind: 'lower-fence'; readonly fence: Fence }

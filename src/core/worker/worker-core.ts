@@ -13,6 +13,7 @@ import type { CommandEnvelope, CreateSandbox, WorkerCommand, WorkerNotice } from
 import { compareFence, orderIncarnation, type Fence } from '../model/fence.ts';
 import { LowerBeacons } from '../model/lower-beacons.ts';
 import { bootMsOf, type SandboxStatus } from '../model/sandbox.ts';
+import { WithdrawnPorts } from './withdrawn-ports.ts';
 import { HeldArtifacts } from './held-artifacts.ts';
 import { PauseCache, type Eviction } from './pause-cache.ts';
 import { Reporter, type SplitStatuses } from './reporter.ts';
@@ -45,6 +46,7 @@ export class WorkerCore {
   #isLeaving = false;
   #runningCalls: number | undefined;
   #lastCommand = 0;
+  readonly #withdrawnPorts = new WithdrawnPorts();
 
   constructor(options: WorkerCoreOptions, split: SplitStatuses) {
     this.#options = options;
@@ -133,12 +135,19 @@ export class WorkerCore {
 
   // ---- from the bus -------------------------------------------------------------------------------------------------
 
-  onBeacon(fence: Fence, nowMs: number): void {
+  onBeacon(fence: Fence, nowMs: number, storedSeq = 0): void {
     const order = compareFence(fence, this.#fence);
     if (order < 0) return this.#onLowerBeacon(fence);
     this.#lowerBeacons.reset();
     if (order > 0) this.#raise(fence);
     if (order > 0 || !this.#reporter.isAnnounced) this.#reporter.hello(nowMs);
+    const sandboxes = this.#withdrawnPorts.take(storedSeq);
+    if (sandboxes.length > 0) this.#effects.push({ kind: 'free-addresses', sandboxes });
+  }
+
+  /** Otherwise only a beacon with another fence matters. */
+  get awaitsStoredSeq(): boolean {
+    return !this.#withdrawnPorts.isEmpty;
   }
 
   #onLowerBeacon(fence: Fence): void {
@@ -321,6 +330,7 @@ export class WorkerCore {
   #raise(fence: Fence): void {
     this.#fence = fence;
     this.#lastCommand = 0;
+    this.#withdrawnPorts.clear();
     this.#persist();
   }
 
@@ -342,6 +352,8 @@ export class WorkerCore {
         return this.#change({ ...status, revision, owner, trial: false });
       }
       case 'drain':
+        if (command.withdrawSeq && this.#sandboxes.get(command.sandbox)?.address.startsWith('tcp:'))
+          this.#withdrawnPorts.add(command.sandbox, command.withdrawSeq);
         return this.#end(command.sandbox, command.pause ? 'pause' : 'drain', command.graceMs);
       case 'kill':
         return this.#end(command.sandbox, 'kill', 0);

@@ -31,6 +31,7 @@ export interface ReporterOptions {
   readonly link: LeaderLink;
   readonly dispatcher: Pick<Dispatcher<unknown>, 'loads' | 'withdrawing' | 'health' | 'owned'>;
   readonly endpoints: () => EndpointReplica;
+  readonly storedSeq: () => number | undefined;
   readonly specs: Pick<SpecReplica, 'specIndex'>;
   readonly routes: Pick<Routes, 'unfollowed'>;
   readonly times: Pick<RequestTimes, 'take'>;
@@ -188,6 +189,7 @@ export class Reporter {
       domain,
       fence: table.fence,
       endpointSeq: table.seq,
+      storedSeq: this.#options.storedSeq(),
       ...this.#followed(),
       loads: loads.slice(0, reportBounds.loads),
       withdrawing: withdrawing.slice(0, reportBounds.withdrawing),

@@ -90,6 +90,8 @@ export class Tables {
   #afterEndpoints: (() => void) | undefined;
   #appliedIndex = 0;
   #believed: Fence = NO_FENCE;
+  /** The last endpoint batch in the table file. */
+  #stored: { readonly fence: Fence; readonly seq: number } | undefined;
   /** No new endpoint has arrived yet in the current term. */
   #isNewTerm = false;
   #saveTimer: Timer | undefined;
@@ -358,6 +360,12 @@ export class Tables {
     this.#expireTimer = clock.after(EXPIRE_EVERY_MS, () => this.#expire());
   }
 
+  /** Undefined: the table file has no endpoint batch of the current fence. */
+  get storedSeq(): number | undefined {
+    const stored = this.#stored;
+    return stored && compareFence(stored.fence, this.endpoints.fence) === 0 ? stored.seq : undefined;
+  }
+
   /** At once if the leader waits for it. */
   #saveSoon(): void {
     if (this.#stopped) return;
@@ -393,7 +401,9 @@ export class Tables {
       const confirmedMs = this.endpoints.confirmedMs(beganMs);
       const specs = { ...this.routes.saved(this.specs.save()), cluster };
       const pieces = encodeTables({ specs, endpoints: this.endpoints.save() }, this.#specEncoder);
+      const { fence, seq } = this.endpoints;
       await file.save(pieces, beganMs - confirmedMs);
+      this.#stored = { fence, seq };
       this.#savedConfirmedMs = confirmedMs;
     } catch (error) {
       logger.warn({ error: explain(error) }, 'cannot write the table file');

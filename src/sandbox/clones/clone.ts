@@ -58,6 +58,10 @@ export class Clone extends EventEmitter implements SandboxProcess, Enclosure {
     this.replies.once('close', () => this.#onExit());
   }
 
+  get workerPort(): number | undefined {
+    return this.address.workerPort;
+  }
+
   /** The template keeps it as a zombie until {@link close}. If the template has ended, its status is lost. */
   #onExit(): void {
     if (this.#hasExited) return;

@@ -40,6 +40,8 @@ export interface CloneGroup {
 export interface CloneAddress {
   readonly inside: BeginClone['listen'];
   readonly outside: SandboxAddress;
+  /** As in a place. */
+  readonly workerPort?: number;
   /** Of a TCP address, for connections from this worker. */
   readonly host?: string;
   /** False: the way from outside to a clone that listens is not open yet. */

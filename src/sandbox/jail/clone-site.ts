@@ -104,6 +104,7 @@ export class JailCloneSite implements CloneSite {
       return {
         inside,
         outside: `tcp:${host}:${port}`,
+        workerPort: port,
         host: network.address,
         isReachable: isForwarded,
         release,
@@ -124,7 +125,14 @@ export class JailCloneSite implements CloneSite {
     const outside = `tcp:${network.address}:${inside.port}`;
     // The server chooses its interface, and may listen on ::1.
     const isReachable = (): Promise<boolean> => jailAccepts(network.address, inside.port);
-    return { inside, outside, host: network.address, isReachable, release: () => undefined };
+    return {
+      inside,
+      outside,
+      workerPort: network.port,
+      host: network.address,
+      isReachable,
+      release: () => undefined,
+    };
   }
 }
 

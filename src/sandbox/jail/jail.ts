@@ -86,7 +86,6 @@ export class Jail implements Place {
   #stopSignal: NodeJS.Signals = 'SIGTERM';
   /** An image has its own first process, as under a container engine. */
   #hasInit = false;
-  #isAnnounced = false;
   #wasKilled = false;
   #isOver = false;
   #closing: Promise<void> | undefined;
@@ -265,8 +264,11 @@ export class Jail implements Place {
     return { inside: '/run/http', outside: this.#own('run/http') };
   }
 
+  get workerPort(): number {
+    return this.#network.port;
+  }
+
   takePort(): Promise<number> {
-    this.#isAnnounced = true;
     return Promise.resolve(this.#network.port);
   }
 
@@ -402,7 +404,7 @@ export class Jail implements Place {
     }
     await cgroups.remove(this.#id);
     await this.#bundle.remove();
-    networks.release(this.#network, this.#isAnnounced);
+    networks.release(this.#network);
   }
 }
 

@@ -46,6 +46,7 @@ export class JailedPlaces implements Places, JailSite {
   readonly host: string | undefined;
   readonly listenHost = '0.0.0.0';
   readonly keeper: Keeper;
+  readonly ports: PortCursor;
   readonly networks: SandboxNetworks;
   readonly mounts: string;
   readonly cgroups: JailCgroups;
@@ -76,13 +77,14 @@ export class JailedPlaces implements Places, JailSite {
     this.cgroups = new JailCgroups(this.keeper, home, this.#guardian.mark);
     this.host = options.host;
     this.#relay = options.relay;
+    this.ports = new PortCursor(options.directory, options.ports, options.clock, options.random);
     this.networks = new SandboxNetworks({
       ...options,
       callerUrl: options.relay?.directUrl,
       listenHost: options.listenHost,
       keeper: this.keeper,
       keep: options.stemCells + SPARE_NETWORKS,
-      ports: new PortCursor(options.directory, options.ports, options.clock, options.random),
+      ports: this.ports,
     });
   }
 

@@ -85,8 +85,7 @@ export class SandboxNetworks {
   readonly #ready: SandboxNetwork[] = [];
   /** Those that are ready or taken. */
   readonly #open = new Set<SandboxNetwork>();
-  /** With each: whether data planes may know its address. */
-  readonly #ended: (readonly [SandboxNetwork, boolean])[] = [];
+  readonly #ended: SandboxNetwork[] = [];
   #plan: NetworkPlan | undefined;
   #firewall: Firewall | undefined;
   #relays: readonly Relay[] = [];
@@ -163,13 +162,10 @@ export class SandboxNetworks {
     return this.#ready.shift() ?? this.#make();
   }
 
-  /**
-   * Its sandbox is over.
-   * @param wasTold data planes may still know its address, which then stays unused for ten minutes
-   */
-  release(network: SandboxNetwork, wasTold: boolean): void {
+  /** Its sandbox is over. */
+  release(network: SandboxNetwork): void {
     if (!this.#open.delete(network)) return;
-    this.#ended.push([network, wasTold]);
+    this.#ended.push(network);
     this.#removeLater();
   }
 
@@ -227,7 +223,7 @@ export class SandboxNetworks {
     await this.#firewall?.close();
     for (const relay of this.#relays) relay.close();
     this.#relays = [];
-    const left = [...this.#open, ...this.#ended.splice(0).map(([network]) => network)];
+    const left = [...this.#open, ...this.#ended.splice(0)];
     this.#open.clear();
     for (const { namespace } of left) closeSync(namespace);
   }
@@ -356,12 +352,11 @@ export class SandboxNetworks {
     const { keeper, ports, logger } = this.#options;
     const ended = this.#ended.splice(0, REMOVED_AT_ONCE);
     if (ended.length === 0) return;
-    const networks = ended.map(([network]) => network);
     try {
-      await keeper.call('removeNetworks', networks, this.#prepared.group + 2);
+      await keeper.call('removeNetworks', ended, this.#prepared.group + 2);
     } catch (error) {
       logger?.warn({ error: explain(error) }, 'cannot remove sandbox networks');
     }
-    for (const [{ port }, wasTold] of ended) ports.release(port, wasTold);
+    for (const { port } of ended) ports.release(port);
   }
 }

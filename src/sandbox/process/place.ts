@@ -10,7 +10,7 @@ import type { ImageProgram } from '../images/image-program.ts';
 import type { CallRelay } from './call-relay.ts';
 import type { PortUse } from './connected-ports.ts';
 import type { PortChoice } from './port-choice.ts';
-import type { PortRange } from './ports.ts';
+import type { PortCursor, PortRange } from './ports.ts';
 
 export interface PlaceOptions {
   /** The worker's own. */
@@ -46,6 +46,7 @@ export interface Places {
   readonly home?: string | undefined;
   /** Undefined: their places have a {@link Place.cloneSite}. */
   readonly obstacleToClones: string | undefined;
+  readonly ports: PortCursor;
   /** Idempotent. */
   prepare(): Promise<void>;
   /** A place for one sandbox. */
@@ -119,6 +120,8 @@ export interface Place extends Enclosure {
 
 /** The part of a place that a running sandbox needs. A clone has only this, inside the place of its template. */
 export interface Enclosure {
+  /** The one of the worker's ports that its TCP address is derived from. */
+  readonly workerPort: number | undefined;
   /** A process in its network. Undefined: the sandbox's own process is one. */
   readonly innerPid?: number | undefined;
   /** Undefined: it has no connection. */

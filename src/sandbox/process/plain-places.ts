@@ -118,6 +118,10 @@ class PlainPlace implements Place {
     this.#places = places;
   }
 
+  get workerPort(): number | undefined {
+    return this.#port;
+  }
+
   async bring(request: StartRequest): Promise<void> {
     if (request.secrets?.some(({ asFile }) => asFile) !== true) return;
     const { memory } = this.#places.guardian;

@@ -2,18 +2,19 @@
  * Ports for programs, given out in a cycle that continues across restarts of the worker: a data plane that has missed a withdrawal must not
  * reach another function under an old address (R7).
  *
- *   PO1  a port is not given out again until ten minutes after it was released;
+ *   PO1  a port whose address a data plane may hold is not given out again until ten minutes after it was released;
  *   PO2  the file names the block of every port that is in use or in quarantine. After a restart all ports of the named blocks are in
  *        quarantine, because it is unknown when they were released.
  */
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { BatonError } from '../../lib/errors.ts';
+import type { SandboxId } from '../../lib/ids.ts';
+import { limits } from '../../lib/limits.ts';
 import { writeAtomically } from '../../os/atomic-file.ts';
 import type { Clock, Random } from '../../ports/system.ts';
 import { readIfThere } from '../../adapters/system/node-files.ts';
 
-export const QUARANTINE_MS = 600_000;
 /** The file names whole blocks, so that it is written once for many starts. */
 const BLOCK = 32;
 
@@ -35,6 +36,9 @@ export class PortCursor {
   readonly #clock: Clock;
   /** By offset: when it may be given out again; Infinity while it is in use. */
   readonly #barredUntil = new Map<number, number>();
+  /** By offset: the sandboxes under whose ids data planes may hold its address. A resume or a clone adds one. */
+  readonly #announced = new Map<number, Set<SandboxId>>();
+  readonly #offsetOf = new Map<SandboxId, number>();
   /** Blocks that the file names now. */
   #blocks: Set<number>;
   #next: number;
@@ -47,7 +51,7 @@ export class PortCursor {
     const stored = decode(readIfThere(this.#path)?.toString('utf8') ?? '');
     this.#next = stored === undefined ? random.below(this.#size) : stored.next % this.#size;
     this.#blocks = new Set(stored?.blocks);
-    const until = clock.now() + QUARANTINE_MS;
+    const until = clock.now() + limits.portRestMs;
     for (const block of this.#blocks)
       for (const offset of this.#offsets(block)) this.#barredUntil.set(offset, until);
   }
@@ -61,6 +65,7 @@ export class PortCursor {
       const offset = this.#next;
       this.#next = (offset + 1) % this.#size;
       if (this.#isBarred(offset)) continue;
+      for (const sandbox of this.#announced.get(offset) ?? []) this.free(sandbox);
       this.#name(Math.floor(offset / BLOCK));
       this.#barredUntil.set(offset, Number.POSITIVE_INFINITY);
       const port = this.range.from + offset;
@@ -69,14 +74,35 @@ export class PortCursor {
     }
     throw new BatonError('no-capacity', 'no port is free for another program', {
       fields: { path: 'ports' },
-      hint: 'widen the ports range in the worker’s configuration',
+      hint: 'widen the ports range in the worker’s configuration; without TLS, ports rest for ten minutes while baton status shows a data plane that is down',
     });
   }
 
-  /** Its sandbox has ended. A port that no data plane was told can be given out again at once. */
-  release(port: number, wasTold: boolean = true): void {
+  /** Data planes may learn that this port leads to this sandbox. */
+  announce(port: number, sandbox: SandboxId): void {
     const offset = port - this.range.from;
-    if (wasTold) this.#barredUntil.set(offset, this.#clock.now() + QUARANTINE_MS);
+    this.#announced.set(offset, (this.#announced.get(offset) ?? new Set()).add(sandbox));
+    this.#offsetOf.set(sandbox, offset);
+    // It ended just as it became ready.
+    if (!this.#isBarred(offset)) this.release(port);
+  }
+
+  /** No data plane holds the address of this sandbox any more. It may come before or after the release. */
+  free(sandbox: SandboxId): void {
+    const offset = this.#offsetOf.get(sandbox);
+    if (offset === undefined) return;
+    this.#offsetOf.delete(sandbox);
+    const others = this.#announced.get(offset);
+    others?.delete(sandbox);
+    if (others?.size !== 0) return;
+    this.#announced.delete(offset);
+    if (this.#barredUntil.get(offset) !== Number.POSITIVE_INFINITY) this.#barredUntil.delete(offset);
+  }
+
+  /** Its sandbox has ended. */
+  release(port: number): void {
+    const offset = port - this.range.from;
+    if (this.#announced.has(offset)) this.#barredUntil.set(offset, this.#clock.now() + limits.portRestMs);
     else this.#barredUntil.delete(offset);
   }
 

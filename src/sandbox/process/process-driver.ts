@@ -2,7 +2,7 @@
  * Sandboxes as processes: JavaScript modules in pre-booted shims on a unix socket each, and programs that listen on $PORT. What is around
  * the processes is up to their place (place.ts).
  *
- *   PD1  an address belongs to one sandbox alone, and to those that resume it: a socket named by its id, or a port that was unused for ten minutes (R7);
+ *   PD1  an address belongs to one sandbox alone, and to those that resume it: a socket named by its id, or a port whose earlier address no data plane holds (R7);
  *   PD2  each start ends in exactly one exit, whatever happens in between;
  *   PD3  nothing of a sandbox survives it, and no sandbox survives the worker (guardian.ts).
  */
@@ -155,6 +155,7 @@ export class ProcessDriver implements SandboxDriver {
       const work = request.spec.clone === true ? this.#clone(request, running) : this.#boot(request, running);
       const started = await Promise.race([work, ended]);
       running.started = { address: started.address, pid: started.pid, stages: [] };
+      this.#announce(running);
       if (secrets) running.ownPlace?.eraseVariables?.();
       if (queuedMs === 0) return started;
       const queue: StartStage = { name: QUEUE_STAGE, micros: Math.round(queuedMs * 1_000) };
@@ -403,10 +404,21 @@ export class ProcessDriver implements SandboxDriver {
     this.#running.delete(paused);
     this.#running.set(request.sandbox, running);
     running.lifecycle.id = request.sandbox;
+    this.#announce(running);
     return {
       ...running.started,
       stages: [{ name: 'resume', micros: Math.round((clock.now() - beganMs) * 1_000) }],
     };
+  }
+
+  #announce({ started, place, lifecycle }: Running): void {
+    const port = place?.workerPort;
+    if (port !== undefined && started?.address.startsWith('tcp:'))
+      this.#places.ports.announce(port, lifecycle.id);
+  }
+
+  freeAddress(sandbox: SandboxId): void {
+    this.#places.ports.free(sandbox);
   }
 
   kill(sandbox: SandboxId): void {

@@ -18,6 +18,7 @@ export function behindEntry(driver: SandboxDriver, entry: Entry): SandboxDriver 
       const { sandbox } = request;
       running.add(sandbox);
       const started = await driver.start(request);
+      driver.freeAddress?.(sandbox);
       const address = entry.add(sandbox, started.address);
       if (!running.has(sandbox)) entry.remove(sandbox);
       return { ...started, address };
@@ -31,6 +32,7 @@ export function behindEntry(driver: SandboxDriver, entry: Entry): SandboxDriver 
     async resume(paused, request) {
       const started = await driver.resume(paused, request);
       running.delete(paused);
+      driver.freeAddress?.(request.sandbox);
       return { ...started, address: entry.add(request.sandbox, started.address) };
     },
     kill: (sandbox) => driver.kill(sandbox),

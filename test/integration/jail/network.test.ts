@@ -8,6 +8,7 @@ import {
   type SandboxNetwork,
   type SandboxNetworksOptions,
 } from '../../../src/sandbox/jail/network.ts';
+import type { SandboxId } from '../../../src/lib/ids.ts';
 import { PortCursor } from '../../../src/sandbox/process/ports.ts';
 import { systemClock } from '../../../src/adapters/system/clock.ts';
 import { prng } from '../../../src/lib/prng.ts';
@@ -23,6 +24,7 @@ const NOTHING = { callerUrl: undefined, host: undefined, listenHost: undefined }
 interface Worker {
   readonly keeper: Keeper;
   readonly networks: SandboxNetworks;
+  readonly ports?: PortCursor;
   readonly inside: (network: SandboxNetwork) => readonly string[];
 }
 
@@ -39,10 +41,11 @@ async function startWorker(
   const keeper = new Keeper(network);
   await keeper.run(`mount --bind ${quoted(join(folder, 'resolv.conf'))} /etc/resolv.conf`);
   const directory = mkdtempSync(join(folder, 'worker-'));
+  const ports = new PortCursor(directory, { from, to: from + size - 1 }, systemClock, prng('ports'));
   const networks = new SandboxNetworks({
     keeper,
     keep: 2,
-    ports: new PortCursor(directory, { from, to: from + size - 1 }, systemClock, prng('ports')),
+    ports,
     callerUrl: 'http://127.0.0.1:8080',
     host: undefined,
     listenHost: undefined,
@@ -51,7 +54,7 @@ async function startWorker(
   const inside = ({ path }: SandboxNetwork): readonly string[] => keeper.enter(['nsenter', `--net=${path}`]);
   workers.push({ keeper, networks, inside });
   await networks.prepare();
-  return { keeper, networks, inside };
+  return { keeper, networks, ports, inside };
 }
 
 async function stop({ keeper, networks }: Worker): Promise<void> {
@@ -381,11 +384,12 @@ describe.runIf(isAllowed)('the network of a sandbox', () => {
   });
 
   test('has an address that is used again only if no data plane was told', async () => {
-    const { networks } = await startWorker(20_000, { keep: 0 }, 2);
+    const { networks, ports } = await startWorker(20_000, { keep: 0 }, 2);
     const [one, other] = await Promise.all([networks.take(), networks.take()]);
     await expect(networks.take()).rejects.toThrow('no port is free');
-    networks.release(one, true);
-    networks.release(other, false);
+    ports?.announce(one.port, 'one' as SandboxId);
+    networks.release(one);
+    networks.release(other);
     await vi.waitUntil(async () => !(await shell(machine.host, 'ip -o link')).includes('baton-'), WAIT_MS);
     expect(await networks.take()).toMatchObject({ port: other.port, address: other.address });
     await expect(networks.take()).rejects.toThrow('no port is free');

@@ -161,7 +161,7 @@ export const followers: readonly Mutant[] = [
     edits: [
       {
         file: 'src/sandbox/process/ports.ts',
-        find: 'if (wasTold) this.#barredUntil',
+        find: 'if (this.#announced.has(offset)) this.#barredUntil',
         replace: 'if (false) this.#barredUntil',
       },
     ],

@@ -313,6 +313,11 @@ export const LIMIT_ENTRIES: Readonly<Record<keyof typeof limits, LimitEntry>> = 
     'Time for `beforeFreeze` at a pause, and for a resumed sandbox to become ready unless `startTimeoutMs` is shorter',
     'It is killed, and a new one starts.',
   ],
+  portRestMs: [
+    SANDBOXES,
+    'Rest of a port without TLS, if its sandbox crashed or a data plane is down',
+    'Starts use the worker’s other `ports`, and fail if none is left.',
+  ],
   evictionGraceMs: [SANDBOXES, 'Shutdown of a paused sandbox', 'It is killed.'],
   templateIdleMs: [SANDBOXES, 'Life of a template without a fork, unless `keepPaused` is longer', 'It ends.'],
   clonesPerTemplate: [SANDBOXES, 'Forks of one template', 'A new template replaces it.'],

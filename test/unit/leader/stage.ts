@@ -76,6 +76,12 @@ export class Stage {
   readonly conditions: Map<string, Condition> = new Map();
   /** The data plane is not heard. */
   isCutOff = false;
+  /** The last endpoint batch in the data plane's table file. Undefined: the last one that was published. */
+  storedSeq: number | undefined = undefined;
+  /** Sandboxes whose addresses their workers have freed. */
+  readonly freed: SandboxId[] = [];
+  /** Sandboxes get TCP addresses. */
+  hasPorts = false;
   /** Every command that a worker was sent, in order. */
   readonly commands: string[] = [];
   /** What each batch of the endpoint stream did. */
@@ -107,7 +113,7 @@ export class Stage {
   failover(): void {
     this.#term++;
     this.leader = this.#newLeader();
-    this.#announce();
+    this.announce();
   }
 
   /** To go back to. */
@@ -123,9 +129,10 @@ export class Stage {
     this.failover();
   }
 
-  #announce(): void {
+  /** One beacon to all workers. */
+  announce(): void {
     for (const { core } of this.workers.values())
-      core.onBeacon({ epoch: this.#epoch, term: this.#term }, this.nowMs);
+      core.onBeacon({ epoch: this.#epoch, term: this.#term }, this.nowMs, this.leader.storedSeq());
     this.#settle();
   }
 
@@ -159,7 +166,7 @@ export class Stage {
     );
     const staged: StagedWorker = { core, starts: 'at once', version: more.version };
     this.workers.set(workerId(name), staged);
-    this.#announce();
+    this.announce();
     return staged;
   }
 
@@ -317,7 +324,7 @@ export class Stage {
       case 'start':
         if (starts === 'at once' && effect.create.spec.clone === true)
           becomeClone(core, effect.create, id, this.nowMs);
-        else if (starts === 'at once') becomeReady(core, effect.create.sandbox);
+        else if (starts === 'at once') becomeReady(core, effect.create.sandbox, this.hasPorts);
         else if (starts === 'in vain') core.onGone(effect.create.sandbox, 'boom', '');
         return;
       case 'pause':
@@ -326,6 +333,8 @@ export class Stage {
         const stages = [{ name: 'resume', micros: 1_500 }];
         return core.onStarted(effect.create.sandbox, { address: `unix:/${effect.paused}`, pid: 1, stages });
       }
+      case 'free-addresses':
+        return void this.freed.push(...effect.sandboxes);
       case 'drain':
       case 'kill':
         return core.onGone(effect.sandbox, effect.kind, '');
@@ -349,6 +358,7 @@ export class Stage {
         peer: 'dp1:1',
         fence: { epoch: this.#epoch, term: this.#term },
         endpointSeq: this.leader.endpointSeq,
+        storedSeq: this.storedSeq ?? this.leader.endpointSeq,
         specIndex: this.#state.specIndex,
         loads: this.loads,
         withdrawing,
@@ -396,6 +406,10 @@ function becomeClone(core: WorkerCore, create: CreateSandbox, worker: WorkerId, 
   core.onStarted(create.sandbox, { address: `unix:/${create.sandbox}`, pid: 1, stages: [], template });
 }
 
-function becomeReady(core: WorkerCore, sandbox: SandboxId): void {
-  core.onStarted(sandbox, { address: `unix:/${sandbox}`, pid: 1, stages: [] });
+function becomeReady(core: WorkerCore, sandbox: SandboxId, hasPort = false): void {
+  core.onStarted(sandbox, {
+    address: hasPort ? `tcp:${sandbox}:80` : `unix:/${sandbox}`,
+    pid: 1,
+    stages: [],
+  });
 }

@@ -2,24 +2,28 @@ import { createServer, type AddressInfo } from 'node:net';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { PortCursor, QUARANTINE_MS } from '../../../src/sandbox/process/ports.ts';
+import { PortCursor } from '../../../src/sandbox/process/ports.ts';
+import type { SandboxId } from '../../../src/lib/ids.ts';
+import { limits } from '../../../src/lib/limits.ts';
 import { prng } from '../../../src/lib/prng.ts';
 import { freeRange } from '../../fixtures/free-range.ts';
 import { manualClock, temporaryDirectory } from './fixtures.ts';
 
 const HOST = '127.0.0.1';
+const id = (name: string): SandboxId => name as SandboxId;
 
 describe('ports for programs', () => {
-  test('a port rests for ten minutes after its release, however long it was in use', async () => {
+  test('a port that data planes may hold rests for ten minutes after its release, however long it was in use', async () => {
     const clock = manualClock();
     const cursor = new PortCursor(temporaryDirectory(), await freeRange(2), clock, prng('rest'));
     const first = await cursor.take(HOST);
     const second = await cursor.take(HOST);
     expect(new Set([first, second]).size).toBe(2);
 
-    clock.advance(QUARANTINE_MS * 3);
+    clock.advance(limits.portRestMs * 3);
+    cursor.announce(first, id('a'));
     cursor.release(first);
-    clock.advance(QUARANTINE_MS - 1);
+    clock.advance(limits.portRestMs - 1);
     await expect(cursor.take(HOST)).rejects.toMatchObject({ code: 'no-capacity' });
     clock.advance(1);
     expect(await cursor.take(HOST)).toBe(first);
@@ -28,15 +32,45 @@ describe('ports for programs', () => {
   test('a port that no data plane was told can be given out again at once', async () => {
     const cursor = new PortCursor(temporaryDirectory(), await freeRange(1), manualClock(), prng('untold'));
     const port = await cursor.take(HOST);
-    cursor.release(port, false);
+    cursor.release(port);
     expect(await cursor.take(HOST)).toBe(port);
+  });
+
+  test.each([
+    [['release', 'a', 'b'], true],
+    [['a', 'b', 'release'], true],
+    [['a', 'release', 'b'], true],
+    [['a', 'release'], false],
+    [['a', 'b'], false],
+  ])('a port of two sandboxes is free once it is released and both are freed: %j', async (steps, isFree) => {
+    const cursor = new PortCursor(temporaryDirectory(), await freeRange(1), manualClock(), prng('freed'));
+    const port = await cursor.take(HOST);
+    for (const sandbox of ['a', 'b']) cursor.announce(port, id(sandbox));
+    for (const step of steps) {
+      if (step === 'release') cursor.release(port);
+      else cursor.free(id(step));
+    }
+    expect(await cursor.take(HOST).catch(() => undefined)).toBe(isFree ? port : undefined);
+  });
+
+  test('a late word about an earlier sandbox does not end the rest of a later one', async () => {
+    const clock = manualClock();
+    const cursor = new PortCursor(temporaryDirectory(), await freeRange(1), clock, prng('late'));
+    for (const sandbox of ['earlier', 'later']) {
+      clock.advance(limits.portRestMs);
+      const port = await cursor.take(HOST);
+      cursor.announce(port, id(sandbox));
+      cursor.release(port);
+    }
+    cursor.free(id('earlier'));
+    await expect(cursor.take(HOST)).rejects.toMatchObject({ code: 'no-capacity' });
   });
 
   test('a port in use is never given out a second time', async () => {
     const clock = manualClock();
     const cursor = new PortCursor(temporaryDirectory(), await freeRange(1), clock, prng('once'));
     await cursor.take(HOST);
-    clock.advance(QUARANTINE_MS * 100);
+    clock.advance(limits.portRestMs * 100);
     await expect(cursor.take(HOST)).rejects.toMatchObject({ code: 'no-capacity' });
   });
 
@@ -77,7 +111,7 @@ describe('ports for programs', () => {
         const taken: number[] = [];
         for (let i = 0; i < 40 + 8 * seed; i++) taken.push(await before.take(HOST));
         for (const port of taken) before.release(port);
-        clock.advance(QUARANTINE_MS);
+        clock.advance(limits.portRestMs);
       }
       const after = new PortCursor(directory, range, clock, prng(seed));
       const all: number[] = [];
@@ -87,7 +121,7 @@ describe('ports for programs', () => {
         })(),
       ).rejects.toMatchObject({ code: 'no-capacity' });
       expect(all).not.toContain(longRunning);
-      clock.advance(QUARANTINE_MS);
+      clock.advance(limits.portRestMs);
       const later: number[] = [];
       for (let i = 0; i < 96 - all.length; i++) later.push(await after.take(HOST));
       expect(later).toContain(longRunning);

@@ -96,7 +96,11 @@ export interface DrainSandbox {
   readonly sandbox: string;
   readonly graceMs: number;
   /** Pause it instead, if it is idle. */
-  readonly pause?: boolean | undefined;
+  readonly pause?:
+    | boolean
+    | undefined;
+  /** The endpoint batch that withdrew it. Absent: unknown. */
+  readonly withdrawSeq?: number | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -402,7 +406,11 @@ export interface DataPlaneReport {
     | undefined;
   /** In the first report to a leader, and then every few seconds. */
   readonly info?: ProcessInfo | undefined;
-  readonly nested?: NestedCallList | undefined;
+  readonly nested?:
+    | NestedCallList
+    | undefined;
+  /** The last endpoint batch of this fence that is in its table file. Absent: none. */
+  readonly storedSeq?: number | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -568,7 +576,11 @@ export interface Beacon {
     | undefined;
   /** Of the certificates for callers. Absent: the leader's release has none. */
   readonly certificateDigest?: number | undefined;
-  readonly quotas?: ReachedQuotas | undefined;
+  readonly quotas?:
+    | ReachedQuotas
+    | undefined;
+  /** Every data plane has stored the endpoint batches up to this one. Absent: none. */
+  readonly storedSeq?: number | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -1218,7 +1230,7 @@ export const AdoptSandbox: MessageFns<AdoptSandbox> = {
 };
 
 function createBaseDrainSandbox(): DrainSandbox {
-  return { sandbox: "", graceMs: 0, pause: undefined, _unknownFields: {} };
+  return { sandbox: "", graceMs: 0, pause: undefined, withdrawSeq: undefined, _unknownFields: {} };
 }
 
 export const DrainSandbox: MessageFns<DrainSandbox> = {
@@ -1231,6 +1243,9 @@ export const DrainSandbox: MessageFns<DrainSandbox> = {
     }
     if (message.pause !== undefined) {
       writer.uint32(24).bool(message.pause);
+    }
+    if (message.withdrawSeq !== undefined) {
+      writer.uint32(32).uint64(message.withdrawSeq);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -1278,6 +1293,14 @@ export const DrainSandbox: MessageFns<DrainSandbox> = {
             }
 
             message.pause = reader.bool();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.withdrawSeq = longToNumber(reader.uint64());
             continue;
           }
         }
@@ -4085,6 +4108,7 @@ function createBaseDataPlaneReport(): DataPlaneReport {
     counted: undefined,
     info: undefined,
     nested: undefined,
+    storedSeq: undefined,
     _unknownFields: {},
   };
 }
@@ -4161,6 +4185,9 @@ export const DataPlaneReport: MessageFns<DataPlaneReport> = {
     }
     if (message.nested !== undefined) {
       NestedCallList.encode(message.nested, writer.uint32(6002).fork()).join();
+    }
+    if (message.storedSeq !== undefined) {
+      writer.uint32(6160).uint64(message.storedSeq);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -4372,6 +4399,14 @@ export const DataPlaneReport: MessageFns<DataPlaneReport> = {
             }
 
             message.nested = NestedCallList.decode(reader, reader.uint32());
+            continue;
+          }
+          case 770: {
+            if (tag !== 6160) {
+              break;
+            }
+
+            message.storedSeq = longToNumber(reader.uint64());
             continue;
           }
         }
@@ -5787,6 +5822,7 @@ function createBaseBeacon(): Beacon {
     checks: undefined,
     certificateDigest: undefined,
     quotas: undefined,
+    storedSeq: undefined,
     _unknownFields: {},
   };
 }
@@ -5834,6 +5870,9 @@ export const Beacon: MessageFns<Beacon> = {
     }
     if (message.quotas !== undefined) {
       ReachedQuotas.encode(message.quotas, writer.uint32(5442).fork()).join();
+    }
+    if (message.storedSeq !== undefined) {
+      writer.uint32(6160).uint64(message.storedSeq);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -5969,6 +6008,14 @@ export const Beacon: MessageFns<Beacon> = {
             }
 
             message.quotas = ReachedQuotas.decode(reader, reader.uint32());
+            continue;
+          }
+          case 770: {
+            if (tag !== 6160) {
+              break;
+            }
+
+            message.storedSeq = longToNumber(reader.uint64());
             continue;
           }
         }
