@@ -59,8 +59,8 @@ export const listFunctions: Call<'listFunctions'> = {
   async handle(request, { backend, by }) {
     const records = (await backend.read()).list().filter(({ name }) => reaches(by, name));
     const scaleOf = allScales(backend.leading());
-    const callers = callersOf(backend.leading());
     const dataPlanes = backend.leading().dataPlanes();
+    const callers = callersOf(dataPlanes);
     const rowOf = (record: FunctionRecord): api.FunctionMessage => ({
       ...shownTo(by, functionView(record, scaleOf, callers)),
       ...applicationUrls(record, mainRevision(record).spec.sandbox, backend.https.table(), dataPlanes),
@@ -91,7 +91,7 @@ export const getFunction: Call<'getFunction'> = {
     if (record === undefined) throw unknownFunction(name);
     const leader = backend.leading();
     const scaleOf: ScaleOf = (revision) => leader.scale(revision);
-    const view = functionView(record, scaleOf, callersOf(leader));
+    const view = functionView(record, scaleOf, callersOf(leader.dataPlanes()));
     const main = record.routes[0] && leader.scale(record.routes[0].revision);
     return {
       ...shownTo(by, view),
@@ -182,7 +182,7 @@ export const putFunction: Call<'putFunction'> = {
     const hasTriggers = record.settings?.triggers !== undefined;
     const warnings = await backend.triggers().deployed(record, result.before);
     const certificates = await backend.https.rowsOf(record.uid);
-    const callers = callersOf(backend.leading());
+    const callers = callersOf(backend.leading().dataPlanes());
     return {
       name,
       uid: record.uid,

@@ -1,5 +1,5 @@
 /** Converts functions and their revisions to API messages. */
-import type { RevisionRow, ScaleView, TimesView } from '../../core/leader/types.ts';
+import type { DataPlaneRow, RevisionRow, ScaleView, TimesView } from '../../core/leader/types.ts';
 import { mainRevision, type FunctionRecord, type Revision } from '../../core/model/function.ts';
 import { splitRoute, type HostRoute } from '../../core/model/host-route.ts';
 import { stagesOf, totalOf } from '../../core/timing/cold-start.ts';
@@ -21,8 +21,8 @@ export function allScales(leader: LeaderState): ScaleOf {
 }
 
 /** Base URLs of the live data planes. */
-export function callersOf(leader: LeaderState): string[] {
-  return leader.dataPlanes().flatMap(({ live, caller }) => (live && caller !== '' ? [caller] : []));
+export function callersOf(dataPlanes: readonly DataPlaneRow[]): string[] {
+  return dataPlanes.flatMap(({ live, caller }) => (live && caller !== '' ? [caller] : []));
 }
 
 export function functionView(

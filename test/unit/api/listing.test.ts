@@ -18,7 +18,7 @@ it('a list of functions looks at the data planes once, however long it is', asyn
   const backend = {
     leader: () => ({ kind: 'self' }),
     read: () => Promise.resolve({ list: () => records }),
-    https: { table: {} },
+    https: { table: () => ({}) },
     leading: () => ({ scales: () => [], dataPlanes }),
   };
   const { clock } = new SimProcess('r1', new Scheduler());
