@@ -3,7 +3,7 @@ import { dirname, relative, resolve } from 'node:path';
 import { z } from 'zod';
 import { obstacleTo, type FunctionMessage } from '../api/client/client.ts';
 import { isBatonError } from '../lib/errors.ts';
-import { ADAPTER_DIRECTORY } from '../lib/formats.ts';
+import { ADAPTER_DIRECTORY, INTERPRETER_DIRECTORY } from '../lib/formats.ts';
 import { limits } from '../lib/limits.ts';
 import { contains } from '../packaging/files/left-out.ts';
 import { locate, shellWord, statOf } from '../packaging/files/source.ts';
@@ -24,6 +24,7 @@ const textOrFlag = z.union([z.string(), z.boolean()]).optional();
 const schema = z.object({
   kind,
   isFile: z.boolean().optional(),
+  passedWish: z.string().optional(),
   keys: z
     .object({
       kind,
@@ -86,7 +87,8 @@ export function packagingOf(described: Described, packaged: Packaged | undefined
   // The key alone is no reason for a new revision of unchanged code.
   if (!hasKeys && (packaged.kind === undefined || earlier.plainArtifact === packaged.keys.artifact))
     return undefined;
-  const facts = packaged.kind === undefined ? { isFile: true } : { kind: packaged.kind };
+  const facts =
+    packaged.kind === undefined ? { isFile: true } : { kind: packaged.kind, passedWish: packaged.passedWish };
   const text = JSON.stringify({ ...facts, ...(hasKeys && { keys }) });
   return text.length <= limits.commandWordChars ? text : JSON.stringify(facts);
 }
@@ -128,6 +130,10 @@ function deployedOf(spec: NonNullable<FunctionMessage['spec']>, stored: Stored |
     kind: stored?.kind,
     wasAsked: stored?.keys.kind !== undefined || Boolean(stored?.keys.dockerfile),
     runtime: isAdapted ? 'adapter' : (spec.runtime ?? ''),
+    hasOwnInterpreter: [spec.interpreter ?? '', ...spec.command].some((word) =>
+      word.includes(INTERPRETER_DIRECTORY),
+    ),
+    passedWish: stored?.passedWish,
   };
 }
 

@@ -2,6 +2,8 @@
 
 /** The adapter's directory in an artifact. */
 export const ADAPTER_DIRECTORY = '.baton-adapter';
+/** The directory of a downloaded Node or Python in an artifact. */
+export const INTERPRETER_DIRECTORY = '.baton-interpreter';
 /** The directory of a site's files, inside the adapter's. */
 export const SITE_DIRECTORY = 'site';
 /** The path of the schedules that come from wrangler's file. */

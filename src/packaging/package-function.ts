@@ -5,6 +5,8 @@ import { assert } from '../lib/assert.ts';
 import { archive, type Archive, type OnProgress } from './artifact/archive.ts';
 import type { FormatKeys } from './formats/keys.ts';
 import { planStart } from './formats/plan-start.ts';
+import { withInterpreter } from './interpreters/ship.ts';
+import type { Interpreter } from './interpreters/wishes.ts';
 import { program, type Start } from './kinds/kind.ts';
 import { lambdaFileStart } from './kinds/lambda.ts';
 import { Project } from './kinds/project.ts';
@@ -32,6 +34,7 @@ export interface PackageOptions {
     readonly start: Start;
     /** Packaged instead of the path. */
     readonly directory: string | undefined;
+    readonly interpreter?: Interpreter | undefined;
   };
 }
 
@@ -70,10 +73,11 @@ export async function packageFunction(
     isLeftOut: chosen?.isLeftOut,
     isBuilt: chosen?.isBuilt,
   };
-  const { entries, sources, notices, ...plan } = await planStart(path, start, code, {
-    ...formatKeys,
-    isInPlace,
-  });
+  const planned = await planStart(path, start, code, { ...formatKeys, isInPlace });
+  const { entries, sources, notices, ...plan } =
+    chosen?.interpreter === undefined
+      ? planned
+      : withInterpreter(path, planned, chosen.interpreter, isInPlace);
   const files = [...sources.files, ...beside.paths.map((file) => join(beside.directory, file))];
   return {
     ...plan,

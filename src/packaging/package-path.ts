@@ -12,12 +12,13 @@ import { demandNoFormatKeys } from './formats/keys.ts';
 import { demandNoPlatformFunctions } from './formats/server-code.ts';
 import { localImage } from './images/local-image.ts';
 import { platformOf } from './images/platform.ts';
-import type { Output, ProjectPlan } from './kinds/kind.ts';
+import { describeDownload, planWithInterpreters, type Planned } from './interpreters/choice.ts';
+import { fetchInterpreters, type Fetched } from './interpreters/fetch.ts';
+import type { Output } from './kinds/kind.ts';
 import type { KindName } from './kinds/names.ts';
 import { uninstalledManifest } from './kinds/other-languages.ts';
 import { resultOf } from './kinds/outputs.ts';
 import { Project, type ProjectRequest } from './kinds/project.ts';
-import { projectPlan } from './kinds/table.ts';
 import { isNotable, unusedBy, unusedLines, type Unused } from './kinds/unused.ts';
 import { fileStart, packageFunction, type PackageOptions } from './package-function.ts';
 import { packagedCode, type Packaged } from './packaged.ts';
@@ -56,6 +57,8 @@ export interface ShownPlan {
   readonly reasons: readonly string[];
   /** The platform that a build is for. */
   readonly platform?: string;
+  /** Interpreters that are downloaded, unless they are in the cache. */
+  readonly fetch?: readonly string[];
   readonly install: readonly string[];
   readonly build: readonly string[];
   readonly output: string;
@@ -65,36 +68,49 @@ export interface ShownPlan {
 
 /** @throws BatonError `invalid-argument` (nothing to run, or a step failed) or `too-large` */
 export async function packagePath(request: PathRequest): Promise<Packaged> {
-  const { path, isInPlace = false, settingFiles = [], onWork = () => undefined } = request;
+  const { path, isInPlace = false } = request;
   const project = projectAt(request);
-  if (project !== undefined) onWork('packaging');
-  const plan = project && (await projectPlan(project));
-  if (project !== undefined && plan !== undefined && !isInPlace && WHOLE_DIRECTORY.has(plan.output.type))
-    demandFewFiles(path, project.directory, skippedOfProgram(project.directory, hasSteps(plan.steps)));
+  const packaged = await (project === undefined
+    ? packageCode(request, {})
+    : packageProject(project, request));
+  const warnings = isInPlace ? [] : stateWarnings(project?.directory ?? path);
+  return { ...packaged, notices: [...packaged.notices, ...warnings] };
+}
+
+async function packageProject(original: Project, request: PathRequest): Promise<Packaged> {
+  const { path, isInPlace = false, settingFiles = [], onLine, onWork = () => undefined } = request;
+  onWork('packaging');
+  const wanted = await planWithInterpreters(original);
+  if (!isInPlace && WHOLE_DIRECTORY.has(wanted.plan.output.type))
+    demandFewFiles(
+      path,
+      original.directory,
+      skippedOfProgram(original.directory, hasSteps(wanted.plan.steps)),
+    );
+  const planned = await fetchInterpreters(original, wanted, { onLine, onWork });
+  const { project, plan } = planned;
   let packaged: Packaged;
-  if (project === undefined || plan === undefined) packaged = await packageCode(request, {});
-  else if (hasSteps(plan.steps)) {
+  if (hasSteps(plan.steps)) {
     if (isInPlace && plan.kind === 'dockerfile')
       throw invalidPath(`${path}: baton dev does not run images`, 'use baton up and baton deploy');
-    if (!isInPlace) for (const line of planLines(await shownPlan(project, plan))) request.onLine(line);
-    const options = { onLine: request.onLine, onWork, isInPlace, settingFiles };
+    if (!isInPlace) for (const line of planLines(await shownPlan(planned))) onLine(line);
+    const options = { onLine, onWork, isInPlace, settingFiles };
     packaged = await build(project, plan.steps, options, async (copy, sources) => {
       const { variables: env } = await project.surroundings();
-      const result = await packageResult(project, plan, copy, { ...request, env });
+      const result = await packageResult(planned, copy, { ...request, env });
       const hostSettings = hostSettingsOf(plan.steps, copy);
       return { ...result, isBuilt: true, sources: sourcesOf(sources), hostSettings };
     });
   } else {
     const notable = isInPlace ? [] : unusedBy(project, plan).filter(isNotable);
-    for (const line of unusedLines(notable)) request.onLine(`unused: ${line}`);
+    for (const line of unusedLines(notable)) onLine(`unused: ${line}`);
     const isBuildable =
       project.mayBuild && ['package.json', ...PYTHON_MANIFESTS].some((name) => project.has(name));
-    packaged = { ...(await packageResult(project, plan, undefined, request)), isBuildable };
+    packaged = { ...(await packageResult(planned, undefined, request)), isBuildable };
   }
-  const warnings = isInPlace ? [] : stateWarnings(project?.directory ?? path);
-  const processes =
-    project && plan?.uses?.includes('process web') ? processWarnings(unusedBy(project, plan)) : [];
-  return { ...packaged, notices: [...processes, ...packaged.notices, ...warnings] };
+  const processes = plan.uses?.includes('process web') ? processWarnings(unusedBy(project, plan)) : [];
+  const notices = [...processes, ...planned.notices, ...packaged.notices];
+  return { ...packaged, notices, passedWish: planned.passedWish };
 }
 
 /** An application whose migration or worker does not run is broken, although it starts. */
@@ -108,7 +124,11 @@ function processWarnings(unused: readonly Unused[]): readonly string[] {
 /** Changes nothing. @throws BatonError `invalid-argument` */
 export async function planOf(request: PathRequest): Promise<ShownPlan> {
   const project = projectAt(request);
-  if (project !== undefined) return shownPlan(project, await projectPlan(project));
+  if (project !== undefined) {
+    const planned = await planWithInterpreters(project);
+    const shown = await shownPlan(planned);
+    return { ...shown, reasons: [...shown.reasons, ...planned.notices] };
+  }
   const start = fileStart(request.path, request.command, request.formatKeys);
   return {
     kind: start.kind,
@@ -126,6 +146,7 @@ export function planLines({
   kind,
   reasons,
   platform,
+  fetch = [],
   install,
   build: steps,
   output,
@@ -134,6 +155,7 @@ export function planLines({
 }: ShownPlan): string[] {
   const rows = [
     ...(platform === undefined ? [] : [['for', platform]]),
+    ...fetch.map((step) => ['fetch', step]),
     ...install.map((step) => ['install', step]),
     ...steps.map((step) => ['build', step]),
     ['output', output],
@@ -159,7 +181,7 @@ function projectAt(request: PathRequest): Project | undefined {
   throw invalidPath(`${request.path}: only a directory can be built`, 'give the directory of this file');
 }
 
-async function shownPlan(project: Project, plan: ProjectPlan): Promise<ShownPlan> {
+async function shownPlan({ project, plan, downloads }: Planned): Promise<ShownPlan> {
   const { name, reason, steps, files = 'the directory', start } = plan;
   const isBuilt = hasSteps(steps);
   const needs = uninstalledManifest(project, start)
@@ -172,7 +194,8 @@ async function shownPlan(project: Project, plan: ProjectPlan): Promise<ShownPlan
     kind: name,
     ...(plan.kind !== undefined && { kindKey: plan.kind }),
     reasons: [reason, ...(isBuilt ? (steps.notes ?? []) : [unbuilt])],
-    ...(isBuilt && { platform: (await project.surroundings()).workers.platform }),
+    ...((isBuilt || downloads.length > 0) && { platform: (await project.surroundings()).workers.platform }),
+    ...(downloads.length > 0 && { fetch: downloads.map(describeDownload) }),
     install: steps.install.map(({ shown }) => shown),
     build: steps.build.map(({ shown }) => shown),
     output: files,
@@ -182,8 +205,7 @@ async function shownPlan(project: Project, plan: ProjectPlan): Promise<ShownPlan
 }
 
 async function packageResult(
-  project: Project,
-  plan: ProjectPlan,
+  { project, plan, shipped }: Fetched,
   copy: WorkCopy | undefined,
   request: PathRequest,
 ): Promise<Packaged> {
@@ -200,12 +222,14 @@ async function packageResult(
   const directory = (start.kind === 'program' ? start.directory : undefined) ?? copy?.directory;
   const hasPackages = copy !== undefined && existsSync(join(copy.root, 'node_modules'));
   if (hasPackages && start.kind !== 'site')
-    demandLoadableAddons(path, copy.directory, (await project.surroundings()).workers);
+    demandLoadableAddons(path, copy.directory, await project.surroundings());
   const isPruned = hasPackages && start.kind === 'program' && start.directory === undefined;
   const isLeftOut = isPruned
     ? developmentFiles(copy.directory, start.command, start.isBundled === true)
     : undefined;
-  const chosen = { start, directory, isLeftOut, isBuilt: copy !== undefined };
+  // Only the build shows that some projects are static files.
+  const interpreter = start.kind === 'site' ? undefined : shipped;
+  const chosen = { start, directory, isLeftOut, interpreter, isBuilt: copy !== undefined };
   return { ...(await packageCode(request, { chosen })), kind };
 }
 

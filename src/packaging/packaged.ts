@@ -16,9 +16,12 @@ export interface Packaged {
     readonly artifact: string;
     readonly artifactBytes: number;
     readonly image: string | undefined;
+    readonly interpreter?: string;
   };
   /** Of a directory. */
   readonly kind?: KindName;
+  /** The project's wish for a version, if the function keeps the workers' version instead. */
+  readonly passedWish?: string | undefined;
   /** To be uploaded as `keys.artifact`; undefined: it is in a registry. */
   readonly content: Uploaded | undefined;
   /** The files that it is made from; undefined: it is an image. */
@@ -52,6 +55,7 @@ export function packagedCode(packaged: PackagedFunction, origin: string): Packag
     artifact: digest,
     artifactBytes: artifact.length,
     image: undefined,
+    ...(packaged.interpreter !== undefined && { interpreter: packaged.interpreter }),
   };
   return { keys, content: artifact, sources, origin, notices, directory, implied };
 }

@@ -4,6 +4,7 @@ import { copyFileSync, readdirSync } from 'node:fs';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { isOnPath } from '../../src/os/machine.ts';
 import { Folder } from '../unit/cli/folder.ts';
+import { writeNodeMirror } from '../unit/packaging/node-mirror.ts';
 import { http } from './harness.ts';
 import { sharedCluster } from './shared.ts';
 
@@ -53,6 +54,19 @@ it('a Node project is installed once, and built at each deployment', async () =>
   const second = await deployed('built-node');
   expect(second.body).toBe('hello two');
   expect(second.progress).not.toContain('running npm install');
+});
+
+it('a handler runs with the Node that its project names, and with the workers’ when it names none', async () => {
+  writeNodeMirror(folder, ['90.1.0']);
+  vi.stubEnv('NODEJS_ORG_MIRROR', `file://${folder.at('mirror')}`);
+  folder.write({
+    'own-node/.nvmrc': '90',
+    'own-node/index.mjs': `import { execSync } from 'node:child_process';
+export default () => \`\${process.env.RELEASE} \${execSync('env -u RELEASE node -p process.env.RELEASE')}\`;`,
+  });
+  expect((await deployed('own-node')).body).toMatch(/^node-v90.1.0-\S+ node-v90.1.0-/);
+  folder.write({ 'own-node/.nvmrc': '' });
+  expect((await deployed('own-node')).body).toBe('undefined undefined\n');
 });
 
 it('a static site is built by the command in its project file', async () => {

@@ -7,6 +7,9 @@ import { afterAll } from 'vitest';
 const directory = mkdtempSync(join(tmpdir(), 'baton-config-'));
 process.env['XDG_CONFIG_HOME'] = directory;
 process.env['BATON_HOST_CONTEXT'] = join(directory, 'host', 'context.yaml');
+// No test downloads an interpreter from the internet.
+process.env['NODEJS_ORG_MIRROR'] = 'file:///no-mirror';
+process.env['UV_PYTHON_INSTALL_MIRROR'] = 'file:///no-mirror';
 for (const name of ['BATON_CONTEXT', 'BATON_SERVER', 'BATON_TOKEN', 'BATON_CERTS', 'BATON_DIR'])
   delete process.env[name];
 

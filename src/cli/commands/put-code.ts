@@ -7,6 +7,7 @@ import {
 } from '../../api/client/client.ts';
 import { parseFunctionDocument } from '../../api/resources/spec.ts';
 import { isBatonError } from '../../lib/errors.ts';
+import { INTERPRETER_DIRECTORY } from '../../lib/formats.ts';
 import type { FunctionName } from '../../lib/ids.ts';
 import { authorshipOf } from '../authorship.ts';
 import type { Context } from '../context.ts';
@@ -127,6 +128,8 @@ function documentOf(
   // Earlier arguments belong to an image's earlier command.
   if (command.length > 0 || packaged.keys.runtime !== 'image') delete inForce?.['args'];
   if (packaged.keys.runtime !== 'image') delete inForce?.['user'];
+  // That Node is in the earlier artifact.
+  if (String(inForce?.['interpreter']).startsWith(INTERPRETER_DIRECTORY)) delete inForce?.['interpreter'];
   if (inForce !== undefined && hasWsgiDefault(inForce, packaged.keys.runtime))
     delete inForce['bufferBodyMiB'];
   if (inForce?.['packaging'] === undefined) demandRepeatedKeys(inForce, packaged.keys, changes);

@@ -32,6 +32,8 @@ export interface Plan {
   readonly runtime: 'javascript' | 'program';
   /** `javascript`: the module inside the artifact. */
   readonly entry: string;
+  /** `javascript`: the path of its Node. Undefined: the worker's. */
+  readonly interpreter?: string;
   /** `program`: argv. */
   readonly command: readonly string[];
   /** The files that the artifact is made from. `baton dev` watches them. */

@@ -71,6 +71,20 @@ export async function build<T>(
   });
 }
 
+/** Runs commands before a build, with its variables and outside any project. */
+export function toolShell(surroundings: Surroundings, { onLine }: Pick<BuildOptions, 'onLine'>): WorkCopy {
+  const { path } = new CacheEntry('tools', '');
+  const env = environmentOf(surroundings, path, path);
+  return {
+    directory: path,
+    root: path,
+    scratch: path,
+    notify: onLine,
+    run: (command, { cwd = path, env: own, hint, onOutput } = {}) =>
+      runCommand(command, { cwd, env: { ...env, ...own }, hint, onOutput, onLine: () => undefined }),
+  };
+}
+
 interface Work {
   readonly entry: CacheEntry;
   readonly mirror: Mirror;
@@ -86,7 +100,14 @@ async function bringUpToDate(
 ): Promise<void> {
   const shown = (all: readonly Step[]): readonly string[] => all.map((step) => step.shown);
   const inputs = steps.inputs.map((file) => statOf(file)?.isFile() === true && readFileSync(file, 'base64'));
-  const installed = digestOf([shown(steps.install), inputs, process.versions.modules, copy.directory]);
+  const releases = (surroundings.interpreters ?? []).map(({ release }) => release);
+  const installed = digestOf([
+    shown(steps.install),
+    inputs,
+    process.versions.modules,
+    releases,
+    copy.directory,
+  ]);
   const built = digestOf([installed, shown(steps.build), mirror.fingerprint, surroundings.variables]);
   const before = entry.state;
   if (isInPlace && before.built === built) return;
@@ -133,7 +154,7 @@ function hasSecret(path: string, { secrets }: Surroundings): boolean {
 
 /** The user's variables, which configure registries and proxies, and the function's. Without baton's own, and without secrets. */
 function environmentOf(
-  { variables, secrets, token }: Surroundings,
+  { variables, secrets, token, interpreters = [] }: Surroundings,
   directory: string,
   entry: string,
 ): NodeJS.ProcessEnv {
@@ -146,9 +167,14 @@ function environmentOf(
       !isOfCall.test(name) && !secrets.includes(name) && !(token && value?.includes(token) === true),
   );
   const programs = ['node_modules/.bin', '.venv/bin'].map((path) => join(directory, path));
+  const node = interpreters.find(({ wish }) => wish.language === 'Node');
   return {
     ...Object.fromEntries(allowed),
-    PATH: [...programs, process.env['PATH']].join(delimiter),
+    // node-gyp then compiles against the headers of that Node, and does not download them.
+    ...(node && { npm_config_nodedir: node.home }),
+    PATH: [...programs, ...interpreters.map(({ home }) => join(home, 'bin')), process.env['PATH']].join(
+      delimiter,
+    ),
     GIT_CEILING_DIRECTORIES: entry,
     PYTHONDONTWRITEBYTECODE: '1',
   };

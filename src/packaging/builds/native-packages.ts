@@ -1,8 +1,8 @@
 /** Node packages with machine code, where the workers differ from this machine. */
 import { cpSync, existsSync, mkdirSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import type { Machine } from '../../lib/machine.ts';
 import { OWN_PLATFORM } from '../../os/machine.ts';
+import type { Surroundings } from '../kinds/project.ts';
 import { findPackage, locatePackage, manifestOf } from '../node/installed-packages.ts';
 import { ancestorsOf, contains } from '../files/left-out.ts';
 import { entriesOf } from '../files/own-files.ts';
@@ -62,17 +62,22 @@ export async function addForeignPackages({ platform }: ForeignPackagesStep, copy
 }
 
 /** @throws BatonError `invalid-argument` if the installation compiled an addon that the workers cannot load */
-export function demandLoadableAddons(shown: string, directory: string, workers: Machine): void {
+export function demandLoadableAddons(
+  shown: string,
+  directory: string,
+  { workers, interpreters = [] }: Surroundings,
+): void {
+  const own = interpreters.find(({ wish }) => wish.language === 'Node')?.release ?? process.versions.node;
   const major = (version: string): number => Number.parseInt(version, 10);
   const isSamePlatform = workers.platform === OWN_PLATFORM;
-  if (isSamePlatform && major(workers.node) === major(process.versions.node)) return;
+  if (isSamePlatform && major(workers.node) === major(own)) return;
   for (const path of productionPackages(directory)) {
     const { name, dependencies = {} } = manifestOf(path);
     // Node-API is the same in all versions of Node.
     if (isSamePlatform && 'node-addon-api' in dependencies) continue;
     if (entriesOf(join(path, 'build/Release')).some((entry) => entry.name.endsWith('.node')))
       throw invalidPath(
-        `${shown}: ${name} was compiled for Node ${major(process.versions.node)} on ${OWN_PLATFORM}, and the workers have Node ${major(workers.node)} on ${workers.platform}`,
+        `${shown}: ${name} was compiled for Node ${major(own)} on ${OWN_PLATFORM}, and the workers have Node ${major(workers.node)} on ${workers.platform}`,
         'deploy from a machine like the workers, or write a Dockerfile and add --dockerfile',
       );
   }

@@ -96,43 +96,6 @@ export function includedFiles(first: string): readonly string[] {
   return [...files];
 }
 
-/**
- * The version that the project names if the workers have it, and else their usual or the next newer one. `note` says if it is another.
- * @param available such as `3.11`; the usual one first
- * @throws BatonError `invalid-argument` if all are older than the project's
- */
-export function pythonVersion(
-  shown: string,
-  directory: string,
-  available: readonly string[],
-): { readonly version: string; readonly note: string | undefined } {
-  const minorIn = (text: unknown): number => Number(/\b3\.(\d+)/.exec(String(text))?.[1] ?? 0);
-  const project = read(directory, 'pyproject.toml');
-  const range =
-    at(project, 'project', 'requires-python') ?? at(project, 'tool', 'poetry', 'dependencies', 'python');
-  const wishes = [
-    ['.python-version', minorIn(linesOf(join(directory, '.python-version'))[0])],
-    ['runtime.txt', minorIn(linesOf(join(directory, 'runtime.txt'))[0])],
-    ['pyproject.toml', minorIn(/(?:>=?|[~=]=|[~^]|^)\s*3\.\d+/.exec(String(range)))],
-  ] as const;
-  const [file, minor] = wishes.find(([, one]) => one > 0) ?? ['', 0];
-  const exact = file === 'pyproject.toml' ? undefined : available.find((one) => minorIn(one) === minor);
-  const [usual = '', ...others] = available;
-  const ordered = [usual, ...others.toSorted((one, other) => minorIn(one) - minorIn(other))];
-  const version = exact ?? ordered.find((one) => one !== '' && minorIn(one) >= minor);
-  const isOther = exact === undefined && minor > 0 && file !== 'pyproject.toml';
-  if (version !== undefined)
-    return {
-      version,
-      note: isOther ? `${file} asks for Python 3.${minor}, which the workers lack` : undefined,
-    };
-  const wanted = minor === 0 ? 'this project needs Python' : `${file} asks for Python 3.${minor}`;
-  throw invalidPath(
-    `${shown}: ${wanted}, and the workers have ${available.join(', ') || 'none'}`,
-    `put python3${minor === 0 ? '' : `.${minor}`} on the workers’ PATH and restart them, ${minor === 0 ? '' : `lower the version in ${file}, `}or write a Dockerfile and add --dockerfile`,
-  );
-}
-
 /** Without packages that are locked in several versions, each for another Python. */
 function poetryVersions(directory: string): readonly string[] {
   const packages = at(read(directory, 'poetry.lock'), 'package');

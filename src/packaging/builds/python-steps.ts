@@ -9,6 +9,7 @@ import { join } from 'node:path';
 import { OWN_PLATFORM } from '../../os/machine.ts';
 import type { Project } from '../kinds/project.ts';
 import { entriesOf, ownFiles } from '../files/own-files.ts';
+import { pythonVersion } from '../interpreters/wishes.ts';
 import { pythonEnvironment } from '../python/python.ts';
 import { headOf, invalidPath } from '../files/source.ts';
 import { collectStaticStep } from './django.ts';
@@ -19,7 +20,6 @@ import {
   namesOf,
   PYTHON_LOCKS,
   PYTHON_MANIFESTS,
-  pythonVersion,
   requirementsOf,
 } from './python-requirements.ts';
 import {

@@ -3,6 +3,7 @@ import { existsSync, realpathSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Machine } from '../../lib/machine.ts';
 import type { FormatKeys } from '../formats/keys.ts';
+import type { Interpreter } from '../interpreters/wishes.ts';
 import { manifestOf } from '../node/installed-packages.ts';
 import { readManifest, type ProjectManifest } from '../node/manifest.ts';
 import { pythonSources, type PythonSources } from '../python/sources.ts';
@@ -24,6 +25,8 @@ export interface Surroundings {
   /** The names of the function's secrets, and baton's token. A build gets neither. */
   readonly secrets: readonly string[];
   readonly token?: string | undefined;
+  /** Downloaded interpreters, with which a build runs. */
+  readonly interpreters?: readonly Interpreter[];
 }
 
 /** The revision that a deployment would replace. */
@@ -34,6 +37,10 @@ export interface Deployed {
   readonly wasAsked: boolean;
   /** `adapter`: JavaScript behind one of baton's adapters. */
   readonly runtime: string;
+  /** Its artifact has a downloaded Node or Python. */
+  readonly hasOwnInterpreter?: boolean;
+  /** The project's wish for a version, if the revision runs with the workers' version instead. */
+  readonly passedWish?: string | undefined;
 }
 
 export interface ProjectRequest extends BuildKeys {
@@ -42,7 +49,7 @@ export interface ProjectRequest extends BuildKeys {
   /** argv from the command line or the key `command`; empty: none. */
   readonly command: readonly string[];
   readonly formatKeys?: FormatKeys | undefined;
-  /** Called at most once, and only for a build, since it may ask the cluster. */
+  /** Called at most once, and only for a build or a wish for an interpreter, since it may ask the cluster. */
   readonly surroundings: () => Promise<Surroundings>;
 }
 
@@ -65,6 +72,12 @@ export class Project {
   /** The same project in another directory, which is taken as it is. */
   builtIn(directory: string): Project {
     return new Project(this.shown, directory, { ...this.request, build: false });
+  }
+
+  /** The same project, with other build keys or in other surroundings. */
+  with(keys: BuildKeys, changes: Partial<Surroundings> = {}): Project {
+    const surroundings = async (): Promise<Surroundings> => ({ ...(await this.surroundings()), ...changes });
+    return new Project(this.shown, this.directory, { ...this.request, ...keys, surroundings });
   }
 
   get mayBuild(): boolean {

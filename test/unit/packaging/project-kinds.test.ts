@@ -251,18 +251,6 @@ describe('the plan', () => {
 
   it.each<[Files, string]>([
     [
-      { ...manifest({ engines: { node: '>=99' }, dependencies: { next: '1' } }) },
-      'needs Node >=99, and the workers have Node 20.19.0',
-    ],
-    [
-      {
-        'main.py': 'import absent',
-        'requirements.txt': 'absent-package',
-        '.python-version': '# ours\n3.99.1',
-      },
-      '.python-version asks for Python 3.99, and the workers have 3.11',
-    ],
-    [
       {
         'main.py': 'import absent',
         'pyproject.toml': '[tool.poetry.dependencies]\nabsent = { path = "../absent" }',

@@ -1,0 +1,226 @@
+/**
+ * Plans a project for the interpreter that it asks for. If the workers lack it, the plan is made as if they had it, and lists its download.
+ * The kinds of projects and their builds know nothing of this.
+ */
+import { basename } from 'node:path';
+import { isBatonError } from '../../lib/errors.ts';
+import type { Machine } from '../../lib/machine.ts';
+import { thisMachine } from '../../os/machine.ts';
+import { demandLoadableAddons } from '../builds/native-packages.ts';
+import { PYTHON_MANIFESTS } from '../builds/python-requirements.ts';
+import { hasSteps } from '../builds/step.ts';
+import { isPython } from '../files/references.ts';
+import { findHandler } from '../formats/lambda-handler.ts';
+import type { ProjectPlan } from '../kinds/kind.ts';
+import type { Project } from '../kinds/project.ts';
+import { projectPlan } from '../kinds/table.ts';
+import { pythonEnvironment } from '../python/python.ts';
+import { usesHostPackages } from './host-packages.ts';
+import {
+  closestNode,
+  closestPython,
+  describeWish,
+  isMetByNode,
+  isMetByPython,
+  nodeWishes,
+  pythonWish,
+  type Language,
+  type Wish,
+} from './wishes.ts';
+
+const NAMES_PYTHON = /\b(?:python[\d.]*|uvicorn|gunicorn|flask|fastapi|streamlit)\b|\.py\b/;
+const NAMES_NODE = /\b(?:node|npm|npx|yarn|pnpm|tsx)\b|\.[cm]?[jt]s\b/;
+
+export interface Download {
+  readonly wish: Wish;
+  /** Node's major version, or Python's minor one, such as `22` or `3.12`. */
+  readonly version: string;
+  /** The releases of that version that fit. */
+  readonly range: string;
+  /** It goes into the artifact. Otherwise only the build runs with it. */
+  readonly isShipped: boolean;
+}
+
+export interface Planned {
+  /** Its surroundings have the interpreter that the function will run with. */
+  readonly project: Project;
+  readonly plan: ProjectPlan;
+  readonly downloads: readonly Download[];
+  readonly notices: readonly string[];
+  /** The wish that is passed over, because the deployed function runs with the workers' interpreter. */
+  readonly passedWish?: string;
+}
+
+/** Changes nothing. @throws BatonError as {@link projectPlan} */
+export async function planWithInterpreters(project: Project): Promise<Planned> {
+  const { directory, request } = project;
+  const wishes = project.mayBuild
+    ? [...nodeWishes(directory), pythonWish(directory)].filter((one) => one !== undefined)
+    : [];
+  // A directory without a build can be deployed to workers of several platforms.
+  const workers = wishes.length === 0 ? undefined : (await unlessRefused(project.surroundings()))?.workers;
+  if (workers === undefined) return plainPlan(project);
+  const lacking = downloadsFor(wishes, workers, workers);
+  const planned = await plainPlan(
+    lacking.length === 0 ? project : project.with({}, { workers: including(workers, lacking) }),
+  );
+  const language = languageOf(planned);
+  const wanted = lacking.find(({ wish }) => wish.language === language);
+  if (wanted === undefined) {
+    const unmet = wishes.find((wish) => wish.language === language && !isMet(wish, workers));
+    const notices =
+      unmet === undefined
+        ? []
+        : [`${describeWish(unmet)}, which is too old to download; ${workersOwn(unmet, workers)}`];
+    return { ...planned, notices, downloads: await buildDownloads(planned, wishes, workers) };
+  }
+  const asked = describeWish(wanted.wish);
+  const { deployed } = request;
+  // A revision of an earlier release stores no kind.
+  const isRunning =
+    deployed !== undefined &&
+    deployed.runtime !== 'image' &&
+    deployed.hasOwnInterpreter !== true &&
+    (deployed.kind === undefined || deployed.passedWish === asked);
+  const kept = isRunning ? await unlessRefused(plainPlan(project)) : undefined;
+  if (kept !== undefined) {
+    const notice = `${asked}, but ${workersOwn(wanted.wish, workers)}, as before; to switch, deploy once with --kind auto`;
+    return { ...kept, notices: [notice], passedWish: asked };
+  }
+  const installed = await (language === 'Node'
+    ? withNodePackages(planned)
+    : withPythonPackages(planned, project));
+  if (installed === undefined) {
+    const notice = `warning: ${asked}, but ${workersOwn(wanted.wish, workers)}, because the project does not list its packages; add a requirements.txt`;
+    return { ...(await plainPlan(project)), notices: [notice] };
+  }
+  const others = await buildDownloads(
+    installed,
+    wishes.filter((wish) => wish.language !== language),
+    workers,
+  );
+  return { ...installed, downloads: [{ ...wanted, isShipped: true }, ...others] };
+}
+
+export function describeDownload({ wish, version, isShipped }: Download): string {
+  return `${wish.language} ${version}, ${isShipped ? 'which the workers lack' : 'for the build only'}; ${describeWish(wish)}`;
+}
+
+export async function plainPlan(project: Project): Promise<Planned> {
+  return { project, plan: await projectPlan(project), downloads: [], notices: [] };
+}
+
+/** @returns undefined instead of an `invalid-argument` */
+export function unlessRefused<T>(work: Promise<T>): Promise<T | undefined> {
+  return work.catch((error: unknown) => {
+    if (isBatonError(error, 'invalid-argument')) return undefined;
+    throw error;
+  });
+}
+
+export function workersOwn({ language }: Wish, { node, pythons }: Machine): string {
+  return `it runs with the workers’ ${language === 'Node' ? `Node ${node}` : `Python ${pythons[0] ?? ''}`.trim()}`;
+}
+
+function isMet(wish: Wish, { node, pythons }: Machine): boolean {
+  return wish.language === 'Node' ? isMetByNode(wish, node) : pythons.some((one) => isMetByPython(wish, one));
+}
+
+/** At most one for each language: for the first wish that the machine does not meet, in the version that is closest to the workers'. */
+function downloadsFor(wishes: readonly Wish[], machine: Machine, workers: Machine): readonly Download[] {
+  const all = wishes
+    .filter((wish) => !isMet(wish, machine))
+    .flatMap((wish): readonly Download[] => {
+      if (wish.language === 'Node') {
+        const node = closestNode(wish, workers.node);
+        return node === undefined
+          ? []
+          : [{ wish, version: String(node.major), range: node.range, isShipped: false }];
+      }
+      const version =
+        workers.pythons.find((one) => isMetByPython(wish, one)) ?? closestPython(wish, workers.pythons[0]);
+      return version === undefined ? [] : [{ wish, version, range: wish.range, isShipped: false }];
+    });
+  return all.filter((one, i) => all.findIndex(({ wish }) => wish.language === one.wish.language) === i);
+}
+
+function including(workers: Machine, downloads: readonly Download[]): Machine {
+  const versionOf = (language: Language): string | undefined =>
+    downloads.find(({ wish }) => wish.language === language)?.version;
+  const python = versionOf('Python');
+  return {
+    ...workers,
+    node: versionOf('Node') ?? workers.node,
+    pythons: python === undefined ? workers.pythons : [python],
+  };
+}
+
+/** The interpreters that the build needs, and that this machine lacks. */
+async function buildDownloads(
+  { plan }: Planned,
+  wishes: readonly Wish[],
+  workers: Machine,
+): Promise<readonly Download[]> {
+  const used = wishes.filter(
+    ({ language }) =>
+      installs(plan, language) ||
+      (language === 'Node' && plan.steps.build.some(({ shown }) => NAMES_NODE.test(shown))),
+  );
+  return used.length === 0 ? [] : downloadsFor(used, await thisMachine(), workers);
+}
+
+function installs({ steps }: ProjectPlan, language: Language): boolean {
+  const manifests = language === 'Node' ? ['package.json'] : PYTHON_MANIFESTS;
+  return hasSteps(steps) && steps.inputs.some((file) => manifests.includes(basename(file)));
+}
+
+/** Undefined: the function needs neither interpreter, or none of the project's code runs in Node. */
+function languageOf({ project, plan }: Planned): Language | undefined {
+  const { output, start, kind } = plan;
+  if (kind === 'site' || kind === 'worker' || kind === 'go' || kind === 'dockerfile') return undefined;
+  if (installs(plan, 'Python') || output.type === 'python' || output.type === 'functions-framework')
+    return 'Python';
+  if (output.type === 'lambda')
+    return isPython(findHandler(project.directory, output.handler)?.file ?? '') ? 'Python' : 'Node';
+  if (output.type === 'module' || output.type === 'framework') return 'Node';
+  if (NAMES_PYTHON.test(start)) return 'Python';
+  // A script, or a program among the packages, may start Node.
+  return NAMES_NODE.test(start) || (output.type !== 'command' && project.has('package.json'))
+    ? 'Node'
+    : undefined;
+}
+
+/** Addons that were compiled for another Node are installed again. */
+async function withNodePackages(planned: Planned): Promise<Planned> {
+  const { project, plan } = planned;
+  if (installs(plan, 'Node')) return planned;
+  const loadable = project.surroundings().then((surroundings) => {
+    demandLoadableAddons(project.shown, project.directory, surroundings);
+    return planned;
+  });
+  return (await unlessRefused(loadable)) ?? builtPlan(project);
+}
+
+/**
+ * A downloaded Python has neither this machine's packages nor those of the project's environment.
+ * @returns undefined if the project needs packages that it does not list
+ */
+async function withPythonPackages(planned: Planned, original: Project): Promise<Planned | undefined> {
+  const { project, plan } = planned;
+  const needsNone = (): boolean =>
+    pythonEnvironment(project.directory) === undefined && !usesHostPackages(project.directory, plan.start);
+  if (installs(plan, 'Python')) {
+    // A directory whose missing imports are optional runs as it is.
+    const plain = await unlessRefused(plainPlan(original));
+    return plain !== undefined && !hasSteps(plain.plan.steps) && needsNone()
+      ? { ...plain, project }
+      : planned;
+  }
+  const built = await builtPlan(project);
+  if (installs(built.plan, 'Python')) return built;
+  return needsNone() ? planned : undefined;
+}
+
+function builtPlan(project: Project): Promise<Planned> {
+  return plainPlan(project.with({ build: project.request.build ?? true }));
+}

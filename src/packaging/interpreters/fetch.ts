@@ -1,0 +1,92 @@
+/** Downloads the interpreters of a plan. If one cannot be had, a project that runs with the workers' own is planned for that. */
+import { BatonError, isBatonError } from '../../lib/errors.ts';
+import { OWN_PLATFORM } from '../../os/machine.ts';
+import { toolShell, type BuildOptions } from '../builds/build.ts';
+import { hasSteps } from '../builds/step.ts';
+import type { Project } from '../kinds/project.ts';
+import { plainPlan, unlessRefused, workersOwn, type Download, type Planned } from './choice.ts';
+import { nodeHome, nodeRelease } from './node-download.ts';
+import { pythonBuild } from './python-download.ts';
+import { describeWish, lastPatch, type Interpreter } from './wishes.ts';
+
+const MIRRORS = { Node: 'NODEJS_ORG_MIRROR', Python: 'UV_PYTHON_INSTALL_MIRROR' } as const;
+
+type Progress = Pick<BuildOptions, 'onLine' | 'onWork'>;
+
+export interface Fetched extends Planned {
+  /** For the workers' platform. */
+  readonly shipped?: Interpreter | undefined;
+}
+
+/** @param original the project with the workers as they are @throws BatonError `invalid-argument`, `damaged` */
+export async function fetchInterpreters(
+  original: Project,
+  planned: Planned,
+  progress: Progress,
+): Promise<Fetched> {
+  if (planned.downloads.length === 0) return planned;
+  const interpreters: Interpreter[] = [];
+  let shipped: Interpreter | undefined;
+  for (const download of planned.downloads) {
+    const { wish, isShipped } = download;
+    try {
+      const { own, ofWorkers } = await fetchOne(planned, download, progress);
+      if (own !== undefined) interpreters.push(own);
+      if (isShipped) shipped = ofWorkers;
+    } catch (error) {
+      if (!isBatonError(error, 'unavailable')) throw error;
+      const failure = `${describeWish(wish)}, which could not be downloaded (${error.message})`;
+      if (isShipped) return withoutDownload(original, download, failure, error.hint);
+      progress.onLine(`warning: ${failure}; the build runs with this machine’s ${wish.language}`);
+    }
+  }
+  return { ...planned, project: planned.project.with({}, { interpreters }), shipped };
+}
+
+/** The build needs the interpreter for this machine, and the artifact needs it for the workers. */
+async function fetchOne(
+  { project, plan }: Planned,
+  { wish, version, range, isShipped }: Download,
+  progress: Progress,
+): Promise<{ own: Interpreter | undefined; ofWorkers: Interpreter }> {
+  const surroundings = await project.surroundings();
+  const platform = isShipped ? surroundings.workers.platform : OWN_PLATFORM;
+  progress.onWork(`fetching ${wish.language} ${version}`);
+  if (wish.language === 'Node') {
+    const release = await nodeRelease(Number(version), range);
+    const of = async (one: string): Promise<Interpreter> => ({
+      wish,
+      release,
+      home: await nodeHome(release, one, progress.onLine),
+    });
+    return { ofWorkers: await of(platform), own: hasSteps(plan.steps) ? await of(OWN_PLATFORM) : undefined };
+  }
+  const shell = toolShell(surroundings, progress);
+  const requests = [lastPatch(wish, version), version].filter((one) => one !== undefined);
+  const own = await pythonBuild(requests, OWN_PLATFORM, shell);
+  return {
+    own: { wish, ...own },
+    ofWorkers: { wish, ...(await pythonBuild(requests, platform, shell, own)) },
+  };
+}
+
+/** A function that has its own interpreter never goes back to the workers'. */
+async function withoutDownload(
+  project: Project,
+  { wish }: Download,
+  failure: string,
+  fix?: string,
+): Promise<Fetched> {
+  const hasDockerfile = project.has('Dockerfile') || project.has('Containerfile');
+  const mirror = `${fix ?? `set ${MIRRORS[wish.language]} to a mirror`}, or install that ${wish.language} on the workers`;
+  const hint = hasDockerfile ? `add --dockerfile to build the project’s Dockerfile, ${mirror}` : mirror;
+  const { deployed } = project.request;
+  const plain = deployed?.hasOwnInterpreter === true ? undefined : await unlessRefused(plainPlan(project));
+  if (plain === undefined)
+    throw new BatonError('invalid-argument', `${project.shown}: ${failure}`, {
+      fields: { path: 'path' },
+      hint: `${hint}; if it runs as it is, add --no-build`,
+    });
+  const { workers } = await project.surroundings();
+  return { ...plain, notices: [`warning: ${failure}, so ${workersOwn(wish, workers)}; ${hint}`] };
+}

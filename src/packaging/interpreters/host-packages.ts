@@ -1,0 +1,20 @@
+/** Finds out whether Python code depends on packages that are installed on this machine. */
+import { spawnSync } from 'node:child_process';
+import { relative } from 'node:path';
+import { entriesOf, ownFiles } from '../files/own-files.ts';
+import { isForDevelopment, isPython } from '../files/references.ts';
+import { PythonModules } from '../python/probe.ts';
+
+/** Whether the code or its command names a package of this machine's `python3`. */
+export function usesHostPackages(directory: string, start: string): boolean {
+  const files = ownFiles(directory)
+    .files.filter(isPython)
+    .map((file) => relative(directory, file))
+    .filter((file) => !isForDevelopment(file));
+  const modules = new PythonModules(directory, files);
+  const imports = files.flatMap((file) => modules.get(file)?.requiredImports ?? []);
+  const names = new Set([...imports.map((name) => name.replace(/\..*/, '')), ...start.split(/\s+/)]);
+  const { stdout } = spawnSync('python3', ['-m', 'site'], { cwd: '/', encoding: 'utf8' });
+  const sites = (stdout ?? '').match(/(?<=')[^'\n]+-packages(?=')/g) ?? [];
+  return sites.flatMap(entriesOf).some(({ name }) => names.has(name.replace(/\..*/, '')));
+}

@@ -1,0 +1,148 @@
+/** Downloads Node's official builds into the build cache. The layout of a mirror is that of https://nodejs.org/dist/. */
+import { createHash } from 'node:crypto';
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import semver from 'semver';
+import { extract } from 'tar';
+import { z } from 'zod';
+import { BatonError, explain } from '../../lib/errors.ts';
+import { CacheEntry } from '../builds/cache.ts';
+import { statOf } from '../files/source.ts';
+
+/** Those of node-gyp, nvm, fnm and n. */
+const MIRROR_VARIABLES = [
+  'NODEJS_ORG_MIRROR',
+  'NVM_NODEJS_ORG_MIRROR',
+  'FNM_NODE_DIST_MIRROR',
+  'N_NODE_MIRROR',
+  'NODE_MIRROR',
+];
+const INDEX_LIFE_MS = 86_400_000;
+const SILENCE_MS = 30_000;
+/** An archive has about 55 MiB. */
+const MAX_BYTES = 268_435_456;
+const MAX_REDIRECTS = 5;
+const indexSchema = z.array(z.object({ version: z.string() }));
+
+/**
+ * @returns the newest release of a major version within a range, such as `22.12.0`
+ * @throws BatonError `unavailable`
+ */
+export async function nodeRelease(major: number, range: string): Promise<string> {
+  const exact = semver.valid(range);
+  if (exact !== null) return exact;
+  const file = join(new CacheEntry('node-releases', mirror().href).path, 'releases');
+  const newest = (): string | null => {
+    const releases = existsSync(file) ? readFileSync(file, 'utf8').split('\n') : [];
+    return semver.maxSatisfying(
+      releases.filter((one) => one.startsWith(`${major}.`)),
+      range,
+    );
+  };
+  if (newest() === null || Date.now() - (statOf(file)?.mtimeMs ?? 0) > INDEX_LIFE_MS)
+    try {
+      writeFileSync(file, (await listedReleases()).join('\n'));
+    } catch (error) {
+      // Without a network, an old list will do.
+      if (newest() === null) throw error;
+    }
+  const release = newest();
+  if (release === null)
+    throw new BatonError('unavailable', `${shownUrl('index.json')} lists no such release`);
+  return release;
+}
+
+async function listedReleases(): Promise<readonly string[]> {
+  const index = String(await download('index.json'));
+  try {
+    return indexSchema.parse(JSON.parse(index)).flatMap(({ version }) => semver.valid(version) ?? []);
+  } catch {
+    throw new BatonError('unavailable', `${shownUrl('index.json')} is not a list of releases`);
+  }
+}
+
+/**
+ * @param platform such as `linux/amd64`
+ * @returns the directory with its `bin`
+ * @throws BatonError `unavailable`; `damaged` if the checksum differs
+ */
+export function nodeHome(release: string, platform: string, notify: (line: string) => void): Promise<string> {
+  const [system, architecture] = platform.replace('amd64', 'x64').split('/');
+  const name = `node-v${release}-${system}-${architecture}`;
+  const entry = new CacheEntry(name, '');
+  const home = join(entry.path, 'node');
+  return entry.exclusively(async () => {
+    if (entry.state.installed !== undefined && existsSync(join(home, 'bin/node'))) return home;
+    entry.state = {};
+    notify(`downloading Node ${release} for ${platform}`);
+    const path = `v${release}/${name}.tar.gz`;
+    const sums = String(await download(`v${release}/SHASUMS256.txt`));
+    const [expected] =
+      sums
+        .split('\n')
+        .map((line) => line.trim().split(/\s+/))
+        .find(([, file]) => file === `${name}.tar.gz`) ?? [];
+    if (expected === undefined)
+      throw new BatonError('unavailable', `Node ${release} has no build for ${platform}`);
+    const archive = await download(path);
+    if (createHash('sha256').update(archive).digest('hex') !== expected)
+      throw new BatonError('damaged', `${shownUrl(path)} does not match its checksum in SHASUMS256.txt`, {
+        hint: 'deploy again, or set NODEJS_ORG_MIRROR to another mirror',
+      });
+    const file = join(entry.path, 'node.tar.gz');
+    writeFileSync(file, archive);
+    rmSync(home, { recursive: true, force: true });
+    mkdirSync(home);
+    await extract({ file, cwd: home, strip: 1, strict: true, preserveOwner: false });
+    rmSync(file);
+    entry.state = { installed: expected };
+    return home;
+  });
+}
+
+/** @throws BatonError `invalid-argument` that names the variable */
+function mirror(): URL {
+  const name = MIRROR_VARIABLES.find((one) => process.env[one]);
+  const base = name === undefined ? 'https://nodejs.org/dist' : String(process.env[name]);
+  if (/^(?:https?|file):/.test(base) && URL.canParse(base)) return new URL(base.replace(/\/*$/, '/'));
+  throw new BatonError('invalid-argument', `${name}: not the URL of a mirror`, {
+    hint: 'write it like https://mirror.example/node/dist',
+  });
+}
+
+/** Without a password. */
+function shownUrl(path: string): string {
+  const { protocol, host, pathname } = new URL(path, mirror());
+  return `${protocol}//${host}${pathname}`;
+}
+
+/** Follows `HTTPS_PROXY` and `NO_PROXY`, which Node's own `fetch` ignores. @throws BatonError `unavailable` */
+async function download(path: string): Promise<Buffer> {
+  const url = new URL(path, mirror());
+  try {
+    if (url.protocol === 'file:') return readFileSync(url);
+    const { EnvHttpProxyAgent, interceptors, request } = await import('undici');
+    const agent = new EnvHttpProxyAgent({
+      headersTimeout: SILENCE_MS,
+      bodyTimeout: SILENCE_MS,
+      maxResponseSize: MAX_BYTES,
+    });
+    const login = Buffer.from(decodeURIComponent(`${url.username}:${url.password}`)).toString('base64');
+    try {
+      const { statusCode, body } = await request(shownUrl(path), {
+        dispatcher: agent.compose(interceptors.redirect({ maxRedirections: MAX_REDIRECTS })),
+        headers: url.username === '' ? {} : { authorization: `Basic ${login}` },
+        // undici 7 fails an assertion if the server closes the connection while a body is paused.
+        highWaterMark: MAX_BYTES,
+      });
+      if (statusCode === 200) return Buffer.from(await body.arrayBuffer());
+      await body.dump();
+      throw new Error(`status ${statusCode}`);
+    } finally {
+      await agent.destroy();
+    }
+  } catch (error) {
+    const cause = explain(error) || (error as NodeJS.ErrnoException).code;
+    throw new BatonError('unavailable', `${shownUrl(path)}: ${cause}`);
+  }
+}

@@ -1,0 +1,110 @@
+/** Has uv download a Python into the build cache: https://docs.astral.sh/uv/concepts/python-versions/#managed-python-distributions */
+import { existsSync, mkdirSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { BatonError, isBatonError } from '../../lib/errors.ts';
+import { OWN_PLATFORM } from '../../os/machine.ts';
+import { CacheEntry } from '../builds/cache.ts';
+import type { WorkCopy } from '../builds/step.ts';
+import { toolPath, UV } from '../builds/tools.ts';
+import { entriesOf } from '../files/own-files.ts';
+
+const UV_SYSTEMS: Readonly<Record<string, string>> = { linux: 'linux-ARCH-gnu', darwin: 'macos-ARCH-none' };
+const UV_ARCHITECTURES: Readonly<Record<string, string>> = { amd64: 'x86_64', arm64: 'aarch64' };
+/** Parts of the standard library that a server does not load. */
+export const UNUSED_MODULES = 'test|idlelib|tkinter|turtledemo|lib2to3|ensurepip|site-packages|config-3[^/]+';
+
+export interface PythonBuild {
+  /** The directory with its `bin`. */
+  readonly home: string;
+  /** Such as `3.12.8`. */
+  readonly release: string;
+}
+
+/**
+ * @param requests such as `3.12.1` and `3.12`; the first that uv knows is taken
+ * @param runner the same version for this machine, unless `platform` is this machine's
+ * @throws BatonError `unavailable`; `damaged` if the checksum differs
+ */
+export function pythonBuild(
+  requests: readonly string[],
+  platform: string,
+  shell: WorkCopy,
+  runner?: PythonBuild,
+): Promise<PythonBuild> {
+  const entry = new CacheEntry(`python-${requests[0]}`, platform);
+  const directory = join(entry.path, 'python');
+  // uv also makes a link that is named for the minor version.
+  const installed = (): PythonBuild => {
+    const name =
+      entriesOf(directory).find((one) => one.isDirectory() && one.name.startsWith('cpython-'))?.name ?? '';
+    return { home: join(directory, name), release: name.split('-')[1] ?? '' };
+  };
+  return entry.exclusively(async () => {
+    if (entry.state.installed !== undefined && existsSync(join(installed().home, 'bin/python3')))
+      return installed();
+    entry.state = {};
+    rmSync(directory, { recursive: true, force: true });
+    mkdirSync(directory);
+    shell.notify(`downloading Python ${requests[0]} for ${platform}`);
+    try {
+      await install(requests, platform, directory, shell);
+      // Without bytecode, each cold start would compile the standard library again.
+      const { home } = installed();
+      const python = join((platform === OWN_PLATFORM ? home : runner?.home) ?? home, 'bin/python3');
+      const skipped = `/python3\\.\\d+/(${UNUSED_MODULES})/`;
+      const library = join(home, 'lib', `python${/^3\.\d+/.exec(installed().release)?.[0]}`);
+      await shell.run([python, '-I', '-m', 'compileall', '-q', '-j', '0', '-x', skipped, library]);
+    } catch (error) {
+      throw isBatonError(error, 'invalid-argument') ? downloadError(error) : error;
+    }
+    entry.state = { installed: installed().release };
+    return installed();
+  });
+}
+
+async function install(
+  [request, ...others]: readonly string[],
+  platform: string,
+  directory: string,
+  shell: WorkCopy,
+): Promise<void> {
+  const [system = '', architecture = ''] = platform.split('/');
+  const target = (UV_SYSTEMS[system] ?? system).replace(
+    'ARCH',
+    UV_ARCHITECTURES[architecture] ?? architecture,
+  );
+  const uv = await toolPath(UV, shell).catch((error: unknown) => {
+    if (!isBatonError(error, 'invalid-argument')) throw error;
+    throw new BatonError('unavailable', 'uv is missing, and pip could not install it', {
+      hint: 'install uv',
+    });
+  });
+  try {
+    await shell.run([
+      uv,
+      'python',
+      'install',
+      '--no-bin',
+      '--install-dir',
+      directory,
+      `cpython-${request}-${target}`,
+    ]);
+  } catch (error) {
+    const isUnknown = isBatonError(error) && String(error.fields['log']).includes('No download found');
+    if (!isUnknown || others.length === 0) throw error;
+    await install(others, platform, directory, shell);
+  }
+}
+
+/** The last line of uv's output has the innermost cause. */
+function downloadError({ message, fields }: BatonError): BatonError {
+  const log = String(fields['log'] ?? '');
+  if (/hash mismatch/i.test(log))
+    return new BatonError('damaged', 'the download of Python does not match its checksum', {
+      fields,
+      hint: 'deploy again, or set UV_PYTHON_INSTALL_MIRROR to another mirror',
+    });
+  const lines = log.split('\n').filter((line) => !/^\s*hint:/.test(line));
+  const cause = lines.at(-1)?.replace(/^\s*(?:error|cause|Caused by):\s*/i, '');
+  return new BatonError('unavailable', cause || message);
+}

@@ -1,0 +1,11 @@
+/** The functions of npm's range parser that are used here. The package has no types. */
+declare module 'semver' {
+  const semver: {
+    /** @returns null unless it is an exact version */
+    valid(version: string): string | null;
+    validRange(range: string): string | null;
+    intersects(one: string, other: string): boolean;
+    maxSatisfying(versions: readonly string[], range: string): string | null;
+  };
+  export default semver;
+}

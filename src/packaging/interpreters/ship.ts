@@ -1,0 +1,56 @@
+/** Adds a downloaded interpreter to an artifact, and starts the function with it. */
+import { basename, join, relative } from 'node:path';
+import { INTERPRETER_DIRECTORY } from '../../lib/formats.ts';
+import { bytesOf, type Entry } from '../artifact/archive.ts';
+import type { Plan } from '../artifact/plan.ts';
+import { demandWithinLimits } from '../artifact/sizes.ts';
+import { Tree } from '../artifact/tree.ts';
+import { shellWord } from '../files/source.ts';
+import { UNUSED_MODULES } from './python-download.ts';
+import { describeWish, type Interpreter, type Language } from './wishes.ts';
+
+const MIB = 1_048_576;
+/** The paths that a running program needs. The workers' npm runs with the shipped Node. */
+const NEEDED: Readonly<Record<Language, RegExp>> = {
+  Node: /^(?:bin|bin\/node|LICENSE)$/,
+  Python: new RegExp(
+    `^(?:bin|bin/python[\\d.]*|lib|lib/[^/]+\\.(?:so[\\d.]*|dylib)|lib/python3\\.\\d+(?:/(?!(?:${UNUSED_MODULES})$).*)?)$`,
+  ),
+};
+
+/**
+ * The interpreter is first on the PATH, so child processes get it too.
+ * @param isInPlace the function runs on this machine, with the interpreter in the cache
+ * @throws BatonError `too-large`
+ */
+export function withInterpreter(
+  shown: string,
+  plan: Plan,
+  interpreter: Interpreter,
+  isInPlace: boolean,
+): Plan {
+  const { wish, release, home } = interpreter;
+  const own = isInPlace ? [] : entriesOf(interpreter);
+  const entries = [...plan.entries, ...own];
+  demandWithinLimits(shown, '/', new Map(entries.map((entry) => [join('/', entry.path), entry])));
+  const mebibytes = Math.ceil(own.reduce((sum, entry) => sum + bytesOf(entry), 0) / MIB);
+  const size = isInPlace ? '' : `, which adds ${mebibytes} MiB to the artifact`;
+  const notices = [
+    `${describeWish(wish)}, so it runs with ${wish.language} ${release}${size}`,
+    ...plan.notices,
+  ];
+  const bin = join(isInPlace ? home : INTERPRETER_DIRECTORY, 'bin');
+  if (plan.runtime === 'javascript') return { ...plan, entries, notices, interpreter: join(bin, 'node') };
+  const path = isInPlace ? shellWord(bin) : `"$PWD/${bin}"`;
+  const command = ['sh', '-c', `PATH=${path}:"$PATH"; export PATH; exec "$@"`, 'sh', ...plan.command];
+  return { ...plan, entries, notices, command };
+}
+
+function entriesOf({ wish, home }: Interpreter): readonly Entry[] {
+  const tree = new Tree(basename(home), home);
+  tree.add(home, { filter: (place) => NEEDED[wish.language].test(relative(home, place)), isLenient: true });
+  return [
+    { kind: 'directory', path: INTERPRETER_DIRECTORY },
+    ...tree.entries().map((entry) => ({ ...entry, path: join(INTERPRETER_DIRECTORY, entry.path) })),
+  ];
+}

@@ -1,0 +1,205 @@
+/** The versions of Node and Python that a project asks for, and the release that comes closest to a machine's. */
+import { dirname, join, relative } from 'node:path';
+import semver from 'semver';
+import { parse } from 'smol-toml';
+import { readSourceText } from '../../config/text.ts';
+import { isMap } from '../../lib/objects.ts';
+import { ancestorsOf, contains } from '../files/left-out.ts';
+import { projectRoot, workspaceOf } from '../files/project-root.ts';
+import { invalidPath, statOf } from '../files/source.ts';
+import { manifestOf } from '../node/installed-packages.ts';
+
+export type Language = 'Node' | 'Python';
+
+export interface Wish {
+  readonly language: Language;
+  /** The file that has it, from the project's directory. */
+  readonly file: string;
+  /** As it is written there. */
+  readonly text: string;
+  /** In npm's syntax, also for Python. */
+  readonly range: string;
+  /** Python: versions that the range excludes with `!=`. */
+  readonly excluded?: readonly string[];
+}
+
+/** A downloaded interpreter. */
+export interface Interpreter {
+  readonly wish: Wish;
+  /** Such as `22.12.0`. */
+  readonly release: string;
+  /** Its directory in the build cache, with `bin`. */
+  readonly home: string;
+}
+
+/** baton's runtime for handlers needs it. */
+const OLDEST_NODE = '^20.19';
+const OLDEST_NODE_MAJOR = 20;
+/** uv has no older one. */
+const OLDEST_PYTHON_MINOR = 8;
+const NEWEST = 99;
+/** The initials of the names of Node's long-term releases, from version 4 on: https://github.com/nodejs/Release/blob/main/CODENAMES.md */
+const LTS_INITIALS = 'abcdefghijkl';
+const PYTHON_PIN = /^(?:c?python[-@]?)?(3\.\d+(?:\.\d+)?)(?![\d.])/;
+
+export function describeWish({ file, language, text }: Wish): string {
+  return `${file} asks for ${language} ${text}`;
+}
+
+/** The wish of a version manager's file, and that of `engines`. If they contradict each other, only `engines` counts. */
+export function nodeWishes(directory: string): readonly Wish[] {
+  const root = projectRoot(directory);
+  const above = ancestorsOf(dirname(directory)).filter((at) => contains(root, at));
+  const file = [directory, ...above]
+    .flatMap((at) => ['.nvmrc', '.node-version'].map((name) => join(at, name)))
+    .find((path) => firstLine(path) !== '');
+  const pin = file === undefined ? undefined : nodeWish(relative(directory, file), firstLine(file));
+  const engines = [directory, workspaceOf(directory) ?? directory]
+    .map((at) =>
+      nodeWish(relative(directory, join(at, 'package.json')), valueAt(manifestOf(at), 'engines', 'node')),
+    )
+    .find((wish) => wish !== undefined);
+  const agrees = pin === undefined || engines === undefined || semver.intersects(pin.range, engines.range);
+  return [agrees ? pin : undefined, engines].filter((wish) => wish !== undefined);
+}
+
+/** `node`, `lts/*` and `system` name no version, so any Node will do. */
+function nodeWish(file: string, text: unknown): Wish | undefined {
+  if (typeof text !== 'string') return undefined;
+  const initial = LTS_INITIALS.indexOf(/^lts[/-]([a-z])/i.exec(text)?.[1]?.toLowerCase() ?? '?');
+  const range = semver.validRange(initial < 0 ? text : String(4 + 2 * initial));
+  return range === null ? undefined : { language: 'Node', file, text, range };
+}
+
+/** A later release of the same major version counts too. @param version such as `20.19.0` */
+export function isMetByNode({ range }: Wish, version: string): boolean {
+  return semver.intersects(range, `>=${Number.parseInt(version, 10)}.0.0 <=${version}`);
+}
+
+/**
+ * Even major versions come first, because they have long-term support.
+ * @returns the major version, and the range of its releases that fit; undefined if all are too old
+ */
+export function closestNode({ range }: Wish, to: string): { major: number; range: string } | undefined {
+  const majors = byDistance(OLDEST_NODE_MAJOR, Number.parseInt(to, 10)).filter((one) =>
+    semver.intersects(range, String(one)),
+  );
+  const major = majors.find((one) => one % 2 === 0) ?? majors[0];
+  if (major === undefined) return undefined;
+  const isTooOld = major === OLDEST_NODE_MAJOR && !semver.intersects(range, OLDEST_NODE);
+  return { major, range: isTooOld ? OLDEST_NODE : range };
+}
+
+export function pythonWish(directory: string): Wish | undefined {
+  const [project, pipfile] = ['pyproject.toml', 'Pipfile'].map((name) => tomlOf(join(directory, name)));
+  const pins = [
+    ['.python-version', firstLine(join(directory, '.python-version'))],
+    ['runtime.txt', firstLine(join(directory, 'runtime.txt'))],
+    [
+      'Pipfile',
+      valueAt(pipfile, 'requires', 'python_full_version') ?? valueAt(pipfile, 'requires', 'python_version'),
+    ],
+  ] as const;
+  for (const [file, line] of pins) {
+    const text = PYTHON_PIN.exec(String(line))?.[1];
+    if (text !== undefined) return { language: 'Python', file, text, range: text };
+  }
+  const text =
+    valueAt(project, 'project', 'requires-python') ??
+    valueAt(project, 'tool', 'poetry', 'dependencies', 'python');
+  if (typeof text !== 'string') return undefined;
+  const range = semver.validRange(npmRange(text));
+  const excluded = [...text.matchAll(/!=\s*(3\.\d+)\.\*/g)].map(([, version = '']) => version);
+  return range === null ? undefined : { language: 'Python', file: 'pyproject.toml', text, range, excluded };
+}
+
+/** Poetry's `^`, `~` and `||` are npm's already. The others: https://packaging.python.org/en/latest/specifications/version-specifiers/ */
+function npmRange(specifiers: string): string {
+  return specifiers
+    .replaceAll(/!=\s*[\w.*]+/g, '')
+    .replaceAll(/(?<=\d)(?:a|b|rc|\.dev)\d*/g, '')
+    .replaceAll(/~=\s*(\d+\.\d+)(\.\d+)?/g, (_all, minor: string, patch?: string) =>
+      patch === undefined ? `^${minor}` : `~${minor}${patch}`,
+    )
+    .replaceAll(/>\s*(\d+\.\d+)(?![\d.])/g, '>$1.0')
+    .replaceAll(/=+/g, '=')
+    .replaceAll(',', ' ');
+}
+
+/** Workers report no patch level, so any counts. @param version such as `3.12` */
+export function isMetByPython({ range, excluded = [] }: Wish, version: string): boolean {
+  return semver.intersects(range, version) && !excluded.includes(version);
+}
+
+/** @returns such as `3.12`; undefined if all that fit are too old */
+export function closestPython(wish: Wish, to: string | undefined): string | undefined {
+  return byDistance(OLDEST_PYTHON_MINOR, minorOf(to ?? '3.12'))
+    .map((minor) => `3.${minor}`)
+    .find((version) => isMetByPython(wish, version));
+}
+
+/** The last patch release of a version that the wish allows. Undefined: it allows the newest. */
+export function lastPatch({ range }: Wish, version: string): string | undefined {
+  const patches = Array.from({ length: NEWEST + 1 }, (_, patch) => `${version}.${patch}`);
+  const last = semver.maxSatisfying(patches, range) ?? undefined;
+  return last === patches.at(-1) ? undefined : last;
+}
+
+/**
+ * The workers' usual version if the project allows it, then another that it allows, and else the next newer one, with a note.
+ * @param available such as `3.11`; the usual one first
+ * @throws BatonError `invalid-argument` if all are older than the project's
+ */
+export function pythonVersion(
+  shown: string,
+  directory: string,
+  available: readonly string[],
+): { readonly version: string; readonly note: string | undefined } {
+  const wish = pythonWish(directory);
+  const ordered = [
+    ...available.slice(0, 1),
+    ...available.slice(1).sort((one, other) => minorOf(one) - minorOf(other)),
+  ];
+  const fitting = ordered.find((one) => wish === undefined || isMetByPython(wish, one));
+  if (fitting !== undefined) return { version: fitting, note: undefined };
+  const newer = ordered.find((one) => semver.intersects(wish?.range ?? '*', `<${one}`));
+  if (wish !== undefined && newer !== undefined)
+    return { version: newer, note: `${describeWish(wish)}, which the workers lack` };
+  throw invalidPath(
+    `${shown}: ${wish === undefined ? 'this project needs Python' : describeWish(wish)}, and the workers have ${available.join(', ') || 'none'}`,
+    'name a version such as 3.13 in .python-version, or put python3 on the workers’ PATH and restart them',
+  );
+}
+
+function minorOf(version: string): number {
+  return Number(version.split('.')[1]);
+}
+
+/** The numbers from `own` upwards, and then those below it, down to `lowest`. */
+function byDistance(lowest: number, own: number): readonly number[] {
+  const all = Array.from({ length: NEWEST + 1 - lowest }, (_, i) => lowest + i);
+  return [...all.filter((one) => one >= own), ...all.filter((one) => one < own).reverse()];
+}
+
+/** Without comments. Empty if there is no such file. */
+function firstLine(file: string): string {
+  const lines = textOf(file).split('\n');
+  return lines.map((line) => line.replace(/#.*/s, '').trim()).find(Boolean) ?? '';
+}
+
+/** The installation reports a file that does not parse. */
+function tomlOf(file: string): unknown {
+  try {
+    return parse(textOf(file));
+  } catch {
+    return undefined;
+  }
+}
+
+function textOf(file: string): string {
+  return statOf(file)?.isFile() === true ? readSourceText(file) : '';
+}
+
+function valueAt(value: unknown, ...keys: readonly string[]): unknown {
+  return keys.reduce((outer, key) => (isMap(outer) ? outer[key] : undefined), value);
+}
