@@ -14,6 +14,15 @@ const REST_MS = 1_000;
 const RESOURCES = { cpuMillis: 10, memoryMiB: 16 };
 /** The autoscaler stops a sandbox one or two seconds after its request. */
 const SHORT_LIVED = { stableWindowMs: 1_000, scaleToZeroGraceMs: 0 };
+/** A longer stream calls its functions again. */
+const CYCLE_S = 15;
+
+export interface Stream {
+  /** From each tick to its response; infinite if it failed. */
+  readonly waitedMs: readonly number[];
+  /** Requests that found a sandbox, and so measured no start. */
+  readonly warm: number;
+}
 
 export interface Burst {
   readonly target: 'node' | 'crun' | 'baton';
@@ -24,6 +33,9 @@ export interface Burst {
   /** Starts that timed out or failed, even if a second start then served the request. */
   readonly failedStarts: number;
 }
+
+/** A cold start has its stages in place of this one. */
+const WARM = /^server-timing: queue;dur=[\d.]+, function;/im;
 
 const isOk = (response: FirstBytes | undefined): response is FirstBytes =>
   response?.text.startsWith('HTTP/1.1 200') === true;
@@ -50,9 +62,9 @@ export class Bursts {
   }
 
   /** @param name of the cluster's directory */
-  static async open(bench: Bench, name: string, packaged: Packaged): Promise<Bursts> {
+  static async open(bench: Bench, name: string, packaged: Packaged, tls: boolean): Promise<Bursts> {
     const keys = { worker: { capacity: { sandboxes: 800 } } };
-    const cluster = await BenchCluster.open(bench, name, { ...JAILS, keys });
+    const cluster = await BenchCluster.open(bench, name, { ...JAILS, keys, tls });
     await cluster.upload(packaged);
     return new Bursts(cluster, packaged.keys);
   }
@@ -73,26 +85,31 @@ export class Bursts {
     return { target: 'baton', size, ...times, failedStarts };
   }
 
-  /**
-   * Calls another function at each tick of a schedule, while earlier sandboxes stop.
-   * @returns the time from each tick to its response; infinite if it failed
-   */
-  async stream(perSecond: number, seconds: number): Promise<readonly number[]> {
-    const names = await this.#register(perSecond * seconds, SHORT_LIVED);
+  /** Calls a function at zero at each tick of a schedule, while earlier sandboxes stop. */
+  async stream(perSecond: number, seconds: number, onMinute?: () => void): Promise<Stream> {
+    const names = await this.#register(perSecond * Math.min(seconds, CYCLE_S), SHORT_LIVED);
     const beganMs = performance.now();
     const waits: Promise<number>[] = [];
-    for (const [i, name] of names.entries()) {
+    let warm = 0;
+    const waitOf = async (name: string, dueMs: number): Promise<number> => {
+      const response = await this.#call(name);
+      if (!isOk(response)) return Number.POSITIVE_INFINITY;
+      if (WARM.test(response.text)) warm++;
+      return response.atMs - dueMs;
+    };
+    for (let i = 0; i < perSecond * seconds; i++) {
       const dueMs = beganMs + (i * 1_000) / perSecond;
       if (dueMs > performance.now()) await sleep(systemClock, dueMs - performance.now());
-      waits.push(
-        this.#call(name).then((response) =>
-          isOk(response) ? response.atMs - dueMs : Number.POSITIVE_INFINITY,
-        ),
-      );
+      waits.push(waitOf(names[i % names.length] ?? '', dueMs));
+      if ((i + 1) % (perSecond * 60) === 0) onMinute?.();
     }
     const waitedMs = await Promise.all(waits);
     await this.#remove(names);
-    return waitedMs;
+    return { waitedMs, warm };
+  }
+
+  get workerPid(): number {
+    return this.#cluster.runningPid(this.#cluster.ids('worker')[0] ?? '');
   }
 
   close(): Promise<void> {

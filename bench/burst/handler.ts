@@ -13,7 +13,12 @@ const GROWTH_PER_START = 1.11;
 
 export async function measureHandlers(bench: Bench, options: PartOptions): Promise<PartResult> {
   const { small, large } = options;
-  const baton = await Bursts.open(bench, 'handlers', (await javascriptIn(bench.directory)).packaged);
+  const baton = await Bursts.open(
+    bench,
+    'handlers',
+    (await javascriptIn(bench.directory)).packaged,
+    options.tls,
+  );
   bench.say('handlers: warming up');
   await baton.burst(small);
   const rounds = await Rounds.measure(bench, options, baton, (size) => nodeBurst(bench.directory, size));

@@ -22,13 +22,13 @@ interface StreamRow {
 }
 
 /** Raises the rate until it is not held, or lowers it until it is. */
-async function streams(bench: Bench, baton: Bursts, burstPerSecond: number): Promise<readonly StreamRow[]> {
+export async function streams(bench: Bench, baton: Bursts, first: number): Promise<readonly StreamRow[]> {
   const { seconds, p99Ms, step } = STREAM;
   const rows: StreamRow[] = [];
-  let perSecond = Math.max(1, Math.floor((burstPerSecond * FIRST_SHARE) / step)) * step;
+  let perSecond = Math.max(1, Math.floor(first / step)) * step;
   while (perSecond > 0 && new Set(rows.map(({ isHeld }) => isHeld)).size < 2) {
     bench.say(`${perSecond} starts a second`);
-    const waitedMs = await baton.stream(perSecond, seconds);
+    const { waitedMs } = await baton.stream(perSecond, seconds);
     const firstByteMs = distribution(waitedMs.filter(Number.isFinite));
     const failedRequests = waitedMs.length - firstByteMs.n;
     const isHeld = failedRequests === 0 && firstByteMs.p99 < p99Ms;
@@ -38,18 +38,22 @@ async function streams(bench: Bench, baton: Bursts, burstPerSecond: number): Pro
   return rows.toSorted((a, b) => a.perSecond - b.perSecond);
 }
 
+export function heldRate(rows: readonly StreamRow[]): number {
+  return rows.findLast(({ isHeld }) => isHeld)?.perSecond ?? 0;
+}
+
 export async function measureImages(bench: Bench, options: PartOptions): Promise<PartResult> {
   const { small, large } = options;
   demandPrograms('busybox', 'skopeo', 'umoci');
   const image = await imageIn(bench.directory);
-  const baton = await Bursts.open(bench, 'images', image.packaged);
+  const baton = await Bursts.open(bench, 'images', image.packaged, options.tls);
   bench.say('images: warming up');
   await baton.burst(large);
   const rounds = await Rounds.measure(bench, options, baton, (size) =>
     crunBurst(bench.directory, image, size),
   );
   const { cpuPerStartMs, lastMs } = rounds.row('baton', large);
-  const rates = await streams(bench, baton, (large * 1_000) / lastMs);
+  const rates = await streams(bench, baton, (FIRST_SHARE * large * 1_000) / lastMs);
   await baton.close();
   const checks = [
     {
@@ -64,7 +68,7 @@ export async function measureImages(bench: Bench, options: PartOptions): Promise
     },
     {
       name: `starts a second, held for ${STREAM.seconds} s`,
-      value: rates.findLast(({ isHeld }) => isHeld)?.perSecond ?? 0,
+      value: heldRate(rates),
       atLeast: WANTED.perSecond,
     },
   ];

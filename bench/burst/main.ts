@@ -1,7 +1,8 @@
 /**
- * `npm run bench:burst [-- --only image|handler|clones --small 60 --large 200 --rounds 3 --json FILE --svg FILE]`: functions at zero are called at
+ * `npm run bench:burst [-- --only image|handler|clones --small 60 --large 200 --rounds 3 --tls --json FILE --svg FILE]`: functions at zero are called at
  * once, on one worker with jails. Each part has its baseline in the same run. For clones, `--rates 40,55,70,85,100` are the steady rates
- * to try, and `--apps DIRECTORY` keeps the installed packages of their applications.
+ * to try, and `--apps DIRECTORY` keeps the installed packages of their applications. `--only lasting [--minutes 15]` starts and stops
+ * images for that long, and runs only if it is named.
  *
  * Exit code 1: a target is missed, or this host has no jails.
  *
@@ -15,16 +16,20 @@ import { count, flagsOf, resultFiles, runBench, writeJson } from '../lib/program
 import { measureClones } from './clones/run.ts';
 import { measureHandlers } from './handler.ts';
 import { measureImages } from './image.ts';
+import { measureLasting } from './lasting.ts';
 import { checkTable, holds, stacked, type Part, type PartResult } from './part.ts';
 
 const PARTS: Readonly<Record<string, Part>> = {
   image: measureImages,
   handler: measureHandlers,
   clones: measureClones,
+  lasting: measureLasting,
 };
 
 function chosenParts(only: string | undefined): readonly (readonly [string, Part])[] {
-  const chosen = Object.entries(PARTS).filter(([name]) => only === undefined || name === only);
+  const chosen = Object.entries(PARTS).filter(([name]) =>
+    only === undefined ? name !== 'lasting' : name === only,
+  );
   if (chosen.length > 0) return chosen;
   throw new BatonError('invalid-argument', `--only: there is no part ${JSON.stringify(only)}`, {
     hint: `choose one of ${Object.keys(PARTS).join(', ')}`,
@@ -38,6 +43,8 @@ await runBench('bench:burst', async (bench) => {
     large: { type: 'string', default: '200' },
     rounds: { type: 'string', default: '3' },
     rates: { type: 'string', default: '40,55,70,85,100' },
+    tls: { type: 'boolean', default: false },
+    minutes: { type: 'string', default: '15' },
     apps: { type: 'string' },
     json: { type: 'string' },
     svg: { type: 'string' },
@@ -46,6 +53,8 @@ await runBench('bench:burst', async (bench) => {
   const sizes = { small: count('small', flags.small), large: count('large', flags.large) };
   const rounds = count('rounds', flags.rounds);
   const rates = flags.rates.split(',').map((rate) => count('rates', rate));
+  const { apps, tls } = flags;
+  const minutes = count('minutes', flags.minutes);
   const { json, svg } = resultFiles(flags);
   const host = await examineHost({ runtime: 'crun' });
   if (!host.canIsolate) throw notIsolated(host);
@@ -53,7 +62,7 @@ await runBench('bench:burst', async (bench) => {
   const footnote = `${machine.cores} cores ${machine.cpu}, Node ${machine.node}; everything on one machine`;
   const results: (PartResult & { readonly part: string })[] = [];
   for (const [part, measure] of parts) {
-    const result = await measure(bench, { ...sizes, rounds, rates, apps: flags.apps, footnote });
+    const result = await measure(bench, { ...sizes, rounds, rates, apps, tls, minutes, footnote });
     process.stdout.write(`${part}\n${result.table}\n${checkTable(result.checks)}\n`);
     results.push({ part, ...result });
   }
@@ -61,7 +70,7 @@ await runBench('bench:burst', async (bench) => {
   const rows = results.flatMap(({ part, rows: own }) => own.map((row) => ({ part, ...row })));
   const checks = results.flatMap(({ part, checks: own }) => own.map((check) => ({ part, ...check })));
   const ok = checks.every(holds);
-  writeJson(json, { ok, checks, rows, rounds, loadAverage: loadAverage(), machine });
+  writeJson(json, { ok, checks, rows, rounds, tls, loadAverage: loadAverage(), machine });
   if (svg !== undefined) writeFileSync(svg, stacked(results.map((result) => result.svg)));
   return ok;
 });

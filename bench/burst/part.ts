@@ -11,6 +11,9 @@ export interface PartOptions {
   readonly rates: readonly number[];
   /** Where the applications of clones are installed. Undefined: in a temporary directory. */
   readonly apps: string | undefined;
+  readonly tls: boolean;
+  /** Of the lasting rate. */
+  readonly minutes: number;
   /** For the picture. */
   readonly footnote: string;
 }

@@ -32,6 +32,8 @@ export const STUB: { readonly artifact: string; readonly entry: string } = {
 
 export interface ClusterPlan extends Partial<TopologyOptions>, Pick<TestbedOptions, 'keys'> {
   readonly requestTimeoutMs?: number;
+  /** The `baton.js` of another build, which runs the processes instead of this one's. */
+  readonly program?: string;
 }
 
 /** One process that simulates this many workers, whose sandboxes start at once. */
@@ -45,11 +47,16 @@ export const JAILS: ClusterPlan = { dataPlanes: 1, workers: 1, isolation: 'jail'
 export class BenchCluster extends Testbed {
   /** Calls all data planes. */
   readonly caller: Caller;
+  readonly #program: string | undefined;
   #functions = 0;
   #closing: Promise<void> | undefined;
 
-  private constructor(files: ClusterFiles, { keys, requestTimeoutMs = REQUEST_TIMEOUT_MS }: ClusterPlan) {
+  private constructor(
+    files: ClusterFiles,
+    { keys, program, requestTimeoutMs = REQUEST_TIMEOUT_MS }: ClusterPlan,
+  ) {
     super(files, { keys, apiTimeoutMs: TIMEOUT_MS });
+    this.#program = program;
     const urls = this.dataPlanes.map(({ url }) => url);
     this.caller = new Caller(urls, requestTimeoutMs);
   }
@@ -64,6 +71,12 @@ export class BenchCluster extends Testbed {
     await cluster.startAll(bench.say);
     await cluster.api.upload(ARTIFACT, ARTIFACT_DIGEST);
     return cluster;
+  }
+
+  protected override prepare(...given: Parameters<Testbed['prepare']>): ReturnType<Testbed['prepare']> {
+    const command = super.prepare(...given);
+    const args = command.args.map((word) => (word.endsWith('/baton.js') ? (this.#program ?? word) : word));
+    return { ...command, args };
   }
 
   async upload({ content, keys }: Packaged): Promise<void> {

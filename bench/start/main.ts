@@ -1,5 +1,5 @@
 /**
- * `npm run bench:start [-- --rounds 30 --warm-up 20 --paused 200 --only starts|resumes --json FILE --svg FILE]`: from zero to the first byte
+ * `npm run bench:start [-- --rounds 30 --warm-up 20 --paused 200 --only starts|resumes --tls --json FILE --svg FILE]`: from zero to the first byte
  * through a data plane. `starts`: one start at a time, beside the same programs started by hand; a round has one start of each kind.
  * `resumes`: JavaScript, FastAPI and a Go image, booted, resumed and warm; then `--paused` functions that are resumed at once.
  *
@@ -56,6 +56,7 @@ await runBench('bench:start', async (bench) => {
     'warm-up': { type: 'string', default: '20' },
     paused: { type: 'string', default: '200' },
     only: { type: 'string' },
+    tls: { type: 'boolean', default: false },
     json: { type: 'string' },
     svg: { type: 'string' },
   });
@@ -80,7 +81,7 @@ await runBench('bench:start', async (bench) => {
           fastapi: { packaged: await fastApiIn(directory) },
           'go-image': { packaged: await goImageIn(directory) },
         };
-  const starter = await Starter.open(bench, [image, ...Object.values(pausing ?? { javascript })]);
+  const starter = await Starter.open(bench, [image, ...Object.values(pausing ?? { javascript })], flags.tls);
   const starts =
     only === 'resumes'
       ? undefined
@@ -95,7 +96,16 @@ await runBench('bench:start', async (bench) => {
   process.stdout.write(`${tables.join('\n')}\n  ${footnote}\n`);
   const ok = starts?.ok !== false && resumes?.ok !== false;
   const rows = [...(starts?.rows ?? []), ...(resumes?.rows ?? [])];
-  writeJson(json, { ...starts, ...resumes, ok, rows, rounds: times, loadAverage: loadAverage(), machine });
+  writeJson(json, {
+    ...starts,
+    ...resumes,
+    ok,
+    rows,
+    rounds: times,
+    tls: flags.tls,
+    loadAverage: loadAverage(),
+    machine,
+  });
   const panels = [...(starts ? startPanels(starts) : []), ...(resumes ? resumePanels(resumes) : [])];
   if (svg !== undefined) writeFileSync(svg, barsSvg('Starts of real sandboxes', panels, footnote));
   return ok;

@@ -53,8 +53,12 @@ export class Starter {
     this.#cluster = cluster;
   }
 
-  static async open(bench: Bench, subjects: readonly Pick<Subject, 'packaged'>[]): Promise<Starter> {
-    const cluster = await BenchCluster.open(bench, 'cluster', JAILS);
+  static async open(
+    bench: Bench,
+    subjects: readonly Pick<Subject, 'packaged'>[],
+    tls: boolean,
+  ): Promise<Starter> {
+    const cluster = await BenchCluster.open(bench, 'cluster', { ...JAILS, tls });
     for (const { packaged } of subjects) await cluster.upload(packaged);
     return new Starter(cluster);
   }

@@ -1,5 +1,5 @@
 /**
- * `npm run bench:trace [-- --synthetic 500 --minutes 5 --rate 60 --seed 1 --json FILE --svg FILE]`: replays a trace of invocations in an
+ * `npm run bench:trace [-- --synthetic 500 --minutes 5 --rate 60 --seed 1 --tls --json FILE --svg FILE]`: replays a trace of invocations in an
  * open loop. Each keeps a simulated sandbox busy for its execution time, alone unless `--concurrency` allows more (0: any number).
  *
  * Instead of `--synthetic`, files in the formats of the Azure Functions traces, each option once a file:
@@ -15,7 +15,7 @@
  * Exit code 1: an invocation failed, or, from 50 invocations a second on, a median is above its target. With `--real`: pausing does not cut
  * the p99 to a tenth.
  *
- * Not measured: functions that use CPU, other hosts, TLS.
+ * Not measured: functions that use CPU, other hosts.
  */
 import { writeFileSync } from 'node:fs';
 import { prng } from '../../src/lib/prng.ts';
@@ -46,6 +46,7 @@ await runBench('bench:trace', async (bench) => {
     functions: { type: 'string' },
     rate: { type: 'string' },
     concurrency: { type: 'string' },
+    tls: { type: 'boolean', default: false },
     real: { type: 'boolean', default: false },
     'boot-ms': { type: 'string', default: '1000' },
     'memory-mib': { type: 'string', default: '2048' },
@@ -66,12 +67,12 @@ await runBench('bench:trace', async (bench) => {
     const isSynthetic = flags.trace === undefined && flags.invocations === undefined;
     const source = { ...(isSynthetic ? { synthetic: '100' } : { functions: '100' }), rate: '20', ...flags };
     const real = endingBy(await traceOf(source, bench.say), lastsMs + REAL_OVERTIME_MS);
-    return comparePausing(bench, real, { bootMs, memoryMiB, concurrency, json, svg });
+    return comparePausing(bench, real, { bootMs, memoryMiB, concurrency, tls: flags.tls, json, svg });
   }
   const trace = endingBy(await traceOf(flags, bench.say), lastsMs + OVERTIME_MS);
   const warmUp = endingBy(synthesize(WARM_UP, prng('warm-up')), WARM_UP.lastsMs);
   const needs = needsOf([...warmUp, ...trace], MEMORY_MIB);
-  const cluster = await openTraceCluster(bench, needs);
+  const cluster = await openTraceCluster(bench, needs, flags.tls);
   const keys = { concurrency, timeoutMs: needs.longestMs + SLACK_MS };
   bench.say(`warming up with ${warmUp.length} invocations`);
   await replay(cluster, 'warm-up', warmUp, keys, bench);
@@ -85,11 +86,12 @@ await runBench('bench:trace', async (bench) => {
   const machine = describeMachine(bench.directory);
   process.stdout.write(traceTable(totals, rows, machine));
   const ok = holds(totals, rows);
-  const { minutes, seed } = flags;
+  const { minutes, seed, tls } = flags;
   writeJson(json, {
     ok,
     minutes: Number(minutes),
     seed,
+    tls,
     concurrency,
     ...totals,
     loadAverage: loadAverage(),

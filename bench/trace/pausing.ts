@@ -19,6 +19,7 @@ export interface PausingOptions {
   /** Of each cluster's worker. */
   readonly memoryMiB: number;
   readonly concurrency: number;
+  readonly tls: boolean;
   readonly json: string | undefined;
   readonly svg: string | undefined;
 }
@@ -65,6 +66,7 @@ export async function comparePausing(bench: Bench, trace: Trace, options: Pausin
   const names = namesOf(trace, 'traced');
   const plan = {
     ...JAILS,
+    tls: options.tls,
     replicas: 1,
     keys: { worker: { capacity: { memoryMiB } } },
     requestTimeoutMs: TIMEOUT_MS,

@@ -5,7 +5,7 @@ import { failureOf, type Answer } from '../../cluster/testbed/caller.ts';
 import { runOpenLoop } from '../../cluster/testbed/load.ts';
 import { STUB, type BenchCluster } from '../lib/cluster.ts';
 import type { Bench } from '../lib/program.ts';
-import { MEMORY_MIB } from './cluster.ts';
+import { CPU_MILLIS, MEMORY_MIB } from './cluster.ts';
 import { functionsOf, type Trace, type TracedFunction } from './trace.ts';
 
 export interface Call {
@@ -41,7 +41,7 @@ export async function replay(
   const names = namesOf(trace, series);
   await cluster.register(
     Array.from(names, ([{ memoryMiB = MEMORY_MIB }, name]) => {
-      const resources = { cpuMillis: 10, memoryMiB: Math.max(1, Math.ceil(memoryMiB)) };
+      const resources = { cpuMillis: CPU_MILLIS, memoryMiB: Math.max(1, Math.ceil(memoryMiB)) };
       return { name, resources, ...STUB, ...keys };
     }),
   );

@@ -19,7 +19,7 @@ export function traceTable(totals: TraceTotals, rows: readonly TraceRow[], machi
     ...rows.map((row) => (row.schedulingMs.n === 0 ? '' : of(row).toLocaleString('en'))),
     wanted,
   ];
-  const { functions, sent, failed, perSecond, sentLateMs } = totals;
+  const { functions, sent, failed, perSecond, sentLateMs, perFunctionSchedulingMs: means } = totals;
   return [
     table([
       ['', ...rows.map(({ invocations }) => invocations), 'target'],
@@ -37,6 +37,7 @@ export function traceTable(totals: TraceTotals, rows: readonly TraceRow[], machi
       line('slowdown, p99', ({ slowdown }) => slowdown.p99),
     ]),
     `  ${failed} of ${sent.toLocaleString('en')} invocations failed (target: 0); ${functions} functions, ${perSecond} invocations a second\n`,
+    `  per-function scheduling latency (means, warm and cold): p50 ${means.p50} ms, p99 ${means.p99} ms\n`,
     `  sent late: p50 ${sentLateMs.p50} ms, p99 ${sentLateMs.p99} ms\n`,
     `  ${machine.cores} cores ${machine.cpu}, Linux ${machine.kernel}, Node ${machine.node}; everything on one machine\n`,
   ].join('\n');

@@ -26,6 +26,8 @@ export interface TraceTotals {
   readonly functions: number;
   readonly sent: number;
   readonly failed: number;
+  /** Each function's mean scheduling latency, warm and cold together: the measure of Dirigent's paper (plot_azure_500.py of its artifact). */
+  readonly perFunctionSchedulingMs: Distribution;
   /** Due in a second. */
   readonly perSecond: number;
   /** From the due time to the sending: the load generator's own delay, which no latency includes. */
@@ -40,20 +42,27 @@ export const hasTargets = ({ perSecond }: TraceTotals): boolean => perSecond >= 
 
 export function samplesOf(calls: readonly Call[], invocations: TraceRow['invocations']): Samples {
   const own = calls.filter(({ failure, isCold }) => failure === '' && isCold === (invocations === 'cold'));
-  const byFunction = new Map<TracedFunction, number[]>();
-  for (const call of own) {
-    const latencies = byFunction.get(call.function) ?? [];
-    byFunction.set(call.function, latencies);
-    latencies.push(schedulingMs(call));
-  }
   return {
     schedulingMs: own.map(schedulingMs),
-    functionSchedulingMs: [...byFunction.values()].map(median),
+    functionSchedulingMs: latenciesByFunction(own).map(median),
     slowdown: own.map(({ tookMs, busyMs }) => tookMs / busyMs),
   };
 }
 
 const schedulingMs = ({ tookMs, busyMs }: Call): number => tookMs - busyMs;
+
+function latenciesByFunction(calls: readonly Call[]): number[][] {
+  const byFunction = new Map<TracedFunction, number[]>();
+  for (const call of calls) {
+    const latencies = byFunction.get(call.function) ?? [];
+    byFunction.set(call.function, latencies);
+    latencies.push(schedulingMs(call));
+  }
+  return [...byFunction.values()];
+}
+
+const mean = (values: readonly number[]): number =>
+  values.reduce((sum, value) => sum + value, 0) / values.length;
 
 export function traceRow(invocations: TraceRow['invocations'], samples: Samples): TraceRow {
   return {
@@ -69,6 +78,9 @@ export function totalsOf({ calls, lateMs }: Pick<Replay, 'calls' | 'lateMs'>, la
     functions: new Set(calls.map((call) => call.function)).size,
     sent: calls.length,
     failed: calls.filter(({ failure }) => failure !== '').length,
+    perFunctionSchedulingMs: distribution(
+      latenciesByFunction(calls.filter(({ failure }) => failure === '')).map(mean),
+    ),
     perSecond: round((calls.length / lastsMs) * 1_000),
     sentLateMs: distribution(lateMs),
   };

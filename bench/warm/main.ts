@@ -3,11 +3,12 @@
  * proxy of `node:http` and undici, all before the same upstream, one after the other in each round. Figures are medians over the rounds.
  * Where the host has jails, a second cluster has that upstream in one. A second part measures routes and access rules (access.ts), against
  * another built checkout with `--before DIR`. A third measures records, metrics and tracing in the same way (tracing.ts).
- * `--only proxies`, `access` or `tracing` runs one part; `--routes N` shrinks the second.
+ * A fourth measures a whole request to a jailed handler, with and without TLS, and with `--before` too (whole.ts).
+ * `--only proxies`, `access`, `tracing` or `whole` runs one part; `--routes N` shrinks the second.
  *
  * Exit code 1: baton needs more CPU per request, or has a higher p99, than wanted beside nginx; an access rule costs more than wanted; or a request failed.
  *
- * Not measured: other hosts, TLS, uploads, many functions at once.
+ * Not measured: other hosts, uploads, many functions at once.
  */
 import { writeFileSync } from 'node:fs';
 import { BatonError } from '../../src/lib/errors.ts';
@@ -24,6 +25,7 @@ import { warmSvg, warmTable } from './report.ts';
 import { LOADS, overRounds, SMALL_BYTES, type WarmResult, type WarmRow } from './result.ts';
 import { measureTracing } from './tracing.ts';
 import { deployUpstream, FUNCTION } from './upstream.ts';
+import { measureWhole, wholeTable } from './whole.ts';
 
 await runBench('bench:warm', async (bench) => {
   const flags = flagsOf({
@@ -41,21 +43,32 @@ await runBench('bench:warm', async (bench) => {
   const warmUp = whole('warm-up', flags['warm-up']);
   const { json, svg } = resultFiles(flags);
   const { only, before } = flags;
-  if (only !== undefined && !['proxies', 'access', 'tracing'].includes(only))
-    throw new BatonError('invalid-argument', '--only: write proxies, access or tracing');
+  if (only !== undefined && !['proxies', 'access', 'tracing', 'whole'].includes(only))
+    throw new BatonError('invalid-argument', '--only: write proxies, access, tracing or whole');
   const runs = (part: string): boolean => (only ?? part) === part;
   const options = { before, routes: count('routes', flags.routes), rounds: times, seconds, warmUp };
   demandPrograms('nginx', ...(runs('proxies') ? ['haproxy'] : []), 'wrk');
   const proxies = runs('proxies') ? await compareProxies(bench, times, seconds, warmUp) : undefined;
   const access = runs('access') ? await measureAccess(bench, options) : [];
   const tracing = runs('tracing') ? await measureTracing(bench, options) : [];
+  const path = runs('whole') ? await measureWhole(bench, options) : undefined;
   const machine = describeMachine(bench.directory);
   if (proxies !== undefined) process.stdout.write(warmTable(proxies, machine));
   if (access.length > 0) process.stdout.write(`\n${accessTable('routes and access', access)}`);
   if (tracing.length > 0) process.stdout.write(`\n${accessTable('records and tracing', tracing)}`);
-  const ok = proxies?.ok !== false && [...access, ...tracing].every(meetsTarget);
-  const rows = [...(proxies?.rows ?? []), ...access, ...tracing];
-  writeJson(json, { ...proxies, ok, rows, rounds: times, seconds, loadAverage: loadAverage(), machine });
+  if (path !== undefined) process.stdout.write(`\n${wholeTable(path)}`);
+  const ok = proxies?.ok !== false && path?.ok !== false && [...access, ...tracing].every(meetsTarget);
+  const rows = [...(proxies?.rows ?? []), ...access, ...tracing, ...(path?.rows ?? [])];
+  writeJson(json, {
+    ...proxies,
+    ...path,
+    ok,
+    rows,
+    rounds: times,
+    seconds,
+    loadAverage: loadAverage(),
+    machine,
+  });
   if (svg !== undefined && proxies !== undefined) writeFileSync(svg, warmSvg(proxies, machine));
   return ok;
 });

@@ -2,7 +2,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { freePorts } from '../../cluster/ports.ts';
 import { acceptsConnections } from '../../cluster/local/readiness.ts';
@@ -63,32 +63,47 @@ backend sandbox
   server one ${upstream}
 `;
 
+type Proxy = Target & { readonly pid: number };
+
 export async function startProxies(bench: Bench, upstream: string): Promise<Target[]> {
-  const ports = await freePorts('127.0.0.1', 3);
-  const targets: Target[] = [{ name: 'direct', address: upstream, pid: undefined }];
-  for (const [i, name] of (['nginx', 'haproxy', 'node:http'] as const).entries()) {
-    const port = ports[i] ?? 0;
-    const directory = join(bench.directory, name.replace(':', '-'));
-    mkdirSync(directory);
-    const config = join(directory, 'config');
-    if (name === 'nginx') writeFileSync(config, nginxConfig(directory, port, upstream));
-    if (name === 'haproxy') writeFileSync(config, haproxyConfig(port, upstream));
-    const [program, ...args] = {
-      nginx: ['nginx', '-p', directory, '-e', 'stderr', '-c', config] as const,
-      haproxy: ['haproxy', '-db', '-f', config] as const,
-      'node:http': [
-        process.execPath,
-        fileURLToPath(new URL('plain-proxy.js', import.meta.url)),
-        `${port}`,
-        upstream,
-      ] as const,
-    }[name];
-    targets.push({ name, address: `127.0.0.1:${port}`, pid: await start(bench, program, args, port) });
-  }
-  return targets;
+  const plain = fileURLToPath(new URL('plain-proxy.js', import.meta.url));
+  return [
+    { name: 'direct', address: upstream, pid: undefined },
+    await startNginx(bench, 'nginx', upstream),
+    await startProxy(bench, 'haproxy', (port, config) => {
+      writeFileSync(config, haproxyConfig(port, upstream));
+      return ['haproxy', '-db', '-f', config];
+    }),
+    await startProxy(bench, 'node:http', (port) => [process.execPath, plain, `${port}`, upstream]),
+  ];
 }
 
-async function start(bench: Bench, program: string, args: readonly string[], port: number): Promise<number> {
+export function startNginx(bench: Bench, name: string, upstream: string): Promise<Proxy> {
+  return startProxy(bench, name, (port, config) => {
+    writeFileSync(config, nginxConfig(dirname(config), port, upstream));
+    return ['nginx', '-p', dirname(config), '-e', 'stderr', '-c', config];
+  });
+}
+
+async function startProxy(
+  bench: Bench,
+  name: string,
+  commandOf: (port: number, config: string) => readonly [string, ...string[]],
+): Promise<Proxy> {
+  const [port = 0] = await freePorts('127.0.0.1', 1);
+  const directory = join(bench.directory, name.replace(':', '-'));
+  mkdirSync(directory);
+  const [program, ...args] = commandOf(port, join(directory, 'config'));
+  return { name, address: `127.0.0.1:${port}`, pid: await startServer(bench, program, args, port) };
+}
+
+/** @returns its pid, once it listens */
+export async function startServer(
+  bench: Bench,
+  program: string,
+  args: readonly string[],
+  port: number,
+): Promise<number> {
   const child = spawn(program, args, { stdio: ['ignore', 'ignore', 'pipe'] });
   let said = '';
   child.stderr.setEncoding('utf8').on('data', (text: string) => (said = (said + text).slice(-500)));

@@ -27,7 +27,7 @@ const isHeld = ({ firstByteMs, failedRequests }: SteadyRate): boolean =>
 
 export async function measureClones(bench: Bench, options: PartOptions): Promise<PartResult> {
   const { large: callers, rates, apps: directory = bench.directory, footnote } = options;
-  const cluster = await BenchCluster.open(bench, 'clones', { ...JAILS, keys: KEYS });
+  const cluster = await BenchCluster.open(bench, 'clones', { ...JAILS, keys: KEYS, tls: options.tls });
   const comparisons: Comparison[] = [];
   let steady: readonly SteadyRate[] | undefined;
   for (const application of APPLICATION_NAMES) {
