@@ -1,15 +1,19 @@
 /** The dashboard in Chromium, on one real cluster. The last test kills the leader. */
-import { spawn } from 'node:child_process';
+import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
 import { connect, createServer, type AddressInfo } from 'node:net';
+import { join } from 'node:path';
 import { pipeline } from 'node:stream';
+import { promisify } from 'node:util';
 import type { Browser, Locator, Page } from 'playwright-core';
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { batonProgram } from '../../cluster/package-root.ts';
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { batonProgram, packageRoot } from '../../cluster/package-root.ts';
 import { chromiumPath, launchBrowser } from '../dashboard/browser.ts';
 import { Folder } from '../unit/cli/folder.ts';
 import { http, TestCluster, until } from './harness.ts';
 
+const run = promisify(execFile);
 const MARKUP = '<img src=x onerror="document.title=1"><b>bold</b>';
 const HANDLER = `export default async (request, env, ctx) => {
   const { pathname } = new URL(request.url);
@@ -17,17 +21,8 @@ const HANDLER = `export default async (request, env, ctx) => {
   if (pathname === '/fail' || (pathname === '/flaky' && ctx.attempt <= 2)) return new Response('no', { status: 500 });
   return new Response(env.VERSION + (await request.text()), { headers: { 'content-type': 'text/html' } });
 };`;
-/** Like a framework's pages, it links its assets, pages and form from the root, and checks a form's origin. */
-const APPLICATION = `require('node:http').createServer(({ url, method, headers }, response) => {
-  const send = (type, body) => response.writeHead(200, { 'content-type': type }).end(body);
-  const head = '<link rel=icon href=data:,><link rel=stylesheet href=./a.css><script src=/b.js></script>';
-  if (url === '/a.css') return send('text/css', 'p { color: red }');
-  if (url === '/b.js') return send('text/javascript', '');
-  if (url === '/') return send('text/html', head + '<a href=/order>Order</a>');
-  if (url === '/order' && method === 'GET') return send('text/html', head + '<form method=post><button>Send</button></form>');
-  if (url === '/order' && headers.origin === 'http://' + headers.host) return response.writeHead(303, { location: '/thanks' }).end();
-  return url === '/thanks' ? send('text/html', head + '<p>Thanks') : response.writeHead(404).end();
-}).listen(process.env.PORT);`;
+/** The generator of the README's project. The test knows the pages of this version. */
+const GENERATOR = 'sv@0.17.1';
 const WAIT_MS = 40_000;
 
 describe.skipIf(chromiumPath === undefined)('the dashboard', { timeout: 120_000 }, () => {
@@ -181,27 +176,49 @@ describe.skipIf(chromiumPath === undefined)('the dashboard', { timeout: 120_000 
     await shows(page.getByRole('alert'), '"host" cannot be set');
   });
 
-  it('shows the first URL that a deployment prints, where the assets, links and form of an application work', async () => {
-    const folder = new Folder();
-    folder.write({ 'store/Procfile': 'web: node server.js', 'store/server.js': APPLICATION });
-    const { stdout, stderr } = await cluster
-      .baton('deploy', folder.at('store'))
-      .finally(() => folder.remove());
-    const [first = ''] = /http\S+/.exec(stdout) ?? [];
-    expect(first, stderr).toBe(`http://store.baton.localhost:${new URL(plane()).port}`);
-    await open('functions/store');
-    await shows(page.locator('.page-head'), first);
-    await page.goto('about:blank');
-    const loaded = new Set<string>();
-    page.on('requestfailed', (request) => request.url().startsWith(first) && problems.push(request.url()));
-    page.on('response', (one) => (one.status() < 400 ? loaded.add(one.url()) : problems.push(one.url())));
-    await page.goto(first);
-    await link('Order').click();
-    await page.waitForURL(`${first}/order`);
-    await button('Send').click();
-    await page.waitForURL(`${first}/thanks`);
-    expect([...loaded]).toEqual(expect.arrayContaining([`${first}/a.css`, `${first}/b.js`]));
-  });
+  it(
+    'shows the first URL of the README’s project, where its assets, links and form work',
+    { timeout: 300_000 },
+    async () => {
+      const folder = new Folder();
+      onTestFinished(() => folder.remove());
+      const options = { cwd: folder.path, env: { ...process.env, BATON_BUILD_CACHE: folder.at('cache') } };
+      const readme = readFileSync(join(packageRoot(), 'README.md'), 'utf8');
+      const [, flags = ''] = /^npx sv (create .*) shop /m.exec(readme) ?? [];
+      await run('npx', ['--yes', GENERATOR, ...flags.split(' '), 'store'], options);
+      const { stdout } = await run(
+        process.execPath,
+        [batonProgram(), 'deploy', 'store', '--dir', cluster.dir],
+        options,
+      );
+      const [first = ''] = /http\S+/.exec(stdout) ?? [];
+      expect(first).toBe(`http://store.baton.localhost:${new URL(plane()).port}`);
+      await open('functions/store');
+      await shows(page.locator('.page-head'), first);
+
+      await page.goto('about:blank');
+      const loaded = new Set<string>();
+      page.on('requestfailed', (request) => {
+        // The page itself cancels the streams of data that it has read.
+        const isCanceled =
+          request.resourceType() === 'fetch' && request.failure()?.errorText === 'net::ERR_ABORTED';
+        if (request.url().startsWith(first) && !isCanceled) problems.push(request.url());
+      });
+      page.on('response', (one) =>
+        one.status() < 400 ? loaded.add(one.request().resourceType()) : problems.push(one.url()),
+      );
+      await page.goto(first, { waitUntil: 'networkidle' });
+      expect([...loaded]).toEqual(expect.arrayContaining(['document', 'stylesheet', 'script', 'image']));
+      await link('About').click();
+      await page.getByRole('heading', { name: 'About this app' }).waitFor();
+      await link('Sverdle').click();
+      for (const letter of 'crane') await page.locator(`button[data-key=${letter}]`).click();
+      const posted = page.waitForResponse((one) => one.request().method() === 'POST');
+      await button('enter').click();
+      expect(await (await posted).json()).toMatchObject({ type: 'success' });
+      await page.waitForLoadState('networkidle');
+    },
+  );
 
   it('retries a dead letter, and shows its attempts and the next ticks', async () => {
     await deploy('job', { async: { attempts: 2, backoff: '50ms' } });
