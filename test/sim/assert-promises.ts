@@ -6,6 +6,7 @@ const FIRST_SEED = 20_000;
 
 /** Runs that many seeds. Each must break no promise, and must have had a killed leader and traffic. */
 export async function assertPromisesKept(runs: number, length: Length = 'quick'): Promise<void> {
+  let freedAddresses = 0;
   for (let seed = FIRST_SEED; seed < FIRST_SEED + runs; seed++) {
     const result = await simulate(seed, drawOptions(seed, length));
     expect(
@@ -17,5 +18,7 @@ export async function assertPromisesKept(runs: number, length: Length = 'quick')
     expect(result.registrations).toBeGreaterThan(0);
     expect(result.calls.ok).toBeGreaterThan(0);
     expect(result.operations).toBeGreaterThan(0);
+    freedAddresses += result.freedAddresses;
   }
+  expect(freedAddresses).toBeGreaterThan(0);
 }

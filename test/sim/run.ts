@@ -24,6 +24,7 @@ export interface SimResult {
   readonly leaderCrashes: number;
   readonly faultsByKind: Readonly<Partial<Record<FaultKind, number>>>;
   readonly registrations: number;
+  readonly freedAddresses: number;
   /** Operations whose history was checked for linearizability. */
   readonly operations: number;
   readonly calls: { readonly sent: number; readonly ok: number; readonly failed: number };
@@ -80,6 +81,7 @@ export async function simulate(seed: number, options: SimOptions = drawOptions(s
     leaderCrashes: nemesis.leaderCrashes,
     faultsByKind: Object.fromEntries(nemesis.faultsByKind),
     registrations: clients.functions.reduce((sum, { updates }) => sum + updates.acknowledged, 0),
+    freedAddresses: world.freedAddresses,
     operations: registrars.operations,
     calls: clients.calls,
     story: world.trace.lines,

@@ -7,7 +7,7 @@ import type { UpstreamRequest } from '../../src/ports/upstream.ts';
 import type { SimProcess } from './process.ts';
 import type { Scripted, Served } from './sim-http.ts';
 
-const addressOf = (sandbox: string): string => `unix:/sim/${sandbox}`;
+const addressOf = (sandbox: string): string => `tcp:${sandbox}:80`;
 
 /** What a sandbox answers: what it has been told of itself. */
 export interface SimReply {

@@ -6,6 +6,7 @@ import { ApiService } from '../../src/api/server/service.ts';
 import { controlPlaneDefaults } from '../../src/control-plane/config.ts';
 import { ControlPlane } from '../../src/control-plane/control-plane.ts';
 import { DATA_PLANE_DEFAULTS } from '../../src/data-plane/config.ts';
+import { decodeTables } from '../../src/data-plane/tables/table-store.ts';
 import { DataPlane } from '../../src/data-plane/data-plane.ts';
 import { BatonError, explain } from '../../src/lib/errors.ts';
 import { clusterId, dataPlaneId, replicaId, workerId, type ClusterId } from '../../src/lib/ids.ts';
@@ -66,6 +67,7 @@ export class World {
   readonly #disks = new Map<string, SimDisk>();
   readonly workers: readonly SimWorker[];
   readonly planes: readonly SimDataPlane[];
+  freedAddresses = 0;
   readonly sandboxes: SimSandboxes = new SimSandboxes((what) => this.violation(what));
   /** For the processes that start from now on. */
   callStore: SimCallStore | undefined;
@@ -357,6 +359,17 @@ export class World {
     });
   }
 
+  /** R7: its port may now lead to another function. */
+  #onFreed(sandbox: string): void {
+    this.freedAddresses++;
+    for (const { id, plane, process, tables } of this.planes) {
+      const inMemory = process?.alive === true ? (plane?.endpoints ?? []) : [];
+      const inFile = tables === undefined ? [] : decodeTables(tables.bytes).endpoints.endpoints;
+      if ([...inMemory, ...inFile].some((endpoint) => endpoint.sandbox === sandbox))
+        this.violation(`R7: the address of ${sandbox} was freed while ${id} holds it`);
+    }
+  }
+
   startWorker(entry: SimWorker): void {
     if (entry.process?.alive === true) return;
     const { process, random, nonce } = this.#begin(entry.id);
@@ -365,6 +378,7 @@ export class World {
       if (!mayStart) entry.failingStarts--;
       return mayStart;
     });
+    Object.assign(driver, { freeAddress: (sandbox: string) => this.#onFreed(sandbox) });
     const worker = new Worker(
       {
         ...workerDefaults,

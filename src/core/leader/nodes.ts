@@ -37,6 +37,8 @@ export interface Placed {
   pid: number;
   readonly resources: ResourceSpec;
   owner: SandboxOwner | undefined;
+  /** This leader has created it, so only data planes that hear this leader can hold its endpoint. */
+  readonly isOwn: boolean;
   /** withdrawing: the seq that data planes must have applied. */
   withdrawSeq: number;
   /** withdrawing: it was scaled away, so it is paused if its function wants that (pausing.ts). */
@@ -81,6 +83,7 @@ export function newPlaced(known: Pick<Placed, Known> & Partial<Pick<Placed, Opti
     owner,
     graceMs,
     readySinceMs,
+    isOwn: state === 'pending',
     withdrawSeq: 0,
     mayPause: false,
     roomFor: undefined,

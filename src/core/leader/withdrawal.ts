@@ -58,7 +58,8 @@ export function advanceWithdrawals(s: LeaderState): void {
         (dataPlane.withdrawing.get(placed.id) ?? 0) === 0,
     );
     if (!isFree) continue;
-    const { id: sandbox, graceMs, withdrawSeq } = placed;
+    const { id: sandbox, graceMs } = placed;
+    const withdrawSeq = placed.isOwn ? placed.withdrawSeq : 0;
     const drain = { kind: 'drain', sandbox, graceMs, withdrawSeq } as const;
     if (s.command(placed.worker, isToPause(s, placed) ? { ...drain, pause: true } : drain) === 0) continue;
     placed.state = 'draining';

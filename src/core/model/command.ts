@@ -54,7 +54,7 @@ export type WorkerCommand =
     })
   /**
    * The sandbox accepts no new requests, finishes those in flight, then exits. It is killed after `graceMs`. With `pause`, an idle one is
-   * paused instead. A paused one is evicted. `withdrawSeq` is the endpoint batch that withdrew it.
+   * paused instead. A paused one is evicted. `withdrawSeq` is the endpoint batch that withdrew it, or 0 if its port must rest.
    */
   | {
       readonly kind: 'drain';

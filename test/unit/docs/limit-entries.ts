@@ -315,7 +315,7 @@ export const LIMIT_ENTRIES: Readonly<Record<keyof typeof limits, LimitEntry>> = 
   ],
   portRestMs: [
     SANDBOXES,
-    'Rest of a port without TLS, if its sandbox crashed or a data plane is down',
+    'Rest of a port without TLS, after a crash or a failover, or while a data plane is down',
     'Starts use the worker’s other `ports`, and fail if none is left.',
   ],
   evictionGraceMs: [SANDBOXES, 'Shutdown of a paused sandbox', 'It is killed.'],

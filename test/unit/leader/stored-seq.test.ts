@@ -56,6 +56,14 @@ it('waits for a data plane that this leader has never heard, until it is removed
   expect(freedAfter(stage, 100)).toEqual(stage.published);
 });
 
+it('is not freed by a later leader, which may never hear of a data plane that holds the address', () => {
+  const stage = serving();
+  stage.failover();
+  stage.run(5_000);
+  stop(stage);
+  expect(freedAfter(stage, 1_000)).toEqual([]);
+});
+
 it('is not freed by the numbers of another term', () => {
   const stage = serving();
   stage.storedSeq = 0;

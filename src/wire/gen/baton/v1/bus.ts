@@ -99,7 +99,7 @@ export interface DrainSandbox {
   readonly pause?:
     | boolean
     | undefined;
-  /** The endpoint batch that withdrew it. Absent: unknown. */
+  /** The endpoint batch that withdrew it. Absent or 0: its port must rest. */
   readonly withdrawSeq?: number | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
