@@ -28,6 +28,7 @@ for (const folder of ['integration', 'e2e'])
         ...vitest('long-system'),
         `test/${folder}/${file}`,
       ]);
+COMMANDS.set('frameworks', ['run', 'test:frameworks']);
 for (const { name } of scenarios)
   COMMANDS.set(`chaos/${name}`, ['run', 'chaos', '--', '--scenario', name, '--seeds', '1']);
 
