@@ -1,6 +1,7 @@
 /** Warnings about variables that conflict with the function's present state. They show no value: it may be a secret. */
 import type { ApiClient } from '../api/client/client.ts';
 import { parseFunctionDocument } from '../api/resources/spec.ts';
+import type { Implied } from '../packaging/formats/keys.ts';
 import { currentFunction } from './commands/current.ts';
 import { keysAtDeployment } from './required-secrets.ts';
 
@@ -22,4 +23,23 @@ export async function replacedValueWarnings(
     const isEmptied = value === '' && (current?.spec?.env[key] ?? '') !== '';
     return isEmptied ? `warning: env.${key} had a value, and is now empty` : [];
   });
+}
+
+/** AWS gives every Lambda function a region, and a client of its SDK fails without one. @param document valid and complete */
+export async function regionWarnings(
+  client: ApiClient,
+  document: unknown,
+  implied: Implied | undefined,
+): Promise<readonly string[]> {
+  if (implied?.needsRegion !== true) return [];
+  const { name, spec } = parseFunctionDocument(document);
+  const keys = [
+    ...spec.sandbox.env.map((variable) => variable.name),
+    ...((await keysAtDeployment(client, name)) ?? []),
+  ];
+  return keys.some((key) => key === 'AWS_REGION' || key === 'AWS_DEFAULT_REGION')
+    ? []
+    : [
+        'warning: AWS_REGION is not set, and a client of the AWS SDK needs a region: add --env AWS_REGION=REGION',
+      ];
 }

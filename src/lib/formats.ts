@@ -75,5 +75,7 @@ export interface AdapterConfig {
   readonly variables?: Readonly<Record<string, unknown>>;
   /** Schedules were derived from wrangler's file, so the module must handle them. */
   readonly needsScheduled?: boolean;
+  /** The module gets the globals, the request and the context of a Cloudflare Worker. */
+  readonly isWorker?: boolean;
   readonly lambda?: LambdaConfig;
 }

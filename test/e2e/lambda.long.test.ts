@@ -2,15 +2,12 @@
  * Applications behind serverless-http and Mangum get the same requests twice: through baton, and as events in API Gateway's form. For Python,
  * AWS's runtime client delivers those. The packages come from npm and PyPI.
  */
-import { execFile, spawn } from 'node:child_process';
-import { on, once } from 'node:events';
-import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
+import { execFile } from 'node:child_process';
 import { createRequire } from 'node:module';
-import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
-import { json } from 'node:stream/consumers';
 import { promisify } from 'node:util';
-import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { runtimeClient } from '../fixtures/originals/runtime-api.ts';
 import { callerOf, project } from '../unit/packaging/served.ts';
 import { TestCluster } from './harness.ts';
 
@@ -141,36 +138,6 @@ async function assertSameResults(name: string, directory: string, reference: Inv
   }
 }
 
-/** The Runtime API, as far as the client needs it: https://docs.aws.amazon.com/lambda/latest/dg/runtimes-api.html */
-async function runtimeClient(directory: string, python: string): Promise<Invoke> {
-  const api = createServer().listen(0, '127.0.0.1');
-  await once(api, 'listening');
-  const env = { AWS_LAMBDA_RUNTIME_API: `127.0.0.1:${(api.address() as AddressInfo).port}` };
-  const requests = on(api, 'request') as unknown as AsyncIterator<[IncomingMessage, ServerResponse], never>;
-  const client = spawn(python, ['-m', 'awslambdaric', 'lambda_function.handler'], {
-    cwd: directory,
-    env,
-    stdio: 'inherit',
-  });
-  onTestFinished(() => {
-    client.kill('SIGKILL');
-    api.close().closeAllConnections();
-  });
-  return async (event) => {
-    const [, next] = (await requests.next()).value;
-    next.writeHead(200, {
-      'content-type': 'application/json',
-      'lambda-runtime-aws-request-id': 'id',
-      'lambda-runtime-deadline-ms': Date.now() + 60_000,
-    });
-    next.end(JSON.stringify(event));
-    const [posted, accepted] = (await requests.next()).value;
-    const result = (await json(posted)) as Result;
-    accepted.writeHead(202).end();
-    return result;
-  };
-}
-
 it(
   'Express behind serverless-http responds as it does to API Gateway’s events',
   { timeout: 300_000 },
@@ -203,7 +170,7 @@ it(
       'starlette',
       'awslambdaric',
     ]);
-    const reference = await runtimeClient(directory, python);
-    await assertSameResults('python', directory, reference);
+    const invoke = await runtimeClient([python, '-m', 'awslambdaric', 'lambda_function.handler'], directory);
+    await assertSameResults('python', directory, async (event) => JSON.parse(await invoke(event)) as Result);
   },
 );

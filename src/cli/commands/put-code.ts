@@ -16,7 +16,7 @@ import { demandRepeatedKeys, withImplied, withoutFormatKeys } from '../format-ke
 import { localPortWarnings } from '../local-ports.ts';
 import { missingTargetWarnings } from '../missing-targets.ts';
 import { noticesOf } from '../notices.ts';
-import { replacedValueWarnings } from '../variable-warnings.ts';
+import { regionWarnings, replacedValueWarnings } from '../variable-warnings.ts';
 import { confirmReplacement } from '../origin.ts';
 import type { Packaged } from '../../packaging/packaged.ts';
 import { namesApp, variableFiles, variableValues } from '../../packaging/files/variable-files.ts';
@@ -82,6 +82,7 @@ export async function putCode(context: Context, client: ApiClient, wanted: Wante
         ...(await localPortWarnings(client, document)),
         ...(await replacedValueWarnings(client, document)),
         ...(await missingTargetWarnings(client, document)),
+        ...(await regionWarnings(client, document, packaged.implied)),
       ]);
     // With another --if-generation the cluster refuses the request, so there is no need to ask.
     if (flags.yes !== true && current !== undefined && ifGeneration === generation) {

@@ -20,7 +20,7 @@ import { confirmRemovals } from '../removed-variables.ts';
 import { recall, type RecallOptions } from '../remembered.ts';
 import { demandSecrets } from '../required-secrets.ts';
 import type { Change } from '../settings.ts';
-import { replacedValueWarnings } from '../variable-warnings.ts';
+import { regionWarnings, replacedValueWarnings } from '../variable-warnings.ts';
 import { oneByOne, tellNotices } from './answers.ts';
 import type { CanaryFlags } from './canary.ts';
 import { currentFunction, demandRevisions } from './current.ts';
@@ -85,11 +85,12 @@ export async function putFunctions(
     prepared.push(await withLimit(context, client, item));
   await demandSecrets(client, prepared);
   const names = prepared.map(({ document }) => document.name);
-  for (const { document } of prepared)
+  for (const { document, packaged } of prepared)
     tellNotices(context, String(document.name), [
       ...(await localPortWarnings(client, document)),
       ...(await replacedValueWarnings(client, document)),
       ...(await missingTargetWarnings(client, document, names)),
+      ...(await regionWarnings(client, document, packaged?.implied)),
     ]);
   for (const item of prepared) await demandReplaceable(context, client, item, flags, changes);
   const authorships = new Map<string | undefined, Authorship>();

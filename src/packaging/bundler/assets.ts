@@ -19,6 +19,17 @@ export const LOADERS: Readonly<Record<string, Loader>> = Object.fromEntries([
   ...BYTES.map((extension) => [extension, 'binary']),
 ]);
 
+/** A Cloudflare Worker imports bytes as an ArrayBuffer, and any other module as a Uint8Array. */
+export const arrayBuffers: Plugin = {
+  name: 'array-buffers',
+  setup(build) {
+    const filter = new RegExp(`\\.(?:${BYTES.map((extension) => extension.slice(1)).join('|')})$`);
+    build.onLoad({ filter }, ({ path }) => ({
+      contents: `export default new Uint8Array(Buffer.from("${readFileSync(path, 'base64')}", "base64")).buffer;`,
+    }));
+  },
+};
+
 /** The detail of an error. */
 export const NOT_BUILT = 'not built';
 

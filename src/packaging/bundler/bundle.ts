@@ -43,12 +43,14 @@ const NO_LOADER = /^No loader is configured for "(\.[^"]+)" files: (.+)$/;
 /**
  * @param shown the function as the user named it
  * @param findNamed finds the files that the modules name, and the packages that these import
+ * @param formatPlugins those that the function's format needs
  * @throws BatonError `invalid-argument`: does not compile
  */
 export async function bundle<Named extends { readonly packages: readonly string[] }>(
   shown: string,
   entry: string,
   findNamed: (needs: RuntimeNeeds) => Named,
+  formatPlugins: readonly Plugin[],
 ): Promise<Bundle<Named>> {
   // If the entry does not exist, esbuild reports that.
   const root = dirname(existsSync(entry) ? realpathSync(entry) : entry);
@@ -78,7 +80,7 @@ export async function bundle<Named extends { readonly packages: readonly string[
       banner: { js: COMMONJS },
       // Node does not know the bundler's own condition "module": https://esbuild.github.io/api/#conditions
       ...(packages.isEmpty ? {} : { conditions: [] }),
-      plugins: [binaries.plugin, ...plugins],
+      plugins: [binaries.plugin, ...formatPlugins, ...plugins],
     });
   try {
     // Most functions need no second pass, and the first is the fastest.

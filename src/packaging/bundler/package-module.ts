@@ -4,6 +4,7 @@
  */
 import { existsSync, realpathSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
+import type { Plugin } from 'esbuild';
 import { isWebFile } from '../artifact/archive.ts';
 import { filesBeside } from './beside.ts';
 import { bundle, type Bundle } from './bundle.ts';
@@ -36,11 +37,17 @@ interface Project {
   readonly notices: readonly string[];
 }
 
-export async function planModule(shown: string, entry: string, source: Code): Promise<Plan> {
+/** @param plugins for the bundler */
+export async function planModule(
+  shown: string,
+  entry: string,
+  source: Code,
+  plugins: readonly Plugin[],
+): Promise<Plan> {
   // If the entry does not exist, the bundler reports that.
   const start = dirname(existsSync(entry) ? realpathSync(entry) : entry);
   const directory = source.stat.isDirectory() ? realpathSync(source.path) : undefined;
-  const bundled = await bundle(shown, entry, (needs) => projectOf(needs, start, directory));
+  const bundled = await bundle(shown, entry, (needs) => projectOf(needs, start, directory), plugins);
   const { code, needs, named: project } = bundled;
   const files = addFiles(new Tree(shown, project.home), bundled, source);
   const hasFiles = files.tree.contents.size > 1;

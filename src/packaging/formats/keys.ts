@@ -23,6 +23,8 @@ export interface Implied {
   /** Of a Worker. They are packaged with its code, as defaults for `env`. */
   readonly variables?: Readonly<Record<string, unknown>> | undefined;
   readonly isLambda?: boolean;
+  /** A Lambda handler has the AWS SDK, or reads the region itself. */
+  readonly needsRegion?: boolean;
 }
 
 /** The adapter's entry. An older revision does not store the keys, so this name shows those that the next deployment must not forget. */

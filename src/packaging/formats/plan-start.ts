@@ -5,6 +5,7 @@ import type { AdapterConfig, LambdaConfig } from '../../lib/formats.ts';
 import { limits } from '../../lib/limits.ts';
 import type { Start } from '../kinds/kind.ts';
 import { contains } from '../files/left-out.ts';
+import { arrayBuffers } from '../bundler/assets.ts';
 import { planModule } from '../bundler/package-module.ts';
 import { planProgram } from '../programs/package-program.ts';
 import type { Code, Plan } from '../artifact/plan.ts';
@@ -16,6 +17,7 @@ import { moduleHandler } from './lambda-handler.ts';
 import { nodeSignatureError } from './platform-functions.ts';
 import { packageSite, planSite, type SiteOptions } from './site.ts';
 import type { SiteContext } from './site-files.ts';
+import { missingApiWarnings } from './worker-apis.ts';
 
 export interface StartOptions extends FormatKeys {
   /** A program is to run in its own directory. */
@@ -50,7 +52,8 @@ export async function planStart(
   const command = [...start.command, script, config.handler, config.event, `${limits.lambdaBodyBytes}`];
   const generated = { [PYTHON_ADAPTER]: readFileSync(pythonAdapter(), 'utf8') };
   const plan = planProgram(shown, { ...code, generated }, command, isInPlace);
-  return { ...plan, notices: [...notices, ...plan.notices], implied: { isLambda: true } };
+  const implied = { isLambda: true, needsRegion: needsRegion(plan) };
+  return { ...plan, notices: [...notices, ...plan.notices], implied };
 }
 
 async function planAdapted(
@@ -60,7 +63,7 @@ async function planAdapted(
   keys: FormatKeys,
 ): Promise<Plan> {
   const { worker } = start;
-  const plan = await planModule(shown, start.entry, code);
+  const plan = await planModule(shown, start.entry, code, worker ? [arrayBuffers] : []);
   const isHandler = plan.runtime === 'javascript' || worker !== undefined;
   const handler = start.lambda ?? (isHandler ? (await moduleHandler(start.entry))?.name : undefined);
   if (keys.lambda !== undefined && handler === undefined) throw noHandler(shown);
@@ -95,16 +98,19 @@ async function planAdapted(
         });
   const config: AdapterConfig = {
     ...worker?.config,
+    // A module that listens by itself stays a program, unless another key needs the adapter.
+    ...(worker && plan.runtime === 'javascript' && { isWorker: true }),
     ...(site && { site: site.config }),
     ...(lambda && { lambda: lambda.config }),
   };
   const implied = {
     ...(worker && { schedules: worker.schedules, variables: worker.config.variables }),
     isLambda: lambda !== undefined,
+    needsRegion: lambda !== undefined && needsRegion(plan),
   };
   const notices = [
     ...(lambda?.notices ?? []),
-    ...(worker?.notices ?? []),
+    ...(worker ? [...worker.notices, ...missingApiWarnings(plan.sources.files)] : []),
     ...plan.notices,
     ...(site?.notices ?? []),
   ];
@@ -158,6 +164,14 @@ function lambdaOf(
       `warning: its SAM template gives it other events; for those, add --set lambda.event=${ofTemplate}`,
     );
   return { config: { handler, event }, notices };
+}
+
+function needsRegion({ entries }: Plan): boolean {
+  return entries.some(
+    (entry) =>
+      /(?:^|\/)(?:botocore|aws-sdk|@aws-sdk)\//.test(entry.path) ||
+      (entry.kind === 'text' && entry.path.endsWith('.mjs') && entry.text.includes('AWS_REGION')),
+  );
 }
 
 function noHandler(shown: string): Error {

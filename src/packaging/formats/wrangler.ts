@@ -32,7 +32,7 @@ interface Config {
   readonly main?: string | undefined;
   readonly vars: Readonly<Record<string, unknown>>;
   readonly triggers?: { readonly crons?: readonly string[] | undefined } | undefined;
-  readonly build?: { readonly command?: string | undefined } | undefined;
+  readonly build?: { readonly command?: string | undefined; readonly cwd?: string | undefined } | undefined;
   readonly pages_build_output_dir?: string | undefined;
   readonly assets?: Assets | undefined;
 }
@@ -48,7 +48,7 @@ const schema = z.looseObject({
   main: z.string().optional(),
   vars: z.record(z.string(), z.unknown()).default({}),
   triggers: z.looseObject({ crons: z.array(z.string()).optional() }).optional(),
-  build: z.looseObject({ command: z.string().optional() }).optional(),
+  build: z.looseObject({ command: z.string().optional(), cwd: z.string().optional() }).optional(),
   pages_build_output_dir: z.string().optional(),
   assets: z
     .looseObject({

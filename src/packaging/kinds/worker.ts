@@ -1,6 +1,6 @@
 /** Cloudflare Workers: wrangler's file gives the entry, the variables, the crons and the assets. */
 import { existsSync } from 'node:fs';
-import { basename, dirname, join, resolve } from 'node:path';
+import { basename, dirname, join, relative, resolve } from 'node:path';
 import { stepsIfUnprepared } from '../builds/needed-steps.ts';
 import { nodeSteps } from '../builds/node-steps.ts';
 import { commandStep, NO_STEPS, type Steps } from '../builds/step.ts';
@@ -13,6 +13,7 @@ import {
   type Wrangler,
 } from '../formats/wrangler.ts';
 import { findModule } from '../node/manifest.ts';
+import { contains } from '../files/left-out.ts';
 import { invalidPath, statOf } from '../files/source.ts';
 import type { Finding, Row, Start } from './kind.ts';
 import type { Project } from './project.ts';
@@ -64,12 +65,22 @@ function hasOtherStart(project: Project): boolean {
   return isForNode || project.has('Procfile') || FRAMEWORKS.some((name) => project.packages.has(name));
 }
 
-async function stepsOf(project: Project, { config }: Wrangler): Promise<Steps> {
+async function stepsOf(project: Project, { file, config }: Wrangler): Promise<Steps> {
   const { main, assets, build, pages_build_output_dir: pages } = config;
   if (!project.mayBuild) return NO_STEPS;
   if (build?.command) {
     const install = project.has('package.json') ? await nodeSteps(project) : NO_STEPS;
-    return { ...install, build: [commandStep(['sh', '-c', build.command])] };
+    const step = commandStep(['sh', '-c', build.command]);
+    if (build.cwd === undefined) return { ...install, build: [step] };
+    const root = install.root ?? project.directory;
+    const cwd = resolve(project.directory, build.cwd);
+    if (!contains(root, cwd) || statOf(cwd)?.isDirectory() !== true)
+      throw invalidPath(
+        `${join(project.shown, basename(file))}: build.cwd names ${build.cwd}, which is no directory of the project`,
+        'correct it, or run the build yourself and add --no-build',
+      );
+    const shown = `${step.shown} (in ${build.cwd})`;
+    return { ...install, build: [{ ...step, shown, place: relative(root, cwd) }] };
   }
   const entry = main === undefined ? undefined : findModule(resolve(project.directory, main));
   const isOutput =

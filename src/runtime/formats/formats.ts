@@ -11,8 +11,10 @@ import { logError } from '../log-error.ts';
 import { findApplication } from '../node-application.ts';
 import { defaultOf, findHandler, sendFailure, sendResponse, type Handler } from '../web-handler.ts';
 import type { SiteRequest } from './file-responses.ts';
-import { lambdaListener, setLambdaVariables } from './lambda.ts';
+import { lambdaListener } from './lambda.ts';
+import { prepareLambda } from './lambda-globals.ts';
 import { Site } from './site.ts';
+import { asWorker } from './worker.ts';
 
 type Module = Readonly<Record<string, unknown>>;
 
@@ -26,12 +28,14 @@ export async function adapt(
   directory: string,
   load?: () => Promise<Module>,
 ): Promise<unknown> {
-  const { lambda, variables = {} } = config;
+  const { lambda, variables = {}, isWorker = false } = config;
   const site = config.site && new Site(config.site, join(directory, SITE_DIRECTORY));
   if (load === undefined) return (request: Request) => site?.serve(request);
   for (const [name, value] of Object.entries(variables))
     process.env[name] ??= typeof value === 'string' ? value : JSON.stringify(value);
-  if (lambda !== undefined) setLambdaVariables(lambda);
+  if (lambda !== undefined) prepareLambda(lambda);
+  // Its classes load Node's web streams, which the other formats may never need.
+  if (isWorker) (await import('./worker-globals.ts')).addWorkerGlobals();
   const module = await load();
   if (
     config.needsScheduled === true &&
@@ -53,7 +57,7 @@ export async function adapt(
       server: findServer(module),
     });
   const handler = findHandler(module);
-  return handler && Object.assign(withBindings(handler, config, site), hooks);
+  return handler && Object.assign(withBindings(isWorker ? asWorker(handler) : handler, config, site), hooks);
 }
 
 function withBindings(
@@ -68,7 +72,8 @@ function withBindings(
   };
   let bound: Parameters<Handler>[1] | undefined;
   return async (request, env, context) => {
-    bound ??= Object.freeze({ ...variables, ...env, ...bindings }) as typeof env;
+    // Workers add their own values to it, so it is not frozen.
+    bound ??= { ...variables, ...env, ...bindings } as typeof env;
     return (await site?.beforeHandler(request)) ?? handler(request, bound, context);
   };
 }

@@ -3,7 +3,7 @@
  * https://docs.aws.amazon.com/apigateway/latest/developerguide/http-api-develop-integrations-lambda.html
  */
 import { isUtf8 } from 'node:buffer';
-import type { IncomingMessage } from 'node:http';
+import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { LambdaEvent } from '../../lib/formats.ts';
 import { isMap } from '../../lib/objects.ts';
 
@@ -18,6 +18,8 @@ export interface Reply {
 const TEXT = /^text\/|[/+](?:json|xml|javascript|yaml)\b/i;
 /** Format 1.0 has these as text too. */
 const FORM = /^(?:application\/x-www-form-urlencoded\b|$)/i;
+/** They describe the connection to the data plane, and not the handler's response. */
+const FRAMING = /^(?:connection|content-length|keep-alive|transfer-encoding)$/i;
 const JSON_TYPE: Pairs = [['content-type', 'application/json']];
 const ACCOUNT = '000000000000';
 
@@ -136,6 +138,12 @@ export function replyOf(format: LambdaEvent, returned: unknown): Reply {
     throw new TypeError('the result has no statusCode, which payload format 1.0 requires');
   const text = format === '2.0' && typeof result === 'string' ? result : json;
   return { status: 200, headers: JSON_TYPE, body: Buffer.from(text) };
+}
+
+export function setHead({ status, headers }: Reply, response: ServerResponse): void {
+  response.statusCode = status;
+  for (const [name, value] of headers)
+    if (!FRAMING.test(name)) response.appendHeader(name, Buffer.from(value).toString('latin1'));
 }
 
 function structured(format: LambdaEvent, result: Readonly<Record<string, unknown>>): Reply {

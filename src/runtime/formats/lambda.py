@@ -22,7 +22,7 @@ import threading
 import time
 import traceback
 import uuid
-from concurrent.futures import Future
+from concurrent.futures import Future, wait
 from http.server import BaseHTTPRequestHandler
 from types import SimpleNamespace
 from urllib.parse import parse_qsl
@@ -34,10 +34,15 @@ FRAMING = {"connection", "content-length", "keep-alive", "transfer-encoding"}
 FIELD_NAME = re.compile(r"[\w!#$%&'*+.^`|~-]+", re.A)
 JSON_TYPE = [("content-type", "application/json")]
 ACCOUNT = "000000000000"
-REGION = os.environ.get("AWS_REGION", "us-east-1")
+REGION = os.environ.get("AWS_REGION") or os.environ.get("AWS_DEFAULT_REGION")
+POLL_SECONDS = 0.02
+
+encode_json = json.JSONEncoder(ensure_ascii=False).encode
 
 # Handlers run on the main thread, one at a time: signals and asyncio's default loop work only there.
 calls = queue.SimpleQueue()
+# Of the running call, or of the last one.
+request_id = ""
 
 
 def grouped(pairs, combine):
@@ -135,7 +140,7 @@ def tick_event(tick, call_id):
         "source": "aws.events",
         "account": ACCOUNT,
         "time": re.sub(r"\.\d+Z$", "Z", tick),
-        "region": REGION,
+        "region": REGION or "us-east-1",
         "resources": [],
         "detail": {},
     }
@@ -149,24 +154,32 @@ def context_of(call_id):
         aws_request_id=call_id,
         function_name=name,
         function_version=os.environ["AWS_LAMBDA_FUNCTION_VERSION"],
-        invoked_function_arn=f"arn:aws:lambda:{REGION}:{ACCOUNT}:function:{name}",
+        invoked_function_arn=f"arn:aws:lambda:{REGION or 'us-east-1'}:{ACCOUNT}:function:{name}",
         memory_limit_in_mb=os.environ["AWS_LAMBDA_FUNCTION_MEMORY_SIZE"],
-        log_group_name=f"/aws/lambda/{name}",
+        log_group_name=os.environ["AWS_LAMBDA_LOG_GROUP_NAME"],
         log_stream_name=os.environ.get("BATON_SANDBOX"),
         identity=SimpleNamespace(cognito_identity_id=None, cognito_identity_pool_id=None),
         client_context=None,
+        tenant_id=None,
         get_remaining_time_in_millis=lambda: max(0, int((deadline - time.monotonic()) * 1000)),
         log=lambda text: sys.stdout.write(str(text)),
     )
 
 
-def serializable(value):
-    """The same extra types as in AWS's runtime."""
+def json_of(value: object) -> str:
+    """As in AWS's runtime: a Decimal keeps its digits, bytes are text, and a named tuple is an object."""
     if isinstance(value, decimal.Decimal):
-        return float(value)
+        return str(value)
     if isinstance(value, bytes):
-        return value.decode()
-    raise TypeError(f"the result has a {type(value).__name__}, which has no JSON form")
+        value = value.decode()
+    if isinstance(value, tuple) and hasattr(value, "_asdict"):
+        value = value._asdict()
+    if isinstance(value, dict):
+        keys = (json_of(key if isinstance(key, (str, bytes)) else json_of(key)) for key in value)
+        return "{" + ", ".join(f"{key}: {json_of(item)}" for key, item in zip(keys, value.values())) + "}"
+    if isinstance(value, (list, tuple)):
+        return "[" + ", ".join(map(json_of, value)) + "]"
+    return encode_json(value)
 
 
 def pairs_of(headers):
@@ -179,7 +192,9 @@ def pairs_of(headers):
 
 
 def reply_of(returned):
-    text = json.dumps(returned, default=serializable, ensure_ascii=False)
+    if FORMAT == "json" and isinstance(returned, bytes):
+        return 200, [("content-type", "application/octet-stream")], returned
+    text = json_of(returned)
     result = json.loads(text)
     if FORMAT == "json" or not isinstance(result, dict) or "statusCode" not in result:
         if FORMAT == "1.0":
@@ -204,6 +219,8 @@ def reply_of(returned):
 
 
 def invoke(handler, event, context):
+    global request_id
+    request_id = context.aws_request_id
     try:
         return reply_of(handler(event, context))
     except Exception as error:
@@ -258,7 +275,26 @@ class Connection(BaseHTTPRequestHandler):
                 return refusal(400, "The request body is not JSON")
         result = Future()
         calls.put((event, context_of(call_id), result))
+        self.enforce_timeout(result)
         return result.result()
+
+    def enforce_timeout(self, result: Future) -> None:
+        """AWS ends the process of a call that times out. Here the data plane first closes the connection, and responds with 504."""
+        seconds = os.environ["AWS_LAMBDA_FUNCTION_TIMEOUT"]
+        wait([result], float(seconds))
+        while not result.done():
+            if self.is_closed():
+                if result.cancel():
+                    raise ConnectionAbortedError("the call timed out before it began")
+                os.write(2, f"Task timed out after {seconds} seconds: the sandbox exits\n".encode())
+                os._exit(1)
+            wait([result], POLL_SECONDS)
+
+    def is_closed(self) -> bool:
+        try:
+            return self.connection.recv(1, socket.MSG_PEEK | socket.MSG_DONTWAIT) == b""
+        except OSError as error:
+            return not isinstance(error, BlockingIOError)
 
     def pieces(self):
         if "transfer-encoding" not in self.headers:
@@ -290,19 +326,41 @@ class Server(socketserver.ThreadingTCPServer):
             super().handle_error(request, client_address)
 
 
+def add_request_id(record: logging.LogRecord) -> bool:
+    record.aws_request_id = request_id
+    return True
+
+
+def set_up_logging() -> None:
+    """Handlers rely on the output that AWS's runtime gives the root logger: they set its level, or a format with aws_request_id."""
+    output = logging.StreamHandler()
+    output.addFilter(add_request_id)
+    output.setFormatter(logging.Formatter("[%(levelname)s] %(aws_request_id)s %(message)s"))
+    logging.root.addHandler(output)
+    level = os.environ.get("AWS_LAMBDA_LOG_LEVEL", "").upper().replace("TRACE", "DEBUG")
+    if isinstance(logging.getLevelName(level), int):
+        logging.root.setLevel(level)
+
+
 def load():
     defaults = {
         "AWS_LAMBDA_FUNCTION_NAME": os.environ.get("BATON_FUNCTION", ""),
         "AWS_LAMBDA_FUNCTION_VERSION": "$LATEST",
         "AWS_LAMBDA_FUNCTION_TIMEOUT": "60",
         "AWS_LAMBDA_FUNCTION_MEMORY_SIZE": "1024",
+        "AWS_LAMBDA_INITIALIZATION_TYPE": "on-demand",
+        "AWS_LAMBDA_LOG_STREAM_NAME": os.environ.get("BATON_SANDBOX", ""),
         "LAMBDA_TASK_ROOT": os.getcwd(),
         "_HANDLER": HANDLER,
     }
     for name, value in defaults.items():
         os.environ.setdefault(name, value)
-    # Handlers only set the level of the root logger, because AWS's runtime has given it an output.
-    logging.basicConfig(format="[%(levelname)s] %(message)s")
+    os.environ.setdefault("AWS_LAMBDA_LOG_GROUP_NAME", f"/aws/lambda/{os.environ['AWS_LAMBDA_FUNCTION_NAME']}")
+    # boto3 reads only the second name, and most other code the first.
+    if REGION:
+        os.environ.setdefault("AWS_REGION", REGION)
+        os.environ.setdefault("AWS_DEFAULT_REGION", REGION)
+    set_up_logging()
     sys.stdout.reconfigure(line_buffering=True)
     sys.path[0] = os.getcwd()
     module, _, name = HANDLER.rpartition(".")
@@ -319,7 +377,8 @@ def main():
     server = Server((os.environ.get("HOST", "127.0.0.1"), int(os.environ["PORT"])), Connection)
     threading.Thread(target=server.serve_forever, daemon=True).start()
     for event, context, result in iter(calls.get, None):
-        result.set_result(invoke(handler, event, context))
+        if result.set_running_or_notify_cancel():
+            result.set_result(invoke(handler, event, context))
     time.sleep(0.1)
 
 

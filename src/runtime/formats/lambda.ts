@@ -1,30 +1,17 @@
 /** Runs a handler of AWS Lambda: https://docs.aws.amazon.com/lambda/latest/dg/nodejs-handler.html. `lambda.py` does the same for Python. */
 import { randomUUID } from 'node:crypto';
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http';
+import type { Socket } from 'node:net';
 import type { LambdaConfig } from '../../lib/formats.ts';
 import { limits } from '../../lib/limits.ts';
 import { logError } from '../log-error.ts';
 import { sendFailure } from '../web-handler.ts';
-import { eventOf, replyOf, type Reply } from './lambda-events.ts';
+import { eventOf, replyOf, setHead, type Reply } from './lambda-events.ts';
+import { resultOf, type LambdaHandler } from './lambda-result.ts';
+import { isStreaming, stream } from './lambda-stream.ts';
 
-type Callback = (error?: unknown, result?: unknown) => void;
-type LambdaHandler = (event: unknown, context: object, callback: Callback) => unknown;
-
-/** They describe the connection to the data plane, and not the handler's response. */
-const FRAMING = /^(?:connection|content-length|keep-alive|transfer-encoding)$/i;
-/** A handler without a promise or a callback that has one of these calls returns its result later. */
-const ENDS_BY_CONTEXT = /\.(?:succeed|fail|done)\b/;
-
-/** Call before the module is loaded. The CLI sets the timeout and the memory size if they differ from baton's defaults. */
-export function setLambdaVariables({ handler }: LambdaConfig): void {
-  const { env } = process;
-  env['AWS_LAMBDA_FUNCTION_NAME'] ??= env['BATON_FUNCTION'] ?? '';
-  env['AWS_LAMBDA_FUNCTION_VERSION'] ??= '$LATEST';
-  env['AWS_LAMBDA_FUNCTION_TIMEOUT'] ??= '60';
-  env['AWS_LAMBDA_FUNCTION_MEMORY_SIZE'] ??= '1024';
-  env['LAMBDA_TASK_ROOT'] ??= process.cwd();
-  env['_HANDLER'] ??= handler;
-}
+/** Calls whose handler has not finished. A call is overdue if it is past its timeout, and has no caller. */
+const running = new Set<{ isOverdue: boolean }>();
 
 /** @throws TypeError if the module lacks the handler */
 export function lambdaListener(
@@ -44,30 +31,70 @@ export function lambdaListener(
   if (handler === undefined)
     throw new TypeError(`lambda.handler: the module exports no function ${path.join('.')}`);
   return (incoming, response) =>
-    void respond(handler, config, incoming)
-      .then((reply) => send(reply, response))
-      .catch((error: unknown) => {
-        logError(error);
-        sendFailure(error, response);
-      });
+    void respond(handler, config, incoming, response).catch((error: unknown) => {
+      logError(error);
+      sendFailure(error, response);
+    });
 }
 
 async function respond(
   handler: LambdaHandler,
   { event: format }: LambdaConfig,
   incoming: IncomingMessage,
-): Promise<Reply> {
-  const deadlineMs = Date.now() + Number(process.env['AWS_LAMBDA_FUNCTION_TIMEOUT']) * 1_000;
+  response: ServerResponse,
+): Promise<void> {
   const id = String(incoming.headers['x-call-id'] ?? randomUUID());
+  const { socket } = incoming;
+  // The connection must not count as the handler's pending work. The server keeps the process running.
+  socket.unref();
   const pieces: Buffer[] = [];
   let bytes = 0;
   // The rest of a large body is read too: a caller that is still sending would not see the response.
   for await (const piece of incoming as AsyncIterable<Buffer>)
     if ((bytes += piece.length) <= limits.lambdaBodyBytes) pieces.push(piece);
-  if (bytes > limits.lambdaBodyBytes) return refusal(413, 'Request Entity Too Large');
+  if (bytes > limits.lambdaBodyBytes) return send(refusal(413, 'Request Entity Too Large'), response);
   const event = eventOf(format, incoming, Buffer.concat(pieces), id);
-  if (event === undefined) return refusal(400, 'The request body is not JSON');
-  return replyOf(format, await invoke(handler, event, contextOf(id, deadlineMs)));
+  if (event === undefined) return send(refusal(400, 'The request body is not JSON'), response);
+  const timeoutMs = Number(process.env['AWS_LAMBDA_FUNCTION_TIMEOUT']) * 1_000;
+  const context = contextOf(id, Date.now() + timeoutMs);
+  const finish = watchTimeout(timeoutMs, socket);
+  try {
+    if (isStreaming(handler)) await stream(handler, event, context, response);
+    else send(replyOf(format, await resultOf(handler, event, context)), response);
+  } finally {
+    finish();
+  }
+}
+
+/**
+ * AWS ends the process of a call that times out. Here that also waits until the data plane has closed the connection, so the caller gets 504
+ * and not a crash, and for other calls, which exist only if the user has raised `concurrency`.
+ * @returns to be called when the handler has finished
+ */
+function watchTimeout(timeoutMs: number, socket: Socket): () => void {
+  const call = { isOverdue: false };
+  const markOverdue = (): void => {
+    call.isOverdue = true;
+    exitIfAllOverdue();
+  };
+  const timer = setTimeout(() => {
+    if (socket.readableEnded || socket.destroyed) markOverdue();
+    else socket.once('end', markOverdue).once('close', markOverdue);
+  }, timeoutMs).unref();
+  running.add(call);
+  return () => {
+    clearTimeout(timer);
+    socket.off('end', markOverdue).off('close', markOverdue);
+    running.delete(call);
+    // The response of this call is written first.
+    if (running.size > 0) socket.write('', exitIfAllOverdue);
+  };
+}
+
+function exitIfAllOverdue(): void {
+  if (running.size === 0 || [...running].some(({ isOverdue }) => !isOverdue)) return;
+  logError(`Task timed out after ${process.env['AWS_LAMBDA_FUNCTION_TIMEOUT']} seconds: the sandbox exits`);
+  process.exit(1);
 }
 
 function refusal(status: number, message: string): Reply {
@@ -88,27 +115,14 @@ function contextOf(id: string, deadlineMs: number): object {
     functionVersion: env['AWS_LAMBDA_FUNCTION_VERSION'],
     invokedFunctionArn: `arn:aws:lambda:${env['AWS_REGION'] ?? 'us-east-1'}:000000000000:function:${name}`,
     memoryLimitInMB: env['AWS_LAMBDA_FUNCTION_MEMORY_SIZE'],
-    logGroupName: `/aws/lambda/${name}`,
+    logGroupName: env['AWS_LAMBDA_LOG_GROUP_NAME'],
     logStreamName: env['BATON_SANDBOX'],
     callbackWaitsForEmptyEventLoop: true,
     getRemainingTimeInMillis: () => Math.max(0, Math.round(deadlineMs - Date.now())),
   };
 }
 
-function invoke(handler: LambdaHandler, event: unknown, context: object): Promise<unknown> {
-  return new Promise((succeed, fail) => {
-    const done: Callback = (error, result) =>
-      error === undefined || error === null ? succeed(result) : fail(error);
-    const returned = handler(event, { ...context, succeed, fail, done }, done);
-    if (typeof (returned as Partial<PromiseLike<unknown>> | null)?.then === 'function')
-      (returned as PromiseLike<unknown>).then(succeed, fail);
-    else if (handler.length < 3 && !ENDS_BY_CONTEXT.test(String(handler))) succeed(returned);
-  });
-}
-
-function send({ status, headers, body }: Reply, response: ServerResponse): void {
-  response.statusCode = status;
-  for (const [name, value] of headers)
-    if (!FRAMING.test(name)) response.appendHeader(name, Buffer.from(value).toString('latin1'));
-  response.end(body);
+function send(reply: Reply, response: ServerResponse): void {
+  setHead(reply, response);
+  response.end(reply.body);
 }

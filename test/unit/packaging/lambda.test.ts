@@ -1,17 +1,12 @@
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { createServer, type AddressInfo } from 'node:net';
 import { join } from 'node:path';
-import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { systemClock } from '../../../src/adapters/system/clock.ts';
+import { describe, expect, it } from 'vitest';
 import { demandRepeatedKeys, formatKeysOf, withImplied } from '../../../src/cli/format-keys.ts';
 import { functionsIn } from '../../../src/cli/functions-file.ts';
 import type { LambdaEvent } from '../../../src/lib/formats.ts';
-import { until } from '../../../src/lib/waiting.ts';
-import { packageFunction, type PackagedFunction } from '../../../src/packaging/package-function.ts';
+import { packageFunction } from '../../../src/packaging/package-function.ts';
 import { hasPython } from '../../integration/drivers/harness.ts';
-import { callerOf, folder, project, served, type Call } from './served.ts';
-import { unpack } from './unpack.ts';
+import { running } from './running.ts';
+import { project, type Call } from './served.ts';
 
 /** Each returns the value in the request's `x-result` header, or else its event. */
 const ECHO = {
@@ -34,39 +29,13 @@ const REQUEST = {
   body: BYTES,
 };
 
-async function running(packaged: PackagedFunction): Promise<Call> {
-  if (packaged.runtime === 'javascript') return served(packaged);
-  const probe = createServer().listen(0, '127.0.0.1');
-  await once(probe, 'listening');
-  const { port } = probe.address() as AddressInfo;
-  await once(probe.close(), 'close');
-  const [program = '', ...args] = packaged.command;
-  const env = { ...process.env, PORT: `${port}`, HOST: '127.0.0.1' };
-  const child = spawn(program, args, { cwd: await unpack(folder(), packaged), env, stdio: 'ignore' });
-  onTestFinished(() => void child.kill('SIGKILL'));
-  const call = callerOf(`http://127.0.0.1:${port}`);
-  await until(systemClock, () => call('/').catch(() => undefined), { everyMs: 20, timeoutMs: 50_000 });
-  return call;
-}
-
-beforeEach(() => {
-  vi.spyOn(process.stderr, 'write').mockReturnValue(true);
-  // The adapter sets these, and they must not outlast the test.
-  for (const name of ['NAME', 'VERSION', 'TIMEOUT', 'MEMORY_SIZE'])
-    vi.stubEnv(`AWS_LAMBDA_FUNCTION_${name}`, undefined);
-  for (const name of ['LAMBDA_TASK_ROOT', '_HANDLER']) vi.stubEnv(name, undefined);
-  return () => void vi.unstubAllEnvs();
-});
-
 describe.each(Object.entries(ECHO).filter(([file]) => hasPython() || !file.endsWith('.py')))(
   'the handler in %s',
   (file, code) => {
-    const start = async (event?: LambdaEvent): Promise<Call> =>
-      running(
-        await packageFunction(project({ [file]: code }), [], [], {
-          formatKeys: event ? { lambda: { event } } : {},
-        }),
-      );
+    const start = async (event?: LambdaEvent): Promise<Call> => {
+      const formatKeys = event ? { lambda: { event } } : {};
+      return (await running(await packageFunction(project({ [file]: code }), [], [], { formatKeys }))).call;
+    };
     const returning = (call: Call, result: unknown): ReturnType<Call> =>
       call('/', { headers: { 'x-result': JSON.stringify(result) } });
 
@@ -151,12 +120,11 @@ describe.each(Object.entries(ECHO).filter(([file]) => hasPython() || !file.endsW
 describe('a Lambda handler', () => {
   it('may be CommonJS with a callback, and is found by its name in any file', async () => {
     const code = `exports.handler = exports.other = (event, context, done) => void setImmediate(done, null, { statusCode: 201 });`;
-    expect((await (await served(await packageFunction(project({ 'index.js': code }))))('/')).status).toBe(
-      201,
-    );
+    const detected = await packageFunction(project({ 'index.js': code }));
+    expect((await (await running(detected)).call('/')).status).toBe(201);
     const formatKeys = { lambda: { handler: 'lib/orders.other' } };
     const named = await packageFunction(project({ 'lib/orders.cjs': code }), [], [], { formatKeys });
-    expect((await (await served(named))('/')).status).toBe(201);
+    expect((await (await running(named)).call('/')).status).toBe(201);
   });
 
   it.each([

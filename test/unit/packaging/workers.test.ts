@@ -1,8 +1,12 @@
 import { describe, expect, it, vi } from 'vitest';
 import { withImplied } from '../../../src/cli/format-keys.ts';
+import { OWN_PLATFORM } from '../../../src/os/machine.ts';
 import { triggerOf } from '../../../src/packaging/formats/wrangler.ts';
 import { packageFunction } from '../../../src/packaging/package-function.ts';
-import { project, served } from './served.ts';
+import { packagePath } from '../../../src/packaging/package-path.ts';
+import { probePath, recorded, workerResults } from '../../fixtures/originals/probes.ts';
+import { running } from './running.ts';
+import { folder, project, served } from './served.ts';
 
 const PAGE = { headers: { accept: 'text/html' } };
 const TICK = {
@@ -39,7 +43,6 @@ describe('a scheduled handler', () => {
 
 describe('wrangler’s file', () => {
   it('gives the entry, variables, crons and assets', async () => {
-    for (const name of ['WORKER_TEXT', 'WORKER_MAP']) vi.stubEnv(name, undefined);
     const packaged = await packageFunction(
       project({
         'wrangler.jsonc': `{ // a comment
@@ -53,7 +56,7 @@ describe('wrangler’s file', () => {
     );
     const [schedule] = packaged.implied?.schedules ?? [];
     expect(schedule?.cron).toBe('0 3 * * 1-5');
-    const call = await served(packaged, { WORKER_TEXT: 'function' });
+    const { call } = await running(packaged, { WORKER_TEXT: 'function' });
     await call(schedule?.path ?? '', TICK);
     expect(JSON.parse((await call('/api/runs', PAGE)).text)).toMatchObject({
       runs: [['0 3 * * 2-6', expect.any(Number)]],
@@ -66,10 +69,21 @@ describe('wrangler’s file', () => {
     });
   });
 
-  it('changes no artifact if it only names the entry', async () => {
-    const code = { 'src/index.js': JOB };
-    const described = await packageFunction(project({ ...code, 'wrangler.toml': 'main = "src/index.js"' }));
-    expect(described.digest).toBe((await packageFunction(project(code))).digest);
+  it('runs its build in build.cwd, which must be a directory of the project', async () => {
+    const workers = { platform: OWN_PLATFORM, node: process.versions.node, pythons: [] };
+    const surroundings = () => Promise.resolve({ workers, variables: {}, secrets: [] });
+    const packaged = (cwd: string): ReturnType<typeof packagePath> => {
+      const build = { command: 'cp job.js ../out.js', cwd };
+      const path = project({
+        'wrangler.json': JSON.stringify({ main: 'out.js', build }),
+        'tools/job.js': JOB,
+      });
+      return packagePath({ path, origin: '', env: {}, command: [], onLine: () => {}, surroundings });
+    };
+    vi.stubEnv('BATON_BUILD_CACHE', folder());
+    expect((await packaged('tools')).keys.runtime).toBe('javascript');
+    for (const wrong of ['..', 'missing'])
+      await expect(packaged(wrong)).rejects.toThrow(`build.cwd names ${wrong}, which is no directory`);
   });
 
   it('is refused with the name of each binding that baton lacks, or the place of a mistake', async () => {
@@ -95,7 +109,7 @@ describe('wrangler’s file', () => {
       'wrangler.toml': 'main = "a.js"\ntriggers.crons = ["* * * * *"]',
       'a.js': 'export default () => 1;',
     };
-    await expect(served(await packageFunction(project(files)))).rejects.toThrow(
+    await expect(running(await packageFunction(project(files)))).rejects.toThrow(
       'exports no scheduled handler',
     );
   });
@@ -117,6 +131,41 @@ describe('wrangler’s file', () => {
       withImplied({ triggers }, { schedules: [next] }, () => false)['triggers'];
     expect(after(old, stream)).toEqual([stream, next]);
     expect(after({ every: '1h' })).toEqual([{ every: '1h' }]);
+  });
+});
+
+describe('a Worker', () => {
+  const worker = (code: string): ReturnType<typeof packageFunction> =>
+    packageFunction(project({ 'wrangler.toml': 'main = "a.js"', 'a.js': code }));
+
+  it('has the same results as under workerd', async () => {
+    const { call } = await running(await packageFunction(probePath('worker')));
+    expect(await workerResults(call)).toEqual(recorded('worker'));
+  });
+
+  it('gets the caller’s address, and Cloudflare’s other headers only from a trusted proxy', async () => {
+    const { call } = await running(
+      await worker(
+        `export default { fetch: ({ headers }) => ['cf-connecting-ip', 'cf-ipcountry'].map((name) => headers.get(name)) };`,
+      ),
+    );
+    const claims = { 'cf-connecting-ip': '203.0.113.9', 'cf-ipcountry': 'NO' };
+    const seen = async (headers: object): Promise<unknown> =>
+      JSON.parse((await call('/', { headers: { ...claims, ...headers } })).text) as unknown;
+    expect(await seen({ 'x-forwarded-for': '192.0.2.1' })).toEqual(['192.0.2.1', null]);
+    expect(await seen({ 'x-forwarded-for': '203.0.113.9, 192.0.2.2', 'x-real-ip': '192.0.2.2' })).toEqual([
+      '192.0.2.2',
+      'NO',
+    ]);
+  });
+
+  it('gets a warning for each API that it uses and baton lacks', async () => {
+    const { notices } = await worker(`// new WebSocketPair()
+      export default { fetch: (request) => new HTMLRewriter().transform(new Response(request.cf.city)) };`);
+    expect(notices).toEqual([
+      expect.stringMatching(/^warning: a\.js uses HTMLRewriter: /),
+      expect.stringMatching(/^warning: a\.js uses request\.cf: /),
+    ]);
   });
 });
 

@@ -1,0 +1,38 @@
+/** Warns about the APIs of Cloudflare that a Worker's own code uses, and that baton lacks. Packages usually test for an API before they use it. */
+import { readFileSync } from 'node:fs';
+import { basename } from 'node:path';
+
+const CODE = /\.[cm]?[jt]sx?$/;
+const COMMENT_LINE = /^\s*(?:\/\/|\/?\*).*$/gm;
+
+/** Name, a sign of its use, and the advice. */
+const APIS: readonly (readonly [string, RegExp, string])[] = [
+  ['HTMLRewriter', /\bnew HTMLRewriter\b/, 'baton lacks it; import an HTML rewriter from npm'],
+  ['WebSocketPair', /\bnew WebSocketPair\b/, 'baton lacks it; use ctx.upgradeWebSocket(request)'],
+  ['EventSource', /\bnew EventSource\b/, 'baton lacks it; import it from the package eventsource'],
+  ['URLPattern', /\bnew URLPattern\b/, 'it needs Node 24, or the package urlpattern-polyfill'],
+  ['WebSocket', /\bnew WebSocket\b/, 'it needs Node 22, or the package ws'],
+  ['navigator', /(?<![.\w])navigator\.userAgent\b/, 'it needs Node 22, and its userAgent is Node’s'],
+  [
+    'request.cf',
+    /\b(?:request|req|raw)\.cf\b/,
+    'it is empty, because baton has no data about a caller’s location',
+  ],
+  [
+    'addEventListener',
+    /(?<![.\w])(?:self\.)?addEventListener\(\s*['"](?:fetch|scheduled)['"]/,
+    'baton runs only modules; write export default { fetch }',
+  ],
+];
+
+/** @param files the Worker's own */
+export function missingApiWarnings(files: readonly string[]): readonly string[] {
+  const sources = files
+    .filter((file) => CODE.test(file))
+    .map((file) => ({ file, text: readFileSync(file, 'utf8').replaceAll(COMMENT_LINE, '') }));
+  return APIS.flatMap(([name, use, advice]) => {
+    const imported = new RegExp(`\\bimport\\b[^;'"]*\\b${name}\\b`);
+    const user = sources.find(({ text }) => use.test(text) && !imported.test(text));
+    return user === undefined ? [] : `warning: ${basename(user.file)} uses ${name}: ${advice}`;
+  });
+}
