@@ -1,6 +1,6 @@
 /** The keys `kind`, `build` and `dockerfile` of a project file, and the flags that override them. */
 import type { Command } from 'commander';
-import { truthOf } from '../api/resources/truth.ts';
+import { truthOf } from '../lib/truth.ts';
 import { isKindName, KINDS } from '../packaging/kinds/names.ts';
 import type { BuildKeys } from '../packaging/kinds/project.ts';
 import { usage } from './flags.ts';

@@ -13,7 +13,7 @@ import { limits } from '../../lib/limits.ts';
 import { isMap } from '../../lib/objects.ts';
 import { mebibytesOf, millisecondsOf } from '../../lib/quantities.ts';
 import { invalidField } from './invalid.ts';
-import { truthOf } from './truth.ts';
+import { truthOf } from '../../lib/truth.ts';
 
 const DAY_MS = 86_400_000;
 const MIB = 1_048_576;

@@ -5,7 +5,7 @@ import { isLabel } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
 import { millisecondsOf } from '../../lib/quantities.ts';
 import { keyHint } from './keys.ts';
-import { truthOf } from './truth.ts';
+import { truthOf } from '../../lib/truth.ts';
 
 const DAY_MS = 86_400_000;
 const DURATIONS: ReadonlySet<string> = new Set(['backoff', 'maxBackoff', 'maxAge', 'keepResults']);

@@ -3,7 +3,7 @@ import { domainToASCII } from 'node:url';
 import { z } from 'zod';
 import { patternOf, type HostRoute } from '../../core/model/host-route.ts';
 import { limits } from '../../lib/limits.ts';
-import { truthOf } from './truth.ts';
+import { truthOf } from '../../lib/truth.ts';
 
 const LABEL = /^[a-z0-9_](?:[a-z0-9_-]{0,61}[a-z0-9_])?$/;
 /** RFC 1035, section 2.3.4. */

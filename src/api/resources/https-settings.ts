@@ -10,7 +10,7 @@ import { certificatesIn } from '../../tls/files.ts';
 import type * as api from '../../wire/gen/baton/api/v1/api.ts';
 import type { EnableRequest } from '../server/https-backend.ts';
 import { invalidField } from './invalid.ts';
-import { truthOf } from './truth.ts';
+import { truthOf } from '../../lib/truth.ts';
 
 const LETS_ENCRYPT = 'https://acme-v02.api.letsencrypt.org/directory';
 const YEAR_SECONDS = 31_536_000;

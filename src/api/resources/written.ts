@@ -8,7 +8,7 @@ import { mebibytesOf, milliCpusOf, millisecondsOf } from '../../lib/quantities.t
 import { invalidField } from './invalid.ts';
 import { keyHint, SHORT_KEYS } from './keys.ts';
 import { functionDocumentSchema, refuseLater } from './spec.ts';
-import { truthOf } from './truth.ts';
+import { truthOf } from '../../lib/truth.ts';
 
 type Entries = Readonly<Record<string, unknown>>;
 
