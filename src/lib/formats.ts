@@ -79,3 +79,6 @@ export interface AdapterConfig {
   readonly isWorker?: boolean;
   readonly lambda?: LambdaConfig;
 }
+
+/** The exit status of a sandbox that ends a call at its timeout, as that of timeout(1). The leader reads it, and `lambda.py` has a copy. */
+export const TIMEOUT_STATUS = 124;

@@ -170,6 +170,7 @@ it.each([
     expect((await call('/?hang')).status).toBe(504);
     expect(await call('/')).toMatchObject({ status: 200, text: 'ready' });
   }
+  expect((await cluster.run('describe', name)).stdout).not.toContain('exited unexpectedly');
   await until('the log', async () =>
     (await cluster.run('logs', name)).stdout.includes('Task timed out after 1 seconds'),
   );

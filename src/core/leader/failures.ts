@@ -1,4 +1,5 @@
 /** Sandboxes that do not start, or end by themselves soon after: the pauses before the next try (SC2), and the workers to avoid. */
+import { TIMEOUT_STATUS } from '../../lib/formats.ts';
 import { limits } from '../../lib/limits.ts';
 import { shortened } from '../../lib/text.ts';
 import type { Placed, RevisionNode, WorkerNode } from './nodes.ts';
@@ -13,6 +14,8 @@ const AVOIDED_MS = 60_000;
 const STILLBORN_MS = 2_000;
 /** One that ends by itself sooner than this is replaced at once; if the next ones do so too, with growing pauses. */
 const PROVEN_MS = 8_000;
+/** An exit with the status of a timeout is no failure after this time. An earlier one could make a fast loop of starts. */
+const SHORTEST_TIMEOUT_MS = 500;
 const LINE_CHARACTERS = 200;
 
 export function avoid(s: LeaderState, { avoided }: RevisionNode, worker: WorkerNode): void {
@@ -36,6 +39,8 @@ function hasStarted(s: LeaderState, { startFailedMs }: RevisionNode, placed: Pla
 export function endedByItself(s: LeaderState, placed: Placed, reason: string): void {
   const node = s.revisions.get(placed.revision);
   if (node === undefined || placed.readySinceMs === undefined) return;
+  // A pause would let one slow path of a Lambda handler delay all its other calls.
+  if (reason === `exit ${TIMEOUT_STATUS}` && livedMs(s, placed) >= SHORTEST_TIMEOUT_MS) return;
   if (livedMs(s, placed) < STILLBORN_MS) return fail(s, node, placed, reason, FIRST_BACKOFF_MS);
   const isProven = [...node.placed].some((one) => livedMs(s, one) >= PROVEN_MS);
   if (!isProven && placed.readySinceMs > node.startFailedMs) fail(s, node, placed, reason, 0);

@@ -36,6 +36,8 @@ JSON_TYPE = [("content-type", "application/json")]
 ACCOUNT = "000000000000"
 REGION = os.environ.get("AWS_REGION") or os.environ.get("AWS_DEFAULT_REGION")
 POLL_SECONDS = 0.02
+# The leader replaces a sandbox that exits with this status without a pause.
+TIMEOUT_STATUS = 124
 
 encode_json = json.JSONEncoder(ensure_ascii=False).encode
 
@@ -287,7 +289,7 @@ class Connection(BaseHTTPRequestHandler):
                 if result.cancel():
                     raise ConnectionAbortedError("the call timed out before it began")
                 os.write(2, f"Task timed out after {seconds} seconds: the sandbox exits\n".encode())
-                os._exit(1)
+                os._exit(TIMEOUT_STATUS)
             wait([result], POLL_SECONDS)
 
     def is_closed(self) -> bool:

@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
-import type { LambdaConfig } from '../../lib/formats.ts';
+import { TIMEOUT_STATUS, type LambdaConfig } from '../../lib/formats.ts';
 import { limits } from '../../lib/limits.ts';
 import { logError } from '../log-error.ts';
 import { sendFailure } from '../web-handler.ts';
@@ -94,7 +94,7 @@ function watchTimeout(timeoutMs: number, socket: Socket): () => void {
 function exitIfAllOverdue(): void {
   if (running.size === 0 || [...running].some(({ isOverdue }) => !isOverdue)) return;
   logError(`Task timed out after ${process.env['AWS_LAMBDA_FUNCTION_TIMEOUT']} seconds: the sandbox exits`);
-  process.exit(1);
+  process.exit(TIMEOUT_STATUS);
 }
 
 function refusal(status: number, message: string): Reply {

@@ -74,6 +74,21 @@ it('a function whose sandboxes end as soon as they are ready is not started with
   expect(readyOf(stage), 'and is there when it can').toBe(4);
 });
 
+it.each([
+  { livesMs: 1_000, isPaused: false },
+  { livesMs: 100, isPaused: true },
+])('sandboxes that exit for a timeout after $livesMs ms are paused: $isPaused', ({ livesMs, isPaused }) => {
+  const stage = new Stage().reconciled();
+  const { core } = stage.worker('w1');
+  stage.put('hello', 1);
+  for (let round = 0; round < 10; round++) {
+    stage.run(livesMs);
+    for (const { id, state } of [...core.sandboxes.values()])
+      if (state === 'ready') core.onGone(id, 'exit 124', '');
+  }
+  expect(stage.reason()?.includes('exited unexpectedly')).toBe(isPaused);
+});
+
 it.each([2_500, 7_000])('one whose sandboxes live for %i ms is started with growing pauses', (livesMs) => {
   const stage = new Stage().reconciled();
   const { core } = stage.worker('w1');
