@@ -2,7 +2,7 @@
 import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { build, type BuildOptions, type Plugin } from 'esbuild';
+import { build, type BuildOptions, type BuildResult, type Plugin } from 'esbuild';
 import {
   cycloneDxText,
   dashboardPackages,
@@ -44,6 +44,9 @@ export const PYTHON_MODULES: readonly string[] = [
 
 const ADAPTER = 'dist/processes/formats.cjs';
 
+/** It exists only after a complete build. */
+export const LAST_WRITTEN: string = join(PREBUILT, 'baton.cdx.json');
+
 const COMMON = {
   outdir: PREBUILT,
   entryNames: '[name]',
@@ -77,14 +80,9 @@ export async function writeBundles(root: string): Promise<void> {
       banner: { js: 'const PREBUILT = __dirname;' },
       plugins: [onDemand, englishOnly, ownPlaces(root)],
     }),
-    // The program inside JavaScript sandboxes is one file, which is all that a jail needs to hold. So is the adapter that artifacts
-    // contain. ws works without its native helpers.
-    build({
-      ...COMMON,
-      absWorkingDir: root,
-      entryPoints: ['runtime/shim', 'runtime/formats/formats'].map(compiledFile),
-      external: ['bufferutil', 'utf-8-validate'],
-    }),
+    // The adapter that artifacts contain is one file.
+    build({ ...COMMON, absWorkingDir: root, entryPoints: [compiledFile('runtime/formats/formats')] }),
+    buildShim(root),
   ]);
   rmSync(PREBUILT, { recursive: true, force: true });
   mkdirSync(PREBUILT);
@@ -100,10 +98,21 @@ export async function writeBundles(root: string): Promise<void> {
   const inputs = results.flatMap(({ metafile }) => Object.keys(metafile.inputs));
   const packages = packagesOf(root, inputs);
   writeFileSync(join(PREBUILT, 'licenses.md'), licensesText(packages));
-  writeFileSync(
-    join(PREBUILT, 'baton.cdx.json'),
-    cycloneDxText(root, [...packages, ...dashboardPackages(root)]),
-  );
+  writeFileSync(LAST_WRITTEN, cycloneDxText(root, [...packages, ...dashboardPackages(root)]));
+}
+
+/** The program inside JavaScript sandboxes is one file, which is all that a jail needs to hold: a loader, with the runtime as a string. */
+async function buildShim(root: string): Promise<BuildResult<typeof COMMON>> {
+  const options = { ...COMMON, absWorkingDir: root };
+  // ws works without its native helpers.
+  const external = ['bufferutil', 'utf-8-validate'];
+  const runtime = await build({ ...options, entryPoints: [compiledFile('runtime/shim')], external });
+  const loader = await build({
+    ...options,
+    entryPoints: { shim: compiledFile('runtime/shim-loader') },
+    define: { RUNTIME_SOURCE: JSON.stringify(inAscii(runtime.outputFiles[0]?.text ?? '')) },
+  });
+  return { ...loader, metafile: runtime.metafile };
 }
 
 const onDemand: Plugin = {

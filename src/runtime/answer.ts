@@ -1,13 +1,18 @@
 /** What a handler returned, as a Response. */
+import { Blob } from 'node:buffer';
 import { EventEmitter } from 'node:events';
 import { IncomingMessage } from 'node:http';
+import { URLSearchParams } from 'node:url';
 import { isAnyArrayBuffer, isNativeError } from 'node:util/types';
+import { undici, webStreams } from './undici.ts';
+import { webClasses } from './web-classes.ts';
 
-/** Node's own: a function may put a polyfill in their places. */
-const { Blob, FormData, Headers, ReadableStream, Response, URLSearchParams } = globalThis;
+/** Node's own, because a function may replace the global with a polyfill. */
+const streams = (): typeof ReadableStream => webStreams().ReadableStream;
 
 /** @throws TypeError that names a value which callers cannot get */
 export function toResponse(value: unknown): Response {
+  const { Response } = webClasses();
   if (value instanceof Response) {
     if (value.bodyUsed) throw new TypeError('the handler returned a Response whose body was already read');
     return value;
@@ -35,19 +40,14 @@ function isIterator(value: object): value is IterableIterator<unknown> {
 
 /** Bytes, forms and streams; undefined: it is none of them. */
 function toBodyResponse(value: object): Response | undefined {
+  const { Response } = webClasses();
   if (isAnyArrayBuffer(value)) return new Response(new Uint8Array(value));
   if (ArrayBuffer.isView(value))
     return new Response(new Uint8Array(value.buffer, value.byteOffset, value.byteLength));
-  if (
-    value instanceof ReadableStream ||
-    value instanceof Blob ||
-    value instanceof FormData ||
-    value instanceof URLSearchParams
-  )
-    return new Response(value);
+  if (isWebBody(value)) return new Response(value);
   // `new Response(stream)` takes Node's streams too, but loses their strings.
   if (Symbol.asyncIterator in value || isIterator(value))
-    return new Response(ReadableStream.from(value as AsyncIterable<unknown>) as ReadableStream<Uint8Array>);
+    return new Response(streams().from(value as AsyncIterable<unknown>) as ReadableStream<Uint8Array>);
   if ('getReader' in value) return new Response(piecesOf(value as ReadableStream<Uint8Array>));
   if ('stream' in value && typeof value.stream === 'function' && 'size' in value) {
     const { type } = value as Blob;
@@ -57,10 +57,15 @@ function toBodyResponse(value: object): Response | undefined {
   return undefined;
 }
 
+function isWebBody(value: object): value is ReadableStream<Uint8Array> | Blob | FormData | URLSearchParams {
+  if (value instanceof streams() || value instanceof Blob || value instanceof URLSearchParams) return true;
+  return Symbol.toStringTag in value && value instanceof undici().FormData;
+}
+
 /** Of a polyfill's stream, which may not be iterable. */
 function piecesOf(stream: ReadableStream<Uint8Array>): ReadableStream<Uint8Array> {
   const reader = stream.getReader();
-  return new ReadableStream<Uint8Array>({
+  return new (streams())<Uint8Array>({
     async pull(controller) {
       const { done, value } = await reader.read();
       if (done) controller.close();
@@ -94,6 +99,7 @@ const WITHOUT_BODY = new Set([101, 103, 204, 205, 304]);
 const NEXT_COOKIE = /,\s*(?=[^;,=\s]+=)/;
 
 function fromResponseLike(foreign: ResponseLike): Response {
+  const { Headers, Response } = webClasses();
   const { status, body } = foreign;
   const headers = new Headers();
   for (const [name, text] of foreign.headers) {
@@ -111,15 +117,17 @@ async function* bytesOf(foreign: ResponseLike): AsyncGenerator<Uint8Array> {
 
 /** What `http.get()` gave. Its body is as it came, so its headers belong to it. */
 function fromServer(message: IncomingMessage): Response {
+  const { Headers, Response } = webClasses();
   const { statusCode: status = 200, headersDistinct } = message;
   const headers = new Headers();
   for (const [name, lines = []] of Object.entries(headersDistinct))
     for (const line of lines) headers.append(name, line);
-  const body = WITHOUT_BODY.has(status) ? null : (ReadableStream.from(message) as ReadableStream<Uint8Array>);
+  const body = WITHOUT_BODY.has(status) ? null : (streams().from(message) as ReadableStream<Uint8Array>);
   return new Response(body, { status, headers });
 }
 
 function toJson(value: unknown): Response {
+  const { Response } = webClasses();
   if (isNativeError(value) || value instanceof Error)
     throw new TypeError(`the handler returned a ${value.name} instead of throwing it`, { cause: value });
   const isOwnForm = typeof (Object(value) as { toJSON?: unknown }).toJSON === 'function';

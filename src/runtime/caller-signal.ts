@@ -3,7 +3,7 @@
  * handed to fetch() (https://github.com/nodejs/undici/issues/3644); a clone loses it at once (…/4068). Here each Request that follows a
  * caller's signal lives as long as the call.
  */
-const { Request } = globalThis;
+import type { ServerResponse } from 'node:http';
 
 /** The requests of each open call, by the signal of the first. */
 const calls = new Map<AbortSignal, Request[]>();
@@ -28,15 +28,15 @@ function join(request: Request, followed: AbortSignal | null | undefined): Reque
   return request;
 }
 
-/** For requests that the function makes of the caller's. */
-export function keepRequests(): void {
+/** For requests that the function makes of the caller's. @returns the constructor to use in place of Node's */
+export function keepRequests(Request: typeof globalThis.Request): typeof globalThis.Request {
   const { clone } = Request.prototype;
   const cloneAndJoin = function (this: Request): Request {
     const copy = clone.call(this);
     const { signal } = this;
     return requestsOf(signal) === undefined ? copy : join(new Request(copy, { signal }), signal);
   };
-  globalThis.Request = new Proxy(Request, {
+  const joining = new Proxy(Request, {
     construct(target, args: ConstructorParameters<typeof Request>, newTarget) {
       const made = Reflect.construct(target, args, newTarget) as Request;
       const [input, init] = args;
@@ -44,5 +44,17 @@ export function keepRequests(): void {
       return join(made, signal);
     },
   });
-  Object.assign(Request.prototype, { clone: cloneAndJoin, constructor: globalThis.Request });
+  Object.assign(Request.prototype, { clone: cloneAndJoin, constructor: joining });
+  return joining;
+}
+
+/** The caller is gone, or has closed its side: the rest will not be read. `act` may be called twice. */
+export function whenLeft(response: ServerResponse, act: () => void): void {
+  const { socket } = response.req;
+  if (socket.readableEnded) return act();
+  socket.on('end', act);
+  response.on('close', () => {
+    socket.off('end', act);
+    if (!response.writableFinished) act();
+  });
 }

@@ -9,12 +9,13 @@ type ContextFactory = (incoming: IncomingMessage, upgrade: SocketUpgrade | undef
 
 /** Called once per sandbox. The returned function runs for every request. */
 export function contextFactory(command: StartModule, waitUntil: Context['waitUntil']): ContextFactory {
-  const identity = { function: command.function, sandbox: command.sandbox, generation: command.generation };
   return (incoming, upgrade) => {
     const callId = incoming.headers['x-call-id'];
     const attempt = incoming.headers['x-baton-attempt'];
     return {
-      ...identity,
+      function: command.function,
+      sandbox: command.sandbox,
+      generation: command.generation,
       waitUntil,
       upgradeWebSocket: upgrade?.upgradeWebSocket ?? refuseUpgrade,
       caller: callerOf(incoming.headers['x-baton-caller']),

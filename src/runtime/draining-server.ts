@@ -20,7 +20,7 @@ type UpgradeListener = (incoming: IncomingMessage, response: ServerResponse, hea
 export class DrainingServer {
   readonly http: Server;
   /** By connection: responses begun and not yet written. */
-  readonly #open = new Map<Socket, Set<ServerResponse>>();
+  readonly #open = new Map<Socket, ServerResponse[]>();
   #isDraining = false;
   #onDrained: () => void = () => undefined;
 
@@ -44,7 +44,7 @@ export class DrainingServer {
     Object.assign(this.http, { httpAllowHalfOpen: isLimited });
     if (isLimited) this.http.on('clientError', (error, socket) => this.#refuse(error, socket as Socket));
     this.http.on('connection', (socket: Socket) => {
-      this.#open.set(socket, new Set());
+      this.#open.set(socket, []);
       socket.once('close', () => this.release(socket));
     });
     if (onUpgrade === undefined) return;
@@ -87,17 +87,18 @@ export class DrainingServer {
 
   #track(socket: Socket, response: ServerResponse): void {
     const responses = this.#open.get(socket);
-    responses?.add(response);
+    responses?.push(response);
     if (this.#isDraining) announceEnd(response);
-    response.once('close', () => {
-      responses?.delete(response);
-      if ((this.#isDraining || socket.readableEnded) && responses?.size === 0) socket.destroySoon();
+    response.on('close', () => {
+      const at = responses?.indexOf(response) ?? -1;
+      if (at >= 0) responses?.splice(at, 1);
+      if ((this.#isDraining || socket.readableEnded) && responses?.length === 0) socket.destroySoon();
     });
   }
 
   /** A caller that leaves within its body is a parse error too; the connection stays until its handlers are done. */
   #refuse(error: NodeJS.ErrnoException, socket: Socket): void {
-    const isIdle = (this.#open.get(socket)?.size ?? 0) === 0;
+    const isIdle = (this.#open.get(socket)?.length ?? 0) === 0;
     if (socket.readableEnded && !isIdle) return;
     if (!isIdle || !socket.writable) return void socket.destroy(error);
     const isTooLong = error.code === 'HPE_HEADER_OVERFLOW';
@@ -107,7 +108,7 @@ export class DrainingServer {
   }
 
   #closeIdle(): void {
-    for (const [socket, responses] of this.#open) if (responses.size === 0) socket.destroySoon();
+    for (const [socket, responses] of this.#open) if (responses.length === 0) socket.destroySoon();
     if (this.#open.size === 0) this.#onDrained();
   }
 }

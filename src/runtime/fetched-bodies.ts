@@ -2,7 +2,6 @@
  * `new Response(body, fetched)` copies headers that describe the fetched body. Whether that is the body, or a function has changed it on its way,
  * only the stream itself tells.
  */
-const { Response } = globalThis;
 const fetched = new WeakSet<ReadableStream>();
 
 export function isFetched(body: ReadableStream): boolean {
@@ -10,7 +9,7 @@ export function isFetched(body: ReadableStream): boolean {
 }
 
 /** From now on the bodies that functions take from the answers to fetch() are known. */
-export function noteFetchedBodies(): void {
+export function noteFetchedBodies(Response: typeof globalThis.Response): void {
   const property = Object.getOwnPropertyDescriptor(Response.prototype, 'body');
   Object.defineProperty(Response.prototype, 'body', {
     ...property,

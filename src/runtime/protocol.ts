@@ -69,6 +69,13 @@ export const CHANNEL = 3;
 /** With this variable the shim skips its warm-up. Functions do not see it. */
 export const NO_WARM_UP = 'BATON_NO_WARM_UP';
 
+/** These variables name the file of compiled code that shim-loader.ts reads at its boot, or writes at its exit. Functions do not see them. */
+export const READ_CODE = 'BATON_READ_CODE';
+export const WRITE_CODE = 'BATON_WRITE_CODE';
+
+/** With this flag of Node the shim loads the `fetch` client on demand (undici.ts). */
+export const EXPOSE_INTERNALS = '--expose-internals';
+
 export function encodeMessage(message: ToShim | BeginClone | FromShim): string {
   return `${JSON.stringify(message)}\n`;
 }

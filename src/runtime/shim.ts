@@ -8,15 +8,16 @@ import { Socket } from 'node:net';
 import { pathToFileURL } from 'node:url';
 import { inspect } from 'node:util';
 import { shortened } from '../lib/text.ts';
-import { keepRequests } from './caller-signal.ts';
 import { contextFactory } from './context.ts';
 import { bindEvents, holdCall, inCallOf, propagateCalls } from './current-call.ts';
+import { DEFERRED, installClasses } from './deferred/globals.ts';
 import { DrainingServer } from './draining-server.ts';
 import { findServer, forwardEvents } from './exported-server.ts';
-import { noteFetchedBodies } from './fetched-bodies.ts';
 import { runHook } from './hooks.ts';
+import { importModule } from './import-module.ts';
 import { eachLine } from './lines.ts';
 import { adviceFor, findApplication } from './node-application.ts';
+import { nodeClasses } from './node-classes.ts';
 import { markOutput } from './output.ts';
 import {
   CHANNEL,
@@ -29,8 +30,11 @@ import {
   type ToShim,
 } from './protocol.ts';
 import { keepSecretFiles } from './secret-files.ts';
+import { toRequest } from './to-request.ts';
+import { hideInternals } from './undici.ts';
 import { rehearse, warmUp } from './warm-up.ts';
-import { endEventStreams, findHandler, sendFailure, sendResponse, toRequest } from './web-handler.ts';
+import { useClasses } from './web-classes.ts';
+import { endEventStreams, findHandler, sendFailure, sendResponse } from './web-handler.ts';
 import type { Handler } from './web-handler.ts';
 import type * as WebSockets from './socket-upgrade.ts';
 
@@ -80,7 +84,7 @@ async function load(command: StartModule): Promise<((own: StartModule) => Answer
   Object.assign(process.env, command.env);
   process.chdir(command.directory);
   keepSecretFiles(command.secretFiles);
-  module = (await import(pathToFileURL(command.module).href)) as typeof module;
+  module = (await importModule(pathToFileURL(command.module).href)) as typeof module;
   const application = await findApplication(module);
   const handler = findHandler(module);
   exported = application && findServer(module);
@@ -91,6 +95,7 @@ async function load(command: StartModule): Promise<((own: StartModule) => Answer
 
 async function start(command: StartModule): Promise<void> {
   const beganMs = performance.now();
+  installClasses(command.env);
   const answererOf = await load(command);
   if (answererOf === undefined) throw new TypeError(NO_HANDLER);
   serve(answererOf(command), command, beganMs);
@@ -99,8 +104,12 @@ async function start(command: StartModule): Promise<void> {
 /** Continues in each clone. A failure before the first fork is the reason why the function is booted instead. */
 async function startTemplate(command: StartModule, addon: string): Promise<void> {
   const { Template, refuse } = await import('./template.ts');
+  installClasses(command.env);
+  // Otherwise each clone that needs them would load them.
+  nodeClasses();
   const hello = (): Response => Response.json({ hello: 'world' });
   await rehearse(command, [
+    answerer(({ body }) => new Response(body), command),
     answerer(hello, command),
     applicationAnswerer((_, response) => response.end('hello')),
   ]);
@@ -251,8 +260,9 @@ async function untilSettled(): Promise<void> {
   while (pending.size > 0) await Promise.allSettled(pending);
 }
 
-keepRequests();
-noteFetchedBodies();
+hideInternals();
+// For the warm-up. The globals are replaced when the function is known.
+useClasses(DEFERRED);
 markOutput();
 process.on('unhandledRejection', (reason) => complain(`unhandled rejection: ${inspect(reason)}`));
 // Ctrl-C at a terminal reaches the whole group; the worker decides when a sandbox ends.

@@ -1,6 +1,6 @@
 /**
- * Runs once in every stem cell of the pool, ahead of its start: otherwise the first request would take some twenty milliseconds longer, for parts of
- * Node that are loaded and compiled at their first use (Request, Response, streams, the parser, the loader of modules).
+ * Runs once in every stem cell of the pool, ahead of its start: otherwise the first request would take longer, for parts of
+ * Node that are loaded and compiled at their first use (the server, its parser, the loader of modules).
  */
 import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
@@ -10,8 +10,10 @@ import { devNull } from 'node:os';
 import { duplexPair } from 'node:stream';
 import { inCallOf, pauseTracking } from './current-call.ts';
 import { DrainingServer } from './draining-server.ts';
+import { importModule } from './import-module.ts';
 import type { StartModule } from './protocol.ts';
-import { sendResponse, toRequest } from './web-handler.ts';
+import { toRequest } from './to-request.ts';
+import { sendResponse } from './web-handler.ts';
 
 const REQUESTS =
   'GET /?a=b HTTP/1.1\r\nhost: warm\r\n\r\n' +
@@ -25,12 +27,12 @@ const LIMIT_MS = 500;
 /** Always resolves soon; false: the warm-up failed, and the first request takes longer. */
 export async function warmUp(): Promise<boolean> {
   // The first read starts libuv's threads.
-  await Promise.allSettled([import(MODULE), readFile(devNull)]);
+  await Promise.allSettled([importModule(MODULE), readFile(devNull)]);
   const [near, far] = duplexPair();
   const answer = async (incoming: IncomingMessage, response: ServerResponse): Promise<void> => {
     const request = toRequest(incoming, response);
     const said = await request.text();
-    await sendResponse(Response.json({ path: new URL(request.url).pathname, said }), response);
+    await sendResponse({ path: new URL(request.url).pathname, said }, response);
   };
   const server = createServer((incoming, response) => {
     inCallOf(

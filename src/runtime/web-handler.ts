@@ -1,19 +1,13 @@
-/** node:http on one side, the web-standard handler `(Request) → Response` on the other; bodies stream both ways. */
-import type { IncomingMessage, ServerResponse } from 'node:http';
+/** Finds a module's web-standard handler `(Request) → Response`, and sends its responses through node:http. */
+import type { ServerResponse } from 'node:http';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Context, Env } from '../../function.d.ts';
 import { toBytes, toResponse } from './answer.ts';
-import { keep } from './caller-signal.ts';
+import { whenLeft } from './caller-signal.ts';
 import { isDecodedByFetch, isEncoded, mayBeDecodedByFetch } from './codings.ts';
-import { boundToCall } from './current-call.ts';
+import { takeWhole, type WholeResponse } from './deferred/response.ts';
 import { isFetched } from './fetched-bodies.ts';
 import { withScheduled } from './scheduled.ts';
-
-/** Node's own: caller-signal.ts and functions put others in its place. */
-const { Request } = globalThis;
-
-/** Read ahead of the handler, at most about this much. */
-const BODY_BUFFER_BYTES = 65_536;
 
 /** Marks a function's failure, as opposed to a 500 that it returned; headers with `x-baton-` are the platform's. */
 export const FUNCTION_ERROR = 'x-function-error';
@@ -33,94 +27,6 @@ export function findHandler(module: Readonly<Record<string, unknown>>): Handler 
 export function defaultOf({ default: main }: Readonly<Record<string, unknown>>): unknown {
   const isCompiled = typeof main === 'object' && main !== null && '__esModule' in main && 'default' in main;
   return isCompiled ? main.default : main;
-}
-
-export function toRequest(incoming: IncomingMessage, response: ServerResponse): Request {
-  const method = incoming.method ?? 'GET';
-  const hasBody =
-    method !== 'GET' &&
-    method !== 'HEAD' &&
-    (incoming.headers['transfer-encoding'] !== undefined ||
-      Number(incoming.headers['content-length'] ?? 0) > 0);
-  const aborter = new AbortController();
-  whenLeft(
-    response,
-    boundToCall(() => aborter.abort(new Error('the caller disconnected'))),
-  );
-  const init: RequestInit & { duplex?: 'half' } = { method, signal: aborter.signal };
-  if (hasBody) {
-    init.body = bodyOf(incoming, response);
-    init.duplex = 'half';
-  }
-  const request = new Request(urlOf(incoming), init);
-  // The constructor would sort, copy and validate them a second time.
-  const { headers } = request;
-  const { rawHeaders } = incoming;
-  for (let i = 0; i + 1 < rawHeaders.length; i += 2)
-    headers.append(rawHeaders[i] ?? '', rawHeaders[i + 1] ?? '');
-  response.once('close', keep(request));
-  return request;
-}
-
-/** The caller is gone, or has closed its side: the rest will not be read. `act` may be called twice. */
-function whenLeft(response: ServerResponse, act: () => void): void {
-  const { socket } = response.req;
-  if (socket.readableEnded) return act();
-  socket.once('end', act);
-  response.once('close', () => {
-    socket.off('end', act);
-    if (!response.writableFinished) act();
-  });
-}
-
-/** The path is appended to the host, never resolved against it: `//x/y` is a path, not another host. */
-function urlOf(incoming: IncomingMessage): string {
-  const target = incoming.url ?? '/';
-  const path = target.startsWith('/') ? target : '/';
-  const scheme = incoming.headers['x-forwarded-proto'] === 'https' ? 'https' : 'http';
-  const url = `${scheme}://${incoming.headers.host ?? 'localhost'}${path}`;
-  return URL.canParse(url) ? url : `http://localhost${path}`;
-}
-
-/**
- * With backpressure. What the handler leaves unread is discarded once it has answered, because the next request follows on the connection.
- */
-function bodyOf(incoming: IncomingMessage, response: ServerResponse): ReadableStream<Uint8Array> {
-  const discard = (): void => {
-    incoming.removeAllListeners('data');
-    incoming.resume();
-  };
-  response.once('finish', discard);
-  return new ReadableStream<Uint8Array>(
-    {
-      start(controller) {
-        let isOpen = true;
-        const finish = (end: () => void): void => {
-          if (isOpen) end();
-          isOpen = false;
-        };
-        incoming.on('data', (chunk: Buffer) => {
-          if (!isOpen) return;
-          controller.enqueue(chunk);
-          if ((controller.desiredSize ?? 0) <= 0) incoming.pause();
-        });
-        incoming.once('end', () => finish(() => controller.close()));
-        incoming.once('error', (error) => finish(() => controller.error(error)));
-        const cutOff = (): void => finish(() => controller.error(new Error('the caller disconnected')));
-        incoming.once('close', cutOff);
-        // Its connection may stay open until the handler is done.
-        whenLeft(response, () => {
-          if (!incoming.complete) cutOff();
-        });
-        response.once('finish', () =>
-          finish(() => controller.error(new Error('the response was already sent'))),
-        );
-      },
-      pull: () => void incoming.resume(),
-      cancel: discard,
-    },
-    { highWaterMark: BODY_BUFFER_BYTES, size: (chunk) => chunk.byteLength },
-  );
 }
 
 /** Headers that concern one connection: they must not be copied from another server's response. */
@@ -156,30 +62,52 @@ export function endEventStreams(): void {
 
 export async function sendResponse(value: unknown, response: ServerResponse): Promise<void> {
   const answer = toResponse(value);
-  const { body } = answer;
+  const whole = response.req.method === 'HEAD' ? undefined : takeWhole(answer);
+  if (whole === undefined) await sendStream(answer, response);
+  else sendWhole(whole, response);
+}
+
+function sendWhole({ status, fields, body }: WholeResponse, response: ServerResponse): void {
+  const head: (string | string[])[] = [];
+  const cookies: string[] = [];
+  for (const [name, text] of fields)
+    if (name === 'set-cookie') cookies.push(text);
+    else if (name !== 'content-length' && !HOP_BY_HOP.has(name)) head.push(name, text);
+  if (cookies.length > 0) head.push('set-cookie', cookies);
+  const length = Buffer.byteLength(body);
+  head.push('Content-Length', `${length}`);
+  response.writeHead(status, head);
+  // node:http writes the head in the encoding of a string, and headers are Latin-1.
+  if (typeof body === 'string' && length === body.length) response.end(body, 'latin1');
+  else response.end(toBytes(body));
+}
+
+async function sendStream(answer: Response, response: ServerResponse): Promise<void> {
+  const { body, headers, status } = answer;
   const isHead = response.req.method === 'HEAD';
   // The length of a body from fetch() is right.
-  const isSure = isHead || answer.status === 304 || (answer.url !== '' && body !== null);
+  const isSure = isHead || status === 304 || (answer.url !== '' && body !== null);
   let claimed = '';
-  response.statusCode = answer.status;
-  for (const [name, text] of answer.headers) {
+  response.statusCode = status;
+  for (const [name, text] of headers) {
     if (!isPassedOn(name, answer)) continue;
     if (name === 'content-length' && !isSure) claimed = text;
     else response.setHeader(name, text);
   }
-  const cookies = answer.headers.getSetCookie();
+  const cookies = headers.getSetCookie();
   if (cookies.length > 0) response.setHeader('set-cookie', cookies);
   if (body === null || isHead) {
-    await body?.cancel();
+    // The body of a cloned response is canceled only together with its clone's.
+    if (body !== null) await Promise.race([body.cancel(), soon()]);
     response.end();
     return;
   }
   // Another server's headers, but not its body.
-  if (answer.headers.has('date') && !isFetched(body)) claimed = '';
+  if (headers.has('date') && !isFetched(body)) claimed = '';
   const reader = body.getReader();
   const giveUp = (): void => void reader.cancel().catch(() => undefined);
   whenLeft(response, giveUp);
-  if (EVENT_STREAM.test(answer.headers.get('content-type') ?? '')) {
+  if (EVENT_STREAM.test(headers.get('content-type') ?? '')) {
     eventStreams.add(giveUp);
     response.once('close', () => eventStreams.delete(giveUp));
   }

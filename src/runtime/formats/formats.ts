@@ -9,6 +9,7 @@ import { findServer } from '../exported-server.ts';
 import { runHook } from '../hooks.ts';
 import { logError } from '../log-error.ts';
 import { findApplication } from '../node-application.ts';
+import { useClasses } from '../web-classes.ts';
 import { defaultOf, findHandler, sendFailure, sendResponse, type Handler } from '../web-handler.ts';
 import type { SiteRequest } from './file-responses.ts';
 import { lambdaListener } from './lambda.ts';
@@ -28,6 +29,7 @@ export async function adapt(
   directory: string,
   load?: () => Promise<Module>,
 ): Promise<unknown> {
+  useClasses(globalThis);
   const { lambda, variables = {}, isWorker = false } = config;
   const site = config.site && new Site(config.site, join(directory, SITE_DIRECTORY));
   if (load === undefined) return (request: Request) => site?.serve(request);

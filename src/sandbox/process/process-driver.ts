@@ -7,6 +7,7 @@
  *   PD3  nothing of a sandbox survives it, and no sandbox survives the worker (guardian.ts).
  */
 import { mkdirSync } from 'node:fs';
+import { resolve } from 'node:path';
 import { assert } from '../../lib/assert.ts';
 import { BatonError, explain } from '../../lib/errors.ts';
 import type { SandboxId } from '../../lib/ids.ts';
@@ -41,6 +42,7 @@ import { withSecretVariables } from './secrets.ts';
 import { channelOf, Shim } from './shim-channel.ts';
 import { StartGate } from './start-gate.ts';
 import { startTimeout } from './start-timeout.ts';
+import { writeShimCode } from './shim-code.ts';
 import { SHIM, StemCells } from './stem-cells.ts';
 
 const START_TIMEOUT_MS = 10_000;
@@ -87,6 +89,7 @@ export class ProcessDriver implements SandboxDriver {
   readonly #promptRevisions = new PromptRevisions();
   readonly #running = new Map<SandboxId, Running>();
   #isClosed = false;
+  #compiling: Promise<void> | undefined;
   #onExit: (exit: SandboxExit) => void = () => undefined;
   #onLog: (line: LogLine) => void = () => undefined;
   #onMemory: (sandbox: SandboxId, usedMiB: number) => void = () => undefined;
@@ -123,7 +126,14 @@ export class ProcessDriver implements SandboxDriver {
 
   async prepare(): Promise<void> {
     await this.#places.prepare();
+    this.#compiling ??= this.#compileShim().catch(() => undefined);
     await this.#cells.fill();
+  }
+
+  /** No start waits for it. */
+  async #compileShim(): Promise<void> {
+    const path = resolve(this.#options.directory, 'shim.code');
+    if (await writeShimCode(path)) this.#cells.useCode(this.#places.share(path));
   }
 
   onExit(handler: (exit: SandboxExit) => void): void {
@@ -431,7 +441,7 @@ export class ProcessDriver implements SandboxDriver {
     this.#cells.close();
     const lifecycles = [...this.#running.values()].map(({ lifecycle }) => lifecycle);
     for (const lifecycle of lifecycles) lifecycle.end('the worker stopped');
-    await Promise.all([this.#templates.close(), ...lifecycles.map(({ over }) => over)]);
+    await Promise.all([this.#compiling, this.#templates.close(), ...lifecycles.map(({ over }) => over)]);
     await this.#options.relay?.close();
     await this.#places.close();
   }

@@ -5,7 +5,7 @@ import { dirname } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { StemCellDemand } from '../../core/worker/stem-cell-demand.ts';
 import type { Clock } from '../../ports/system.ts';
-import { NO_WARM_UP } from '../../runtime/protocol.ts';
+import { EXPOSE_INTERNALS, NO_WARM_UP, READ_CODE } from '../../runtime/protocol.ts';
 import { hostCores } from './host-cores.ts';
 import type { Command, Place, SandboxProcess } from './place.ts';
 import { channelOf, Shim } from './shim-channel.ts';
@@ -46,7 +46,7 @@ export function shimArgv(
   node: string = process.execPath,
 ): readonly string[] {
   const sources = shim.endsWith('.ts') ? ['--import', createRequire(shim).resolve('tsx')] : [];
-  return [node, ...sources, ...flags, '--enable-source-maps', '--no-warnings', shim];
+  return [node, ...sources, ...flags, EXPOSE_INTERNALS, '--enable-source-maps', '--no-warnings', shim];
 }
 
 export interface StemCellOptions {
@@ -78,10 +78,16 @@ export class StemCells {
   #booting = 0;
   #rest: NodeJS.Timeout | undefined;
   #closed = false;
+  #codeVariable: Command['env'] = {};
 
   constructor(options: StemCellOptions) {
     this.#options = options;
     this.#demand = new StemCellDemand(options.keep);
+  }
+
+  /** @param path of the shim's compiled code inside a place, for all later boots with the worker's Node */
+  useCode(path: string): void {
+    this.#codeVariable = { [READ_CODE]: path };
   }
 
   /** Resolves when the pool is full and booted, as far as that can be. */
@@ -166,9 +172,10 @@ export class StemCells {
     const { shim } = this.#options;
     const { env, cwd } = own ?? { env: this.#options.env, cwd: dirname(shim) };
     const argv = shimArgv(shim, [], own?.node);
+    const all = { ...env, ...(own?.node === undefined && this.#codeVariable), ...variables };
     try {
       await own?.furnish(place);
-      return new Cell(place, await place.run({ argv, env: { ...env, ...variables }, cwd, hasChannel: true }));
+      return new Cell(place, await place.run({ argv, env: all, cwd, hasChannel: true }));
     } catch (error) {
       void place.close(undefined);
       throw error;

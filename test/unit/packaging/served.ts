@@ -10,7 +10,8 @@ import type { PackagedFunction } from '../../../src/packaging/package-function.t
 import { contextFactory } from '../../../src/runtime/context.ts';
 import { findApplication } from '../../../src/runtime/node-application.ts';
 import type { StartModule } from '../../../src/runtime/protocol.ts';
-import { findHandler, sendFailure, sendResponse, toRequest } from '../../../src/runtime/web-handler.ts';
+import { toRequest } from '../../../src/runtime/to-request.ts';
+import { findHandler, sendFailure, sendResponse } from '../../../src/runtime/web-handler.ts';
 import { unpack } from './unpack.ts';
 
 export interface Reply {

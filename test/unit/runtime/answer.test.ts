@@ -5,8 +5,7 @@ import { Readable } from 'node:stream';
 import { brotliCompressSync, deflateRawSync, deflateSync, gzipSync } from 'node:zlib';
 import { runInNewContext } from 'node:vm';
 import * as undici from 'undici';
-import { beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
-import { noteFetchedBodies } from '../../../src/runtime/fetched-bodies.ts';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { FUNCTION_ERROR } from '../../../src/runtime/web-handler.ts';
 import { call, serving } from './serving.ts';
 
@@ -190,7 +189,6 @@ describe('a content-encoding', () => {
 });
 
 describe('a content-length that was copied from a fetched answer', () => {
-  beforeAll(noteFetchedBodies);
   const text = 'plain text '.repeat(30_000);
 
   test.each<[string, (fetched: Response) => ReadableStream<Uint8Array> | null, string | undefined, string]>([

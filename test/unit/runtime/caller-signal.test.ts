@@ -3,13 +3,11 @@ import { createServer, request } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import { beforeAll, expect, onTestFinished, test, vi } from 'vitest';
-import { keepRequests } from '../../../src/runtime/caller-signal.ts';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { serving } from './serving.ts';
 
 setFlagsFromString('--expose-gc');
 const collect = runInNewContext('gc') as () => void;
-beforeAll(keepRequests);
 
 /** A server that talks for ever, as a language model seems to. */
 async function endless(): Promise<{ readonly url: string; readonly open: Set<unknown> }> {

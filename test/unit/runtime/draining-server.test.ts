@@ -3,7 +3,8 @@ import { connect } from 'node:net';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { DrainingServer } from '../../../src/runtime/draining-server.ts';
-import { sendResponse, toRequest } from '../../../src/runtime/web-handler.ts';
+import { toRequest } from '../../../src/runtime/to-request.ts';
+import { sendResponse } from '../../../src/runtime/web-handler.ts';
 import { temporaryDirectory } from '../sandbox/fixtures.ts';
 
 async function serving(listener: RequestListener): Promise<{ server: DrainingServer; socketPath: string }> {

@@ -2,7 +2,11 @@
 import { createServer, request, type IncomingMessage, type RequestOptions } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { onTestFinished } from 'vitest';
-import { sendFailure, sendResponse, toRequest } from '../../../src/runtime/web-handler.ts';
+import { installClasses } from '../../../src/runtime/deferred/globals.ts';
+import { toRequest } from '../../../src/runtime/to-request.ts';
+import { sendFailure, sendResponse } from '../../../src/runtime/web-handler.ts';
+
+installClasses(process.env);
 
 export type Fetch = (request: Request) => unknown;
 
