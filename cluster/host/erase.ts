@@ -29,6 +29,7 @@ export async function erase(interruptible: Surroundings): Promise<string[]> {
   if (existsSync(worker))
     await run(at.machine, [process.execPath, batonProgram(), 'sweep', worker, ...flags]);
   for (const path of filesOfHost(paths)) remove(path);
+  if (paths.cache !== undefined) remove(paths.cache);
   if (textOf(settingsFile(paths)) === SETTINGS_TEMPLATE) remove(settingsFile(paths));
   if (record.hasMadeUser === true) await removeAccount(at);
   uninstall(paths, record.commands ?? []);

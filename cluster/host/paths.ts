@@ -18,6 +18,8 @@ export interface HostPaths {
   readonly units: string;
   /** The `baton` on everybody's PATH; undefined with `--dir`. */
   readonly command: string | undefined;
+  /** The units' compiled code; undefined with `--dir`. */
+  readonly cache: string | undefined;
 }
 
 /** @param root for tests */
@@ -27,6 +29,7 @@ export function systemPaths(root = '/'): HostPaths {
     dir: undefined,
     units: join(root, 'etc/systemd/system'),
     command: join(root, 'usr/local/bin/baton'),
+    cache: join(root, 'var/cache/baton'),
   };
 }
 
@@ -38,6 +41,7 @@ export function hostPaths(given: string | undefined): HostPaths {
     dir,
     units: join(dir, 'units'),
     command: undefined,
+    cache: undefined,
   };
 }
 
@@ -45,7 +49,7 @@ function pathsOf(
   config: string,
   state: string,
   installation: string,
-): Omit<HostPaths, 'dir' | 'units' | 'command'> {
+): Omit<HostPaths, 'dir' | 'units' | 'command' | 'cache'> {
   return { config, state, installation, agent: join(state, 'host'), current: join(installation, 'current') };
 }
 

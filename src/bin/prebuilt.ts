@@ -1,13 +1,18 @@
 /**
  * Loads the command line and the processes of a cluster from one bundled file each, with V8's compiled code. Otherwise most of the start time goes into finding,
- * reading and compiling some four hundred modules. `npm run build` writes both ({@link ./prebuild.ts}).
+ * reading and compiling some four hundred modules. `npm run build` writes the bundles ({@link ./prebuild.ts}), and the first run their code
+ * ({@link ./code-cache.ts}).
  */
-import { existsSync, readFileSync, statSync } from 'node:fs';
+import type * as ChildProcess from 'node:child_process';
+import { readFileSync, statSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { cachedDataVersionTag, setFlagsFromString } from 'node:v8';
+import { setFlagsFromString } from 'node:v8';
 import { constants, Script } from 'node:vm';
+import { CodeCache } from './code-cache.ts';
+
+const COMPILE_MS = 60_000;
 
 /** The directory `dist/processes`. */
 export const PREBUILT: string = fileURLToPath(new URL('../../processes/', import.meta.url));
@@ -36,23 +41,25 @@ export function compileWhatIsLoaded(): void {
   for (const flag of ['--no-lazy', '--no-flush-bytecode']) setFlagsFromString(flag);
 }
 
-/** Compiled code depends on V8's version, the processor and the flags, so these are part of the file's name. */
-export function codeFile(name: string): string {
-  return `${PREBUILT}${name}.${cachedDataVersionTag().toString(16)}.code`;
+export function sourceOf(name: string): Buffer {
+  return readFileSync(`${PREBUILT}${name}.cjs`);
 }
 
 /** Wraps the file as Node does for CommonJS modules. V8 compiles it at once unless `code` is valid. */
-export function compiled(name: string, code: Buffer | undefined): Script {
-  // V8 stores this name in the compiled code, which is installed on other machines.
-  const filename = `baton/dist/processes/${name}.cjs`;
+export function compiled(name: string, source: Buffer, code: Buffer | undefined): Script {
   return new Script(
-    `(function (exports, require, module, __filename, __dirname) {${readFileSync(`${PREBUILT}${name}.cjs`, 'ascii')}\n})`,
-    { filename, cachedData: code, importModuleDynamically: constants.USE_MAIN_CONTEXT_DEFAULT_LOADER },
+    `(function (exports, require, module, __filename, __dirname) {${source.toString('ascii')}\n})`,
+    {
+      // V8 stores this name in the compiled code, which installations of one release share.
+      filename: `baton/dist/processes/${name}.cjs`,
+      cachedData: code,
+      importModuleDynamically: constants.USE_MAIN_CONTEXT_DEFAULT_LOADER,
+    },
   );
 }
 
 /** Runs the file. @returns its exports */
-export function exportsOf(name: string, script: Script): object {
+function exportsOf(name: string, script: Script): object {
   const filename = `${PREBUILT}${name}.cjs`;
   const module = { exports: {} };
   const wrapped = script.runInThisContext() as Wrapped;
@@ -60,18 +67,46 @@ export function exportsOf(name: string, script: Script): object {
   return module.exports;
 }
 
+/** Compiling all code of a process takes 50 MiB, which the allocator would keep. @returns undefined if the child process fails */
+function compileInChild(name: string): Buffer | undefined {
+  const flags = process.execArgv.filter((flag) => !flag.startsWith('--inspect'));
+  const program = fileURLToPath(new URL('compile.js', import.meta.url));
+  const { spawnSync } = createRequire(import.meta.url)('node:child_process') as typeof ChildProcess;
+  const { status, output } = spawnSync(process.execPath, [...flags, program, name], {
+    stdio: ['ignore', 'ignore', 'ignore', 'pipe'],
+    maxBuffer: Infinity,
+    timeout: COMPILE_MS,
+  });
+  return status === 0 ? (output[3] ?? undefined) : undefined;
+}
+
+/** Without `compile`, the code of the functions that run at load time is stored. */
+function load(name: string, compile?: (name: string) => Buffer | undefined): object {
+  const source = sourceOf(name);
+  const cache = new CodeCache(name, source);
+  const stored = cache.read();
+  const code = stored ?? compile?.(name);
+  const script = compiled(name, source, code);
+  const exports = exportsOf(name, script);
+  if (code === undefined || script.cachedDataRejected === true) cache.write(() => script.createCachedData());
+  else if (stored === undefined) cache.write(() => code);
+  return exports;
+}
+
+function isBuilt(name: string): boolean {
+  const builtMs = modifiedMs(`${PREBUILT}${name}.cjs`);
+  return builtMs > 0 && builtMs >= modifiedMs(COMPILED);
+}
+
 /** @param fromModules loads the same from a checkout's modules if there is no bundle or it is outdated */
 export async function loadPrebuilt<T extends object>(
   name: string,
   fromModules: () => Promise<T>,
 ): Promise<T> {
-  const builtMs = modifiedMs(`${PREBUILT}${name}.cjs`);
-  if (builtMs === 0 || builtMs < modifiedMs(COMPILED)) return fromModules();
-  const code = codeFile(name);
-  return exportsOf(name, compiled(name, existsSync(code) ? readFileSync(code) : undefined)) as T;
+  return isBuilt(name) ? (load(name) as T) : fromModules();
 }
 
-export function loadProcess<T extends object>(name: string, fromModules: () => Promise<T>): Promise<T> {
+export async function loadProcess<T extends object>(name: string, fromModules: () => Promise<T>): Promise<T> {
   compileWhatIsLoaded();
-  return loadPrebuilt(name, fromModules);
+  return isBuilt(name) ? (load(name, compileInChild) as T) : fromModules();
 }

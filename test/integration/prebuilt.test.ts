@@ -1,40 +1,20 @@
-/** The built package: its size, the packages in its bundles, and its compiled code, which V8 silently compiles again if it does not fit. */
-import { execFileSync } from 'node:child_process';
+/** The built package: its size, and the packages in its bundles. */
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { manifestOf, planDependencies, resolver } from '../../cluster/host/package-copy.ts';
 import { packageRoot } from '../../cluster/package-root.ts';
-import { NODE_FLAGS } from '../../src/config/cluster.ts';
-
-const prebuilt = new URL('../../dist/src/bin/prebuilt.js', import.meta.url).href;
-
-it.each([
-  ['a service', []],
-  ['baton up', NODE_FLAGS],
-])('as %s starts them', (_who, flags) => {
-  const program = `import { readFileSync } from 'node:fs';
-    import { codeFile, compiled, compileWhatIsLoaded } from '${prebuilt}';
-    for (const name of ['command-line', 'control-plane', 'data-plane', 'worker']) {
-      console.log(name, compiled(name, readFileSync(codeFile(name))).cachedDataRejected ? 'is compiled again' : 'fits');
-      compileWhatIsLoaded();
-    }`;
-  const said = execFileSync(process.execPath, [...flags, '--input-type=module', '-e', program], {
-    encoding: 'utf8',
-  });
-  expect(said).toBe('command-line fits\ncontrol-plane fits\ndata-plane fits\nworker fits\n');
-});
 
 const ROOT = packageRoot();
 const OWN = (manifestOf(ROOT).files ?? []).map((path) => join(ROOT, path));
 const read = (path: string): string => readFileSync(join(ROOT, path), 'utf8');
 
-it('an installation has under 80 MB in under 500 files', () => {
+it('an installation has under 55 MB in under 500 files', () => {
   const dependencies = planDependencies(ROOT, resolver());
   if (typeof dependencies === 'string') throw new Error(`${dependencies} is not installed`);
   const sizes = [...OWN, ...dependencies.values()].flatMap(filesIn).map((file) => statSync(file).size);
   expect(sizes.length).toBeLessThan(500);
-  expect(sizes.reduce((sum, size) => sum + size)).toBeLessThan(80e6);
+  expect(sizes.reduce((sum, size) => sum + size)).toBeLessThan(55e6);
 });
 
 function filesIn(path: string): string[] {
@@ -81,7 +61,9 @@ it('every bundled package has its licence and its CycloneDX entry in the package
   };
   const listed = components.map(({ purl }) => decodeURIComponent(purl));
   expect(new Set(listed).size).toBe(listed.length);
-  expect(listed).toContainEqual(expect.stringContaining('pkg:npm/preact@'));
+  // The dashboard's, and the shim's.
+  for (const name of ['preact', 'ws'])
+    expect(listed).toContainEqual(expect.stringContaining(`pkg:npm/${name}@`));
   for (const directory of new Set(bundled)) {
     const { name, version, engines } = manifestOf(join(ROOT, directory));
     const section = licenses.split(/^## (?=\S+@\d)/m).find((one) => one.startsWith(`${name}@${version} `));
