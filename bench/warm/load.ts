@@ -18,9 +18,20 @@ const REPORT = `done = function(summary, latency, requests)
 end
 `;
 
+/** The argument after `--` is a body of JSON. */
+const POST = `init = function(args)
+  if args[1] then
+    wrk.method, wrk.body = 'POST', args[1]
+    wrk.headers['Content-Type'] = 'application/json'
+  end
+end
+`;
+
 export interface Load {
   readonly connections: number;
   readonly bodyBytes: number;
+  /** Each request is a POST of this body. */
+  readonly json?: string;
 }
 
 export interface LoadResult {
@@ -44,15 +55,16 @@ export class LoadGenerator {
       `Host: ${host}`,
       ...(token === undefined ? [] : ['-H', `Authorization: Bearer ${token}`]),
     ];
-    writeFileSync(this.#script, REPORT);
+    writeFileSync(this.#script, POST + REPORT);
   }
 
   /** @throws BatonError `unavailable` when wrk fails */
-  async run(address: string, { connections, bodyBytes }: Load, seconds: number): Promise<LoadResult> {
+  async run(address: string, { connections, bodyBytes, json }: Load, seconds: number): Promise<LoadResult> {
     const url = `http://${address}/${bodyBytes}`;
     const flags = ['-t', '1', '-c', `${connections}`, '-d', `${seconds}s`, '-s', this.#script];
+    const body = json === undefined ? [] : ['--', json];
     try {
-      const { stdout } = await run('wrk', [...flags, ...this.#headers, url], {
+      const { stdout } = await run('wrk', [...flags, ...this.#headers, url, ...body], {
         timeout: seconds * 1_000 + SPARE_MS,
       });
       return JSON.parse(stdout.trim().split('\n').at(-1) ?? '') as LoadResult;

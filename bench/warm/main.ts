@@ -4,9 +4,10 @@
  * Where the host has jails, a second cluster has that upstream in one. A second part measures routes and access rules (access.ts), against
  * another built checkout with `--before DIR`. A third measures records, metrics and tracing in the same way (tracing.ts).
  * A fourth measures a whole request to a jailed handler, with and without TLS, and with `--before` too (whole.ts).
- * `--only proxies`, `access`, `tracing` or `whole` runs one part; `--routes N` shrinks the second.
+ * A fifth compares the runtime of handlers with Hono's Node server (runtime/measure.ts).
+ * `--only proxies`, `access`, `tracing`, `whole` or `runtime` runs one part; `--routes N` shrinks the second.
  *
- * Exit code 1: baton needs more CPU per request, or has a higher p99, than wanted beside nginx; an access rule costs more than wanted; or a request failed.
+ * Exit code 1: baton needs more CPU per request, or has a higher p99, than wanted beside nginx; an access rule or the runtime costs more than wanted; or a request failed.
  *
  * Not measured: other hosts, uploads, many functions at once.
  */
@@ -23,6 +24,7 @@ import { measure } from './measure.ts';
 import { startProxies, type Target } from './proxies.ts';
 import { warmSvg, warmTable } from './report.ts';
 import { LOADS, overRounds, SMALL_BYTES, type WarmResult, type WarmRow } from './result.ts';
+import { measureRuntime, meetsRuntimeTarget, runtimeTable } from './runtime/measure.ts';
 import { measureTracing } from './tracing.ts';
 import { deployUpstream, FUNCTION } from './upstream.ts';
 import { measureWhole, wholeTable } from './whole.ts';
@@ -43,8 +45,8 @@ await runBench('bench:warm', async (bench) => {
   const warmUp = whole('warm-up', flags['warm-up']);
   const { json, svg } = resultFiles(flags);
   const { only, before } = flags;
-  if (only !== undefined && !['proxies', 'access', 'tracing', 'whole'].includes(only))
-    throw new BatonError('invalid-argument', '--only: write proxies, access, tracing or whole');
+  if (only !== undefined && !['proxies', 'access', 'tracing', 'whole', 'runtime'].includes(only))
+    throw new BatonError('invalid-argument', '--only: write proxies, access, tracing, whole or runtime');
   const runs = (part: string): boolean => (only ?? part) === part;
   const options = { before, routes: count('routes', flags.routes), rounds: times, seconds, warmUp };
   demandPrograms('nginx', ...(runs('proxies') ? ['haproxy'] : []), 'wrk');
@@ -52,13 +54,19 @@ await runBench('bench:warm', async (bench) => {
   const access = runs('access') ? await measureAccess(bench, options) : [];
   const tracing = runs('tracing') ? await measureTracing(bench, options) : [];
   const path = runs('whole') ? await measureWhole(bench, options) : undefined;
+  const runtime = runs('runtime') ? await measureRuntime(bench, options) : [];
   const machine = describeMachine(bench.directory);
   if (proxies !== undefined) process.stdout.write(warmTable(proxies, machine));
   if (access.length > 0) process.stdout.write(`\n${accessTable('routes and access', access)}`);
   if (tracing.length > 0) process.stdout.write(`\n${accessTable('records and tracing', tracing)}`);
   if (path !== undefined) process.stdout.write(`\n${wholeTable(path)}`);
-  const ok = proxies?.ok !== false && path?.ok !== false && [...access, ...tracing].every(meetsTarget);
-  const rows = [...(proxies?.rows ?? []), ...access, ...tracing, ...(path?.rows ?? [])];
+  if (runtime.length > 0) process.stdout.write(`\n${runtimeTable(runtime)}`);
+  const ok =
+    proxies?.ok !== false &&
+    path?.ok !== false &&
+    [...access, ...tracing].every(meetsTarget) &&
+    runtime.every(meetsRuntimeTarget);
+  const rows = [...(proxies?.rows ?? []), ...access, ...tracing, ...(path?.rows ?? []), ...runtime];
   writeJson(json, {
     ...proxies,
     ...path,
