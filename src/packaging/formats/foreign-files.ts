@@ -23,9 +23,10 @@ interface ForeignFunction {
   readonly directory?: string;
   /** Of a Lambda function. */
   readonly event?: LambdaEvent;
-  /** Of the Serverless Framework: its handler, and the flags and keys that give it its settings. */
+  /** Of the Serverless Framework: its handler, its literal variables, and the flags and keys for the settings that baton cannot apply. */
   readonly handler?: string;
-  readonly settings?: string;
+  readonly variables?: Readonly<Record<string, string>>;
+  readonly rest?: string;
 }
 
 interface ForeignFile {
@@ -170,16 +171,18 @@ function serverlessFunctions(base: string, service: unknown): readonly ForeignFu
     const event = types.has('http') ? '1.0' : isHttp ? ofHttpApi : 'json';
     // Only the framework can resolve its variables and CloudFormation's functions.
     const env = new Map([...entriesAt(service, 'provider', 'environment'), ...entriesAt(one, 'environment')]);
-    const known = [...env].map(
-      ([name, value]) => [name, isMap(value) || String(value).includes('${') ? 'VALUE' : value] as const,
-    );
+    const isLiteral = ([, value]: readonly [string, unknown]): boolean =>
+      !isMap(value) && !String(value).includes('${');
+    const literal = [...env].filter(isLiteral).map(([name, value]) => [name, String(value)] as const);
+    const unresolved = [...env].filter((pair) => !isLiteral(pair)).map(([name]) => [name, 'VALUE'] as const);
     const others = [...types].filter((type) => type !== 'http' && type !== 'httpApi');
     const lost =
       others.length === 0 ? '' : ` (without its events ${others.join(', ')}; see the key triggers)`;
-    const settings = `--set lambda.event=${event}${variables(known)}${lost}`;
+    // Without an HTTP event it may still be called by HTTP, so that format is not applied unasked.
+    const rest = `${event === 'json' ? ' --set lambda.event=json' : ''}${variables(unresolved)}${lost}`;
     const name = nameOf(`${textAt(service, 'service') ?? ''}-${id}`);
-    const hint = `baton deploy ${shellWord(base)} --name ${name} --set lambda.handler=${shellWord(handler)} ${settings}`;
-    return { hint, handler, settings };
+    const hint = `baton deploy ${shellWord(base)} --name ${name} --set lambda.handler=${shellWord(handler)}${rest}`;
+    return { hint, handler, event, variables: Object.fromEntries(literal), rest };
   });
 }
 

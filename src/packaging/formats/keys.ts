@@ -20,7 +20,7 @@ export interface FormatKeys {
 export interface Implied {
   /** Of a Worker. They replace those that its file had before. */
   readonly schedules?: readonly { readonly cron: string; readonly path: string }[];
-  /** Of a Worker. They are packaged with its code, as defaults for `env`. */
+  /** From wrangler's file or serverless.yml. They are packaged with its code, as defaults for `env`. */
   readonly variables?: Readonly<Record<string, unknown>> | undefined;
   readonly isLambda?: boolean;
   /** A Lambda handler has the AWS SDK, or reads the region itself. */

@@ -11,7 +11,7 @@ import { planProgram } from '../programs/package-program.ts';
 import type { Code, Plan } from '../artifact/plan.ts';
 import { invalidPath, statOf } from '../files/source.ts';
 import { adapterEntries, pythonAdapter } from './adapter.ts';
-import { samEventOf } from './foreign-files.ts';
+import { samEventOf, serverlessFunctionsIn } from './foreign-files.ts';
 import { adapterEntry, PYTHON_ADAPTER, type FormatKeys } from './keys.ts';
 import { moduleHandler } from './lambda-handler.ts';
 import { nodeSignatureError } from './platform-functions.ts';
@@ -47,12 +47,13 @@ export async function planStart(
       'serve the files from the program, or deploy their directory as a second function with a route',
     );
   if (start.lambda === undefined) return planProgram(shown, code, start.command, isInPlace);
-  const { config, notices } = lambdaOf(shown, start.lambda, options);
+  const { config, variables, notices } = lambdaOf(shown, start.lambda, options);
   const script = isInPlace ? pythonAdapter() : PYTHON_ADAPTER;
   const command = [...start.command, script, config.handler, config.event, `${limits.lambdaBodyBytes}`];
+  if (variables !== undefined) command.push(JSON.stringify(variables));
   const generated = { [PYTHON_ADAPTER]: readFileSync(pythonAdapter(), 'utf8') };
   const plan = planProgram(shown, { ...code, generated }, command, isInPlace);
-  const implied = { isLambda: true, needsRegion: needsRegion(plan) };
+  const implied = { isLambda: true, variables, needsRegion: needsRegion(plan) };
   return { ...plan, notices: [...notices, ...plan.notices], implied };
 }
 
@@ -102,9 +103,11 @@ async function planAdapted(
     ...(worker && plan.runtime === 'javascript' && { isWorker: true }),
     ...(site && { site: site.config }),
     ...(lambda && { lambda: lambda.config }),
+    ...(lambda?.variables && { variables: lambda.variables }),
   };
   const implied = {
-    ...(worker && { schedules: worker.schedules, variables: worker.config.variables }),
+    ...(worker && { schedules: worker.schedules }),
+    variables: config.variables,
     isLambda: lambda !== undefined,
     needsRegion: lambda !== undefined && needsRegion(plan),
   };
@@ -153,8 +156,10 @@ function lambdaOf(
   shown: string,
   handler: string,
   { lambda }: FormatKeys,
-): { config: LambdaConfig; notices: string[] } {
-  const event = lambda?.event ?? '2.0';
+): { config: LambdaConfig; variables: Readonly<Record<string, string>> | undefined; notices: string[] } {
+  const declared = serverlessFunctionsIn(shown)?.functions.find((one) => one.handler === handler);
+  const event = lambda?.event ?? (declared?.event === '1.0' ? '1.0' : '2.0');
+  const variables = Object.keys(declared?.variables ?? {}).length > 0 ? declared?.variables : undefined;
   const notices = [
     `AWS Lambda handler ${handler}, with ${event === 'json' ? 'JSON events' : `API Gateway’s payload format ${event}`}`,
   ];
@@ -163,7 +168,7 @@ function lambdaOf(
     notices.push(
       `warning: its SAM template gives it other events; for those, add --set lambda.event=${ofTemplate}`,
     );
-  return { config: { handler, event }, notices };
+  return { config: { handler, event }, variables, notices };
 }
 
 function needsRegion({ entries }: Plan): boolean {

@@ -172,10 +172,9 @@ function serverlessHint(project: Project, { kind }: ProjectPlan, name: string): 
   const { file, functions = [] } =
     (name.startsWith('serverless.y') && serverlessFunctionsIn(project.shown)) || {};
   if (file !== name) return undefined;
-  const settings = kind === 'lambda' && functions.length === 1 ? functions[0]?.settings : undefined;
-  return settings === undefined
-    ? `its functions are deployed by: ${commandsOf(functions)}`
-    : `its settings are ${settings}`;
+  const rest = kind === 'lambda' && functions.length === 1 ? functions[0]?.rest : undefined;
+  if (rest === undefined) return `its functions are deployed by: ${commandsOf(functions)}`;
+  return `only its handler, payload format and literal variables apply${rest.startsWith(' --') ? '; add' : ''}${rest}`;
 }
 
 /** The server functions beside a site, and the packages of a language that baton does not install. */

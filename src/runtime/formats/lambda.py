@@ -28,6 +28,8 @@ from types import SimpleNamespace
 from urllib.parse import parse_qsl
 
 HANDLER, FORMAT, MAX_BODY_BYTES = sys.argv[1], sys.argv[2], int(sys.argv[3])
+# The variables of serverless.yml are defaults.
+os.environ.update({**json.loads(sys.argv[4] if len(sys.argv) > 4 else "{}"), **os.environ})
 TEXT = re.compile(r"^text/|[/+](json|xml|javascript|yaml)\b", re.I)
 FORM = re.compile(r"^(application/x-www-form-urlencoded\b|$)", re.I)
 FRAMING = {"connection", "content-length", "keep-alive", "transfer-encoding"}

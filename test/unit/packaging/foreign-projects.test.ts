@@ -4,6 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { OWN_PLATFORM } from '../../../src/os/machine.ts';
 import { planLines, planOf, type PathRequest } from '../../../src/packaging/package-path.ts';
 import { packageFunction } from '../../../src/packaging/package-function.ts';
+import { running } from './running.ts';
 import { project } from './served.ts';
 
 type Files = Readonly<Record<string, string>>;
@@ -30,15 +31,34 @@ describe('serverless.yml', () => {
     async (files) => {
       const plan = await planned({ ...files, 'serverless.yml': service(ADD) });
       expect(plan).toMatch(/start +handler\.add\n/);
-      expect(plan).toContain('--set lambda.event=1.0 --env MODE=fast --env DB=VALUE');
+      expect(plan).toContain('add --env DB=VALUE');
       expect(plan).toContain('schedule');
     },
   );
 
+  it.each<Files>([
+    {
+      'handler.js':
+        'exports.add = async (event) => ({ statusCode: 200, body: event.httpMethod + process.env.MODE + process.env.OWN });',
+    },
+    {
+      'handler.py':
+        'import os\ndef add(event, context): return {"statusCode": 200, "body": event["httpMethod"] + os.environ["MODE"] + os.environ["OWN"]}',
+    },
+  ])('gives its handler the payload format, and its variables as defaults: %j', async (files) => {
+    const file = service(ADD).replace('MODE: fast', 'MODE: fast, OWN: theirs');
+    const formatKeys = { lambda: { handler: 'handler.add' } };
+    const packaged = await packageFunction(project({ ...files, 'serverless.yml': file }), [], [], {
+      formatKeys,
+    });
+    const { call } = await running(packaged, { OWN: 'ours' });
+    expect((await call('/')).text).toBe('GETfastours');
+  });
+
   it('gives a command for each of several functions', async () => {
     const file = service(`${ADD}, sum: { handler: handler.sum, events: [{ httpApi: '*' }] }`);
     expect(await planned({ ...MODULE, 'serverless.yml': file })).toContain(
-      'baton deploy app --name shop-sum --set lambda.handler=handler.sum --set lambda.event=2.0',
+      'baton deploy app --name shop-sum --set lambda.handler=handler.sum --env DB=VALUE',
     );
   });
 
