@@ -18,7 +18,7 @@ import type { Output } from './kinds/kind.ts';
 import type { KindName } from './kinds/names.ts';
 import { uninstalledManifest } from './kinds/other-languages.ts';
 import { resultOf } from './kinds/outputs.ts';
-import { Project, type ProjectRequest } from './kinds/project.ts';
+import { Project, surroundingsIfUniform, type ProjectRequest } from './kinds/project.ts';
 import { isNotable, unusedBy, unusedLines, type Unused } from './kinds/unused.ts';
 import { fileStart, packageFunction, type PackageOptions } from './package-function.ts';
 import { packagedCode, type Packaged } from './packaged.ts';
@@ -73,7 +73,9 @@ export async function packagePath(request: PathRequest): Promise<Packaged> {
   const packaged = await (project === undefined
     ? packageCode(request, {})
     : packageProject(project, request));
-  const warnings = isInPlace ? [] : stateWarnings(project?.directory ?? path);
+  const warnings = isInPlace
+    ? []
+    : await stateWarnings(project?.directory ?? path, () => surroundingsIfUniform(project ?? request));
   return { ...packaged, notices: [...packaged.notices, ...warnings] };
 }
 

@@ -1,10 +1,12 @@
 /** Projects as a clone has them are built and served. Their dependencies are local files, so no registry is needed. */
 import { execFileSync, spawnSync } from 'node:child_process';
-import { copyFileSync, readdirSync } from 'node:fs';
+import { copyFileSync, readdirSync, rmSync } from 'node:fs';
+import { create } from 'tar';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { isOnPath } from '../../src/os/machine.ts';
 import { Folder } from '../unit/cli/folder.ts';
 import { writeNodeMirror } from '../unit/packaging/node-mirror.ts';
+import { distribution, pythonServer, within, writeWheel, type Files } from '../unit/packaging/packages.ts';
 import { http } from './harness.ts';
 import { sharedCluster } from './shared.ts';
 
@@ -77,27 +79,85 @@ it('a static site is built by the command in its project file', async () => {
   expect((await deployed('built-site')).body).toBe('<h1>hi</h1>\n');
 });
 
-it('a Python project gets its requirements', async ({ skip }) => {
-  skip(spawnSync('python3', ['-c', 'import pip']).status !== 0, 'there is no python3 with pip');
-  folder.write({
-    'wheel/greeting.py': 'TEXT = b"hello from a wheel"',
-    'wheel/greeting-1.dist-info/METADATA': 'Metadata-Version: 2.1\nName: greeting\nVersion: 1\n',
-    'wheel/greeting-1.dist-info/WHEEL': 'Wheel-Version: 1.0\nRoot-Is-Purelib: true\nTag: py3-none-any\n',
-    'wheel/greeting-1.dist-info/RECORD': '',
-    'built-python/requirements.txt': '--find-links .\ngreeting==1\n',
-    'built-python/main.py': `import os, greeting
-from wsgiref.simple_server import make_server
-def application(environ, start):
-    start("200 OK", [])
-    return [greeting.TEXT]
-make_server(os.environ["HOST"], int(os.environ["PORT"]), application).serve_forever()`,
-  });
-  const wheel = folder.at('built-python/greeting-1-py3-none-any.whl');
-  execFileSync('python3', ['-m', 'zipfile', '-c', wheel, 'greeting.py', 'greeting-1.dist-info'], {
-    cwd: folder.at('wheel'),
-  });
-  expect((await deployed('built-python')).body).toBe('hello from a wheel');
+/** A clone, a directory with an older installation and build, and one that was installed on a Mac. */
+const STATES = ['fresh', 'stale', 'macos'] as const;
+type Leftovers = Readonly<Record<(typeof STATES)[number], Files>>;
+const EARLIER = new Date(Date.now() - 3_600_000);
+
+const nodePackage = (name: string, version: string, code: string, more: object = {}): Files => ({
+  [`node_modules/${name}/package.json`]: JSON.stringify({ name, version, ...more }),
+  [`node_modules/${name}/index.js`]: code,
 });
+const nodeServer = (text: string): string =>
+  `require('http').createServer((_, out) => out.end('${text} ' + require('codec'))).listen(process.env.PORT);`;
+const addon = (system: string): Files => ({
+  'node_modules/codec/build/Release/codec.node': Buffer.from(system, 'hex'),
+});
+
+it.for(STATES)(
+  'a %s directory of a Node project serves its sources with the locked packages',
+  async (state) => {
+    const leftovers: Leftovers = {
+      fresh: {},
+      stale: {
+        ...nodePackage('codec', '1.0.0', 'module.exports = "1.0.0";'),
+        'dist/web.js': nodeServer('old'),
+      },
+      macos: {
+        ...nodePackage('codec', '2.0.0', 'module.exports = "darwin";'),
+        ...addon('cffaedfe'),
+        'dist/web.js': nodeServer('new'),
+      },
+    };
+    const name = `node-${state}`;
+    const manifest = { dependencies: { codec: 'file:codec.tgz' } };
+    const packages = { '': manifest, 'node_modules/codec': { version: '2.0.0', resolved: 'file:codec.tgz' } };
+    const project = {
+      'package.json': JSON.stringify({
+        ...manifest,
+        scripts: { build: 'mkdir -p dist && cp src/web.js dist', start: 'node dist/web.js' },
+      }),
+      'package-lock.json': JSON.stringify({ lockfileVersion: 3, packages }),
+      'src/web.js': nodeServer('new'),
+    };
+    folder.write(within(name, project), EARLIER);
+    folder.write(nodePackage('codec', '2.0.0', 'module.exports = "2.0.0";'));
+    create({ file: folder.at(`${name}/codec.tgz`), cwd: folder.at('node_modules'), gzip: true, sync: true }, [
+      'codec',
+    ]);
+    rmSync(folder.at('node_modules'), { recursive: true });
+    folder.write(
+      within(name, leftovers[state]),
+      state === 'stale' ? new Date(0) : new Date(Date.now() + 1_000),
+    );
+    expect((await deployed(name)).body).toBe('new 2.0.0');
+  },
+);
+
+it.for(STATES)(
+  'a %s directory of a Python project serves its sources with the pinned packages',
+  async (state, { skip }) => {
+    skip(spawnSync('python3', ['-c', 'import pip']).status !== 0, 'there is no python3 with pip');
+    const leftovers: Leftovers = {
+      fresh: {},
+      stale: distribution('codec', '1.0', 'TEXT = "1.0"'),
+      macos: distribution('codec', '2.0', 'TEXT = "darwin"', 'cp38-abi3-macosx_11_0_arm64'),
+    };
+    const name = `python-${state}`;
+    const project = {
+      'requirements.txt': '--find-links .\ncodec==2.0\n',
+      'main.py': pythonServer('codec', '"new " + codec.TEXT'),
+    };
+    folder.write(within(name, project));
+    writeWheel(folder.at(name), 'codec', '2.0', 'TEXT = "2.0"');
+    if (state !== 'fresh') {
+      execFileSync('python3', ['-m', 'venv', '--without-pip', folder.at(`${name}/.venv`)]);
+      const [python] = readdirSync(folder.at(`${name}/.venv/lib`));
+      folder.write(within(`${name}/.venv/lib/${python}/site-packages`, leftovers[state]));
+    }
+    expect((await deployed(name)).body).toBe('new 2.0');
+  },
+);
 
 /** It imports no `net/http`, whose first compilation takes long. */
 const GO_SERVER = `package main

@@ -11,6 +11,7 @@ import { Mirror } from './mirror.ts';
 import { runCommand } from './run-command.ts';
 import { runStep } from './run-step.ts';
 import type { Step, Steps, WorkCopy } from './step.ts';
+import { withTool } from './tools.ts';
 
 const PROGRESS_CHARS = 100;
 
@@ -50,8 +51,15 @@ export async function build<T>(
     root: mirror.placeOf(root),
     scratch: join(entry.path, 'scratch'),
     notify: options.onLine,
-    run: (command, { cwd = directory, env: own, hint, onOutput } = {}) =>
-      runCommand(command, { cwd, env: { ...env, ...own }, hint, onOutput, onLine }),
+    run: (command, { cwd = directory, env: own, programs, shown, hint, onOutput } = {}) =>
+      runCommand(command, {
+        cwd,
+        env: { ...env, ...own, PATH: [programs ?? [], env['PATH']].flat().join(delimiter) },
+        shown,
+        hint,
+        onOutput,
+        onLine,
+      }),
   };
   begin('waiting for another build of this project');
   return entry.exclusively(async () => {
@@ -103,6 +111,7 @@ async function bringUpToDate(
   const releases = (surroundings.interpreters ?? []).map(({ release }) => release);
   const installed = digestOf([
     shown(steps.install),
+    steps.manager,
     inputs,
     process.versions.modules,
     releases,
@@ -118,11 +127,12 @@ async function bringUpToDate(
   const copied = isInPlace ? mirror.paths : [];
   entry.state = isInstalled ? { installed, added: before.added ?? [], copied } : { copied };
   await mirror.write((path) => (isInPlace ? wasSource.has(path) : !kept.has(path)));
+  const equipped = steps.manager === undefined ? copy : await withTool(steps.manager, copy);
   const run = async (step: Step): Promise<void> => {
     const line = `running ${step.shown}`;
     onLine(line);
     begin(line);
-    await runStep(step, copy);
+    await runStep(step, equipped);
   };
   if (!isInstalled) {
     for (const step of steps.install) await run(step);

@@ -1,8 +1,8 @@
 /** Django leaves its static files to a web server: https://docs.djangoproject.com/en/stable/howto/static-files/deployment/ */
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { GUNICORN } from '../python/gunicorn.ts';
-import type { Step, Steps, WorkCopy } from './step.ts';
+import type { CollectStaticStep, Step, Steps, WorkCopy } from './step.ts';
 
 const SERVER = 'baton_wsgi';
 const HOSTS_FILE = 'hosts.json';
@@ -40,16 +40,48 @@ if apps.is_installed("django.contrib.staticfiles") and settings.STATIC_URL:
             file.write(f"application = WhiteNoise(inner, root={root!r}, prefix={settings.STATIC_URL!r})\\n")
 `;
 
-export const collectStaticStep: Step = { action: 'collect-static', shown: 'python manage.py collectstatic' };
+const HINT =
+  'the settings must load on this machine; set a missing variable with --env or baton secret set, or skip this step with --build-command true';
+/** Values that settings can parse, by the name of the secret. None leads to a service. */
+const PLACEHOLDERS: readonly (readonly [name: RegExp, value: string])[] = [
+  [/(?:DATABASE|DB|POSTGRES|MYSQL)\w*_UR[LI]$/, 'sqlite://:memory:'],
+  [/(?:REDIS|CACHE|BROKER)\w*_UR[LI]$/, 'redis://placeholder.invalid'],
+  [/(?:MAIL|SMTP)\w*_UR[LI]$/, 'smtp://placeholder.invalid'],
+  [/_UR[LI]$/, 'https://placeholder.invalid'],
+  [/DSN$/, ''],
+  [/(?:PORT|_ID|DEBUG)$/, '0'],
+];
+/** 32 bytes in base 64, which is also a valid key for Fernet. */
+const USUAL_PLACEHOLDER = 'placeholder-for-the-build-00000000000000000=';
 
-export async function collectStatic(copy: WorkCopy): Promise<void> {
-  await copy.run(
-    ['.venv/bin/python', 'manage.py', 'shell', '-c', 'import os; exec(os.environ["COLLECT"], {})'],
-    {
-      env: { COLLECT, HOSTS_FILE: join(copy.scratch, HOSTS_FILE) },
-      hint: 'the settings must load on this machine and without secrets; to skip this step, pass --build-command true',
-    },
-  );
+/** @param secrets the names of the function's secrets */
+export function collectStaticStep(secrets: readonly string[]): Step {
+  return { action: 'collect-static', shown: 'python manage.py collectstatic', secrets };
+}
+
+/** A build gets no secrets. Placeholders are only the second attempt, because settings may select a remote storage if a secret is set. */
+export async function collectStatic({ shown, secrets }: CollectStaticStep, copy: WorkCopy): Promise<void> {
+  const command = [
+    '.venv/bin/python',
+    'manage.py',
+    'shell',
+    '-c',
+    'import os; exec(os.environ["COLLECT"], {})',
+  ];
+  const env = { COLLECT, HOSTS_FILE: join(copy.scratch, HOSTS_FILE) };
+  try {
+    await copy.run(command, { shown, env, hint: HINT });
+  } catch (error) {
+    if (secrets.length === 0) throw error;
+    copy.notify(`running it again, with placeholders for the secrets ${secrets.join(', ')}`);
+    const placeholders = secrets.map(
+      (name) =>
+        [name, PLACEHOLDERS.find(([pattern]) => pattern.test(name))?.[1] ?? USUAL_PLACEHOLDER] as const,
+    );
+    await copy.run(command, { shown, env: { ...Object.fromEntries(placeholders), ...env }, hint: HINT });
+    // The allowed hosts may come from a secret, so they are not known.
+    if (secrets.some((name) => /HOSTS|ORIGINS/.test(name))) rmSync(env.HOSTS_FILE);
+  }
 }
 
 /** @returns undefined unless these steps have read the settings */

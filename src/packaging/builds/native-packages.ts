@@ -6,8 +6,10 @@ import type { Surroundings } from '../kinds/project.ts';
 import { findPackage, locatePackage, manifestOf } from '../node/installed-packages.ts';
 import { ancestorsOf, contains } from '../files/left-out.ts';
 import { entriesOf } from '../files/own-files.ts';
-import { invalidPath } from '../files/source.ts';
+import { headOf, invalidPath } from '../files/source.ts';
 import type { ForeignPackagesStep, Step, WorkCopy } from './step.ts';
+
+const ELF_MACHINES: Readonly<Record<number, string>> = { 62: 'amd64', 183: 'arm64' };
 
 /** The directories of the installed packages that a project needs at run time, without links. @param others names of further packages that it needs */
 export function productionPackages(directory: string, others: readonly string[] = []): ReadonlySet<string> {
@@ -35,14 +37,55 @@ export function foreignPackagesStep(platform: string): Step {
   return { action: 'foreign-packages', shown: `add the optional packages for ${platform}`, platform };
 }
 
-export async function addForeignPackages({ platform }: ForeignPackagesStep, copy: WorkCopy): Promise<void> {
+/** The optional dependencies of a package that are named for the platform, and not installed. */
+function missingVariants(
+  owner: string,
+  platform: string,
+): readonly { owner: string; name: string; version: string }[] {
   const [system = '', architecture = ''] = platform.replace('amd64', 'x64').split('/');
   const isForWorkers = new RegExp(`(?:^|[/-])${system}-${architecture}(?:-gnu|-glibc)?$`);
-  const wanted = [...productionPackages(copy.directory)].flatMap((owner) =>
-    Object.entries(manifestOf(owner).optionalDependencies ?? {})
-      .filter(([name]) => isForWorkers.test(name) && locatePackage(name, owner) === undefined)
-      .map(([name, version]) => ({ owner, name, version })),
+  return Object.entries(manifestOf(owner).optionalDependencies ?? {})
+    .filter(([name]) => isForWorkers.test(name) && locatePackage(name, owner) === undefined)
+    .map(([name, version]) => ({ owner, name, version }));
+}
+
+/** Whether the machine code of an installed package depends on the platform for which it was installed. */
+export function isNative(path: string): boolean {
+  const variants = Object.keys(manifestOf(path).optionalDependencies ?? {}).flatMap(
+    (name) => findPackage(name, path) ?? [],
   );
+  return variants.some((one) => manifestOf(one).cpu !== undefined) || addonsOf(path).length > 0;
+}
+
+/** Whether an installed package has machine code for that platform. */
+export function runsOn(path: string, platform: string): boolean {
+  const addons = addonsOf(path).map(platformsOfCode);
+  if (addons.length > 0) return addons.some((all) => all?.includes(platform) ?? true);
+  return missingVariants(path, platform).length === 0;
+}
+
+/** The addons that an installation compiles or downloads. A package that names its systems, such as fsevents, is optional. */
+function addonsOf(path: string): readonly string[] {
+  if (manifestOf(path).os !== undefined) return [];
+  const bindings = entriesOf(join(path, 'lib/binding')).map(({ name }) => `lib/binding/${name}`);
+  return ['.', 'build/Release', 'client', ...bindings].flatMap((place) =>
+    entriesOf(join(path, place))
+      .filter((entry) => entry.isFile() && entry.name.endsWith('.node'))
+      .map(({ name }) => join(path, place, name)),
+  );
+}
+
+/** By the header of ELF (elf(5)), Mach-O or a Windows library. @returns undefined for other content */
+function platformsOfCode(file: string): readonly string[] | undefined {
+  const head = headOf(file, 20);
+  if (head.startsWith('\x7FELF')) return [`linux/${ELF_MACHINES[head.charCodeAt(18)]}`];
+  if (/^(?:\u00CF\u00FA\u00ED\u00FE|\u00CA\u00FE\u00BA\u00BE)/.test(head))
+    return ['darwin/amd64', 'darwin/arm64'];
+  return head.startsWith('MZ') ? [] : undefined;
+}
+
+export async function addForeignPackages({ platform }: ForeignPackagesStep, copy: WorkCopy): Promise<void> {
+  const wanted = [...productionPackages(copy.directory)].flatMap((owner) => missingVariants(owner, platform));
   if (wanted.length === 0) return;
   const cwd = join(copy.scratch, 'foreign');
   rmSync(cwd, { recursive: true, force: true });

@@ -5,22 +5,27 @@ import type { Project } from '../kinds/project.ts';
 import { manifestOf } from '../node/installed-packages.ts';
 import { findModule } from '../node/manifest.ts';
 import { isRunnable } from '../programs/start-command.ts';
+import { lacksImportedPackage, packagesMismatch } from './node-installed.ts';
 import { hasNodePackages, nodeSteps } from './node-steps.ts';
-import { pythonSteps } from './python-steps.ts';
-import { hasSteps, NO_STEPS, type Steps } from './step.ts';
+import { pythonSteps, pythonToolSteps } from './python-steps.ts';
+import { staleOutput } from './stale-output.ts';
+import { commandStep, hasSteps, NO_STEPS, withReason, type Steps } from './step.ts';
 
 const RUNS_FILE = /^(?:\w+=\S* +)*node +(?:--\S+ +)*([\w./-]+)(?: [^;&|]*)?$/;
 const NAMES_OUTPUT = /^[^;&|]* (?:\.\/)?(dist|build|out|\.output)(?:[/ ][^;&|]*)?$/;
 const RUNS_NODE = /\b(?:node|npm|npx|yarn|pnpm|tsx)\b/;
+const RUNS_PYTHON = /\b(?:python3?|mkdocs|sphinx-build|pelican)\b/;
 
 /**
- * No steps for a project that runs as it is: its packages are installed, or its module imports none.
+ * No steps for a project that runs as it is: its output is up to date, and it has its pinned packages for the workers, or imports none.
  * @param entries the modules that are started, if they are known
  */
 export async function stepsIfUnprepared(project: Project, ...entries: readonly string[]): Promise<Steps> {
   if (!project.mayBuild || !project.has('package.json')) return NO_STEPS;
   if (project.isBuildAsked) return nodeSteps(project);
-  if (hasNodePackages(project)) return NO_STEPS;
+  const reason = staleOutput(project.directory, entries) ?? (await packagesMismatch(project));
+  if (reason !== undefined) return withReason(reason, await nodeSteps(project));
+  if (hasNodePackages(project) && !lacksImportedPackage(project.directory)) return NO_STEPS;
   const imports = entries.length === 0 ? undefined : (await Promise.all(entries.map(missingImports))).flat();
   return imports?.length === 0 ? NO_STEPS : nodeSteps(project, { imports });
 }
@@ -62,7 +67,39 @@ export async function stepsForCommand(project: Project, line: string): Promise<S
   if (hasSteps(python)) return python;
   const isOfPython = project.has('requirements.txt') || project.has('pyproject.toml');
   const needsNothing = isOfPython || isRunnable(project.directory, line);
-  return needsNothing && !project.isBuildAsked ? NO_STEPS : stepsForLine(project, line);
+  const isInstalled = project.has('node_modules') && !isOfPython;
+  return needsNothing && !isInstalled && !project.isBuildAsked ? NO_STEPS : stepsForLine(project, line);
+}
+
+/**
+ * The steps with the user's command in place of their build. A command gets the packages of each language that it may need.
+ * @param isOpen the kind of the project does not show its language
+ */
+export async function stepsForBuildCommand(
+  project: Project,
+  own: Steps,
+  line: string,
+  isOpen: boolean,
+): Promise<Steps> {
+  const hasPython = own.install.some(({ action }) => action === 'python-packages');
+  const hasNode = own.install.some(({ action }) => action === 'command');
+  const needsNode = !hasNode && project.has('package.json') && (isOpen || RUNS_NODE.test(line));
+  const needsPython = !hasPython && (isOpen || RUNS_PYTHON.test(line));
+  const node = needsNode ? await nodeSteps(project, { isStatic: true }) : NO_STEPS;
+  const python = needsPython ? await pythonToolSteps(project) : NO_STEPS;
+  const all = [own, node, python];
+  const [root] = all.flatMap((one) => one.root ?? []).toSorted((one, other) => one.length - other.length);
+  return {
+    ...own,
+    ...(root !== undefined && { root }),
+    manager: own.manager ?? node.manager,
+    install: all.flatMap((one) => one.install),
+    inputs: all.flatMap((one) => one.inputs),
+    outside: all.flatMap((one) => one.outside ?? []),
+    withheld: all.flatMap((one) => one.withheld ?? []),
+    notes: all.flatMap((one) => one.notes ?? []),
+    build: [commandStep(['sh', '-c', line])],
+  };
 }
 
 /** The imports of a module that the bundler does not find. */

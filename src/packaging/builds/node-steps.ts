@@ -47,7 +47,7 @@ export function hasNodePackages({ directory, packages }: Project): boolean {
 export async function nodeSteps(project: Project, build: NodeBuild = {}): Promise<Steps> {
   const { directory } = project;
   const root = workspaceOf(directory) ?? directory;
-  const { program, tool, lock, locks, install: words } = await managerOf(root);
+  const { program, tool: manager, lock, locks, install: words } = await managerOf(root);
   const { workers } = await project.surroundings();
   if (build.isStatic !== true) demandNode(project, workers.node);
   const files = ownFiles(root).files.filter((file) => INPUT.test(file));
@@ -56,7 +56,7 @@ export async function nodeSteps(project: Project, build: NodeBuild = {}): Promis
     .map(dirname)
     .filter((at) => workspaceOf(at) === root);
   const needed = root === directory ? [] : neededMembers(directory, root, members);
-  const install = [...tool, ...words];
+  const install = [program, ...words];
   if (program === 'npm') {
     install.push(needsTools(directory, [root, ...needed], build) ? '--include=dev' : '--omit=dev');
     if (needed.length > 0)
@@ -71,15 +71,16 @@ export async function nodeSteps(project: Project, build: NodeBuild = {}): Promis
   const memberSteps = needed
     .filter((at) => at !== directory && manifestOf(at).scripts?.['build'])
     .map((at): Step => ({
-      ...commandStep([...tool, 'run', 'build'], { place: relative(root, at), env }),
-      shown: `${commandText([...tool, 'run', 'build'])}, in ${relative(directory, at)}`,
+      ...commandStep([program, 'run', 'build'], { place: relative(root, at), env }),
+      shown: `${commandText([program, 'run', 'build'])}, in ${relative(directory, at)}`,
     }));
-  const own = buildCommands(project, tool, build.usual).map((command) =>
+  const own = buildCommands(project, program, build.usual).map((command) =>
     commandStep(command, { env: { ...env, ...build.env } }),
   );
   const isForeign = workers.platform !== OWN_PLATFORM && build.isStatic !== true;
   return {
     root,
+    manager,
     install: [installStep, ...(isForeign ? [foreignPackagesStep(workers.platform)] : [])],
     inputs: [
       ...[...locks, ...CONFIGURATION].map((name) => join(root, name)),
@@ -91,22 +92,28 @@ export async function nodeSteps(project: Project, build: NodeBuild = {}): Promis
     withheld: members
       .filter((at) => lock === undefined && !needed.includes(at))
       .map((at) => join(at, 'package.json')),
-    notes: [lock === undefined ? 'there is no lock file' : `${lock} selects ${program}`],
+    notes: [
+      lock === undefined ? 'there is no lock file' : `${lock} selects ${manager?.packages[0] ?? program}`,
+    ],
   };
 }
 
 function buildCommands(
   project: Project,
-  tool: readonly string[],
+  program: string,
   usual: string | undefined,
 ): readonly (readonly string[])[] {
-  const script = ['build', 'heroku-postbuild'].find((name) => project.script(name));
-  if (script !== undefined) return [[...tool, 'run', script]];
-  if (usual !== undefined) return [['sh', '-c', usual]];
-  return HOOKS.flatMap((name) => {
-    const line = project.script(name);
-    return line === undefined || NO_BUILD.test(line) ? [] : [[...tool, 'run', name]];
-  });
+  const names = buildScripts(project.directory);
+  if (usual !== undefined && names.every((name) => HOOKS.includes(name))) return [['sh', '-c', usual]];
+  return names.map((name) => [program, 'run', name]);
+}
+
+/** The names of the scripts that build a package. */
+export function buildScripts(directory: string): readonly string[] {
+  const { scripts } = manifestOf(directory);
+  const script = ['build', 'heroku-postbuild'].find((name) => scripts?.[name]);
+  if (script !== undefined) return [script];
+  return HOOKS.filter((name) => Boolean(scripts?.[name]) && !NO_BUILD.test(scripts?.[name] ?? ''));
 }
 
 /** This member of a workspace and those that it or the root depends on, each after its dependencies. */

@@ -1,74 +1,112 @@
 /** Chooses the package manager of a Node project, in a version that reads its lock file. */
 import { join } from 'node:path';
 import { detect } from 'package-manager-detector/detect';
-import { isOnPath } from '../../os/machine.ts';
+import semver from 'semver';
 import { manifestOf } from '../node/installed-packages.ts';
 import { headOf, statOf } from '../files/source.ts';
+import type { Tool } from './step.ts';
 
 interface Row {
   readonly program: string;
-  /** The package that has the program, and its usual major version. */
+  /** The package that has the program. */
   readonly package: string;
-  readonly major: number;
+  /** The version that is installed if the project needs no other, and those that this machine may have instead. */
+  readonly usual: string;
+  readonly own: string;
   readonly locks: readonly string[];
   readonly locked: readonly string[];
   readonly unlocked: readonly string[];
-  /** The older major version that the beginning of a lock file needs. */
-  readonly majorOf?: (head: string) => number | undefined;
+  /** The versions that write a lock file with this beginning. */
+  readonly versionsOf?: (head: string) => string | undefined;
 }
 
 export interface Manager extends Pick<Row, 'program' | 'locks'> {
-  /** The command that starts it. */
-  readonly tool: readonly string[];
+  /** Undefined for npm, which comes with Node. */
+  readonly tool: Tool | undefined;
   /** The name of the project's lock file. */
   readonly lock: string | undefined;
   /** The arguments that install. */
   readonly install: readonly string[];
 }
 
+/** By the format of the lock file. Yarn rewrites any other format, so `--immutable` fails. */
+const YARN_VERSIONS: Readonly<Record<string, string>> = {
+  4: '2',
+  5: '3.1',
+  6: '3',
+  8: '4.0 - 4.13',
+  9: '4.14',
+};
+const PNPM_VERSIONS: Readonly<Record<string, string>> = { 5: '7', 6: '8' };
+
 const NPM_FLAGS = ['--no-audit', '--no-fund'];
 const FROZEN = { locked: ['install', '--frozen-lockfile'], unlocked: ['install'] };
-const NPM: Row = {
-  ...{ program: 'npm', package: 'npm', major: 11, locks: ['package-lock.json', 'npm-shrinkwrap.json'] },
-  ...{ locked: ['ci', ...NPM_FLAGS], unlocked: ['install', ...NPM_FLAGS] },
+const NPM: Manager = {
+  program: 'npm',
+  tool: undefined,
+  locks: ['package-lock.json', 'npm-shrinkwrap.json'],
+  lock: undefined,
+  install: ['install', ...NPM_FLAGS],
 };
 const PNPM: Row = {
-  ...{ program: 'pnpm', package: 'pnpm', major: 10, locks: ['pnpm-lock.yaml'], ...FROZEN },
-  majorOf: (head) => ({ 5: 7, 6: 8 })[Number(/^lockfileVersion: ['"]?(\d+)/m.exec(head)?.[1])],
+  program: 'pnpm',
+  package: 'pnpm',
+  usual: '10',
+  own: '>=9',
+  locks: ['pnpm-lock.yaml'],
+  ...FROZEN,
+  // Since version 11, a document of its own may come first, which pins pnpm itself.
+  versionsOf: (head) =>
+    head.startsWith('---') ? '>=11' : PNPM_VERSIONS[/^lockfileVersion: ['"]?(\d+)/m.exec(head)?.[1] ?? ''],
 };
 const BERRY: Row = {
-  ...{ program: 'yarn', package: '@yarnpkg/cli-dist', major: 4, locks: ['yarn.lock'] },
-  ...{ locked: ['install', '--immutable'], unlocked: ['install', '--no-immutable'] },
-  majorOf: (head) => ({ 4: 2, 5: 3, 6: 3 })[Number(/^__metadata:\s+version: (\d+)/m.exec(head)?.[1])],
+  program: 'yarn',
+  package: '@yarnpkg/cli-dist',
+  usual: '4',
+  own: '>=4.15',
+  locks: ['yarn.lock'],
+  locked: ['install', '--immutable'],
+  unlocked: ['install', '--no-immutable'],
+  versionsOf: (head) => YARN_VERSIONS[/^__metadata:\s+version: (\d+)/m.exec(head)?.[1] ?? ''],
 };
 const ROWS: Readonly<Record<string, Row>> = {
   pnpm: PNPM,
   'pnpm@6': PNPM,
-  yarn: { program: 'yarn', package: 'yarn', major: 1, locks: ['yarn.lock'], ...FROZEN },
+  yarn: { program: 'yarn', package: 'yarn', usual: '1', own: '1', locks: ['yarn.lock'], ...FROZEN },
   'yarn@berry': BERRY,
-  bun: { program: 'bun', package: 'bun', major: 1, locks: ['bun.lock', 'bun.lockb'], ...FROZEN },
+  bun: {
+    program: 'bun',
+    package: 'bun',
+    usual: '1',
+    own: '>=1',
+    locks: ['bun.lock', 'bun.lockb'],
+    ...FROZEN,
+  },
 };
 
-/** A manager that this machine lacks, or of which the project needs a certain version, is run from the npm registry. */
 export async function managerOf(root: string): Promise<Manager> {
-  const detected = ROWS[(await detect({ cwd: root, stopDir: root }))?.agent ?? ''] ?? NPM;
-  const { program, locks } = detected;
+  const detected = ROWS[(await detect({ cwd: root, stopDir: root }))?.agent ?? ''];
+  const { program, locks } = detected ?? NPM;
   const lock = locks.find((name) => statOf(join(root, name))?.isFile());
+  if (detected === undefined)
+    return lock === undefined ? NPM : { ...NPM, lock, install: ['ci', ...NPM_FLAGS] };
   const head = lock === undefined ? '' : headOf(join(root, lock));
   const row = program === 'yarn' && head.includes('__metadata') ? BERRY : detected;
-  const named = /@(\d+\.\d+\.\d+)(?:\+|$)/.exec(manifestOf(root).packageManager ?? '')?.[1];
-  const version = named ?? row.majorOf?.(head);
-  // The program named yarn may be of either generation.
-  const isOwn = row === NPM || (version === undefined && row !== BERRY && isOnPath(program));
-  const fetched = [
-    'npx',
-    '--yes',
-    '--prefer-offline',
-    `--package=${row.package}@${version ?? row.major}`,
-    '--',
-  ];
-  return {
-    ...{ program, locks, lock, install: lock === undefined ? row.unlocked : row.locked },
-    tool: isOwn ? [program] : [...fetched, program],
-  };
+  const declared = declaredVersions(root, program);
+  const ofLock = row.versionsOf?.(head);
+  // A wide range, such as >=10, also allows versions that would reject the lock file.
+  const fitting = ofLock ?? row.usual;
+  const version = declared === undefined || semver.subset(fitting, declared) ? fitting : declared;
+  const own = version === declared ? declared : (ofLock ?? declared ?? row.own);
+  const tool: Tool = { program, registry: 'npm', packages: [`${row.package}@${version}`], own };
+  return { program, locks, lock, tool, install: lock === undefined ? row.unlocked : row.locked };
+}
+
+/** The range in `packageManager`, or else in `devEngines`. */
+function declaredVersions(root: string, program: string): string | undefined {
+  const { packageManager, devEngines } = manifestOf(root);
+  const engine = [devEngines?.packageManager].flat().find((one) => one?.name === program);
+  return [/@(.+)/.exec(packageManager ?? '')?.[1], engine?.version]
+    .map((range) => String(range).replace(/\+.*/, ''))
+    .find((range) => semver.validRange(range) !== null);
 }

@@ -32,11 +32,12 @@ export function runsOnHost(
   counted: Imports = 'imports',
 ): boolean {
   const { directory } = project;
-  const listed = requirements.lines.filter((one) => !one.includes(';'));
-  const missing = missingOnHost(directory, namesOf({ ...requirements, lines: listed }), counted);
+  const listed = requirements.listed.filter(({ isConditional }) => !isConditional);
+  const missing = missingOnHost(directory, namesOf({ ...requirements, listed }), counted);
   if (missing === undefined) return false;
   const { packages, lacksImport } = missing;
-  if (lacksImport) return packages.length === 0 && !listed.some((one) => /^(?:-e|\.|[\w+]+:)/.test(one));
+  if (lacksImport)
+    return packages.length === 0 && listed.every(({ name, path }) => name !== '' && path === undefined);
   const words = new Set([/\W+/, /\s+/].flatMap((between) => line.toLowerCase().split(between)));
   const program = line.split(/\s+/).find((word) => !word.includes('=')) ?? '';
   // A shell script may start any of them, and Django imports packages by their names in its settings.

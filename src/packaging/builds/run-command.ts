@@ -11,6 +11,7 @@ const SHOWN_LINES = 30;
 export interface CommandPlace {
   readonly cwd: string;
   readonly env: NodeJS.ProcessEnv;
+  readonly shown?: string | undefined;
   readonly hint: string | undefined;
   readonly onOutput: ((text: string) => void) | undefined;
   /** Called with the last line of the output so far. */
@@ -20,7 +21,7 @@ export interface CommandPlace {
 /** @throws BatonError `invalid-argument` with the command and the end of its output */
 export async function runCommand(
   command: readonly string[],
-  { cwd, env, hint, onOutput, onLine }: CommandPlace,
+  { cwd, env, shown = commandText(command), hint, onOutput, onLine }: CommandPlace,
 ): Promise<void> {
   const [program = '', ...args] = command;
   // In a process group of its own, so that its children can be ended with it.
@@ -53,7 +54,6 @@ export async function runCommand(
   for (const signal of SIGNALS) process.off(signal, onSignal);
   process.off('exit', kill);
   if (end === 0) return;
-  const shown = commandText(command);
   if (end instanceof Error)
     throw new BatonError('invalid-argument', `${shown}: cannot run ${program} (${end.code})`, {
       fields: { path: 'build' },

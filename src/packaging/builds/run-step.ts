@@ -5,7 +5,7 @@ import { collectStatic } from './django.ts';
 import { buildGo } from './go-step.ts';
 import { buildImage } from './image-step.ts';
 import { addForeignPackages } from './native-packages.ts';
-import { installPythonPackages, installPythonServers } from './python-steps.ts';
+import { installPythonPackages, installPythonServers } from './python-install.ts';
 import type { Step, WorkCopy } from './step.ts';
 
 /** @throws BatonError `invalid-argument` with the command that failed */
@@ -26,7 +26,7 @@ export function runStep(step: Step, copy: WorkCopy): Promise<void> {
     case 'python-servers':
       return installPythonServers(step, copy);
     case 'collect-static':
-      return collectStatic(copy);
+      return collectStatic(step, copy);
     case 'go':
       return buildGo(step, copy);
     case 'image':

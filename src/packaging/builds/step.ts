@@ -1,12 +1,27 @@
 /** The steps of a build, and the work copy in which they run. */
 import { shellWord } from '../files/source.ts';
+import type { Requirements } from './python-requirements.ts';
 
 export type Variables = Readonly<Record<string, string>>;
 
+/** A program that ./tools.ts provides. */
+export interface Tool {
+  readonly program: string;
+  readonly registry: 'npm' | 'pypi';
+  /** As the registry's client takes them, such as `pnpm@10` or `uv>=0.9`. */
+  readonly packages: readonly string[];
+  /** The program on this machine's PATH is used if its version is in this range of npm's. Default: never. */
+  readonly own?: string;
+}
+
 export interface RunOptions {
+  /** Names the command in an error. Default: its words. */
+  readonly shown?: string | undefined;
   /** Default: the function's directory in the work copy. */
   readonly cwd?: string;
   readonly env?: Variables;
+  /** A directory that comes first on its PATH. */
+  readonly programs?: string;
   /** For the error if the command fails. */
   readonly hint?: string | undefined;
   /** Gets the standard output, which is then not shown as progress or in an error. */
@@ -44,23 +59,18 @@ export interface ForeignPackagesStep extends Shown {
   readonly platform: string;
 }
 
-/** The interpreter that packages are installed for, and the tool that installs them. */
+/** The interpreter that packages are installed for. */
 export interface PythonTarget {
   readonly version: string;
   readonly platform: string;
-  /** This machine has that interpreter and that platform. */
-  readonly isNative: boolean;
-  readonly usesUv: boolean;
   readonly hint: string;
 }
 
-export interface PythonPackagesStep extends Shown {
+export interface PythonPackagesStep extends Shown, Pick<Requirements, 'manager' | 'source'> {
   readonly action: 'python-packages';
   readonly target: PythonTarget;
-  /** The name of the file that lists the packages. */
-  readonly source: string;
-  readonly lines: readonly string[];
-  readonly constraints: readonly string[];
+  /** Some packages are built from local files. */
+  readonly hasLocals: boolean;
   /** The target is the workers' `python3`. */
   readonly isUsual: boolean;
 }
@@ -73,6 +83,8 @@ export interface PythonServersStep extends Shown {
 
 export interface CollectStaticStep extends Shown {
   readonly action: 'collect-static';
+  /** Their names. */
+  readonly secrets: readonly string[];
 }
 
 export interface GoStep extends Shown {
@@ -106,6 +118,8 @@ export interface Steps {
   /** Absolute paths of manifests and lock files. They need not exist. */
   readonly inputs: readonly string[];
   readonly build: readonly Step[];
+  /** The commands, and the scripts that they run, get this package manager by its name. */
+  readonly manager?: Tool | undefined;
   /** The directory that is copied, if it is above the function's: the root of a workspace. */
   readonly root?: string;
   /** Absolute paths of further sources, outside that directory. */
@@ -122,6 +136,13 @@ export const NO_STEPS: Steps = { install: [], inputs: [], build: [] };
 
 export function hasSteps({ install, build }: Steps): boolean {
   return install.length + build.length > 0;
+}
+
+/** @param reason why the project's own installation or output does not count; undefined: it has none */
+export function withReason(reason: string | undefined, steps: Steps): Steps {
+  return reason === undefined
+    ? steps
+    : { ...steps, notes: [reason, ...(steps.notes ?? []), '--no-build takes the directory as it is'] };
 }
 
 /** Runs a command. @returns its standard output */

@@ -1,22 +1,15 @@
 /** Provides the programs that install a project's packages. A missing one is installed into the build cache, outside any project. */
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
+import semver from 'semver';
 import { BatonError, isBatonError } from '../../lib/errors.ts';
 import { findOnPath } from '../../os/machine.ts';
+import { linesOf } from '../files/source.ts';
 import { CacheEntry } from './cache.ts';
 import { PIP_ENV, pipSettingsForUv } from './pip-settings.ts';
-import { outputOf, type WorkCopy } from './step.ts';
+import { commandText, outputOf, type Tool, type WorkCopy } from './step.ts';
 
-export interface Tool {
-  readonly program: string;
-  readonly registry: 'npm' | 'pypi';
-  /** As the registry's client takes them, such as `pnpm@10` or `uv>=0.9`. */
-  readonly packages: readonly string[];
-  /** The program on this machine's PATH is used if its version is in this range. Default: never. */
-  readonly own?: { readonly from: string; readonly below?: string };
-}
-
-export const UV: Tool = { program: 'uv', registry: 'pypi', packages: ['uv>=0.9'], own: { from: '0.9' } };
+export const UV: Tool = { program: 'uv', registry: 'pypi', packages: ['uv>=0.9'], own: '>=0.9' };
 
 /**
  * @returns the absolute path of the program, which has printed its version
@@ -25,7 +18,8 @@ export const UV: Tool = { program: 'uv', registry: 'pypi', packages: ['uv>=0.9']
 export async function toolPath(tool: Tool, copy: WorkCopy): Promise<string> {
   const own = await ownProgram(tool, copy);
   if (own !== undefined) return own;
-  const entry = new CacheEntry(`tool-${tool.program}`, `${tool.packages.join(' ')} ${process.arch}`);
+  const registry = tool.registry === 'npm' ? registrySettings(copy) : '';
+  const entry = new CacheEntry(`tool-${tool.program}`, [...tool.packages, process.arch, registry].join(' '));
   const home = join(entry.path, 'tool');
   const path = join(home, tool.registry === 'npm' ? 'node_modules/.bin' : 'bin', tool.program);
   return entry.exclusively(async () => {
@@ -46,13 +40,26 @@ export async function toolPath(tool: Tool, copy: WorkCopy): Promise<string> {
   });
 }
 
+/** The same work copy, in which commands and their scripts find the tool by its name. */
+export async function withTool(tool: Tool, copy: WorkCopy): Promise<WorkCopy> {
+  const path = await toolPath(tool, copy);
+  // The directory of this machine's own program is on the PATH already.
+  const search = path === findOnPath(tool.program) ? {} : { programs: dirname(path) };
+  return {
+    ...copy,
+    run: (command, options) =>
+      copy.run(command[0] === tool.program ? command.with(0, path) : command, {
+        shown: commandText(command),
+        ...options,
+        ...search,
+      }),
+  };
+}
+
 async function ownProgram({ program, own }: Tool, copy: WorkCopy): Promise<string | undefined> {
   const path = findOnPath(program);
   if (own === undefined || path === undefined) return undefined;
-  const version = await versionOf(path, copy);
-  const isBelow = (limit: string | undefined): boolean =>
-    limit === undefined || (version ?? '').localeCompare(limit, 'en', { numeric: true }) < 0;
-  return version !== undefined && !isBelow(own.from) && isBelow(own.below) ? path : undefined;
+  return semver.satisfies((await versionOf(path, copy)) ?? '', own) ? path : undefined;
 }
 
 /** An empty file also exits with 0, so only a printed version shows that a program runs. */
@@ -69,8 +76,15 @@ async function versionOf(path: string, copy: WorkCopy): Promise<string | undefin
 async function installFromNpm({ packages }: Tool, home: string, copy: WorkCopy): Promise<void> {
   const allowScripts = Object.fromEntries(packages.map((one) => [one.replace(/(?<=.)@.*/, ''), true]));
   writeFileSync(join(home, 'package.json'), JSON.stringify({ private: true, allowScripts }));
+  writeFileSync(join(home, '.npmrc'), registrySettings(copy), { mode: 0o600 });
   const flags = ['--no-audit', '--no-fund', '--ignore-scripts=false', '--include=optional'];
   await copy.run(['npm', 'install', '--prefix', home, ...flags, ...packages], { cwd: home });
+}
+
+/** The lines of the project's .npmrc that replace the public registry. Such a project does not share its tools with the others. */
+function registrySettings({ root }: WorkCopy): string {
+  const lines = linesOf(join(root, '.npmrc')).filter((line) => /^(?:registry\s*=|\/\/|_auth)/.test(line));
+  return lines.some((line) => line.startsWith('registry')) ? lines.join('\n') : '';
 }
 
 /** uv is one file, which pip fetches. The other tools get a virtual environment each. */

@@ -1,7 +1,7 @@
 /** The file or directory that a user named, and the text of modules. */
 import { closeSync, openSync, readFileSync, readSync, statSync, type Stats } from 'node:fs';
 import { resolve } from 'node:path';
-import { decodeLeniently } from '../../config/text.ts';
+import { decodeLeniently, readSourceText } from '../../config/text.ts';
 import { BatonError } from '../../lib/errors.ts';
 
 export interface Source {
@@ -46,6 +46,12 @@ export function codeOf(file: string): string {
 /** The beginning of a file that may be text, in the encodings that editors save. */
 export function headTextOf(file: string, bytes: number): string {
   return decodeLeniently(Buffer.from(headOf(file, bytes), 'latin1'));
+}
+
+/** Without empty lines and the comments after #. Empty for a missing file. */
+export function linesOf(file: string): readonly string[] {
+  const text = statOf(file)?.isFile() === true ? readSourceText(file) : '';
+  return text.split('\n').flatMap((line) => line.replace(/(?:^|\s)#.*/s, '').trim() || []);
 }
 
 export function headOf(file: string, bytes = 256): string {

@@ -1,6 +1,7 @@
 /** Warns of a project that keeps state in files. Each sandbox has its own files, and they end with it. */
 import { basename, join, relative } from 'node:path';
 import { listed } from './file-choice.ts';
+import type { Surroundings } from '../kinds/project.ts';
 import { manifestOf } from '../node/installed-packages.ts';
 import { ownFiles } from './own-files.ts';
 import { isForDevelopment, referencesIn } from './references.ts';
@@ -15,9 +16,33 @@ const STORES = new Set([
 const GO_STORES = /github\.com\/mattn\/go-sqlite3|modernc\.org\/sqlite|go\.etcd\.io\/bbolt/g;
 const DATABASE_PATH = /^[\w./-]*\w\.sqlite3?$(?<!backends\.sqlite3)|^sqlite(?:\+\w+)?:\/\/\/[^:]/;
 const UPLOADS = /^(?:\.\/)?(?:(?:public|static)\/)?uploads?\/?$/;
+const DATABASE_VARIABLE = /^(?:\w+_)?DATABASE_UR[LI]$/;
+const DATABASE_SERVER = /^(?:postgres|postgis|mysql|mariadb|mssql|sqlserver|cockroach|mongodb)[\w+]*:/;
 
-/** @param path a function's directory, or its only file */
-export function stateWarnings(path: string): readonly string[] {
+/**
+ * Projects use SQLite where no variable names a database server. The value of a secret is not known, but a file needs no secret.
+ * @param path a function's directory, or its only file
+ */
+export async function stateWarnings(
+  path: string,
+  surroundings: () => Promise<Pick<Surroundings, 'variables' | 'secrets'> | undefined>,
+): Promise<readonly string[]> {
+  const all = signsOfState(path);
+  const isOfSqlite = (sign: string): boolean => /sqlite|\.db$/.test(sign);
+  const { variables = {}, secrets = [] } = (all.some(isOfSqlite) ? await surroundings() : undefined) ?? {};
+  const hasServer =
+    secrets.some((name) => DATABASE_VARIABLE.test(name)) ||
+    Object.entries(variables).some(
+      ([name, value]) => DATABASE_VARIABLE.test(name) && DATABASE_SERVER.test(value),
+    );
+  const signs = all.filter((sign) => !hasServer || !isOfSqlite(sign));
+  if (signs.length === 0) return [];
+  return [
+    `warning: it seems to keep state in files (${listed(signs)}); each sandbox has its own copy, which is lost when the sandbox stops; keep data that changes in a database server or an object store`,
+  ];
+}
+
+function signsOfState(path: string): readonly string[] {
   const isDirectory = statOf(path)?.isDirectory() === true;
   const { files, directories } = isDirectory ? ownFiles(path) : { files: [path], directories: [] };
   const own = files.filter((file) => !isForDevelopment(relative(path, file)));
@@ -45,8 +70,5 @@ export function stateWarnings(path: string): readonly string[] {
       .map((part) => part.replace(/^(?:\.\.?\/)+/, '')),
     ...directories.map((directory) => `${relative(path, directory)}/`).filter((name) => UPLOADS.test(name)),
   ]);
-  if (signs.size === 0) return [];
-  return [
-    `warning: it seems to keep state in files (${listed([...signs])}); each sandbox has its own copy, which is lost when the sandbox stops; keep data that changes in a database server or an object store`,
-  ];
+  return [...signs];
 }

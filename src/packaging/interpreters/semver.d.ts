@@ -5,6 +5,8 @@ declare module 'semver' {
     valid(version: string): string | null;
     validRange(range: string): string | null;
     intersects(one: string, other: string): boolean;
+    satisfies(version: string, range: string, options?: { includePrerelease: boolean }): boolean;
+    subset(inner: string, outer: string): boolean;
     maxSatisfying(versions: readonly string[], range: string): string | null;
   };
   export default semver;

@@ -2,6 +2,7 @@
 import { stepsForCommand, stepsForLine } from '../builds/needed-steps.ts';
 import { commandText, hasSteps } from '../builds/step.ts';
 import { procfileLine } from '../programs/start-command.ts';
+import { pythonEnvironment } from '../python/python.ts';
 import type { Finding, Recipe, Row } from './kind.ts';
 import { otherLanguageSteps } from './other-languages.ts';
 import type { Project } from './project.ts';
@@ -35,10 +36,19 @@ export async function procfileRecipe(project: Project, written: string): Promise
   // Workers need no package manager to run a script.
   const [, name = ''] = /^(?:yarn|pnpm|bun|npm)(?: run)? ([\w:-]+)$/.exec(written) ?? [];
   const script = project.script(`pre${name}`) === undefined ? project.script(name) : `npm run ${name}`;
+  const command = withoutPythonManager(written);
   const steps = await (script === undefined
-    ? (otherLanguageSteps(project, written) ?? stepsForCommand(project, written))
+    ? (otherLanguageSteps(project, written) ?? stepsForCommand(project, command))
     : stepsForLine(project, script));
-  const line = (hasSteps(steps) ? script : undefined) ?? written;
+  const hasEnvironment = hasSteps(steps) || pythonEnvironment(project.directory) !== undefined;
+  const line = (hasSteps(steps) ? script : undefined) ?? (hasEnvironment ? command : written);
   const uses = ['process web', `script ${name}`];
   return { name: 'program', steps, output: { type: 'shell', line }, start: line, uses };
+}
+
+/** The programs of a packaged environment are on the PATH, and workers have none of these tools. */
+function withoutPythonManager(line: string): string {
+  return line
+    .replaceAll(/\buv run (?=\S+\.py\b)/g, 'python ')
+    .replaceAll(/\b(?:uv|poetry|pipenv) run (?:--(?:frozen|locked|no-sync|no-dev) )*(?!-)/g, '');
 }

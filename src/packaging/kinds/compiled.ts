@@ -1,6 +1,7 @@
 /** Go modules, and directories that hold a compiled program. */
 import { basename, join } from 'node:path';
 import { goStep } from '../builds/go-step.ts';
+import { isOlderThanGoSources } from '../builds/stale-output.ts';
 import { NO_STEPS } from '../builds/step.ts';
 import { entriesOf } from '../files/own-files.ts';
 import { invalidPath } from '../files/source.ts';
@@ -68,12 +69,13 @@ function isProgramName(word: string): boolean {
 
 /** @param named the program of the Procfile; empty: there is none */
 function runsAsItIs(project: Project, named: string): boolean {
-  if (named !== '') return project.has(named) || /^(?:go|sh|bash|env|node|npm|python3?)$|=/.test(named);
   const { directory } = project;
+  const compiled = named === '' ? onlyProgram(directory) : named;
+  if (compiled !== undefined && isProgramName(compiled) && isOlderThanGoSources(directory, compiled))
+    return false;
+  if (named !== '') return project.has(named) || /^(?:go|sh|bash|env|node|npm|python3?)$|=/.test(named);
   return (
-    onlyProgram(directory) !== undefined ||
-    project.script('start') !== undefined ||
-    project.python.entry !== undefined
+    compiled !== undefined || project.script('start') !== undefined || project.python.entry !== undefined
   );
 }
 

@@ -1,6 +1,7 @@
 /** A directory that is to be deployed, and what the user has asked for. The kinds of projects read it. */
 import { existsSync, realpathSync } from 'node:fs';
 import { join } from 'node:path';
+import { isBatonError } from '../../lib/errors.ts';
 import type { Machine } from '../../lib/machine.ts';
 import type { FormatKeys } from '../formats/keys.ts';
 import type { Interpreter } from '../interpreters/wishes.ts';
@@ -118,7 +119,22 @@ export class Project {
     return existsSync(join(this.directory, path));
   }
 
+  /** @returns undefined if the workers have several platforms */
+  async workersPlatform(): Promise<string | undefined> {
+    return (await surroundingsIfUniform(this))?.workers.platform;
+  }
+
   surroundings(): Promise<Surroundings> {
     return (this.#surroundings ??= this.request.surroundings());
   }
+}
+
+/** A directory without a build may be deployed to workers of several platforms. @returns undefined for those */
+export function surroundingsIfUniform(
+  source: Pick<ProjectRequest, 'surroundings'>,
+): Promise<Surroundings | undefined> {
+  return source.surroundings().catch((error: unknown) => {
+    if (isBatonError(error) && error.fields['path'] === 'selector') return undefined;
+    throw error;
+  });
 }

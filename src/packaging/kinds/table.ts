@@ -1,5 +1,6 @@
 /** The table of project kinds. A directory gets the plan of the first row that detects it. */
-import { commandStep, NO_STEPS } from '../builds/step.ts';
+import { stepsForBuildCommand } from '../builds/needed-steps.ts';
+import { NO_STEPS } from '../builds/step.ts';
 import { invalidPath } from '../files/source.ts';
 import { foreignProjectError, openFaasHandlerError } from '../formats/foreign-files.ts';
 import { platformFunctions } from '../formats/platform-functions.ts';
@@ -76,7 +77,8 @@ export async function projectPlan(project: Project): Promise<ProjectPlan> {
   const { build } = project.request;
   if (build === false) return { ...plan, steps: NO_STEPS };
   if (typeof build !== 'string') return plan;
-  return { ...plan, steps: { ...plan.steps, build: [commandStep(['sh', '-c', build])] } };
+  const isOpen = kind === undefined || kind === 'site';
+  return { ...plan, steps: await stepsForBuildCommand(project, plan.steps, build, isOpen) };
 }
 
 /** @returns undefined if the directory has nothing to run */

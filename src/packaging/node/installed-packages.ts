@@ -22,14 +22,24 @@ export interface Package {
   readonly name: string;
 }
 
+/** https://docs.npmjs.com/cli/configuring-npm/package-json#devengines */
+interface DevEngine {
+  readonly name?: string;
+  readonly version?: string;
+}
+
 export interface Manifest {
   readonly name?: string;
+  readonly version?: string;
+  readonly main?: unknown;
   readonly bin?: string | Readonly<Record<string, string>>;
   readonly scripts?: Readonly<Record<string, string>>;
   readonly workspaces?: unknown;
   readonly packageManager?: string;
+  readonly devEngines?: { readonly packageManager?: DevEngine | readonly DevEngine[] };
   readonly exports?: unknown;
   readonly type?: string;
+  readonly os?: readonly string[];
   readonly cpu?: readonly string[];
   readonly dependencies?: Readonly<Record<string, string>>;
   readonly devDependencies?: Readonly<Record<string, string>>;

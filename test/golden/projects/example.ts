@@ -1,6 +1,14 @@
 /** The example projects, and the results of planning and packaging them. */
 import { execFileSync } from 'node:child_process';
-import { chmodSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  symlinkSync,
+  utimesSync,
+  writeFileSync,
+} from 'node:fs';
 import { dirname, join } from 'node:path';
 import { list } from 'tar';
 import { parse } from 'yaml';
@@ -68,6 +76,8 @@ function writeFiles(directory: string, files: Example['files']): void {
     mkdirSync(dirname(file), { recursive: true });
     writeFileSync(file, text);
     if (text.startsWith('#!') || text.startsWith('\x7FELF')) chmodSync(file, 0o755);
+    // No output is older than its sources.
+    for (let at = path; at !== dirname(at); at = dirname(at)) utimesSync(join(directory, at), 1e9, 1e9);
   }
 }
 

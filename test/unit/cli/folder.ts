@@ -1,6 +1,6 @@
 /** A temporary directory for sources, and what a packaged function answers where it is unpacked. */
 import { execFileSync } from 'node:child_process';
-import { chmodSync, mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, mkdirSync, mkdtempSync, realpathSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { packageFunction } from '../../../src/packaging/package-function.ts';
@@ -13,12 +13,13 @@ export class Folder {
     return join(this.path, path);
   }
 
-  /** @param files path → content; an executable begins with "#!" */
-  write(files: Readonly<Record<string, string | Uint8Array>>): void {
+  /** @param files path → content; an executable begins with "#!". They and their directories get the same time */
+  write(files: Readonly<Record<string, string | Uint8Array>>, time: Date = new Date()): void {
     for (const [path, content] of Object.entries(files)) {
       mkdirSync(dirname(this.at(path)), { recursive: true });
       writeFileSync(this.at(path), content);
       if (String(content).startsWith('#!')) chmodSync(this.at(path), 0o755);
+      for (let at = path; at !== dirname(at); at = dirname(at)) utimesSync(this.at(at), time, time);
     }
   }
 

@@ -4,7 +4,6 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { commonMachine } from '../../../src/cli/surroundings.ts';
 import { isOnPath, OWN_PLATFORM } from '../../../src/os/machine.ts';
-import { requirementsOf } from '../../../src/packaging/builds/python-requirements.ts';
 import { packagePath, planOf, type PathRequest } from '../../../src/packaging/package-path.ts';
 import { referencesIn } from '../../../src/packaging/files/references.ts';
 import { stateWarnings } from '../../../src/packaging/files/state-in-files.ts';
@@ -145,6 +144,14 @@ describe('the plan', () => {
       { install: [expect.stringContaining('pip install -r requirements.txt')], start: 'absent-serve app' },
     ],
     [
+      'a Procfile that starts its server through Poetry',
+      {
+        Procfile: 'web: poetry run absent app',
+        'pyproject.toml': '[tool.poetry.dependencies]\nabsent = "*"',
+      },
+      { install: ['poetry install, for Python 3.11'], start: 'absent app' },
+    ],
+    [
       'a Python script that imports none of its missing packages',
       {
         'main.py': 'import os, own',
@@ -182,7 +189,7 @@ describe('the plan', () => {
     [
       'a lock file of an older pnpm',
       { ...uses('nuxt'), 'pnpm-lock.yaml': "lockfileVersion: '6.0'" },
-      { install: [expect.stringContaining('--package=pnpm@8 ')] },
+      { reasons: expect.arrayContaining(['pnpm-lock.yaml selects pnpm@8']) as unknown },
     ],
     [
       'a project that names its Yarn',
@@ -190,7 +197,10 @@ describe('the plan', () => {
         ...manifest({ dependencies: { nuxt: '1' }, packageManager: 'yarn@3.6.4+sha224.0' }),
         'yarn.lock': '',
       },
-      { install: [expect.stringMatching(/cli-dist@3\.6\.4 .* --immutable$/)] },
+      {
+        install: ['yarn install --immutable'],
+        reasons: expect.arrayContaining(['yarn.lock selects @yarnpkg/cli-dist@3.6.4']) as unknown,
+      },
     ],
     [
       'a page that webpack bundles',
@@ -250,13 +260,6 @@ describe('the plan', () => {
   });
 
   it.each<[Files, string]>([
-    [
-      {
-        'main.py': 'import absent',
-        'pyproject.toml': '[tool.poetry.dependencies]\nabsent = { path = "../absent" }',
-      },
-      'takes absent from a source that baton cannot install from',
-    ],
     [
       manifest({ dependencies: { astro: '1', '@astrojs/vercel': '1' } }),
       '@astrojs/vercel builds for another platform',
@@ -330,26 +333,32 @@ describe('a build command', () => {
   });
 });
 
-it('translates the ranges and extras of Poetry for pip', () => {
-  const listed =
-    'a = "^0.2.1"\nb = { version = "~1.4", extras = ["x"] }\nc = "*"\nd = "2.0"\ne = { optional = true }';
-  const { path } = requestFor({ 'pyproject.toml': `[tool.poetry.dependencies]\npython = "^3.9"\n${listed}` });
-  expect(requirementsOf(path)?.lines).toEqual(['a>=0.2.1,==0.2.*', 'b[x]>=1.4,==1.4.*', 'c', 'd==2.0']);
-});
-
 describe('state in files', () => {
+  const warningsOf = (files: Files, variables = {}, secrets: string[] = []): Promise<readonly string[]> =>
+    stateWarnings(requestFor(files).path, () => Promise.resolve({ variables, secrets }));
+
+  it('is not SQLite if a variable names a database server', async () => {
+    const files = { 'settings.py': 'NAME = BASE_DIR / "db.sqlite3"' };
+    expect(await warningsOf(files, { DATABASE_URL: 'postgresql://db/shop' })).toEqual([]);
+    expect(await warningsOf(files, {}, ['DATABASE_URL'])).toEqual([]);
+    expect(await warningsOf(files, { DATABASE_URL: 'sqlite:///shop.db' })).toHaveLength(1);
+    expect(await warningsOf({ 'uploads/a': '' }, {}, ['DATABASE_URL'])).toEqual([
+      expect.stringContaining('(uploads/)'),
+    ]);
+  });
+
   it.each<[Files, string]>([
     [uses('better-sqlite3'), 'better-sqlite3'],
     [{ 'shop/db.py': 'import sqlite3' }, 'sqlite3'],
     [{ 'settings.py': 'NAME = BASE_DIR / "db.sqlite3"' }, 'db.sqlite3'],
     [{ 'data/shop.db': 'SQLite format 3\0' }, 'shop.db'],
     [{ 'uploads/.gitkeep': '' }, 'uploads/'],
-  ])('is named: %j', (files, sign) => {
-    expect(stateWarnings(requestFor(files).path)).toEqual([expect.stringContaining(`(${sign})`)]);
+  ])('is named: %j', async (files, sign) => {
+    expect(await warningsOf(files)).toEqual([expect.stringContaining(`(${sign})`)]);
   });
 
-  it('is not that of tests', () => {
-    expect(stateWarnings(requestFor({ 'tests/db.py': 'import sqlite3', 'app.py': '' }).path)).toEqual([]);
+  it('is not that of tests', async () => {
+    expect(await warningsOf({ 'tests/db.py': 'import sqlite3', 'app.py': '' })).toEqual([]);
   });
 });
 

@@ -1,0 +1,80 @@
+/** Checks the packages that a Node project has installed against its pins and the workers' platform. */
+import { existsSync, readFileSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import semver from 'semver';
+import { contains } from '../files/left-out.ts';
+import { codeIn } from '../files/named-files.ts';
+import { workspaceOf } from '../files/project-root.ts';
+import { referencesIn } from '../files/references.ts';
+import type { Project } from '../kinds/project.ts';
+import { findPackage, locatePackage, manifestOf, packageOf } from '../node/installed-packages.ts';
+import { isNative, productionPackages, runsOn } from './native-packages.ts';
+import { managerOf } from './package-manager.ts';
+
+/** Each finds the name and the version of all packages. npm's file is JSON, whose entries have the version before any other table. */
+const NPM_ENTRY = /node_modules\/((?:@[^/"]+\/)?[^/"]+)":\s*\{[^{}]*?"version":\s*"([^"]+)"/g;
+const LOCK_ENTRIES: Readonly<Record<string, RegExp>> = {
+  'package-lock.json': NPM_ENTRY,
+  'npm-shrinkwrap.json': NPM_ENTRY,
+  'pnpm-lock.yaml': /^ {2}'?\/?((?:@[^/\s]+\/)?[^/@\s]+)[@/](\d[^\s(_':]*)/gm,
+  'yarn.lock': /^"?(@?[^@\s]+)@.*:\r?\n {2}version:? "?([^"\s]+)/gm,
+  'bun.lock': /: \["(@?[^@"]+)@(\d[^"]*)"/g,
+};
+
+/** Whether the code imports a dependency that is not installed. Others may be missing on purpose, as in the standalone output of Next.js. */
+export function lacksImportedPackage(directory: string): boolean {
+  if (existsSync(join(workspaceOf(directory) ?? directory, '.pnp.cjs'))) return false;
+  const { dependencies = {}, optionalDependencies = {} } = manifestOf(directory);
+  const missing = Object.keys(dependencies).filter(
+    (name) => !(name in optionalDependencies) && locatePackage(name, directory) === undefined,
+  );
+  const imports = missing.length === 0 ? [] : codeIn(directory).flatMap((file) => referencesIn(file).imports);
+  return imports.some((path) => missing.some((name) => contains(name, path)));
+}
+
+/** @returns why the installed packages do not count; undefined if they do, or there are none */
+export async function packagesMismatch(project: Project): Promise<string | undefined> {
+  const { directory } = project;
+  const installed = [...productionPackages(directory)].filter(
+    (path) => path !== directory && packageOf(path) !== undefined,
+  );
+  if (installed.length === 0) return undefined;
+  const unpinned = (await lockMismatch(directory, installed)) ?? rangeMismatch(directory);
+  if (unpinned !== undefined) return unpinned;
+  const native = installed.filter(isNative);
+  const platform = native.length === 0 ? undefined : await project.workersPlatform();
+  const foreign = native.find((path) => platform !== undefined && !runsOn(path, platform));
+  return foreign && `${manifestOf(foreign).name ?? basename(foreign)} was not installed for ${platform}`;
+}
+
+async function lockMismatch(directory: string, installed: readonly string[]): Promise<string | undefined> {
+  const root = workspaceOf(directory) ?? directory;
+  const { lock = '' } = await managerOf(root);
+  const pattern = LOCK_ENTRIES[lock];
+  if (pattern === undefined) return undefined;
+  const locked = new Map<string, readonly string[]>();
+  for (const [, name = '', version = ''] of readFileSync(join(root, lock), 'utf8').matchAll(pattern))
+    locked.set(name, [...(locked.get(name) ?? []), version]);
+  for (const path of installed) {
+    const { version } = manifestOf(path);
+    const name = packageOf(path)?.name ?? '';
+    const versions = locked.get(name);
+    if (version !== undefined && versions?.includes(semver.valid(version) ?? version) === false)
+      return `${name} ${version} is installed, and ${lock} has ${versions.join(', ')}`;
+  }
+  return undefined;
+}
+
+/** An override replaces the range of a dependency, so only the lock file can tell then. */
+function rangeMismatch(directory: string): string | undefined {
+  const root = manifestOf(workspaceOf(directory) ?? directory);
+  if (['overrides', 'resolutions', 'pnpm'].some((key) => key in root)) return undefined;
+  for (const [name, range] of Object.entries(manifestOf(directory).dependencies ?? {})) {
+    const path = findPackage(name, directory);
+    const version = path === undefined ? undefined : manifestOf(path).version;
+    if (version === undefined || semver.validRange(range) === null) continue;
+    if (!semver.satisfies(version, range, { includePrerelease: true }))
+      return `${name} ${version} is installed, and package.json asks for ${range}`;
+  }
+  return undefined;
+}

@@ -1,0 +1,160 @@
+/**
+ * Has a Python project's own tool install its packages. The tools need the target's interpreter. Where this machine cannot run it, the tool
+ * exports its lock file with the indexes, hashes and markers, and uv installs that for the target.
+ */
+import { existsSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
+import { join, resolve } from 'node:path';
+import { BatonError, isBatonError } from '../../lib/errors.ts';
+import { OWN_PLATFORM } from '../../os/machine.ts';
+import { invalidPath, linesOf } from '../files/source.ts';
+import { PIP_ENV, pipSettingsForUv } from './pip-settings.ts';
+import { siteOf, writeEnvironment } from './python-environment.ts';
+import { distributionsIn, foreignDistribution } from './python-installed.ts';
+import { installWithPipenv, installWithPoetry, installWithUv, type Installation } from './python-managers.ts';
+import { includedFiles, standardDependencies } from './python-requirements.ts';
+import {
+  outputOf,
+  type PythonPackagesStep,
+  type PythonServersStep,
+  type PythonTarget,
+  type RunOptions,
+  type WorkCopy,
+} from './step.ts';
+import { toolPath, UV } from './tools.ts';
+
+const UV_PLATFORMS: Readonly<Record<string, string>> = {
+  'linux/amd64': 'x86_64-manylinux_2_28',
+  'linux/arm64': 'aarch64-manylinux_2_28',
+};
+const UV_ENV = { UV_PYTHON_DOWNLOADS: 'never', UV_LINK_MODE: 'copy' };
+const COMPILED_HINT =
+  'pin a version that has such a wheel, deploy from a machine like the workers, or write a Dockerfile and add --dockerfile';
+const MANAGERS = {
+  pip: installWithPip,
+  uv: installWithUv,
+  poetry: installWithPoetry,
+  pipenv: installWithPipenv,
+};
+
+export async function installPythonPackages(step: PythonPackagesStep, copy: WorkCopy): Promise<void> {
+  const { target, manager, source, hasLocals, isUsual } = step;
+  await rm(join(copy.directory, '.venv'), { recursive: true, force: true });
+  await MANAGERS[manager](await Installer.of(target, copy, hasLocals), source);
+  writeEnvironment(copy.directory, target.version, isUsual);
+  demandWheelsFor(target, copy);
+}
+
+export async function installPythonServers(
+  { target, packages }: PythonServersStep,
+  copy: WorkCopy,
+): Promise<void> {
+  const site = siteOf(copy.directory, target.version);
+  const missing = packages.filter((name) => !existsSync(join(site, name)));
+  if (missing.length === 0) return;
+  await (await Installer.of(target, copy, false)).pip(missing);
+}
+
+function installWithPip(installer: Installer, source: string): Promise<void> {
+  const { directory } = installer.copy;
+  if (source === 'pyproject.toml') return installer.pip(['--', ...standardDependencies(directory)]);
+  return installer.pip(['-r', source]);
+}
+
+/** uv compiles a source distribution for this machine, whatever the target is: `uv help pip install`, under --python-platform. */
+function demandWheelsFor({ version, platform }: PythonTarget, { directory }: WorkCopy): void {
+  const foreign =
+    platform === OWN_PLATFORM
+      ? undefined
+      : foreignDistribution(distributionsIn([siteOf(directory, version)]), platform);
+  if (foreign !== undefined)
+    throw invalidPath(
+      `${foreign.name} ${foreign.version} was compiled for ${OWN_PLATFORM}, because it has no wheel for the workers’ ${platform}`,
+      COMPILED_HINT,
+    );
+}
+
+class Installer implements Installation {
+  readonly copy: WorkCopy;
+  readonly target: PythonTarget;
+  readonly python: string | undefined;
+  readonly #hasPip: boolean;
+  readonly #hasLocals: boolean;
+
+  private constructor(target: PythonTarget, copy: WorkCopy, hasLocals: boolean, facts: readonly string[]) {
+    this.copy = copy;
+    this.target = target;
+    this.python = facts[0];
+    this.#hasPip = facts[1] === 'True';
+    this.#hasLocals = hasLocals;
+  }
+
+  static async of(target: PythonTarget, copy: WorkCopy, hasLocals: boolean): Promise<Installer> {
+    const probe = 'import sys, importlib.util as u; print(sys.executable); print(bool(u.find_spec("pip")))';
+    const facts = await outputOf(copy, [`python${target.version}`, '-c', probe], { cwd: '/' }).then(
+      (output) => output.split('\n'),
+      () => [],
+    );
+    return new Installer(target, copy, hasLocals, target.platform === OWN_PLATFORM ? facts : []);
+  }
+
+  /** With pip where it can install for the workers, and else with uv, which can for any platform. */
+  pip(words: readonly string[]): Promise<void> {
+    if (this.python === undefined || !this.#hasPip) return this.uvPip(words);
+    const command = [
+      this.python,
+      '-m',
+      'pip',
+      'install',
+      '--target',
+      siteOf('.', this.target.version),
+      ...words,
+    ];
+    return this.copy.run(command, { shown: 'pip install', env: PIP_ENV, hint: this.target.hint });
+  }
+
+  async uvPip(words: readonly string[], cwd = this.copy.directory): Promise<void> {
+    const { version, platform } = this.target;
+    const foreign =
+      platform === OWN_PLATFORM ? [] : ['--python-platform', UV_PLATFORMS[platform] ?? platform];
+    const python =
+      this.python === undefined
+        ? ['--python', 'python3', '--python-version', version, ...foreign]
+        : ['--python', this.python, '--compile-bytecode'];
+    const file = words.includes('-r') ? words[words.indexOf('-r') + 1] : undefined;
+    const lines = file === undefined ? [] : includedFiles(resolve(cwd, file)).flatMap(linesOf);
+    // An index in a file outranks pip's settings, but not uv's variables.
+    const hasIndex = lines.some((line) => /^(?:-i|--index-url|--no-index)\b/.test(line));
+    const env = hasIndex ? {} : await pipSettingsForUv(this.copy);
+    const target = ['--target', siteOf(this.copy.directory, version)];
+    await this.uv(['pip', 'install', ...python, ...target, ...this.refresh, ...words], { cwd, env });
+  }
+
+  async uv(words: readonly string[], options: RunOptions = {}): Promise<void> {
+    const command = [await toolPath(UV, this.copy), ...words];
+    const shown = `uv ${words
+      .slice(
+        0,
+        words.findIndex((word) => word.startsWith('-')),
+      )
+      .join(' ')}`;
+    try {
+      await this.copy.run(command, {
+        shown,
+        hint: this.target.hint,
+        ...options,
+        env: { ...UV_ENV, ...options.env },
+      });
+    } catch (error) {
+      if (!isBatonError(error) || !/built\s+wheel[^]*not\s+compatible/i.test(String(error.fields['log'])))
+        throw error;
+      const message = `a package has no wheel for Python ${this.target.version} on ${this.target.platform}, and was compiled for this machine`;
+      throw new BatonError('invalid-argument', message, { fields: error.fields, hint: COMPILED_HINT });
+    }
+  }
+
+  /** uv builds a local package again only if its manifest changes: https://docs.astral.sh/uv/concepts/cache/#dynamic-metadata */
+  get refresh(): readonly string[] {
+    return this.#hasLocals ? ['--refresh'] : [];
+  }
+}

@@ -1,0 +1,124 @@
+/** Checks installed Python packages against a project's pins and the workers' platform. */
+import { spawnSync } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { OWN_PLATFORM } from '../../os/machine.ts';
+import { entriesOf } from '../files/own-files.ts';
+import { linesOf } from '../files/source.ts';
+import type { Project } from '../kinds/project.ts';
+import type { Requirements } from './python-requirements.ts';
+import { isInRange } from './python-versions.ts';
+
+/** Parts of the tags of wheels: https://packaging.python.org/en/latest/specifications/platform-compatibility-tags/ */
+const TAG_SYSTEMS: Readonly<Record<string, RegExp>> = { linux: /^(?:many)?linux/, darwin: /^macosx/ };
+const TAG_PROCESSORS: Readonly<Record<string, RegExp>> = {
+  amd64: /(?:x86_64|universal2)$/,
+  arm64: /(?:aarch64|arm64|universal2)$/,
+};
+
+export interface Distribution {
+  readonly name: string;
+  readonly version: string;
+  /** The directory of its metadata. */
+  readonly path: string;
+}
+
+/** @param environment its path from the project's directory. @returns why it does not count; undefined if it does */
+export async function environmentMismatch(
+  project: Project,
+  environment: string,
+  requirements: Requirements,
+): Promise<string | undefined> {
+  const root = join(project.directory, environment);
+  const settings = linesOf(join(root, 'pyvenv.cfg'));
+  const sites = entriesOf(join(root, 'lib')).map(({ name }) => join(root, 'lib', name, 'site-packages'));
+  const isOpen = settings.some((line) => /^include-system-site-packages\s*=\s*true/i.test(line));
+  const installed = distributionsIn(isOpen ? [...sites, ...hostSites()] : sites);
+  const platform = await project.workersPlatform();
+  if (platform !== undefined) {
+    const home = settings.map((line) => /^home\s*=\s*(.+)/.exec(line)?.[1]).find(Boolean);
+    const isOfOtherMachine = home !== undefined && (platform !== OWN_PLATFORM || !existsSync(home));
+    if (isOfOtherMachine || foreignDistribution(installed, platform) !== undefined)
+      return `${environment} was not made for ${platform}`;
+  }
+  const missing = requirements.listed.find(
+    ({ name, isConditional }) =>
+      name !== '' && !isConditional && !installed.some((one) => one.name === normalized(name)),
+  );
+  return missing === undefined
+    ? pinMismatch(environment, installed, requirements)
+    : `${environment} lacks ${missing.name}`;
+}
+
+/** The same for the packages of this machine's `python3`, which the workers must have too. */
+export async function hostMismatch(
+  project: Project,
+  requirements: Requirements,
+): Promise<string | undefined> {
+  const installed = distributionsIn(hostSites());
+  const used = installed.find(({ name }) => requirements.listed.some((one) => normalized(one.name) === name));
+  if (used === undefined) return undefined;
+  const platform = (await project.workersPlatform()) ?? OWN_PLATFORM;
+  if (platform !== OWN_PLATFORM) return `this machine’s ${used.name} was not installed for ${platform}`;
+  return pinMismatch('this machine', installed, requirements);
+}
+
+/** The first of each name, as Python finds them: https://packaging.python.org/en/latest/specifications/recording-installed-packages/ */
+export function distributionsIn(sites: readonly string[]): readonly Distribution[] {
+  const found = new Map<string, Distribution>();
+  for (const site of sites)
+    for (const entry of entriesOf(site)) {
+      const [, written, version = ''] =
+        /^(.+?)(?:-(\d[^-]*).*)?\.(?:dist-info|egg-info|egg-link)$/.exec(entry.name) ?? [];
+      const name = normalized(written ?? '');
+      if (name !== '' && !found.has(name)) found.set(name, { name, version, path: join(site, entry.name) });
+    }
+  return [...found.values()];
+}
+
+/** The first distribution whose wheel has machine code for another platform only. */
+export function foreignDistribution(
+  installed: readonly Distribution[],
+  platform: string,
+): Distribution | undefined {
+  const [system = '', processor = ''] = platform.split('/');
+  const fits = (tag: string): boolean =>
+    tag === 'any' ||
+    [TAG_SYSTEMS[system], TAG_PROCESSORS[processor]].every((part) => part?.test(tag) ?? true);
+  return installed.find(({ path }) => {
+    const tags = linesOf(join(path, 'WHEEL')).flatMap(
+      (line) => /^Tag:.*-(.+)/.exec(line)?.[1]?.split('.') ?? [],
+    );
+    return tags.length > 0 && !tags.some(fits);
+  });
+}
+
+/** A package may have several pins, each with its marker. */
+function pinMismatch(
+  owner: string,
+  installed: readonly Distribution[],
+  { source, listed, pinned }: Requirements,
+): string | undefined {
+  for (const { name, version } of installed.filter((one) => one.version !== ''))
+    for (const all of [pinned, listed]) {
+      const ranges = all
+        .filter((one) => normalized(one.name) === name && one.path === undefined)
+        .map(({ range }) => range);
+      if (ranges.length > 0 && !ranges.some((range) => isInRange(version, range)))
+        return `${owner} has ${name} ${version}, and ${source} asks for ${ranges.join(' or ')}`;
+    }
+  return undefined;
+}
+
+function hostSites(): readonly string[] {
+  // In the project, a version manager would follow .python-version.
+  const { stdout } = spawnSync('python3', ['-c', 'import sys; print(*sys.path, sep="\\n")'], {
+    cwd: '/',
+    encoding: 'utf8',
+  });
+  return (stdout ?? '').split('\n').filter(Boolean);
+}
+
+function normalized(name: string): string {
+  return name.toLowerCase().replaceAll(/[-_.]+/g, '-');
+}

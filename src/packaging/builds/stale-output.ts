@@ -1,0 +1,124 @@
+/** Finds output of an earlier build that is older than the sources. It compares modification times, as make does. */
+import { basename, dirname, join, relative } from 'node:path';
+import { ancestorsOf, contains, ignoreRules } from '../files/left-out.ts';
+import { ownFiles } from '../files/own-files.ts';
+import { projectRoot } from '../files/project-root.ts';
+import { headOf, statOf } from '../files/source.ts';
+import { manifestOf, packageOf } from '../node/installed-packages.ts';
+import { findModule } from '../node/manifest.ts';
+import { productionPackages } from './native-packages.ts';
+import { buildScripts } from './node-steps.ts';
+
+const USUAL_OUTPUTS = ['dist', 'build', 'out', '_site'];
+/** Frameworks write to hidden directories. These files show the time of their last build. */
+const HIDDEN_OUTPUTS = ['.next/BUILD_ID', '.output/server/index.mjs'];
+const GENERATED = /\.(?:[cm]?js|css|html)$/;
+const NO_SOURCE =
+  /^(?:\.|baton\.ya?ml$|Procfile$|Dockerfile$|README|CHANGELOG|LICENSE)|(?:^|\/)(?:tests?|__tests__|e2e|coverage)\/|\.(?:test|spec)\.\w+$|\.(?:log|db|sqlite3?|tsbuildinfo)$/;
+/** These are also shipped with a finished build. */
+const BESIDE_OUTPUT = /^(?:[^/]*\.(?:json|lockb?|ya?ml)|server\.[cm]?js|(?:public|static)\/.*)$/;
+const READ_BYTES = 65_536;
+
+/**
+ * The packages of the workspace that the project depends on count too.
+ * @param entries absolute paths of the modules that are started
+ * @returns the reason for a build; undefined if no output is stale, or there are no sources to build it from
+ */
+export function staleOutput(directory: string, entries: readonly string[]): string | undefined {
+  const linked = [...productionPackages(directory)].filter(
+    (path) => path !== directory && packageOf(path) === undefined,
+  );
+  const packages = [directory, ...linked];
+  if (packages.every((at) => buildScripts(at).length === 0)) return undefined;
+  const all = packages.map((at) => filesOf(at, at === directory ? entries : mainOf(at)));
+  for (const [i, { outputs, sources, isBuildable }] of all.entries()) {
+    const changed = newest(i === 0 ? all.flatMap((one) => one.sources) : sources);
+    const stale = outputs.map(newest).find(({ timeMs }) => timeMs < changed.timeMs);
+    if (isBuildable && stale !== undefined)
+      return `${relative(directory, stale.path)} is older than ${relative(directory, changed.path)}`;
+  }
+  return undefined;
+}
+
+/** @param program its path from the directory of a Go module */
+export function isOlderThanGoSources(directory: string, program: string): boolean {
+  const file = join(directory, program);
+  if (statOf(file)?.isFile() !== true || headOf(file).startsWith('#!')) return false;
+  const sources = ownFiles(directory).files.filter((path) => /(?<!_test)\.go$|\/go\.mod$/.test(path));
+  return newest([file]).timeMs < newest(sources).timeMs;
+}
+
+interface PackageFiles {
+  /** Groups of files. A build need not rewrite all files of a group. */
+  readonly outputs: readonly (readonly string[])[];
+  readonly sources: readonly string[];
+  readonly isBuildable: boolean;
+}
+
+function filesOf(directory: string, entries: readonly string[]): PackageFiles {
+  const scripts = buildScripts(directory);
+  const { files } = ownFiles(directory);
+  const isIgnored = gitIgnored(directory);
+  const written = entries
+    .map((entry) => topOf(directory, entry))
+    .filter((top) => isIgnored(top) || isWritten(directory, top));
+  const places = [...USUAL_OUTPUTS.map((name) => join(directory, name)), ...written];
+  const others = files.filter(
+    (file) => !places.some((place) => contains(place, file)) && !NO_SOURCE.test(relative(directory, file)),
+  );
+  const known = [
+    ...places.map((place) => files.filter((file) => contains(place, file))),
+    ...HIDDEN_OUTPUTS.map((name) => [join(directory, name)].filter(statOf)),
+  ].filter((group) => group.length > 0);
+  const generated = others.filter((file) => GENERATED.test(file) && isIgnored(file));
+  const sources = others.filter((file) => !isIgnored(file));
+  // The time of a directory shows that a source was removed or renamed.
+  const parents = new Set(sources.map(dirname));
+  for (const changing of [directory, ...others.filter(isIgnored).map(dirname)]) parents.delete(changing);
+  return {
+    outputs: known.length > 0 || generated.length === 0 ? known : [generated],
+    sources: [...sources, ...parents],
+    isBuildable:
+      scripts.length > 0 &&
+      sources.some((file) => !entries.includes(file) && !BESIDE_OUTPUT.test(relative(directory, file))),
+  };
+}
+
+/** Whether an entry of the directory is compiled from TypeScript, or is the target of the build's commands or of a script that they run. */
+function isWritten(directory: string, path: string): boolean {
+  if (path.endsWith('.js') && statOf(path.replace(/js$/, 'ts')) !== undefined) return true;
+  const { scripts = {} } = manifestOf(directory);
+  const lines = Object.entries(scripts).flatMap(([name, line]) =>
+    /build|compile/.test(name) || buildScripts(directory).includes(name) ? [line] : [],
+  );
+  const run = lines.flatMap((line) => line.match(/(?<=\b(?:node|tsx|sh|bash) +)[\w./-]+/g) ?? []);
+  const text = (name: string): string =>
+    statOf(join(directory, name))?.isFile() === true ? headOf(join(directory, name), READ_BYTES) : '';
+  const outDir = /"outDir"\s*:\s*"(.*?)"/.exec(text('tsconfig.json'))?.[1] ?? '';
+  const words = [...lines, ...run.map(text), outDir].flatMap((one) => one.split(/[^\w.-]+/));
+  return basename(path) !== 'src' && words.includes(basename(path));
+}
+
+function gitIgnored(directory: string): (path: string) => boolean {
+  const root = projectRoot(directory);
+  const rules = ancestorsOf(directory)
+    .filter((at) => contains(root, at))
+    .map((at) => ignoreRules(at, '.gitignore'));
+  return (path) =>
+    rules.map((one) => one.of(path, statOf(path)?.isDirectory() === true)).find(Boolean) === 'ignored';
+}
+
+function topOf(directory: string, path: string): string {
+  return ancestorsOf(path).find((at) => dirname(at) === directory) ?? path;
+}
+
+function mainOf(directory: string): readonly string[] {
+  const { main } = manifestOf(directory);
+  return [findModule(join(directory, typeof main === 'string' ? main : 'index.js')) ?? []].flat();
+}
+
+function newest(paths: readonly string[]): { readonly path: string; readonly timeMs: number } {
+  return paths
+    .map((path) => ({ path, timeMs: statOf(path)?.mtimeMs ?? 0 }))
+    .reduce((one, other) => (other.timeMs > one.timeMs ? other : one), { path: '', timeMs: 0 });
+}
