@@ -21,8 +21,16 @@ export interface Planned {
 
 /** All seeds of a scenario before the next scenario. */
 export function planRuns(options: ChaosOptions, scenarios: readonly Scenario[]): Planned[] {
-  return scenarios
-    .filter(({ name }) => options.scenarios.includes(name))
+  const named = scenarios.filter(({ name }) => options.scenarios.includes(name));
+  // With TLS, a sandbox has no port of its own that a proxy could break.
+  const unfit = named.filter(({ plan }) => options.tls && plan?.proxied?.includes('sandboxes') === true);
+  if (unfit.length > 0 && named.length < scenarios.length)
+    throw new BatonError('invalid-argument', `--tls: ${unfit[0]?.name} needs a port for each sandbox`, {
+      fields: { path: '--tls' },
+      hint: 'run it without --tls',
+    });
+  return named
+    .filter((scenario) => !unfit.includes(scenario))
     .flatMap((scenario) =>
       options.seeds.map((seed) => ({ scenario, seed, command: commandOf(options, scenario.name, seed) })),
     );
@@ -132,6 +140,7 @@ async function playOne(
     count,
     faultsMs: minutes === undefined ? undefined : minutes * MS_PER_MINUTE,
     isShort,
+    tls: options.tls,
     directory: options.directory,
   };
   try {

@@ -12,6 +12,8 @@ export interface ChaosOptions {
   readonly minutes: number | undefined;
   /** Each run is one of many, and kept short. */
   readonly isShort: boolean;
+  /** Each cluster has TLS. */
+  readonly tls: boolean;
   /** The cluster's directory; undefined: a temporary one. */
   readonly directory: string | undefined;
   readonly json: string | undefined;
@@ -27,7 +29,7 @@ const MOST_SEED = 999_999_999;
 const MOST_MINUTES = 24 * 60;
 
 const USAGE =
-  'npm run chaos -- --scenario NAME[,NAME] | --all [--seed N] [--seeds N] [--minutes N | --kills N | --rounds N] [--dir DIR] [--json FILE] [--resume] [--report DIR]';
+  'npm run chaos -- --scenario NAME[,NAME] | --all [--seed N] [--seeds N] [--minutes N | --kills N | --rounds N] [--tls] [--dir DIR] [--json FILE] [--resume] [--report DIR]';
 
 /**
  * @param known names of scenarios, in the order in which they run
@@ -60,6 +62,7 @@ export function parseOptions(
     count,
     minutes,
     isShort: isMany && count === undefined && minutes === undefined,
+    tls: values.tls === true,
     directory: values.dir,
     json: values.json,
     isResumed,
@@ -68,11 +71,16 @@ export function parseOptions(
 }
 
 /** The command that repeats one of these runs. */
-export function commandOf({ count, minutes, isShort }: ChaosOptions, scenario: string, seed: number): string {
+export function commandOf(
+  { count, minutes, isShort, tls }: ChaosOptions,
+  scenario: string,
+  seed: number,
+): string {
   const extent = [
     ...(isShort ? ['--seeds 1'] : []),
     ...(count === undefined ? [] : [`--rounds ${count}`]),
     ...(minutes === undefined ? [] : [`--minutes ${minutes}`]),
+    ...(tls ? ['--tls'] : []),
   ];
   return ['npm run chaos --', `--scenario ${scenario}`, `--seed ${seed}`, ...extent].join(' ');
 }
@@ -85,6 +93,7 @@ interface Values {
   readonly minutes?: string | undefined;
   readonly seed?: string | undefined;
   readonly seeds?: string | undefined;
+  readonly tls?: boolean | undefined;
   readonly dir?: string | undefined;
   readonly json?: string | undefined;
   readonly resume?: boolean | undefined;
@@ -105,6 +114,7 @@ function parse(argv: readonly string[]): Values {
         minutes: text,
         seed: text,
         seeds: text,
+        tls: flag,
         dir: text,
         json: text,
         resume: flag,

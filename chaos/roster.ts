@@ -1,5 +1,6 @@
 /** The processes of a stage. Replicas may join and leave, from a stock of spares that is fixed at the start. */
 import { join } from 'node:path';
+import { clientIdentity } from '../cluster/local/certificates.ts';
 import { membersOf, type Member } from '../cluster/local/members.ts';
 import { unusedPorts } from '../cluster/local/resize/processes.ts';
 import { withReplica } from '../cluster/local/resize/sizes.ts';
@@ -43,10 +44,11 @@ export class Roster {
   /** @param timeoutMs of each replica's client */
   constructor(directory: string, cluster: LocalCluster, spares: number, timeoutMs: number) {
     const { host, tokens } = cluster;
+    const identity = clientIdentity(directory, cluster);
     this.everyone = membersOf(directory, cluster);
     this.#replicas = cluster.replicas.map(({ id, ...ports }) => {
       const [grpc, http] = [`${host}:${ports.grpc}`, `${host}:${ports.http}`];
-      const client = new ApiClient({ servers: [grpc], token: tokens.api, timeoutMs });
+      const client = new ApiClient({ servers: [grpc], token: tokens.api, timeoutMs, identity });
       return {
         id,
         directory: join(directory, id),

@@ -16,6 +16,7 @@ import type { Verdict } from './verifiers/verdict.ts';
 const HEAR_SIGNAL_MS = 50;
 
 export interface RunOptions extends ScenarioOptions {
+  readonly tls?: boolean;
   /** Undefined: a temporary one, removed when all went well, or after an interruption. */
   readonly directory: string | undefined;
 }
@@ -49,7 +50,8 @@ export async function run(
   let played: ScenarioResult | undefined;
   let left: string[] = [];
   try {
-    stage = await Stage.create(directory, { ...stageDefaults, ...scenario.plan }, signal, progress);
+    const plan = { ...stageDefaults, tls: options.tls === true, ...scenario.plan };
+    stage = await Stage.create(directory, plan, signal, progress);
     await stage.startAll(progress);
     const random = prng(options.seed);
     played = await scenario.play({ stage, options, random, progress });

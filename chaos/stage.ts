@@ -1,5 +1,7 @@
 /** The cluster of a chaos run: a testbed with spare replicas, links that can be cut, other builds, and the repair of all faults. */
 import { appendFileSync } from 'node:fs';
+import { Agent } from 'undici';
+import { clientIdentity } from '../cluster/local/certificates.ts';
 import type { Member } from '../cluster/local/members.ts';
 import type { Command } from '../cluster/processes.ts';
 import { batonProgram } from '../cluster/package-root.ts';
@@ -22,6 +24,8 @@ export const LAUNCHED = 'launched';
 
 export class Stage extends Testbed {
   readonly roster: Roster;
+  /** For requests to the processes. With TLS it has a data plane's certificate, which the peer listeners require. */
+  readonly dispatcher: Agent;
   /** By `performance.now()`. */
   readonly endings: Ending[] = [];
   readonly #network: Network | undefined;
@@ -48,6 +52,8 @@ export class Stage extends Testbed {
     super(files, { keys, signal });
     this.#network = network;
     this.roster = new Roster(files.directory, files.config, spareReplicas, STATUS_TIMEOUT_MS);
+    const identity = clientIdentity(files.directory, files.config, files.config.dataPlanes[0]?.id);
+    this.dispatcher = new Agent(identity && { connect: { secureContext: identity.context } });
   }
 
   /** Starts no process of the cluster yet. */
@@ -186,6 +192,7 @@ export class Stage extends Testbed {
   /** Resources have been checked already, so killing is enough; it is also fast after an interruption. */
   override async close(): Promise<void> {
     this.roster.close();
+    await this.dispatcher.destroy();
     await this.#network?.close();
     await super.close(false);
   }

@@ -35,6 +35,7 @@ export async function tableOf(stage: Stage, { peerUrl }: DataPlaneUrls): Promise
     const { statusCode, body } = await request(`${peerUrl}/tables`, {
       headers: { 'x-baton-peer-token': stage.config.tokens.dataPlane },
       headersTimeout: ASK_TIMEOUT_MS,
+      dispatcher: stage.dispatcher,
     });
     const text = await body.text();
     return statusCode === 200 ? (JSON.parse(text) as Table) : undefined;

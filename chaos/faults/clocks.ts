@@ -57,7 +57,7 @@ async function wallsOf(stage: Stage, id: string, log: ProcessLog): Promise<numbe
     return log.read().map(({ atWallMs }) => atWallMs);
   }
   try {
-    const { headers, body } = await request(url, { headersTimeout: ANSWER_MS });
+    const { headers, body } = await request(url, { headersTimeout: ANSWER_MS, dispatcher: stage.dispatcher });
     await body.dump();
     return [Date.parse(String(headers['date']))];
   } catch {

@@ -1,4 +1,5 @@
 /** Fills the leader's large tables, and reads them as operators and monitoring do. */
+import { request } from 'undici';
 import { jetstream, jetstreamManager, type StoredMsg } from '@nats-io/jetstream';
 import { connect, headers, type NatsConnection } from 'nats';
 import { concurrently } from '../../cluster/testbed/concurrently.ts';
@@ -108,9 +109,12 @@ export async function readTables(stage: Stage, leader: string): Promise<TableSiz
   const certificates = await api.call('listCertificates', { function: '' }, TIMEOUT_MS);
   const all = { object: '', token: '', sinceMs: 0, limit: limits.auditRecords };
   const audit = await api.call('listAudit', all, TIMEOUT_MS);
-  const scrape = await fetch(`${stage.httpOf(leader)}/metrics`, { signal: stage.signal });
-  if (!(await scrape.text()).includes('baton_raft_term'))
-    throw new BatonError('unavailable', `the scrape of ${leader} failed with status ${scrape.status}`);
+  const scrape = await request(`${stage.httpOf(leader)}/metrics`, {
+    signal: stage.signal,
+    dispatcher: stage.dispatcher,
+  });
+  if (!(await scrape.body.text()).includes('baton_raft_term'))
+    throw new BatonError('unavailable', `the scrape of ${leader} failed with status ${scrape.statusCode}`);
   return {
     functions: functions.length,
     results: await countResults(stage),

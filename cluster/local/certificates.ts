@@ -11,8 +11,8 @@ import { authorityIn, issueInto } from '../tls/directories.ts';
 export const certificatesOf = (root: string, id: string): string => join(resolve(root), 'tls', id);
 
 /** For calls to the cluster; undefined: it has no TLS. */
-export function clientIdentity(root: string, { tls }: LocalCluster): Identity | undefined {
-  return tls ? new Identity(filesIn(certificatesOf(root, 'client'))) : undefined;
+export function clientIdentity(root: string, { tls }: LocalCluster, holder = 'client'): Identity | undefined {
+  return tls ? new Identity(filesIn(certificatesOf(root, holder))) : undefined;
 }
 
 /** Issues those that are missing or end soon. @returns their holders */

@@ -35,6 +35,23 @@ const scenario = (name: string): Scenario => ({
 });
 const scenarios = ['rain', 'storm'].map(scenario);
 
+it('with --tls, refuses a scenario that needs the ports of sandboxes, and omits it from --all', () => {
+  const all = [...scenarios, { ...scenario('doors'), plan: { proxied: ['sandboxes' as const] } }];
+  const plan = (...argv: string[]) =>
+    planRuns(
+      parseOptions(
+        [...argv, '--tls'],
+        all.map(({ name }) => name),
+        () => 1,
+      ),
+      all,
+    );
+  expect(plan('--all').map(({ command }) => command)).toEqual(
+    ['rain', 'storm'].map((name) => `npm run chaos -- --scenario ${name} --seed 1 --seeds 1 --tls`),
+  );
+  expect(() => plan('--scenario', 'doors')).toThrow('--tls: doors needs a port for each sandbox');
+});
+
 type Outcome = 'good' | 'bad' | Error;
 
 /** Plays nothing: comes to this, by scenario and seed. */

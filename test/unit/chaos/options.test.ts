@@ -24,6 +24,7 @@ describe('chaos flags', () => {
       count: undefined,
       minutes: undefined,
       isShort: false,
+      tls: false,
       directory: undefined,
       json: undefined,
       isResumed: false,
