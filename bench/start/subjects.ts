@@ -1,7 +1,7 @@
 /** What is started: a JavaScript function and an image with BusyBox' static server, and the same two by hand. */
 import { execFileSync, spawnSync } from 'node:child_process';
-import { cpSync, mkdirSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { copyFileSync, mkdirSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { packageImage } from '../../src/packaging/images/package-image.ts';
 import { platformOf } from '../../src/packaging/images/platform.ts';
 import { packageFunction } from '../../src/packaging/package-function.ts';
@@ -40,8 +40,11 @@ export async function imageIn(directory: string): Promise<ImageSubject> {
   mkdirSync(pages, { recursive: true });
   writeFileSync(join(pages, 'index.html'), 'hello');
   const libraries = spawnSync('ldd', [busybox], { encoding: 'utf8' }).stdout.match(/\/\S+/g) ?? [];
-  for (const file of [busybox, ...libraries])
-    cpSync(file, join(directory, 'root', file), { dereference: true });
+  // Node 24 fails to copy a link to a file with `cpSync`.
+  for (const file of [busybox, ...libraries]) {
+    mkdirSync(dirname(join(directory, 'root', file)), { recursive: true });
+    copyFileSync(file, join(directory, 'root', file));
+  }
   const image = layoutOf(directory);
   const serve = (address: string, home: string): string[] => [
     busybox,

@@ -5,9 +5,10 @@
  * another built checkout with `--before DIR`. A third measures records, metrics and tracing in the same way (tracing.ts).
  * A fourth measures a whole request to a jailed handler, with and without TLS, and with `--before` too (whole.ts).
  * A fifth compares the runtime of handlers with Hono's Node server (runtime/measure.ts).
- * `--only proxies`, `access`, `tracing`, `whole` or `runtime` runs one part; `--routes N` shrinks the second.
+ * A sixth measures the cost of TLS between a data plane and a worker (tls.ts).
+ * `--only proxies`, `access`, `tracing`, `whole`, `runtime` or `tls` runs one part; `--routes N` shrinks the second.
  *
- * Exit code 1: baton needs more CPU per request, or has a higher p99, than wanted beside nginx; an access rule or the runtime costs more than wanted; or a request failed.
+ * Exit code 1: baton needs more CPU per request, or has a higher p99, than wanted beside nginx; an access rule, the runtime or TLS costs more than wanted; or a request failed.
  *
  * Not measured: other hosts, uploads, many functions at once.
  */
@@ -25,6 +26,7 @@ import { startProxies, type Target } from './proxies.ts';
 import { warmSvg, warmTable } from './report.ts';
 import { LOADS, overRounds, SMALL_BYTES, type WarmResult, type WarmRow } from './result.ts';
 import { measureRuntime, meetsRuntimeTarget, runtimeTable } from './runtime/measure.ts';
+import { measureTls, meetsTlsTarget, tlsTable } from './tls.ts';
 import { measureTracing } from './tracing.ts';
 import { deployUpstream, FUNCTION } from './upstream.ts';
 import { measureWhole, wholeTable } from './whole.ts';
@@ -45,8 +47,8 @@ await runBench('bench:warm', async (bench) => {
   const warmUp = whole('warm-up', flags['warm-up']);
   const { json, svg } = resultFiles(flags);
   const { only, before } = flags;
-  if (only !== undefined && !['proxies', 'access', 'tracing', 'whole', 'runtime'].includes(only))
-    throw new BatonError('invalid-argument', '--only: write proxies, access, tracing, whole or runtime');
+  if (only !== undefined && !['proxies', 'access', 'tracing', 'whole', 'runtime', 'tls'].includes(only))
+    throw new BatonError('invalid-argument', '--only: write proxies, access, tracing, whole, runtime or tls');
   const runs = (part: string): boolean => (only ?? part) === part;
   const options = { before, routes: count('routes', flags.routes), rounds: times, seconds, warmUp };
   demandPrograms('nginx', ...(runs('proxies') ? ['haproxy'] : []), 'wrk');
@@ -55,18 +57,21 @@ await runBench('bench:warm', async (bench) => {
   const tracing = runs('tracing') ? await measureTracing(bench, options) : [];
   const path = runs('whole') ? await measureWhole(bench, options) : undefined;
   const runtime = runs('runtime') ? await measureRuntime(bench, options) : [];
+  const tls = runs('tls') ? await measureTls(bench, options) : [];
   const machine = describeMachine(bench.directory);
   if (proxies !== undefined) process.stdout.write(warmTable(proxies, machine));
   if (access.length > 0) process.stdout.write(`\n${accessTable('routes and access', access)}`);
   if (tracing.length > 0) process.stdout.write(`\n${accessTable('records and tracing', tracing)}`);
   if (path !== undefined) process.stdout.write(`\n${wholeTable(path)}`);
   if (runtime.length > 0) process.stdout.write(`\n${runtimeTable(runtime)}`);
+  if (tls.length > 0) process.stdout.write(`\n${tlsTable(tls)}`);
   const ok =
     proxies?.ok !== false &&
     path?.ok !== false &&
     [...access, ...tracing].every(meetsTarget) &&
-    runtime.every(meetsRuntimeTarget);
-  const rows = [...(proxies?.rows ?? []), ...access, ...tracing, ...(path?.rows ?? []), ...runtime];
+    runtime.every(meetsRuntimeTarget) &&
+    tls.every(meetsTlsTarget);
+  const rows = [...(proxies?.rows ?? []), ...access, ...tracing, ...(path?.rows ?? []), ...runtime, ...tls];
   writeJson(json, {
     ...proxies,
     ...path,

@@ -6,7 +6,7 @@ import { POLL_MS } from '../../cluster/testbed/testbed.ts';
 import { systemClock } from '../../src/adapters/system/clock.ts';
 import { ApiClient } from '../../src/api/client/client.ts';
 import { until } from '../../src/lib/waiting.ts';
-import { packageFunction } from '../../src/packaging/package-function.ts';
+import { packageFunction, type PackagedFunction } from '../../src/packaging/package-function.ts';
 
 export const FUNCTION = 'warm';
 const COMMAND_TIMEOUT_MS = 60_000;
@@ -39,6 +39,15 @@ http {
 }
 `;
 
+export function packageUpstream(directory: string, bodies: readonly number[]): Promise<PackagedFunction> {
+  const files = join(directory, 'upstream', 'files');
+  mkdirSync(files, { recursive: true });
+  for (const bytes of bodies) writeFileSync(join(files, `${bytes}`), Buffer.alloc(bytes, 'x'));
+  writeFileSync(join(directory, 'upstream', 'nginx.conf'), NGINX);
+  writeFileSync(join(directory, 'upstream', 'serve'), SERVE, { mode: 0o755 });
+  return packageFunction(join(directory, 'upstream'), ['./serve']);
+}
+
 /** Deploys it to the cluster. @returns `host:port` of its one sandbox */
 export async function deployUpstream(
   cluster: ClusterView,
@@ -46,14 +55,7 @@ export async function deployUpstream(
   bodies: readonly number[],
   keys: { readonly name: string; readonly [key: string]: unknown } = { name: FUNCTION },
 ): Promise<string> {
-  const files = join(directory, 'upstream', 'files');
-  mkdirSync(files, { recursive: true });
-  for (const bytes of bodies) writeFileSync(join(files, `${bytes}`), Buffer.alloc(bytes, 'x'));
-  writeFileSync(join(directory, 'upstream', 'nginx.conf'), NGINX);
-  writeFileSync(join(directory, 'upstream', 'serve'), SERVE, { mode: 0o755 });
-  const { artifact, digest, runtime, command } = await packageFunction(join(directory, 'upstream'), [
-    './serve',
-  ]);
+  const { artifact, digest, runtime, command } = await packageUpstream(directory, bodies);
   return withClient(cluster, async (client) => {
     await client.upload(artifact, digest);
     // One sandbox for all: more of them would be a larger upstream than the others have.

@@ -1,0 +1,102 @@
+/**
+ * The cost of TLS between a data plane and a worker. Two clusters with jails, one with TLS and one without, take turns at each load. Callers
+ * use plain HTTP in both.
+ */
+import { join } from 'node:path';
+import { median } from '../lib/figures.ts';
+import type { Bench } from '../lib/program.ts';
+import { demandPrograms } from '../lib/programs.ts';
+import { table } from '../lib/table.ts';
+import type { AccessOptions } from './access.ts';
+import { Site, STARTS_PER_SECOND, subjectsIn, type Turn } from './tls-site.ts';
+
+type Target = { readonly atMost: number } | { readonly atLeast: number };
+
+interface Comparison {
+  readonly name: string;
+  readonly target: Target;
+  readonly run: (site: Site, seconds: number) => Promise<Turn>;
+}
+
+const COMPARISONS: readonly Comparison[] = [
+  {
+    name: 'CPU of data plane and worker, µs a request',
+    target: { atMost: 1.6 },
+    run: (site, seconds) => site.cpu(seconds),
+  },
+  {
+    name: 'server without keep-alive, requests a second',
+    target: { atLeast: 0.6 },
+    run: (site, seconds) => site.closingRate(seconds),
+  },
+  {
+    name: `warm p99 beside ${STARTS_PER_SECOND} starts a second, ms`,
+    target: { atMost: 2 },
+    run: (site, seconds) => site.besideStarts(seconds),
+  },
+  {
+    name: 'warm p99 beside a stalled 1 GiB download, ms',
+    target: { atMost: 2 },
+    run: (site, seconds) => site.besideStalledDownload(seconds),
+  },
+];
+
+export interface TlsRow {
+  readonly name: string;
+  /** Medians over the rounds. */
+  readonly withoutTls: number;
+  readonly withTls: number;
+  /** The median of the rounds' ratios. */
+  readonly ratio: number;
+  readonly target: Target;
+  readonly failed: number;
+}
+
+export async function measureTls(
+  bench: Bench,
+  { rounds, seconds, warmUp }: Pick<AccessOptions, 'rounds' | 'seconds' | 'warmUp'>,
+): Promise<TlsRow[]> {
+  demandPrograms('busybox', 'skopeo', 'umoci');
+  const subjects = await subjectsIn(join(bench.directory, 'tls-subjects'));
+  const plain = await Site.open(bench, false, subjects);
+  const secure = await Site.open(bench, true, subjects);
+  if (warmUp > 0) bench.say(`tls: warming up for ${warmUp} s each`);
+  for (const site of warmUp > 0 ? [plain, secure] : []) {
+    await site.closingRate(Math.ceil(warmUp / 2));
+    await site.cpu(Math.ceil(warmUp / 2));
+  }
+  const rows: TlsRow[] = [];
+  for (const { name, target, run } of COMPARISONS) {
+    bench.say(`tls: ${name}`);
+    const pairs: (readonly [Turn, Turn])[] = [];
+    while (pairs.length < rounds) pairs.push([await run(plain, seconds), await run(secure, seconds)]);
+    rows.push({
+      name,
+      withoutTls: median(pairs.map(([without]) => without.value)),
+      withTls: median(pairs.map(([, withTls]) => withTls.value)),
+      ratio: median(pairs.map(([without, withTls]) => withTls.value / without.value)),
+      target,
+      failed: pairs.flat().reduce((sum, { failed }) => sum + failed, 0),
+    });
+  }
+  await Promise.all([plain.close(), secure.close()]);
+  return rows;
+}
+
+export function meetsTlsTarget({ ratio, target, failed }: TlsRow): boolean {
+  return failed === 0 && ('atMost' in target ? ratio <= target.atMost : ratio >= target.atLeast);
+}
+
+export function tlsTable(rows: readonly TlsRow[]): string {
+  return table([
+    ['TLS between data plane and worker', 'without', 'with', 'ratio', 'target', 'failed'],
+    ...rows.map(({ name, withoutTls, withTls, ratio, target, failed }) => [
+      name,
+      withoutTls.toFixed(1),
+      withTls.toFixed(1),
+      ratio.toFixed(2),
+      'atMost' in target ? `≤ ${target.atMost}` : `≥ ${target.atLeast}`,
+      `${failed}`,
+    ]),
+  ]);
+}
