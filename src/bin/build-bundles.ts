@@ -23,6 +23,7 @@ const ENTRIES = [
   'bin/processes/worker',
   'bin/processes/sweep',
   'sandbox/jail/kernel/keeper-thread',
+  'sandbox/tls-listener/entry-thread',
   'adapters/keep-alive/keep-alive-thread',
 ].map(compiledFile);
 

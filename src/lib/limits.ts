@@ -176,7 +176,10 @@ export const limits = {
   notClonedChars: 300,
   /** Longest pause after failed starts. */
   startBackoffMs: 30_000,
+  /** To a worker's TLS listener; separately, from it to sandboxes. */
   workerTlsConnections: 30_000,
+  /** Budget for the growth of the receive windows at one end of a connection between a data plane and a worker. */
+  muxWindowBytes: 67_108_864,
   /** Connections from a worker's functions to `BATON_URL`; separately, its relayed DNS queries, and its connections to ::1. Functions must not use up its file descriptors. */
   relayConnections: 8_192,
   /** DNS queries that a worker relays for one sandbox at a time; separately, connections to ::1. */

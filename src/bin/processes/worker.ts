@@ -10,7 +10,7 @@ import { simulatedHttpServer } from '../../sandbox/simulated/http-server.ts';
 import { LoopbackServer } from '../../sandbox/simulated/loopback-server.ts';
 import { SimulatedDriver, type SimulatedServer } from '../../sandbox/simulated/simulated.ts';
 import { behindEntry } from '../../sandbox/tls-listener/behind-entry.ts';
-import { Entry } from '../../sandbox/tls-listener/entry.ts';
+import { ThreadedEntry } from '../../sandbox/tls-listener/threaded-entry.ts';
 import { artifactsAndImages } from '../../sandbox/images/artifacts-and-images.ts';
 import { ImageStore } from '../../sandbox/images/image-store.ts';
 import { startLogExport } from '../../adapters/otel/start-log-export.ts';
@@ -205,11 +205,11 @@ async function driverWithTls(
   logger: Logger,
   reload: WorkerReload,
 ): Promise<Pick<Self, 'driver' | 'listener'>> {
-  const { host, listenHost, entryPort: port } = file;
+  const { host, listenHost, entryPort: port, tls } = file;
   const local = { ...file, host: undefined, listenHost: undefined };
-  if (host === undefined) return { driver: await driverOf(local, logger, reload, identity) };
-  const entry = new Entry({ identity, host, listenHost, port });
-  await entry.listen();
+  if (host === undefined || tls === undefined)
+    return { driver: await driverOf(local, logger, reload, identity) };
+  const entry = await ThreadedEntry.listen({ tls, host, listenHost, port }, logger);
   const hostPorts = withoutOwnPorts(file.hostPorts, [entry.port]);
   const driver = behindEntry(await driverOf({ ...local, hostPorts }, logger, reload, identity), entry);
   return { driver, listener: `tls:${joinHostPort(host, entry.port)}` };

@@ -14,6 +14,7 @@ import type { SandboxAddress } from '../../core/model/sandbox.ts';
 import type { Exchange, UpstreamFailure, UpstreamHandlers, UpstreamRequest } from '../../ports/upstream.ts';
 import { BodyPipe } from '../common/body-pipe.ts';
 import { breakOff, dial, type DialOptions } from './dial.ts';
+import { RETIRED, type EntrySocket } from './entry-socket.ts';
 import { inNextTurn } from '../common/fairness.ts';
 import { ChunkedDecoder } from '../common/h1-chunks.ts';
 import { HeadParser, ProtocolError } from '../common/h1-head.ts';
@@ -43,7 +44,7 @@ const afterReading = (judge: () => void): void => void setImmediate(judge);
 type Phase = 'connecting' | 'idle' | 'head' | 'body' | 'abandoned' | 'lingering' | 'closed';
 
 export class H1Connection implements Exchange {
-  readonly #socket: Socket;
+  readonly #socket: Socket | EntrySocket;
   readonly #outbox: Outbox;
   readonly #options: ConnectionOptions;
   readonly #events: ConnectionEvents;
@@ -61,6 +62,7 @@ export class H1Connection implements Exchange {
   #timer: NodeJS.Timeout | undefined = undefined;
   #error: Error | undefined = undefined;
   #paused = false;
+  #isRetired = false;
   #checksWhileWaiting = 0;
   /** Handlers that get nothing but onDone any more. */
   #silenced: UpstreamHandlers | undefined = undefined;
@@ -88,6 +90,10 @@ export class H1Connection implements Exchange {
       this.#error = error;
     });
     this.#socket.on('close', () => this.#onClose());
+    this.#socket.on(RETIRED, () => {
+      this.#isRetired = true;
+      if (this.#phase === 'idle') this.#socket.destroy();
+    });
   }
 
   get usable(): boolean {
@@ -296,7 +302,7 @@ export class H1Connection implements Exchange {
     const body = this.#body;
     const trailers = this.#decoder?.trailers;
     this.#body = undefined;
-    const reusable = excess === 0 && this.#keepAlive && this.#writer?.finished === true;
+    const reusable = excess === 0 && this.#keepAlive && !this.#isRetired && this.#writer?.finished === true;
     this.#writer?.stop();
     if (reusable) {
       this.#phase = 'idle';

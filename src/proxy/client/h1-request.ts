@@ -1,5 +1,5 @@
 /** Writes one request: head and framed body, with backpressure towards the caller. */
-import type { Socket } from 'node:net';
+import type { Writable } from 'node:stream';
 import { assert } from '../../lib/assert.ts';
 import type { ByteSink, ByteSource, Trailers } from '../../ports/byte-stream.ts';
 import type { UpstreamRequest } from '../../ports/upstream.ts';
@@ -27,7 +27,7 @@ function requestHead(request: UpstreamRequest): string {
 }
 
 export class RequestWriter implements ByteSink {
-  readonly #socket: Socket;
+  readonly #socket: Writable;
   readonly #outbox: Outbox;
   readonly #request: UpstreamRequest;
   readonly #onBroken: () => void;
@@ -43,7 +43,7 @@ export class RequestWriter implements ByteSink {
   #waitingSinceMs: number | undefined = undefined;
 
   /** @param onBroken the body failed, or was not as long as declared */
-  constructor(socket: Socket, outbox: Outbox, request: UpstreamRequest, onBroken: () => void) {
+  constructor(socket: Writable, outbox: Outbox, request: UpstreamRequest, onBroken: () => void) {
     this.#socket = socket;
     this.#outbox = outbox;
     this.#request = request;

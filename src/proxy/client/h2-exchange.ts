@@ -81,10 +81,13 @@ export class H2Exchange implements Exchange {
     );
     this.#phase = 'head';
     this.#reset = (code) => carrier.reset(stream, code);
-    stream.on('headers', (_fields: object, _flags: number, raw: string[]) => this.#onInterim(raw));
-    stream.on('response', (_fields: object, flags: number, raw: string[]) =>
-      this.#onHead(stream, flags, raw),
+    // Node emits `response` in a later tick. On a socket that is written in JavaScript (entry-socket.ts), data may come before it.
+    this.#answer = new BodyPipe(
+      () => void stream.resume(),
+      () => this.#giveUp(),
     );
+    stream.on('headers', (_fields: object, _flags: number, raw: string[]) => this.#onInterim(raw));
+    stream.on('response', (_fields: object, flags: number, raw: string[]) => this.#onHead(flags, raw));
     stream.on('trailers', (_fields: object, _flags: number, raw: string[]) => {
       this.#trailers = passableTrailers(listOf(raw)) ?? [];
     });
@@ -139,14 +142,10 @@ export class H2Exchange implements Exchange {
     if (this.#phase === 'head' && status > 100) this.#handlers.onInterim?.(status, listOf(raw));
   }
 
-  #onHead(stream: ClientHttp2Stream, flags: number, raw: readonly string[]): void {
+  #onHead(flags: number, raw: readonly string[]): void {
     if (this.#phase !== 'head') return;
     this.#phase = 'body';
     this.#upload?.release();
-    this.#answer = new BodyPipe(
-      () => void stream.resume(),
-      () => this.#giveUp(),
-    );
     if ((flags & constants.NGHTTP2_FLAG_END_STREAM) !== 0) {
       this.#trailers = [];
       this.#answer.end();

@@ -8,6 +8,7 @@ import { assert } from '../../lib/assert.ts';
 import { limits } from '../../lib/limits.ts';
 import type { SandboxAddress } from '../../core/model/sandbox.ts';
 import type { H2Windows } from '../common/h2-windows.ts';
+import { RETIRED, type EntrySocket } from './entry-socket.ts';
 import type { ConnectionOptions } from './h1-connection.ts';
 import type { Carrier, H2Exchange } from './h2-exchange.ts';
 import { connectFailure, socketAddress } from './sandbox-socket.ts';
@@ -27,7 +28,10 @@ export const MOST_RESETS = 900;
 const NO_HTTP2 =
   'the function does not support HTTP/2, which gRPC requires: deploy a program that is a gRPC server without TLS';
 
-export type SessionOptions = Pick<ConnectionOptions, 'names' | 'identity' | 'connectTimeoutMs' | 'idleMs'> & {
+export type SessionOptions = Pick<
+  ConnectionOptions,
+  'names' | 'identity' | 'entries' | 'connectTimeoutMs' | 'idleMs'
+> & {
   readonly windows: H2Windows;
 };
 
@@ -39,7 +43,7 @@ export interface SessionEvents {
 
 export class H2Session implements Carrier {
   lastStreamId: number = Number.POSITIVE_INFINITY;
-  readonly #socket: Socket;
+  readonly #socket: Socket | EntrySocket;
   readonly #options: SessionOptions;
   readonly #events: SessionEvents;
   readonly #waiting = new Set<H2Exchange>();
@@ -62,14 +66,19 @@ export class H2Session implements Carrier {
   constructor(address: SandboxAddress, greetingMs: number, options: SessionOptions, events: SessionEvents) {
     this.#options = options;
     this.#events = events;
-    const { names, identity, connectTimeoutMs } = options;
+    const { names, identity, entries, connectTimeoutMs } = options;
     const onOpen = (): void => this.#greet(greetingMs);
+    // Not from within a read: HTTP/2 takes the socket's reading over.
+    const onSecure = (): void => void setImmediate(onOpen);
     this.#socket = isTls(address)
-      ? // Not from within a read: HTTP/2 takes the socket's reading over.
-        dialTls(address, identity, names.lookup, 'h2', () => setImmediate(onOpen))
+      ? (entries?.dial(address, onSecure) ?? dialTls(address, identity, names.lookup, 'h2', onSecure))
       : connectSocket({ ...socketAddress(address), lookup: names.lookup, noDelay: true }, onOpen);
     this.#socket.on('error', (error) => {
       this.#error = error;
+    });
+    // A session that is still greeting stays in use, because its calls are waiting for it.
+    this.#socket.on(RETIRED, () => {
+      if (this.#phase === 'open') this.#closeAfterCalls();
     });
     this.#socket.once('close', () => {
       if (this.#client === undefined) this.#onClosed();
@@ -123,7 +132,10 @@ export class H2Session implements Carrier {
     if (stream.closed) return void setImmediate(() => stream.destroy());
     stream.close(code);
     setImmediate(() => stream.destroy());
-    if (++this.#resets < MOST_RESETS) return;
+    if (++this.#resets >= MOST_RESETS) this.#closeAfterCalls();
+  }
+
+  #closeAfterCalls(): void {
     this.#retire();
     this.client.close();
   }

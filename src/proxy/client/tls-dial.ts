@@ -1,8 +1,10 @@
 /**
  * A connection to `tls:host:port`, another data plane, or to `tls:host:port/sandbox`, a sandbox behind its worker's entry
  * (sandbox/tls-listener/entry.ts). The entry is sent the sandbox's id in a line. It answers an empty line once it is connected, or one with a reason.
+ * Requests reach an entry this way only if it has no multiplexing (entries.ts).
  */
 import { connect, Socket, type LookupFunction } from 'node:net';
+import type { TLSSocket } from 'node:tls';
 import type { SandboxAddress } from '../../core/model/sandbox.ts';
 import { hostAndPort } from '../../lib/host-port.ts';
 import type { Identity } from '../../tls/identity.ts';
@@ -23,13 +25,42 @@ export const NO_SANDBOX = 'the sandbox does not accept connections';
 export const OVERLOADED = 'there is no room for a connection';
 
 /** Begins TLS on a connection, and logs failures. */
-export type TlsClient = Pick<Identity, 'secure' | 'tell'>;
+export type TlsClient = Pick<Identity, 'secure' | 'tell'> & Partial<Pick<Identity, 'context'>>;
 
 export const isTls = (address: SandboxAddress): boolean => address.startsWith('tls:');
 
 /** The `host:port` of a `tls:` address; undefined for any other. */
 export const listenerOf = (address: SandboxAddress): string | undefined =>
   isTls(address) ? address.slice('tls:'.length).split('/', 1)[0] : undefined;
+
+/** The id in the address of a sandbox behind an entry; undefined for any other. */
+export const sandboxOf = (address: SandboxAddress): string | undefined =>
+  isTls(address) ? address.split('/')[1] : undefined;
+
+/** @param listener `host:port` @param protocol its name in ALPN */
+export function connectTls(
+  listener: string,
+  identity: TlsClient,
+  lookup: LookupFunction,
+  protocol: string,
+): TLSSocket {
+  const { host, port } = hostAndPort(listener);
+  const plain = connect({
+    host,
+    port,
+    lookup,
+    noDelay: true,
+    keepAlive: true,
+    keepAliveInitialDelay: PROBE_MS,
+  });
+  return identity.secure(plain, host, { ALPNProtocols: [protocol] });
+}
+
+/** The error for an entry's refusal, which is logged unless the sandbox has just ended. */
+export function refusalError(reason: string, listener: string, identity: TlsClient): Error {
+  if (reason !== NO_SANDBOX) identity.tell(`the worker at ${listener} rejected this data plane: ${reason}`);
+  return Object.assign(new Error(reason), { code: reason === OVERLOADED ? 'EAGAIN' : 'ECONNREFUSED' });
+}
 
 /** @param onOpen from then on, bytes are those of the sandbox or the data plane. Nothing has reached either if the socket closes before. */
 export function dialTls(
@@ -42,25 +73,13 @@ export function dialTls(
   if (identity === undefined)
     return new Socket().destroy(new Error(`${address} requires tls in this data plane's configuration`));
   const [place = '', sandbox] = address.slice('tls:'.length).split('/');
-  const { host, port } = hostAndPort(place);
-  const plain = connect({
-    host,
-    port,
-    lookup,
-    noDelay: true,
-    keepAlive: true,
-    keepAliveInitialDelay: PROBE_MS,
-  });
-  const socket = identity.secure(plain, host, { ALPNProtocols: [protocol] });
+  const socket = connectTls(place, identity, lookup, protocol);
   socket.once('secureConnect', () => {
     if (sandbox === undefined) return onOpen();
     socket.write(`${sandbox}\n`);
     readLine(socket, (reason) => {
-      if (reason === '') return onOpen();
-      if (reason !== NO_SANDBOX) identity.tell(`the worker at ${place} rejected this data plane: ${reason}`);
-      socket.destroy(
-        Object.assign(new Error(reason), { code: reason === OVERLOADED ? 'EAGAIN' : 'ECONNREFUSED' }),
-      );
+      if (reason === '') onOpen();
+      else socket.destroy(refusalError(reason, place, identity));
     });
   });
   return socket;

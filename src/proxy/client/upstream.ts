@@ -5,6 +5,7 @@
 import { limits } from '../../lib/limits.ts';
 import type { SandboxAddress } from '../../core/model/sandbox.ts';
 import type { Exchange, Upstream, UpstreamHandlers, UpstreamRequest } from '../../ports/upstream.ts';
+import { Entries } from './entries.ts';
 import { HostNames } from './host-names.ts';
 import { HostWatch } from './host-watch.ts';
 import { atTurnEnd } from '../common/turn-end.ts';
@@ -65,7 +66,9 @@ export class SocketUpstream implements Upstream {
   #closed = false;
 
   constructor(options: Partial<UpstreamOptions> = {}) {
-    this.#options = { ...UPSTREAM_DEFAULTS, ...options };
+    const given = { ...UPSTREAM_DEFAULTS, ...options };
+    const { identity } = given;
+    this.#options = { ...given, entries: identity && new Entries({ ...given, identity }) };
     this.#http2 = new H2Upstream(this.#options);
     this.#hosts = new HostWatch(this.#options);
   }
@@ -101,7 +104,9 @@ export class SocketUpstream implements Upstream {
     for (const pool of this.#pools.values()) {
       for (const connection of pool.all) connection.destroy();
     }
-    return this.#http2.close();
+    const closed = this.#http2.close();
+    this.#options.entries?.close();
+    return closed;
   }
 
   #pool(address: SandboxAddress): Pool {

@@ -2,14 +2,14 @@
  * Joins what is written to a socket within one turn of the event loop: a head and a small body are one system call. Large pieces are not
  * copied. Whoever ends the socket calls `flush` first.
  */
-import type { Socket } from 'node:net';
+import type { Writable } from 'node:stream';
 import { atTurnEnd } from './turn-end.ts';
 
 /** Up to this size a copy costs less than a second buffer in the system call. */
 const COPIED_BYTES = 16_384;
 
 export class Outbox {
-  readonly #socket: Socket;
+  readonly #socket: Writable;
   /** Text is latin1. */
   #parts: (string | Uint8Array)[] = [];
   #bytes = 0;
@@ -19,7 +19,7 @@ export class Outbox {
     if (this.#bytes > 0) this.flush();
   };
 
-  constructor(socket: Socket) {
+  constructor(socket: Writable) {
     this.#socket = socket;
   }
 

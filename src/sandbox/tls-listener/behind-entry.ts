@@ -2,7 +2,10 @@
 import type { SandboxDriver } from '../../ports/sandbox-driver.ts';
 import type { Entry } from './entry.ts';
 
-export function behindEntry(driver: SandboxDriver, entry: Entry): SandboxDriver {
+export function behindEntry(
+  driver: SandboxDriver,
+  entry: Pick<Entry, 'add' | 'remove' | 'close'>,
+): SandboxDriver {
   /** An exit may be reported before the start has resolved. */
   const running = new Set<string>();
   return {

@@ -1,26 +1,28 @@
 /**
- * The one listener by which data planes reach a worker's sandboxes over TLS. It ends TLS and copies bytes; proxy/client/tls-dial.ts is the
- * other end.
+ * The one listener by which data planes reach a worker's sandboxes over TLS. It ends TLS and copies bytes; proxy/client/entries.ts is the
+ * other end. A connection is multiplexed, or it leads to one sandbox: for a connection check, or from a data plane of release 0.4 or earlier.
  *
  *   EN1  only a data plane's certificate is let in;
- *   EN2  a connection leads to the sandbox whose id it named, and only while that one runs (R7);
- *   EN3  an end is passed on as an end, and a reset as a reset.
+ *   EN2  a stream or connection leads to the sandbox whose id it named, and only while that one runs (R7);
+ *   EN3  an end is passed on as an end, and a reset as a reset;
+ *   EN4  a connection gets no new stream after its certificate has expired, or after this worker has reloaded its own files.
  */
 import { once } from 'node:events';
 import type { AddressInfo } from 'node:net';
-import { setImmediate as turn } from 'node:timers/promises';
 import { createServer, type Server, type TLSSocket } from 'node:tls';
-import { systemClock } from '../../adapters/system/clock.ts';
 import type { SandboxAddress } from '../../core/model/sandbox.ts';
 import { BatonError } from '../../lib/errors.ts';
 import { joinHostPort } from '../../lib/host-port.ts';
 import { limits } from '../../lib/limits.ts';
-import { sleep } from '../../lib/waiting.ts';
 import { SERVER_OPTIONS, type Identity } from '../../tls/identity.ts';
 import { HostNames } from '../../proxy/client/host-names.ts';
-import { reset } from '../../proxy/common/reset.ts';
 import { connectFailure, SandboxSocket } from '../../proxy/client/sandbox-socket.ts';
 import { NO_SANDBOX, OVERLOADED, PROBE_MS, readLine } from '../../proxy/client/tls-dial.ts';
+import { encodeFrames, FRAME, MUX_PROTOCOL, textPayload } from '../../proxy/mux/frames.ts';
+import type { MuxSession } from '../../proxy/mux/session.ts';
+import type { MuxStream } from '../../proxy/mux/stream.ts';
+import { handshakeCheck, sessionOn } from '../../proxy/mux/tls-session.ts';
+import { relayConnection, relayStream, type Outcome } from './relay.ts';
 
 export interface EntryOptions {
   readonly identity: Identity;
@@ -29,17 +31,17 @@ export interface EntryOptions {
   /** Undefined: all addresses. */
   readonly listenHost: string | undefined;
   readonly port: number;
+  /** Makes all pending calls of `add` and `remove`, before a sandbox is looked up. */
+  readonly update?: () => void;
 }
 
 /** From the handshake to the connection with the sandbox. */
 const GREETING_MS = 10_000;
-/** A sandbox that refuses an upload answers and resets. The data plane gets this time to read the answer before one of its writes fails. */
-const LAST_ANSWER_MS = 100;
-/** Without a byte in this time there is no upload. The connection must not look alive for longer, or it gets another request. */
-const UPLOAD_PAUSE_MS = 5;
 /** How long the last answers may take to leave once all sandboxes have ended. */
 const CLOSE_MS = 2_000;
 const BACKLOG = 4_096;
+/** Node fails a handshake whose client offers none of them, and older data planes offer one of the last two. */
+const PROTOCOLS = [MUX_PROTOCOL, 'http/1.1', 'h2'];
 
 export class Entry {
   readonly #options: EntryOptions;
@@ -47,11 +49,20 @@ export class Entry {
   readonly #names = new HostNames();
   /** Addresses on this host, by id. */
   readonly #sandboxes = new Map<string, SandboxAddress>();
+  readonly #sessions = new Set<MuxSession>();
+  /** To sandboxes. */
+  #connections = 0;
   #port = 0;
 
   constructor(options: EntryOptions) {
     this.#options = options;
-    const settings = { ...SERVER_OPTIONS, noDelay: true, keepAlive: true, keepAliveInitialDelay: PROBE_MS };
+    const settings = {
+      ...SERVER_OPTIONS,
+      ALPNProtocols: PROTOCOLS,
+      noDelay: true,
+      keepAlive: true,
+      keepAliveInitialDelay: PROBE_MS,
+    };
     this.#server = options.identity.serve(createServer(settings, (socket) => this.#accept(socket)));
     this.#server.maxConnections = limits.workerTlsConnections;
   }
@@ -65,11 +76,7 @@ export class Entry {
   async listen(): Promise<void> {
     const { listenHost: host, port } = this.#options;
     await once(this.#server.listen({ host, port, backlog: BACKLOG }), 'listening').catch((cause: unknown) => {
-      throw new BatonError('io', `cannot listen on port ${port} for data planes`, {
-        cause,
-        fields: { path: 'entryPort' },
-        hint: 'set entryPort to a free port, or to 0',
-      });
+      throw listenFailure(port, cause);
     });
     this.#server.on('error', () => undefined);
     this.#port = (this.#server.address() as AddressInfo).port;
@@ -78,7 +85,7 @@ export class Entry {
   /** @returns the address for data planes */
   add(sandbox: string, address: SandboxAddress): SandboxAddress {
     this.#sandboxes.set(sandbox, address);
-    return `tls:${joinHostPort(this.#options.host, this.#port)}/${sandbox}`;
+    return addressAt(this.#options.host, this.#port, sandbox);
   }
 
   remove(sandbox: string): void {
@@ -86,6 +93,7 @@ export class Entry {
   }
 
   async close(): Promise<void> {
+    for (const session of this.#sessions) session.goAway();
     await once(this.#server.close(), 'close', { signal: AbortSignal.timeout(CLOSE_MS) }).catch(
       () => undefined,
     );
@@ -93,54 +101,76 @@ export class Entry {
 
   #accept(caller: TLSSocket): void {
     const late = setTimeout(() => caller.destroy(), GREETING_MS).unref();
-    caller.on('error', () => undefined).once('close', () => clearTimeout(late));
-    const refuse = (reason: string): void => void caller.end(`${reason}\n`).resume();
+    const onGreeted = (): void => clearTimeout(late);
+    caller.on('error', () => undefined).once('close', onGreeted);
+    const isMultiplexed = caller.alpnProtocol === MUX_PROTOCOL;
     const problem = this.#options.identity.refusalOf(caller, 'data-plane');
-    if (problem !== undefined) return refuse(problem);
-    readLine(caller, (id) => {
-      const address = this.#sandboxes.get(id);
-      if (address === undefined) return refuse(NO_SANDBOX);
-      const sandbox: SandboxSocket = new SandboxSocket(address, this.#names, (bytes) => {
-        if (!caller.write(Buffer.from(bytes))) sandbox.pause();
-      });
-      const onRefused = (error: Error): void =>
-        refuse(connectFailure(error) === 'unsent' ? OVERLOADED : NO_SANDBOX);
-      const onLeft = (): void => void sandbox.destroy();
-      caller.once('close', onLeft);
-      sandbox.on('error', onRefused).once('connect', () => {
-        clearTimeout(late);
-        sandbox.off('error', onRefused);
-        caller.off('close', onLeft).write('\n');
-        join(caller, sandbox, address.startsWith('unix:'));
-      });
+    if (problem !== undefined) caller.end(isMultiplexed ? refusalFrame(problem) : `${problem}\n`).resume();
+    else if (isMultiplexed) {
+      onGreeted();
+      this.#serveStreams(caller);
+    } else
+      readLine(caller, (id) => relayConnection(caller, (outcome) => this.#reach(id, outcome), onGreeted));
+  }
+
+  #serveStreams(caller: TLSSocket): void {
+    const { identity } = this.#options;
+    const isHandshakeValid = handshakeCheck(caller, identity);
+    const onOpen = (stream: MuxStream, id: string): void => {
+      if (isHandshakeValid()) return relayStream(stream, (outcome) => this.#reach(id, outcome));
+      // EN4. The data plane has moved the stream when it reads the reset.
+      session.goAway();
+      stream.reset(NO_SANDBOX);
+    };
+    const session = sessionOn(caller, { side: 'worker', onOpen }, identity);
+    this.#sessions.add(session);
+    caller.once('close', () => {
+      this.#sessions.delete(session);
+      session.close();
     });
+  }
+
+  #reach(id: string, outcome: Outcome): SandboxSocket | undefined {
+    const address = this.#addressOf(id);
+    if (address === undefined || this.#connections >= limits.workerTlsConnections) {
+      outcome.onRefused(address === undefined ? NO_SANDBOX : OVERLOADED);
+      return undefined;
+    }
+    const sandbox: SandboxSocket = new SandboxSocket(address, this.#names, (bytes) => {
+      if (!outcome.onBytes(Buffer.from(bytes))) sandbox.pause();
+    });
+    this.#connections++;
+    sandbox.allowHalfOpen = true;
+    sandbox.once('close', () => this.#connections--);
+    let isConnected = false;
+    sandbox.on('error', (error) => {
+      if (!isConnected) outcome.onRefused(connectFailure(error) === 'unsent' ? OVERLOADED : NO_SANDBOX);
+    });
+    sandbox.once('connect', () => {
+      // EN2: the sandbox may have ended meanwhile, and another one may have its port.
+      isConnected = this.#addressOf(id) === address;
+      if (isConnected) outcome.onConnected(sandbox, address.startsWith('unix:'));
+      else sandbox.destroy(new Error(NO_SANDBOX));
+    });
+    return sandbox;
+  }
+
+  #addressOf(id: string): SandboxAddress | undefined {
+    this.#options.update?.();
+    return this.#sandboxes.get(id);
   }
 }
 
-/** EN3 */
-function join(caller: TLSSocket, sandbox: SandboxSocket, isUnix: boolean): void {
-  caller.allowHalfOpen = true;
-  sandbox.allowHalfOpen = true;
-  caller.pipe(sandbox);
-  caller.on('drain', () => sandbox.resume());
-  sandbox.on('end', () => caller.end());
-  caller.once('close', () => {
-    if (!caller.readableEnded || !sandbox.readableEnded) sandbox.breakOff();
-  });
-  sandbox.on('error', () => undefined);
-  sandbox.once('close', () => {
-    caller.unpipe(sandbox).resume();
-    // A unix socket is reset only because a request was left unread. A reset of TCP would discard the rest of the answer.
-    if (isUnix) caller.end();
-    else if (caller.writable) caller.write('', () => void resetSoon(caller));
+export const addressAt = (host: string, port: number, sandbox: string): SandboxAddress =>
+  `tls:${joinHostPort(host, port)}/${sandbox}`;
+
+export function listenFailure(port: number, cause: unknown): BatonError {
+  return new BatonError('io', `cannot listen on port ${port} for data planes`, {
+    cause,
+    fields: { path: 'entryPort' },
+    hint: 'set entryPort to a free port, or to 0',
   });
 }
 
-async function resetSoon(caller: TLSSocket): Promise<void> {
-  const before = caller.bytesRead;
-  await sleep(systemClock, UPLOAD_PAUSE_MS);
-  // Timers run before sockets are read.
-  await turn();
-  if (caller.bytesRead > before) await sleep(systemClock, LAST_ANSWER_MS);
-  reset(caller);
-}
+const refusalFrame = (reason: string): Buffer =>
+  encodeFrames([{ type: FRAME.goAway, stream: 0, payload: textPayload(reason) }]);

@@ -339,7 +339,16 @@ export const LIMIT_ENTRIES: Readonly<Record<keyof typeof limits, LimitEntry>> = 
     'Longest backoff after failed starts',
     'The leader keeps retrying at this interval.',
   ],
-  workerTlsConnections: [SANDBOXES, "Connections to a worker's TLS listener", CLOSED],
+  workerTlsConnections: [
+    SANDBOXES,
+    "Connections to a worker's TLS listener; separately, from it to sandboxes",
+    CLOSED,
+  ],
+  muxWindowBytes: [
+    SANDBOXES,
+    'Memory for the windows of a TLS connection between a data plane and a worker, beyond 64 KiB per request',
+    'Windows shrink, down to 64 KiB.',
+  ],
   relayConnections: [
     SANDBOXES,
     "Connections from a worker's functions to `BATON_URL`, of which one function may have half; separately, relayed ones to DNS servers, and those to ::1",

@@ -5,15 +5,18 @@ import { connect, constants, createServer as createHttp2Server, type IncomingHtt
 import type { AddressInfo, Server, Socket } from 'node:net';
 import type { Readable, Writable } from 'node:stream';
 import { Metadata, status } from '@grpc/grpc-js';
-import { afterEach, expect, it } from 'vitest';
+import { afterAll, afterEach, describe, expect, it } from 'vitest';
 import type { DataPlane } from '../../../src/data-plane/data-plane.ts';
 import { limits } from '../../../src/lib/limits.ts';
 import { eventually } from '../../fixtures/eventually.ts';
 import { antClient, ask, closeAll, outcomeOf, serveAnt, type Handlers } from '../../fixtures/grpc-service.ts';
+import { liveEntry } from './live-entry.ts';
 import { livePlane } from './live-plane.ts';
 
 const LONG_MS = 10_000;
 const planes: DataPlane[] = [];
+const { entry, identity } = await liveEntry();
+afterAll(() => entry.close());
 
 afterEach(async () => {
   closeAll();
@@ -21,9 +24,12 @@ afterEach(async () => {
 });
 
 /** @param owner the data plane that calls go through */
-async function planeOf(sandboxPort: number, owner?: DataPlane): Promise<number> {
+async function planeOf(sandboxPort: number, owner?: DataPlane, hasTls = false): Promise<number> {
   const peer = owner && `127.0.0.1:${owner.peerPort}`;
-  const plane = await livePlane(`tcp:127.0.0.1:${sandboxPort}`, peer);
+  const address = `tcp:127.0.0.1:${sandboxPort}`;
+  const plane = await (hasTls
+    ? livePlane(entry.add('s', address), peer, {}, identity)
+    : livePlane(address, peer));
   planes.push(plane);
   return plane.callerPort;
 }
@@ -34,114 +40,176 @@ async function listen(server: Server): Promise<number> {
   return (server.address() as AddressInfo).port;
 }
 
-async function clientOf(handlers: Handlers): Promise<ReturnType<typeof antClient>> {
-  return antClient(await planeOf(await serveAnt(handlers)));
+async function clientOf(handlers: Handlers, hasTls = false): Promise<ReturnType<typeof antClient>> {
+  return antClient(await planeOf(await serveAnt(handlers), undefined, hasTls));
 }
 
-it('carries calls with one message or a stream of them on either side', async () => {
-  const client = await clientOf({
-    ask: (call, answer) => answer(null, `${call.request}!`),
-    upload: (call, answer) => {
-      const heard: string[] = [];
-      call.on('data', (text: string) => heard.push(text));
-      call.on('end', () => answer(null, heard.join('+')));
-    },
-    download: (call) => {
-      for (const letter of call.request) call.write(letter);
-      call.end();
-    },
-    chat: (call) => {
-      call.on('data', (text: string) => call.write(text.toUpperCase()));
-      call.on('end', () => call.end());
-    },
-  });
-  expect(await ask(client, 'hi')).toMatchObject({ code: status.OK, replies: ['hi!'] });
+describe.each([
+  ['without TLS', false],
+  ['behind a worker’s entry', true],
+])('%s', (_way, hasTls) => {
+  it('carries calls with one message or a stream of them on either side', async () => {
+    const client = await clientOf(
+      {
+        ask: (call, answer) => answer(null, `${call.request}!`),
+        upload: (call, answer) => {
+          const heard: string[] = [];
+          call.on('data', (text: string) => heard.push(text));
+          call.on('end', () => answer(null, heard.join('+')));
+        },
+        download: (call) => {
+          for (const letter of call.request) call.write(letter);
+          call.end();
+        },
+        chat: (call) => {
+          call.on('data', (text: string) => call.write(text.toUpperCase()));
+          call.on('end', () => call.end());
+        },
+      },
+      hasTls,
+    );
+    expect(await ask(client, 'hi')).toMatchObject({ code: status.OK, replies: ['hi!'] });
 
-  const replies: string[] = [];
-  const upload = client.upload(new Metadata(), {}, (_error, reply) => replies.push(String(reply)));
-  for (const text of ['a', 'b', 'c']) upload.write(text);
-  upload.end();
-  expect(await outcomeOf(upload, replies)).toMatchObject({ code: status.OK, replies: ['a+b+c'] });
+    const replies: string[] = [];
+    const upload = client.upload(new Metadata(), {}, (_error, reply) => replies.push(String(reply)));
+    for (const text of ['a', 'b', 'c']) upload.write(text);
+    upload.end();
+    expect(await outcomeOf(upload, replies)).toMatchObject({ code: status.OK, replies: ['a+b+c'] });
 
-  const download = client.download('xyz', new Metadata(), {});
-  expect(await outcomeOf(download)).toMatchObject({ code: status.OK, replies: ['x', 'y', 'z'] });
+    const download = client.download('xyz', new Metadata(), {});
+    expect(await outcomeOf(download)).toMatchObject({ code: status.OK, replies: ['x', 'y', 'z'] });
 
-  const chat = client.chat(new Metadata(), {});
-  const heard: string[] = [];
-  const chatted = outcomeOf(chat, heard);
-  for (const text of ['one', 'two']) {
-    chat.write(text);
-    await eventually('the echo', LONG_MS, () => heard.includes(text.toUpperCase()));
-  }
-  chat.end();
-  expect((await chatted).code).toBe(status.OK);
-});
-
-it('metadata, statuses and large messages arrive as they were sent', async () => {
-  const large = 'x'.repeat(4 << 20);
-  const client = await clientOf({
-    ask: (call, answer) => {
-      if (call.request === 'large') return answer(null, large);
-      const head = new Metadata();
-      head.set('head', String(call.metadata.get('told')));
-      head.set('token-bin', Buffer.from([0, 255]));
-      call.sendMetadata(head);
-      const trailer = new Metadata();
-      trailer.set('tail', '1');
-      trailer.set('x-baton-error', 'forged');
-      const code = status.FAILED_PRECONDITION;
-      return answer({ code, details: 'zu spät, 100 %', metadata: trailer });
-    },
-    upload: (call, answer) => {
-      let length = 0;
-      call.on('data', (text: string) => (length += text.length));
-      call.on('end', () => answer(null, String(length)));
-    },
-  });
-  const told = new Metadata();
-  told.set('told', 'yes');
-  const small = await ask(client, 'small', {}, told);
-  expect(small.metadata).not.toHaveProperty('x-baton-error');
-  expect(small).toMatchObject({
-    ...{ code: status.FAILED_PRECONDITION, details: 'zu spät, 100 %' },
-    metadata: { head: 'yes', 'token-bin': Buffer.from([0, 255]), tail: '1', 'x-call-id': expect.any(String) },
-  });
-  expect((await ask(client, 'large')).replies).toEqual([large]);
-  const replies: string[] = [];
-  const upload = client.upload(new Metadata(), {}, (_error, reply) => replies.push(String(reply)));
-  for (let i = 0; i < 3; i++) upload.write(large);
-  upload.end();
-  expect((await outcomeOf(upload, replies)).replies).toEqual([String(3 * large.length)]);
-});
-
-it('whoever sends waits for whoever reads, in both directions', async () => {
-  const messages = 160;
-  const text = 'x'.repeat(1 << 18);
-  let ahead = 0;
-  let furthest = 0;
-  const pour = async (sink: Writable): Promise<void> => {
-    for (let i = 0; i < messages; i++) {
-      furthest = Math.max(furthest, ++ahead);
-      if (!sink.write(text)) await once(sink, 'drain');
+    const chat = client.chat(new Metadata(), {});
+    const heard: string[] = [];
+    const chatted = outcomeOf(chat, heard);
+    for (const text of ['one', 'two']) {
+      chat.write(text);
+      await eventually('the echo', LONG_MS, () => heard.includes(text.toUpperCase()));
     }
-    sink.end();
-  };
-  const sip = async (source: Readable): Promise<void> => {
-    source.on('data', () => {
-      ahead--;
-      source.pause();
-      setImmediate(() => source.resume());
-    });
-    await once(source, 'end');
-  };
-  const client = await clientOf({
-    chat: (call) => void sip(call).then(() => pour(call)),
+    chat.end();
+    expect((await chatted).code).toBe(status.OK);
   });
-  const chat = client.chat(new Metadata(), {});
-  await pour(chat);
-  await sip(chat);
-  expect(ahead).toBe(0);
-  expect(furthest).toBeLessThan(limits.http2WindowBytes / text.length + 25);
+
+  it('metadata, statuses and large messages arrive as they were sent', async () => {
+    const large = 'x'.repeat(4 << 20);
+    const client = await clientOf(
+      {
+        ask: (call, answer) => {
+          if (call.request === 'large') return answer(null, large);
+          const head = new Metadata();
+          head.set('head', String(call.metadata.get('told')));
+          head.set('token-bin', Buffer.from([0, 255]));
+          call.sendMetadata(head);
+          const trailer = new Metadata();
+          trailer.set('tail', '1');
+          trailer.set('x-baton-error', 'forged');
+          const code = status.FAILED_PRECONDITION;
+          return answer({ code, details: 'zu spät, 100 %', metadata: trailer });
+        },
+        upload: (call, answer) => {
+          let length = 0;
+          call.on('data', (text: string) => (length += text.length));
+          call.on('end', () => answer(null, String(length)));
+        },
+      },
+      hasTls,
+    );
+    const told = new Metadata();
+    told.set('told', 'yes');
+    const small = await ask(client, 'small', {}, told);
+    expect(small.metadata).not.toHaveProperty('x-baton-error');
+    expect(small).toMatchObject({
+      ...{ code: status.FAILED_PRECONDITION, details: 'zu spät, 100 %' },
+      metadata: {
+        head: 'yes',
+        'token-bin': Buffer.from([0, 255]),
+        tail: '1',
+        'x-call-id': expect.any(String),
+      },
+    });
+    expect((await ask(client, 'large')).replies).toEqual([large]);
+    const replies: string[] = [];
+    const upload = client.upload(new Metadata(), {}, (_error, reply) => replies.push(String(reply)));
+    for (let i = 0; i < 3; i++) upload.write(large);
+    upload.end();
+    expect((await outcomeOf(upload, replies)).replies).toEqual([String(3 * large.length)]);
+  });
+
+  it('whoever sends waits for whoever reads, in both directions', async () => {
+    const messages = 160;
+    const text = 'x'.repeat(1 << 18);
+    let ahead = 0;
+    let furthest = 0;
+    const pour = async (sink: Writable): Promise<void> => {
+      for (let i = 0; i < messages; i++) {
+        furthest = Math.max(furthest, ++ahead);
+        if (!sink.write(text)) await once(sink, 'drain');
+      }
+      sink.end();
+    };
+    const sip = async (source: Readable): Promise<void> => {
+      source.on('data', () => {
+        ahead--;
+        source.pause();
+        setImmediate(() => source.resume());
+      });
+      await once(source, 'end');
+    };
+    const client = await clientOf(
+      {
+        chat: (call) => void sip(call).then(() => pour(call)),
+      },
+      hasTls,
+    );
+    const chat = client.chat(new Metadata(), {});
+    await pour(chat);
+    await sip(chat);
+    expect(ahead).toBe(0);
+    expect(furthest).toBeLessThan(limits.http2WindowBytes / text.length + 25);
+  });
+
+  it('a call that its caller cancels, or whose deadline is over, is cancelled in the function', async () => {
+    const seen: string[] = [];
+    const client = await clientOf(
+      {
+        chat: (call) => {
+          const leftMs = Number(call.getDeadline()) - Date.now();
+          seen.push(
+            leftMs === Number.POSITIVE_INFINITY ? 'no deadline' : leftMs <= 100 ? 'its deadline' : 'another',
+          );
+          call.on('cancelled', () => seen.push('cancelled'));
+        },
+      },
+      hasTls,
+    );
+    const given = client.chat(new Metadata(), {});
+    const outcome = outcomeOf(given);
+    await eventually('the call', LONG_MS, () => seen.length === 1);
+    given.cancel();
+    expect((await outcome).code).toBe(status.CANCELLED);
+    await eventually('its end in the function', LONG_MS, () => seen.length === 2);
+    const late = client.chat(new Metadata(), { deadline: Date.now() + 100 });
+    expect((await outcomeOf(late)).code).toBe(status.DEADLINE_EXCEEDED);
+    await eventually('the end of the other', LONG_MS, () => seen.length === 4);
+    expect(seen).toEqual(['no deadline', 'cancelled', 'its deadline', 'cancelled']);
+  });
+
+  it('a function that resets a call, or dies of it, ends it with the status that says so', async () => {
+    const server = createHttp2Server();
+    const sockets: Socket[] = [];
+    server.on('connection', (socket: Socket) => sockets.push(socket));
+    server.on('stream', (stream, headers) => {
+      stream.on('error', () => undefined);
+      if (headers[':path'] === '/test.Ant/Ask') return stream.close(constants.NGHTTP2_CANCEL);
+      stream.respond({ ':status': 200, 'content-type': 'application/grpc' });
+      stream.write(Buffer.from([0, 0, 0, 0, 1, 97]), () => sockets[0]?.destroy());
+    });
+    const client = antClient(await planeOf(await listen(server), undefined, hasTls));
+    expect(await ask(client, 'hi')).toMatchObject({ code: status.CANCELLED });
+    const outcome = await outcomeOf(client.download('hi', new Metadata(), {}));
+    expect(outcome).toMatchObject({ code: status.UNAVAILABLE, replies: ['a'] });
+    server.close();
+  });
 });
 
 it('an error without an answer arrives as a status', async () => {
@@ -170,46 +238,6 @@ it('calls go through the data plane that owns their function', async () => {
   await eventually('the echo', LONG_MS, () => heard.length === 1);
   chat.end();
   expect(await outcome).toMatchObject({ code: status.ABORTED, details: 'enough', replies: ['HI'] });
-});
-
-it('a call that its caller cancels, or whose deadline is over, is cancelled in the function', async () => {
-  const seen: string[] = [];
-  const client = await clientOf({
-    chat: (call) => {
-      const leftMs = Number(call.getDeadline()) - Date.now();
-      seen.push(
-        leftMs === Number.POSITIVE_INFINITY ? 'no deadline' : leftMs <= 100 ? 'its deadline' : 'another',
-      );
-      call.on('cancelled', () => seen.push('cancelled'));
-    },
-  });
-  const given = client.chat(new Metadata(), {});
-  const outcome = outcomeOf(given);
-  await eventually('the call', LONG_MS, () => seen.length === 1);
-  given.cancel();
-  expect((await outcome).code).toBe(status.CANCELLED);
-  await eventually('its end in the function', LONG_MS, () => seen.length === 2);
-  const late = client.chat(new Metadata(), { deadline: Date.now() + 100 });
-  expect((await outcomeOf(late)).code).toBe(status.DEADLINE_EXCEEDED);
-  await eventually('the end of the other', LONG_MS, () => seen.length === 4);
-  expect(seen).toEqual(['no deadline', 'cancelled', 'its deadline', 'cancelled']);
-});
-
-it('a function that resets a call, or dies of it, ends it with the status that says so', async () => {
-  const server = createHttp2Server();
-  const sockets: Socket[] = [];
-  server.on('connection', (socket: Socket) => sockets.push(socket));
-  server.on('stream', (stream, headers) => {
-    stream.on('error', () => undefined);
-    if (headers[':path'] === '/test.Ant/Ask') return stream.close(constants.NGHTTP2_CANCEL);
-    stream.respond({ ':status': 200, 'content-type': 'application/grpc' });
-    stream.write(Buffer.from([0, 0, 0, 0, 1, 97]), () => sockets[0]?.destroy());
-  });
-  const client = antClient(await planeOf(await listen(server)));
-  expect(await ask(client, 'hi')).toMatchObject({ code: status.CANCELLED });
-  const outcome = await outcomeOf(client.download('hi', new Metadata(), {}));
-  expect(outcome).toMatchObject({ code: status.UNAVAILABLE, replies: ['a'] });
-  server.close();
 });
 
 it('interim answers and the trailers of a request are passed on', async () => {

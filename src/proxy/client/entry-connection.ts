@@ -1,0 +1,175 @@
+/**
+ * One multiplexed TLS connection to a worker's entry.
+ *
+ *   EC1  a retired connection gets no new stream. Its open streams continue, and it closes after the last one;
+ *   EC2  a socket that the worker has not accepted has sent nothing (MX1), so it moves to the next connection. It fails only if the worker
+ *        refuses it, or if the connection failed before the worker admitted this data plane;
+ *   EC3  a connection that does not answer a ping is retired, and not closed: the network may recover.
+ */
+import type { TLSSocket } from 'node:tls';
+import { MUX_PROTOCOL } from '../mux/frames.ts';
+import type { MuxSession } from '../mux/session.ts';
+import type { Abort } from '../mux/stream.ts';
+import { handshakeCheck, sessionOn } from '../mux/tls-session.ts';
+import { RETIRED, type EntrySocket } from './entry-socket.ts';
+import type { HostNames } from './host-names.ts';
+import { connectTls, refusalError, type TlsClient } from './tls-dial.ts';
+
+/** EC3. A ping is sent at the first check after an unanswered write. Checks are counted, because this process may have been paused. */
+const CHECK_MS = 500;
+const SILENT_CHECKS = 3;
+/** For the worker to close its side of a retired connection. */
+const CLOSE_MS = 10_000;
+
+export interface EntryOptions {
+  readonly names: HostNames;
+  readonly identity: TlsClient;
+  readonly connectTimeoutMs: number;
+}
+
+export interface EntryConnectionEvents {
+  /** The worker's release has no multiplexing. `onRetired` follows. */
+  onUnsupported(): void;
+  /** Once. @param waiting EC2 */
+  onRetired(waiting: readonly EntrySocket[]): void;
+}
+
+export class EntryConnection {
+  readonly #listener: string;
+  readonly #identity: TlsClient;
+  readonly #events: EntryConnectionEvents;
+  readonly #tls: TLSSocket;
+  readonly #sockets = new Set<EntrySocket>();
+  #session: MuxSession | undefined = undefined;
+  #isHandshakeValid: (() => boolean) | undefined = undefined;
+  #error = new Error('the connection closed');
+  #isAdmitted = false;
+  #isRetired = false;
+  #isAwaitingBytes = false;
+  #silentChecks = 0;
+  #timer: NodeJS.Timeout | undefined;
+
+  /** @param listener `host:port` */
+  constructor(listener: string, options: EntryOptions, events: EntryConnectionEvents) {
+    this.#listener = listener;
+    this.#identity = options.identity;
+    this.#events = events;
+    // An entry without ALPN ignores the name.
+    this.#tls = connectTls(listener, options.identity, options.names.lookup, MUX_PROTOCOL);
+    this.#tls.once('secureConnect', () => this.#onHandshake());
+    this.#tls.on('error', (error: Error) => (this.#error = error));
+    this.#tls.once('close', () => this.#onClose());
+    // After a pause of this process, timers run before sockets are read.
+    const onLate = (): void => void setImmediate(() => this.#session ?? this.retire());
+    this.#timer = setTimeout(onLate, options.connectTimeoutMs).unref();
+  }
+
+  /** False: it must be retired. */
+  get takesStreams(): boolean {
+    return this.#session === undefined || (this.#session.canOpen && this.#isHandshakeValid?.() === true);
+  }
+
+  add(socket: EntrySocket): void {
+    this.#sockets.add(socket);
+    socket.once('close', () => this.#sockets.delete(socket));
+    if (this.#session !== undefined) this.#open(this.#session, socket);
+  }
+
+  /** EC1 */
+  retire(): void {
+    if (this.#isRetired) return;
+    this.#isRetired = true;
+    this.#stopTimer();
+    const waiting = this.#takeWaiting();
+    this.#events.onRetired(waiting);
+    for (const socket of this.#sockets) socket.emit(RETIRED);
+    if (this.#session === undefined) this.#tls.destroy();
+    else if (this.#session.isIdle) this.#onIdle();
+  }
+
+  #onHandshake(): void {
+    this.#stopTimer();
+    if (this.#tls.alpnProtocol !== MUX_PROTOCOL) {
+      this.#events.onUnsupported();
+      return this.retire();
+    }
+    this.#isHandshakeValid = handshakeCheck(this.#tls, this.#identity);
+    this.#tls.on('data', () => {
+      this.#isAdmitted = true;
+      this.#isAwaitingBytes = false;
+      this.#silentChecks = 0;
+    });
+    const role = {
+      side: 'data-plane',
+      onGoAway: (reason: string) => this.#onGoAway(reason),
+      onIdle: () => this.#onIdle(),
+    } as const;
+    const session = sessionOn(this.#tls, role, this.#identity, () => this.#awaitBytes());
+    this.#session = session;
+    for (const socket of this.#sockets) if (!socket.destroyed) this.#open(session, socket);
+  }
+
+  #open(session: MuxSession, socket: EntrySocket): void {
+    socket.channel = session.open(socket.sandbox, {
+      onAccept: () => socket.onAccept(),
+      onData: (bytes) => socket.onData(bytes),
+      onEnd: () => socket.onEnd(),
+      onDrain: () => socket.onDrain(),
+      onAbort: (abort: Abort) => {
+        if (socket.isOpen || abort.kind !== 'reset') socket.onAbort(abort);
+        else socket.destroy(refusalError(abort.reason, this.#listener, this.#identity));
+      },
+    });
+  }
+
+  #takeWaiting(): EntrySocket[] {
+    const waiting = [...this.#sockets].filter(({ isOpen, destroyed }) => !isOpen && !destroyed);
+    for (const socket of waiting) {
+      this.#sockets.delete(socket);
+      socket.channel?.close();
+      socket.channel = undefined;
+    }
+    return waiting;
+  }
+
+  #failWaiting(error: Error): void {
+    for (const socket of this.#takeWaiting()) socket.destroy(error);
+  }
+
+  #onGoAway(reason: string): void {
+    if (reason !== '') this.#failWaiting(refusalError(reason, this.#listener, this.#identity));
+    this.retire();
+  }
+
+  #onIdle(): void {
+    if (!this.#isRetired || !this.#tls.writable) return;
+    this.#tls.end();
+    this.#timer = setTimeout(() => this.#tls.destroy(), CLOSE_MS).unref();
+  }
+
+  #onClose(): void {
+    // A peer that violates the protocol would do so on each new connection.
+    if (!this.#isAdmitted || this.#error.name === 'MuxError') this.#failWaiting(this.#error);
+    this.retire();
+    this.#stopTimer();
+    this.#session?.close();
+  }
+
+  #awaitBytes(): void {
+    this.#isAwaitingBytes = true;
+    if (!this.#isRetired) this.#timer ??= setInterval(() => this.#check(), CHECK_MS).unref();
+  }
+
+  /** EC3 */
+  #check(): void {
+    if (!this.#isAwaitingBytes) return this.#stopTimer();
+    this.#silentChecks++;
+    if (this.#silentChecks === 1) this.#session?.ping();
+    else if (this.#silentChecks === SILENT_CHECKS) this.retire();
+  }
+
+  #stopTimer(): void {
+    clearTimeout(this.#timer);
+    this.#timer = undefined;
+  }
+}

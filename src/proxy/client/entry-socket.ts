@@ -1,0 +1,107 @@
+/**
+ * A connection to a sandbox behind its worker's entry, with the events of a socket. It is a stream of the connection to that worker, or for a
+ * worker of release 0.4 or earlier a TLS connection of its own (entries.ts).
+ */
+import { Duplex } from 'node:stream';
+import type { Abort, MuxStream, StreamEvents } from '../mux/stream.ts';
+
+export type Channel = Pick<MuxStream, 'write' | 'end' | 'resume' | 'close' | 'reset'>;
+
+/** Its connection is being replaced: finish the running requests, and send no further one. */
+export const RETIRED = 'retired';
+
+export class EntrySocket extends Duplex implements StreamEvents {
+  readonly sandbox: string;
+  /** Undefined: it waits for a connection to the worker. */
+  channel: Channel | undefined = undefined;
+  isOpen = false;
+  bytesRead = 0;
+  readonly #onOpen: () => void;
+  #onWritten: (() => void) | undefined = undefined;
+  #isFull = false;
+  #hasEnded = false;
+
+  /** @param onOpen from then on, bytes are those of the sandbox. Nothing has reached it if the socket closes before. */
+  constructor(sandbox: string, onOpen: () => void) {
+    // The channel holds the unread data, so that it withholds credit for it.
+    super({ allowHalfOpen: false, readableHighWaterMark: 1 });
+    this.sandbox = sandbox;
+    this.#onOpen = onOpen;
+  }
+
+  /** Closes it so that the sandbox sees a reset. */
+  breakOff(): void {
+    this.channel?.reset();
+    this.destroy();
+  }
+
+  onAccept(): void {
+    this.isOpen = true;
+    this.#onOpen();
+  }
+
+  onData(bytes: Buffer): boolean {
+    this.bytesRead += bytes.length;
+    this.#isFull = !this.push(bytes);
+    return !this.#isFull;
+  }
+
+  onEnd(): void {
+    this.#hasEnded = true;
+    this.push(null);
+  }
+
+  onDrain(): void {
+    const onWritten = this.#onWritten;
+    this.#onWritten = undefined;
+    onWritten?.();
+  }
+
+  onAbort(abort: Abort): void {
+    // Only the sandbox's own reset is ECONNRESET: after an upload, that code may end a complete response (h1-connection.ts).
+    const error =
+      abort.kind === 'lost'
+        ? new Error('the connection to the worker was lost')
+        : Object.assign(new Error('the sandbox reset the connection'), { code: 'ECONNRESET' });
+    this.failAfterReading(error);
+  }
+
+  /** `destroy` would discard a buffered chunk or end. */
+  failAfterReading(error: Error): void {
+    const retry = (): void => void setImmediate(() => this.failAfterReading(error));
+    if (this.readableLength > 0) this.once('data', retry);
+    else if (this.#hasEnded && !this.readableEnded) this.once('end', retry);
+    else this.destroy(error);
+  }
+
+  override _read(): void {
+    if (!this.#isFull) return;
+    this.#isFull = false;
+    // Node calls this before it emits the buffered chunk.
+    process.nextTick(() => this.channel?.resume());
+  }
+
+  override _write(bytes: Buffer, _encoding: string, onWritten: () => void): void {
+    this.#send(bytes, onWritten);
+  }
+
+  /** The worker writes each frame by itself, so a short header must not be one. */
+  override _writev(parts: readonly { readonly chunk: Buffer }[], onWritten: () => void): void {
+    this.#send(Buffer.concat(parts.map(({ chunk }) => chunk)), onWritten);
+  }
+
+  #send(bytes: Buffer, onWritten: () => void): void {
+    if (this.channel?.write(bytes) === false) this.#onWritten = onWritten;
+    else onWritten();
+  }
+
+  override _final(onWritten: () => void): void {
+    this.#onWritten = onWritten;
+    this.channel?.end();
+  }
+
+  override _destroy(error: Error | null, onDestroyed: (error: Error | null) => void): void {
+    this.channel?.close();
+    onDestroyed(error);
+  }
+}

@@ -1,0 +1,36 @@
+/** Received bytes whose reader has paused. They are copied into blocks: a slice would keep the data of other streams in memory too. */
+
+const BLOCK_BYTES = 16_384;
+
+export class HeldBytes {
+  readonly #blocks: Buffer[] = [];
+  /** Of the last block. */
+  #usedBytes = 0;
+
+  get isEmpty(): boolean {
+    return this.#blocks.length === 0;
+  }
+
+  add(bytes: Buffer): void {
+    for (let at = 0; at < bytes.length;) {
+      let block = this.#blocks.at(-1);
+      if (block === undefined || this.#usedBytes === BLOCK_BYTES) {
+        block = Buffer.allocUnsafe(BLOCK_BYTES);
+        this.#blocks.push(block);
+        this.#usedBytes = 0;
+      }
+      const copied = bytes.copy(block, this.#usedBytes, at);
+      this.#usedBytes += copied;
+      at += copied;
+    }
+  }
+
+  take(): Buffer | undefined {
+    const block = this.#blocks.shift();
+    return this.isEmpty ? block?.subarray(0, this.#usedBytes) : block;
+  }
+
+  clear(): void {
+    this.#blocks.length = 0;
+  }
+}

@@ -1,0 +1,67 @@
+/**
+ * The bytes that a peer may send on one stream beyond those that were consumed. A stream carries one window per round trip, and holds up to
+ * one window in memory when its reader pauses. So a window grows only while it limits a fast reader, and within its connection's budget.
+ */
+import { limits } from '../../lib/limits.ts';
+import { MuxError } from './frames.ts';
+
+/** Part of the protocol: the credit of a new stream, in each direction. */
+export const INITIAL_WINDOW_BYTES = 65_536;
+/** A window takes at most this part of the free budget, so that stalled streams leave some for others. */
+const SHARE = 1 / 8;
+/** Added to a round trip, for the event loops at both ends. */
+const TURNS_MS = 5;
+
+/** Shared by the windows of one connection, for their growth beyond the initial size. */
+export class WindowBudget {
+  freeBytes: number = limits.muxWindowBytes;
+}
+
+export class ReceiveWindow {
+  readonly #budget: WindowBudget;
+  #sizeBytes = INITIAL_WINDOW_BYTES;
+  #creditBytes = INITIAL_WINDOW_BYTES;
+  /** Since the last grant. */
+  #consumedBytes = 0;
+  #grantedMs: number;
+
+  constructor(budget: WindowBudget, nowMs: number) {
+    this.#budget = budget;
+    this.#grantedMs = nowMs;
+  }
+
+  /** @throws MuxError */
+  onReceived(bytes: number): void {
+    this.#creditBytes -= bytes;
+    if (this.#creditBytes < 0) throw new MuxError('data beyond the credit of a stream');
+  }
+
+  /** @returns whether a grant is due */
+  onConsumed(bytes: number): boolean {
+    this.#consumedBytes += bytes;
+    return 2 * this.#consumedBytes >= this.#sizeBytes;
+  }
+
+  /** @returns the new credit for the peer, which is 0 or more */
+  grant(nowMs: number, roundTripMs: number): number {
+    const before = this.#sizeBytes;
+    const roundTrips = (nowMs - this.#grantedMs) / (roundTripMs + TURNS_MS);
+    const wanted = roundTrips < 2 ? 2 * before : roundTrips < 8 ? before : 0;
+    this.release();
+    const allowed = INITIAL_WINDOW_BYTES + Math.floor(this.#budget.freeBytes * SHARE);
+    // Credit cannot be taken back, so a window shrinks only by what was consumed.
+    this.#sizeBytes = Math.max(INITIAL_WINDOW_BYTES, Math.ceil(before / 2), Math.min(wanted, allowed));
+    this.#budget.freeBytes -= this.#sizeBytes - INITIAL_WINDOW_BYTES;
+    const credit = this.#consumedBytes + this.#sizeBytes - before;
+    this.#creditBytes += credit;
+    this.#consumedBytes = 0;
+    this.#grantedMs = nowMs;
+    return credit;
+  }
+
+  /** Returns its share to the budget. */
+  release(): void {
+    this.#budget.freeBytes += this.#sizeBytes - INITIAL_WINDOW_BYTES;
+    this.#sizeBytes = INITIAL_WINDOW_BYTES;
+  }
+}

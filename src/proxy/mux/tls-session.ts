@@ -1,0 +1,45 @@
+/** A multiplexed session on a TLS socket. */
+import type { TLSSocket } from 'node:tls';
+import type { Identity } from '../../tls/identity.ts';
+import { inNextTurn } from '../common/fairness.ts';
+import { atTurnEnd } from '../common/turn-end.ts';
+import { MuxError } from './frames.ts';
+import { MuxSession, type SessionRole } from './session.ts';
+
+/** The caller closes the session when the socket has closed. */
+export function sessionOn(
+  socket: TLSSocket,
+  role: SessionRole,
+  identity: Pick<Identity, 'tell'>,
+  onWrite?: () => void,
+): MuxSession {
+  const write = (bytes: Buffer): void => {
+    if (!socket.writable) return;
+    socket.write(bytes);
+    onWrite?.();
+  };
+  const session = new MuxSession({ now: () => performance.now(), atTurnEnd, inNextTurn, write }, role);
+  socket.on('data', (bytes: Buffer) => {
+    try {
+      if (!socket.destroyed) session.receive(bytes);
+    } catch (error) {
+      if (!(error instanceof MuxError)) throw error;
+      identity.tell(`closed the connection with ${socket.remoteAddress}: ${error.message}`);
+      socket.destroy(error);
+    }
+  });
+  return session;
+}
+
+/**
+ * A new stream must not gain access that a new connection would be denied.
+ * @returns a test of whether the handshake is still valid: this process has not reloaded its files, and the peer's certificate has not expired
+ */
+export function handshakeCheck(
+  socket: TLSSocket,
+  identity: Partial<Pick<Identity, 'context'>>,
+): () => boolean {
+  const { context } = identity;
+  const untilMs = Date.parse(socket.getPeerCertificate().valid_to);
+  return () => identity.context === context && Date.now() <= untilMs;
+}
