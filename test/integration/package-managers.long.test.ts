@@ -73,7 +73,7 @@ async function built(
   }).catch((error: Error & { fields?: { log?: string } }) => {
     throw Object.assign(error, { message: [error.message, error.fields?.log].join('\n') });
   });
-  const directory = `unpacked/${name}-${basename(platform)}-${Date.now()}`;
+  const directory = `unpacked/${basename(name)}-${basename(platform)}-${Date.now()}`;
   folder.write({ [`${directory}/artifact`]: content?.subarray(0, content.length) ?? '' });
   await extract({ file: folder.at(`${directory}/artifact`), cwd: folder.at(directory) });
   return folder.at(directory);
@@ -143,6 +143,19 @@ helper = { path = "./helper" }
 colorama = { version = "*", markers = "sys_platform == 'win32'" }`,
   }),
 };
+const WORKSPACE_LOCK = `version = 1
+requires-python = ">=3.10"
+[manifest]
+members = ["api", "helper"]
+[[package]]
+name = "api"
+version = "1"
+source = { virtual = "api" }
+dependencies = [{ name = "helper" }]
+[[package]]
+name = "helper"
+version = "1"
+source = { editable = "helper" }`;
 const FACTS =
   'import six, iniconfig, helper, importlib.util as u; print(six.ORIGIN, helper.TEXT, u.find_spec("colorama"))';
 
@@ -195,6 +208,23 @@ it('an outdated poetry.lock is completed, but keeps its versions', async () => {
   folder.write(project('six = "1.16.0"'));
   await expect(built('outdated')).rejects.toThrow('its update would change the version of six');
 });
+
+it.for([OWN_PLATFORM, FOREIGN])(
+  'a member of a uv workspace gets the members that it needs, for %s',
+  async (platform) => {
+    const files = {
+      'pyproject.toml': '[tool.uv.workspace]\nmembers = ["api", "helper"]',
+      'api/pyproject.toml':
+        '[project]\nname = "api"\nversion = "1"\nrequires-python = ">=3.10"\ndependencies = ["helper"]\n[tool.uv.sources]\nhelper = { workspace = true }',
+      'api/main.py': pythonServer('helper', '""'),
+      'uv.lock': WORKSPACE_LOCK,
+    };
+    folder.write(within('workspace', { ...files, ...localPackage('member') }));
+    expect(
+      await printed(await built('workspace/api', { platform }), 'import helper; print(helper.TEXT)'),
+    ).toBe('member');
+  },
+);
 
 it('the index in the settings of pip applies to another platform too', async () => {
   folder.write(

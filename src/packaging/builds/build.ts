@@ -127,6 +127,7 @@ async function bringUpToDate(
   const copied = isInPlace ? mirror.paths : [];
   entry.state = isInstalled ? { installed, added: before.added ?? [], copied } : { copied };
   await mirror.write((path) => (isInPlace ? wasSource.has(path) : !kept.has(path)));
+  if (steps.manager !== undefined) begin(`preparing ${steps.manager.program}`);
   const equipped = steps.manager === undefined ? copy : await withTool(steps.manager, copy);
   const run = async (step: Step): Promise<void> => {
     const line = `running ${step.shown}`;
