@@ -28,6 +28,8 @@ const SHORT_LIVED = {
   resources: { cpuMillis: 10, memoryMiB: 16 },
 };
 const TIMEOUT_MS = 60_000;
+/** For a download to fill the buffers on its way. Until then it runs at full speed. */
+const STALL_MS = 500;
 const KEPT_SANDBOXES = 3;
 
 const GIBIBYTE = `const piece = new Uint8Array(65536);
@@ -147,6 +149,7 @@ export class Site {
   async besideStalledDownload(seconds: number): Promise<Turn> {
     const socket = await this.#beginDownload();
     try {
+      await this.#cluster.pause(STALL_MS);
       return await this.#warmP99(seconds);
     } finally {
       socket.destroy();
