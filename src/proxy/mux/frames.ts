@@ -21,7 +21,9 @@ export const FRAME = {
 export type FrameType = (typeof FRAME)[keyof typeof FRAME];
 
 const HEADER_BYTES = 8;
-export const MAX_DATA_BYTES = 32_768;
+export const MAX_DATA_BYTES = 65_536;
+/** Larger payloads are not copied: V8 starts a full garbage collection after some tens of megabytes of new buffers. */
+const COPIED_BYTES = 2_048;
 /** Of a sandbox id or a reason. */
 const MAX_TEXT_BYTES = 512;
 export const EMPTY: Buffer = Buffer.alloc(0);
@@ -59,70 +61,79 @@ export interface Frame {
 
 export const textPayload = (text: string): Buffer => Buffer.from(text).subarray(0, MAX_TEXT_BYTES);
 
-export function encodeFrames(frames: readonly Frame[]): Buffer {
+/** @returns the parts of one write */
+export function encodeFrames(frames: readonly Frame[]): Buffer[] {
   let total = 0;
-  for (const { payload } of frames) total += HEADER_BYTES + payload.length;
+  for (const { payload } of frames)
+    total += HEADER_BYTES + (payload.length <= COPIED_BYTES ? payload.length : 0);
   const bytes = Buffer.allocUnsafe(total);
+  const parts: Buffer[] = [];
+  let from = 0;
   let at = 0;
   for (const { type, stream, payload } of frames) {
     bytes.writeUInt32BE((type << 24) | payload.length, at);
-    bytes.writeUInt32BE(stream, at + 4);
-    bytes.set(payload, at + HEADER_BYTES);
-    at += HEADER_BYTES + payload.length;
+    at = bytes.writeUInt32BE(stream, at + 4);
+    if (payload.length <= COPIED_BYTES) {
+      bytes.set(payload, at);
+      at += payload.length;
+    } else {
+      parts.push(bytes.subarray(from, at), payload);
+      from = at;
+    }
   }
-  return bytes;
+  if (from < total) parts.push(from === 0 ? bytes : bytes.subarray(from));
+  return parts;
 }
 
-/** Buffers one frame at most. A frame is passed on whole, because each piece of it would cost its reader a system call. */
+/** Passes on the payload of a data frame in pieces, as they arrive. So it buffers one header or one short frame at most. */
 export class FrameParser {
   readonly #onFrame: (type: FrameType, stream: number, payload: Buffer) => void;
-  /** The header, or the frame, that has not arrived in full. */
-  #partial: Buffer | undefined = undefined;
-  #filledBytes = 0;
+  #incomplete = EMPTY;
+  #dataStream = 0;
+  #dataLeft = 0;
 
   constructor(onFrame: (type: FrameType, stream: number, payload: Buffer) => void) {
     this.#onFrame = onFrame;
   }
 
   /** @throws MuxError */
-  read(bytes: Buffer): void {
+  read(received: Buffer): void {
+    const bytes = this.#incomplete.length === 0 ? received : Buffer.concat([this.#incomplete, received]);
     let at = 0;
-    while (this.#partial !== undefined) {
-      const partial = this.#partial;
-      const copied = bytes.copy(partial, this.#filledBytes, at);
-      this.#filledBytes += copied;
-      at += copied;
-      if (this.#filledBytes < partial.length) return;
-      this.#partial = undefined;
-      this.#readFrames(partial, 0);
+    while (at < bytes.length) {
+      const next = this.#dataLeft > 0 ? this.#readData(bytes, at) : this.#readFrame(bytes, at);
+      if (next === at) break;
+      at = next;
     }
-    this.#readFrames(bytes, at);
+    this.#incomplete = at === bytes.length ? EMPTY : bytes.subarray(at);
   }
 
-  #readFrames(bytes: Buffer, from: number): void {
-    for (let at = from; at < bytes.length;) {
-      const start = at + HEADER_BYTES;
-      const end = start > bytes.length ? start : start + checkedLength(bytes, at);
-      if (end > bytes.length) {
-        this.#partial = Buffer.allocUnsafe(end - at);
-        this.#filledBytes = bytes.copy(this.#partial, 0, at);
-        return;
-      }
-      this.#onFrame(bytes[at] as FrameType, bytes.readUInt32BE(at + 4), bytes.subarray(start, end));
-      at = end;
-    }
+  #readData(bytes: Buffer, at: number): number {
+    const end = Math.min(bytes.length, at + this.#dataLeft);
+    this.#dataLeft -= end - at;
+    this.#onFrame(FRAME.data, this.#dataStream, bytes.subarray(at, end));
+    return end;
   }
-}
 
-/** @returns the length of the payload @throws MuxError */
-function checkedLength(bytes: Buffer, at: number): number {
-  const word = bytes.readUInt32BE(at);
-  const type = word >>> 24;
-  const length = word & 0xff_ff_ff;
-  const stream = bytes.readUInt32BE(at + 4);
-  const shape = SHAPES[type];
-  if (shape === undefined) throw new MuxError(`unknown frame type ${type}`);
-  if (length < shape.minBytes || length > shape.maxBytes || shape.hasStream !== (stream !== 0))
-    throw new MuxError(`invalid frame: type ${type}, ${length} bytes, stream ${stream}`);
-  return length;
+  /** @returns `at` if more bytes are needed */
+  #readFrame(bytes: Buffer, at: number): number {
+    const start = at + HEADER_BYTES;
+    if (start > bytes.length) return at;
+    const word = bytes.readUInt32BE(at);
+    const type = word >>> 24;
+    const length = word & 0xff_ff_ff;
+    const stream = bytes.readUInt32BE(at + 4);
+    const shape = SHAPES[type];
+    if (shape === undefined) throw new MuxError(`unknown frame type ${type}`);
+    if (length < shape.minBytes || length > shape.maxBytes || shape.hasStream !== (stream !== 0))
+      throw new MuxError(`invalid frame: type ${type}, ${length} bytes, stream ${stream}`);
+    if (type === FRAME.data) {
+      this.#dataStream = stream;
+      this.#dataLeft = length;
+      return start;
+    }
+    if (start + length > bytes.length) return at;
+    this.#onFrame(type as FrameType, stream, bytes.subarray(start, start + length));
+    return start + length;
+  }
 }

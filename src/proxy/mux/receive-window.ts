@@ -11,6 +11,9 @@ export const INITIAL_WINDOW_BYTES = 65_536;
 const SHARE = 1 / 8;
 /** Added to a round trip, for the event loops at both ends. */
 const TURNS_MS = 5;
+/** A window needs no more than this, plus what 2 Gbit/s carry in a round trip. More would only fill memory when the reader stalls. */
+const LOCAL_BYTES = 262_144;
+const BYTES_PER_MS = 250_000;
 
 /** Shared by the windows of one connection, for their growth beyond the initial size. */
 export class WindowBudget {
@@ -47,10 +50,15 @@ export class ReceiveWindow {
     const before = this.#sizeBytes;
     const roundTrips = (nowMs - this.#grantedMs) / (roundTripMs + TURNS_MS);
     const wanted = roundTrips < 2 ? 2 * before : roundTrips < 8 ? before : 0;
+    const useful = LOCAL_BYTES + Math.floor(roundTripMs * BYTES_PER_MS);
     this.release();
     const allowed = INITIAL_WINDOW_BYTES + Math.floor(this.#budget.freeBytes * SHARE);
     // Credit cannot be taken back, so a window shrinks only by what was consumed.
-    this.#sizeBytes = Math.max(INITIAL_WINDOW_BYTES, Math.ceil(before / 2), Math.min(wanted, allowed));
+    this.#sizeBytes = Math.max(
+      INITIAL_WINDOW_BYTES,
+      Math.ceil(before / 2),
+      Math.min(wanted, useful, allowed),
+    );
     this.#budget.freeBytes -= this.#sizeBytes - INITIAL_WINDOW_BYTES;
     const credit = this.#consumedBytes + this.#sizeBytes - before;
     this.#creditBytes += credit;

@@ -3,8 +3,9 @@
  * response would wait behind them. Pings follow the data, and the peer answers each on receipt. The limit grows while they return promptly,
  * and shrinks when they are delayed by a queue.
  */
-import { MAX_DATA_BYTES, MuxError } from './frames.ts';
+import { MuxError } from './frames.ts';
 
+const PING_BYTES = 32_768;
 const MIN_BYTES = 262_144;
 const MAX_BYTES = 16_777_216;
 /** The target for a ping's round trip is this factor times the shortest one, plus `QUEUE_MS`. */
@@ -46,7 +47,7 @@ export class SendLimit {
     this.#inFlightBytes += bytes;
     this.#bytesSincePing += bytes;
     this.#wasReached ||= !this.hasRoom;
-    return this.#bytesSincePing >= MAX_DATA_BYTES;
+    return this.#bytesSincePing >= PING_BYTES;
   }
 
   onPing(nowMs: number): void {

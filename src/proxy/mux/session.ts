@@ -34,7 +34,7 @@ export interface SessionPorts {
   /** Runs it after the other work of this turn. */
   readonly atTurnEnd: (run: () => void) => void;
   readonly inNextTurn: (run: () => void) => void;
-  readonly write: (bytes: Buffer) => void;
+  readonly write: (parts: readonly Buffer[]) => void;
 }
 
 export type SessionRole =

@@ -13,9 +13,11 @@ export function sessionOn(
   identity: Pick<Identity, 'tell'>,
   onWrite?: () => void,
 ): MuxSession {
-  const write = (bytes: Buffer): void => {
+  const write = (parts: readonly Buffer[]): void => {
     if (!socket.writable) return;
-    socket.write(bytes);
+    socket.cork();
+    for (const part of parts) socket.write(part);
+    socket.uncork();
     onWrite?.();
   };
   const session = new MuxSession({ now: () => performance.now(), atTurnEnd, inNextTurn, write }, role);

@@ -173,4 +173,4 @@ export function listenFailure(port: number, cause: unknown): BatonError {
 }
 
 const refusalFrame = (reason: string): Buffer =>
-  encodeFrames([{ type: FRAME.goAway, stream: 0, payload: textPayload(reason) }]);
+  Buffer.concat(encodeFrames([{ type: FRAME.goAway, stream: 0, payload: textPayload(reason) }]));

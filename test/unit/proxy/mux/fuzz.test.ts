@@ -15,6 +15,8 @@ import { Link } from './link.ts';
 const SEEDS = 2_000;
 const TYPES = Object.values(FRAME);
 
+const encoded = (frames: readonly Frame[]): Buffer => Buffer.concat(encodeFrames(frames));
+
 const bytesOf = (random: Prng, length: number): Buffer =>
   Buffer.alloc(length, Buffer.from(Array.from({ length: 7 }, () => random.below(256))));
 
@@ -48,7 +50,7 @@ const framesOf = (random: Prng): Frame[] =>
 /** Changes, drops or inserts bytes, mostly in headers. */
 function damaged(random: Prng, frames: readonly Frame[]): Buffer {
   const parts = frames.map((frame) => {
-    const bytes = encodeFrames([frame]);
+    const bytes = encoded([frame]);
     const choice = random.below(12);
     if (choice === 0) bytes[random.below(8)] = random.below(256);
     if (choice === 1) bytes[random.below(8)] = random.below(4);
@@ -65,8 +67,16 @@ function cut(random: Prng, bytes: Buffer): Buffer[] {
   return pieces;
 }
 
-const describeFrames = (frames: readonly Frame[]): string =>
-  frames.map(({ type, stream, payload }) => `${type} ${stream} ${payload.toString('latin1')}`).join('\n');
+/** Adjacent data of one stream is joined, since the parser passes it on in pieces. */
+function describeFrames(frames: readonly Frame[]): string {
+  return frames
+    .map(({ type, stream, payload }, i) => {
+      const isJoined =
+        type === FRAME.data && frames[i - 1]?.type === type && frames[i - 1]?.stream === stream;
+      return `${isJoined ? '' : `\n${type} ${stream} `}${payload.toString('latin1')}`;
+    })
+    .join('');
+}
 
 /** @returns the message of the MuxError, if there is one. Any other error fails the test */
 function errorOf(run: () => void): string | undefined {
@@ -91,7 +101,7 @@ it('reads the frames that were written, however the bytes are cut', () => {
     const random = prng(seed);
     const frames = framesOf(random);
     const expected = { frames: describeFrames(frames), error: undefined };
-    expect(parse(cut(random, encodeFrames(frames))), `seed ${seed}`).toEqual(expected);
+    expect(parse(cut(random, encoded(frames))), `seed ${seed}`).toEqual(expected);
   }
 });
 
@@ -120,7 +130,7 @@ it.each(['dataPlane', 'worker'] as const)(
       );
       for (const end of ends) end.isPaused = random.below(2) === 0;
       const frames = framesOf(random);
-      const bytes = seed % 2 === 0 ? encodeFrames(frames) : damaged(random, frames);
+      const bytes = seed % 2 === 0 ? encoded(frames) : damaged(random, frames);
       const error = errorOf(() => cut(random, bytes).forEach((piece) => link[side].receive(piece)));
       errors.add(error?.split(' ', 1)[0]);
       link[side].close();

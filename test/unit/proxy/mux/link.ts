@@ -123,7 +123,8 @@ export class Link {
       now: () => this.nowMs,
       atTurnEnd: (run) => this.#at(this.nowMs, run),
       inNextTurn: (run) => this.#at(this.nowMs + 0.01, run),
-      write: (bytes) => {
+      write: (parts) => {
+        const bytes = Buffer.concat(parts);
         this.writes++;
         for (let at = 0; at < bytes.length;) {
           const part = bytes.subarray(at, (at += piece()));
