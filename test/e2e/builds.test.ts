@@ -102,6 +102,7 @@ it.for(STATES)(
       stale: {
         ...nodePackage('codec', '1.0.0', 'module.exports = "1.0.0";'),
         'dist/web.js': nodeServer('old'),
+        'dist/removed.js': '',
       },
       macos: {
         ...nodePackage('codec', '2.0.0', 'module.exports = "darwin";'),
@@ -115,10 +116,14 @@ it.for(STATES)(
     const project = {
       'package.json': JSON.stringify({
         ...manifest,
-        scripts: { build: 'mkdir -p dist && cp src/web.js dist', start: 'node dist/web.js' },
+        scripts: {
+          build: 'mkdir -p dist && cp src/web.js dist && test ! -e dist/removed.js',
+          start: 'node dist/web.js',
+        },
       }),
       'package-lock.json': JSON.stringify({ lockfileVersion: 3, packages }),
       'src/web.js': nodeServer('new'),
+      '.gitignore': 'dist/',
     };
     folder.write(within(name, project), EARLIER);
     folder.write(nodePackage('codec', '2.0.0', 'module.exports = "2.0.0";'));

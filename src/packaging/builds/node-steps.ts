@@ -5,6 +5,7 @@ import { OWN_PLATFORM } from '../../os/machine.ts';
 import { locatePackage, manifestOf } from '../node/installed-packages.ts';
 import type { Project } from '../kinds/project.ts';
 import { contains } from '../files/left-out.ts';
+import { GitIgnore } from '../files/git-ignore.ts';
 import { ownFiles } from '../files/own-files.ts';
 import { workspaceOf } from '../files/project-root.ts';
 import { invalidPath } from '../files/source.ts';
@@ -17,6 +18,7 @@ const HOOKS = ['postinstall', 'prepare'];
 const NO_BUILD = /^(?:npx )?(?:husky|simple-git-hooks|lefthook|patch-package|prisma generate)\b[^&;]*$/;
 const SCRIPTS = ['build', 'heroku-postbuild', 'preinstall', 'install', ...HOOKS];
 const CONFIGURATION = ['.npmrc', '.yarnrc', '.yarnrc.yml', 'pnpm-workspace.yaml', 'bunfig.toml'];
+export const USUAL_OUTPUTS: readonly string[] = ['dist', 'build', 'out', '_site'];
 /** Files that an installation reads, at any depth. Prisma generates its client then. */
 const INPUT = /\/package\.json$|\.(?:patch|prisma|tgz)$/;
 /** Builds need development dependencies, and nobody answers questions. */
@@ -88,14 +90,27 @@ export async function nodeSteps(project: Project, build: NodeBuild = {}): Promis
       ...files,
     ],
     build: [...memberSteps, ...own],
-    // Without a lock file, the packages of all members would be resolved.
-    withheld: members
-      .filter((at) => lock === undefined && !needed.includes(at))
-      .map((at) => join(at, 'package.json')),
+    withheld: [
+      // Without a lock file, the packages of all members would be resolved.
+      ...members
+        .filter((at) => lock === undefined && !needed.includes(at))
+        .map((at) => join(at, 'package.json')),
+      ...[directory, ...needed].flatMap(earlierOutput),
+    ],
     notes: [
       lock === undefined ? 'there is no lock file' : `${lock} selects ${manager?.packages[0] ?? program}`,
     ],
   };
+}
+
+/** Output that a fresh clone lacks. Few builds remove it first, so the output of a deleted source would stay. */
+function earlierOutput(directory: string): readonly string[] {
+  const { scripts = {} } = manifestOf(directory);
+  const words = buildScripts(directory).flatMap((name) => scripts[name]?.split(/[^\w-]+/) ?? []);
+  const git = new GitIgnore(directory);
+  return USUAL_OUTPUTS.filter((name) => words.length > 0 && (name === 'dist' || words.includes(name)))
+    .map((name) => join(directory, name))
+    .filter((path) => git.ignores(path, true));
 }
 
 function buildCommands(

@@ -1,15 +1,14 @@
 /** Finds output of an earlier build that is older than the sources. It compares modification times, as make does. */
 import { basename, dirname, join, relative } from 'node:path';
-import { ancestorsOf, contains, ignoreRules } from '../files/left-out.ts';
+import { GitIgnore } from '../files/git-ignore.ts';
+import { ancestorsOf, contains } from '../files/left-out.ts';
 import { ownFiles } from '../files/own-files.ts';
-import { projectRoot } from '../files/project-root.ts';
 import { headOf, statOf } from '../files/source.ts';
 import { manifestOf, packageOf } from '../node/installed-packages.ts';
 import { findModule } from '../node/manifest.ts';
 import { productionPackages } from './native-packages.ts';
-import { buildScripts } from './node-steps.ts';
+import { buildScripts, USUAL_OUTPUTS } from './node-steps.ts';
 
-const USUAL_OUTPUTS = ['dist', 'build', 'out', '_site'];
 /** Frameworks write to hidden directories. These files show the time of their last build. */
 const HIDDEN_OUTPUTS = ['.next/BUILD_ID', '.output/server/index.mjs'];
 const GENERATED = /\.(?:[cm]?js|css|html)$/;
@@ -58,7 +57,8 @@ interface PackageFiles {
 function filesOf(directory: string, entries: readonly string[]): PackageFiles {
   const scripts = buildScripts(directory);
   const { files } = ownFiles(directory);
-  const isIgnored = gitIgnored(directory);
+  const git = new GitIgnore(directory);
+  const isIgnored = (path: string): boolean => git.ignores(path, statOf(path)?.isDirectory() === true);
   const written = entries
     .map((entry) => topOf(directory, entry))
     .filter((top) => isIgnored(top) || isWritten(directory, top));
@@ -97,15 +97,6 @@ function isWritten(directory: string, path: string): boolean {
   const outDir = /"outDir"\s*:\s*"(.*?)"/.exec(text('tsconfig.json'))?.[1] ?? '';
   const words = [...lines, ...run.map(text), outDir].flatMap((one) => one.split(/[^\w.-]+/));
   return basename(path) !== 'src' && words.includes(basename(path));
-}
-
-function gitIgnored(directory: string): (path: string) => boolean {
-  const root = projectRoot(directory);
-  const rules = ancestorsOf(directory)
-    .filter((at) => contains(root, at))
-    .map((at) => ignoreRules(at, '.gitignore'));
-  return (path) =>
-    rules.map((one) => one.of(path, statOf(path)?.isDirectory() === true)).find(Boolean) === 'ignored';
 }
 
 function topOf(directory: string, path: string): string {

@@ -115,7 +115,7 @@ describe('a project file', () => {
     write('baton.yaml', ONE);
     expect(await baton('deploy')).toEqual({
       code: 0,
-      out: 'api, generation 1\n  revision 1, all traffic\n  http://dp/function/api\n',
+      out: 'api, generation 1\n  revision 1, all traffic\n  http://dp/function/api/\n',
       err: '',
     });
     expect(specOf('api')).toMatchObject({ scaling: { min: 1 }, sandbox: { command: ['python3', 'api.py'] } });
