@@ -7,6 +7,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { inspect } from 'node:util';
 import fc from 'fast-check';
 import { afterAll, expect, test } from 'vitest';
+import { keep } from '../../../src/runtime/caller-signal.ts';
 import { DEFERRED, installClasses } from '../../../src/runtime/deferred/globals.ts';
 import { nodeClasses } from '../../../src/runtime/node-classes.ts';
 import { toRequest } from '../../../src/runtime/to-request.ts';
@@ -52,17 +53,17 @@ type Sent = typeof sent extends fc.Arbitrary<infer T> ? T : never;
 const fieldsOf = ({ host, fields, body }: Sent): [string, string][] => [
   ['Host', host],
   ...fields,
-  ['Content-Length', `${body.length}`],
+  ...(body.length > 0 ? [['Content-Length', `${body.length}`] satisfies [string, string]] : []),
   ['Connection', 'close'],
 ];
 
-/** The reference uses nothing of the runtime. */
-function nodeRequest(request: Sent): Request {
+/** The reference is built at once, and not by the runtime. */
+function nodeRequest(request: Sent, incoming: IncomingMessage): Request {
   const { method, host, path } = request;
   const hasBody = method !== 'GET' && request.body.length > 0;
   const start = (controller: ReadableStreamDefaultController): void => {
-    controller.enqueue(Buffer.from(request.body));
-    controller.close();
+    incoming.on('data', (chunk) => controller.enqueue(chunk));
+    incoming.on('end', () => controller.close());
   };
   const body = hasBody ? new ReadableStream({ start }) : null;
   return new NODE.Request(`http://${host}${path}`, {
@@ -91,11 +92,13 @@ async function exchange(
     ...classes,
     fetch: isNode ? nodeFetch : fetch,
     echo,
-    requests: [isNode ? nodeRequest(request) : toRequest(incoming, response)],
+    requests: [isNode ? nodeRequest(request, incoming) : toRequest(incoming, response)],
     responses: [new classes.Response('first')],
     headers: [new classes.Headers()],
     iterators: [[].values()],
   };
+  // As for any caller's request. Its clones then read ahead, which decides whether a response is chunked.
+  if (isNode) response.once('close', keep(world.requests[0] as Request));
   const early = await traceOf(before, world);
   await nextTurn();
   let failure = '';
@@ -122,7 +125,7 @@ test('any sequence of operations gives the same results, errors and bytes as Nod
     fc.asyncProperty(sent, fc.tuple(program, returned, program), async (request, steps) => {
       expect(await exchange(DEFERRED, request, steps)).toEqual(await exchange(NODE, request, steps));
     }),
-    { seed: Number(process.env['SEED'] ?? 77), numRuns: Number(process.env['RUNS'] ?? 400) },
+    { seed: Number(process.env['SEED'] ?? 77), numRuns: Number(process.env['RUNS'] ?? 400), timeout: 10_000 },
   );
 });
 

@@ -211,6 +211,8 @@ const messageOperations = [
   derived('inspect', [headers], (_, all) => inspect(all)),
   derived('fetch', [requestInit, among(true, false)], async (world, init, isRequest) => {
     const { echo, fetch, Request, responses } = world;
+    // Node's fetch hangs if the body has another length.
+    if (new world.Headers(init?.headers).has('content-length')) return 'skipped';
     const fetched = await (isRequest ? fetch(new Request(echo, init)) : fetch(echo, init));
     keep(responses, fetched.clone());
     return fetched.text();
