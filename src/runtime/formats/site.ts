@@ -60,7 +60,7 @@ export class Site {
     const path = this.#withoutBase(asked);
     const rules = this.#rules?.redirectsOf(request, asked) ?? [];
     // The first matching rule decides, and yields to a file unless it is forced.
-    const [rule] = rules.filter((one) => (one.isForced || applies(one)) && !isLoop(one, request));
+    const rule = rules.find((one) => (one.isForced || applies(one)) && !isLoop(one, request));
     const byRule = (): Promise<Response> | Response | undefined => rule && this.#follow(request, rule);
     return (
       (rule?.isForced === true ? byRule() : undefined) ??
