@@ -185,6 +185,17 @@ it('refuses a certificate of another role, and the client logs the reason', asyn
   expect([sandbox.requests, network.connections.length]).toEqual([[], 1]);
 });
 
+it('refuses a stream whose sandbox has ended while it connected, since another may have its port', async () => {
+  const sandbox = await sandboxServer();
+  let lookups = 0;
+  const update = (): void => void (++lookups === 2 && entry.remove('s'));
+  const entry = new Entry({ identity: worker, host: HOST, listenHost: HOST, port: 0, update });
+  await entry.listen();
+  onTestFinished(() => entry.close());
+  const call = clientOf(entry.add('s', `tcp:${HOST}:${sandbox.port}`));
+  expect([await call(), sandbox.requests]).toEqual(['refused', []]);
+});
+
 it('reaches a worker of release 0.4 with a handshake for each connection, until it is upgraded', async () => {
   const { sandbox, entry, network, call } = await setUp();
   const old = createTlsServer(SERVER_OPTIONS, (caller) =>
