@@ -28,11 +28,17 @@ const KEPT_FILES = 6;
 const CHECKSUM_BYTES = 4;
 const WRITABLE_BY_OTHERS = 0o022;
 
-/** systemd sets the first variable for a unit with `CacheDirectory=`. A relative path is ignored. */
+/**
+ * systemd sets the first variable for a unit with `CacheDirectory=`. A relative path is ignored, also from an empty `HOME`: a project's
+ * files must not run as baton's code.
+ * @throws Error if there is no absolute path
+ */
 function cacheDirectory(): string {
   const { CACHE_DIRECTORY: ofUnit = '', XDG_CACHE_HOME: ofUser = '' } = process.env;
   const given = [ofUnit.split(delimiter)[0] ?? '', ofUser].find((path) => isAbsolute(path));
-  return join(given ?? join(homedir(), '.cache'), 'baton-code');
+  const parent = given ?? join(homedir(), '.cache');
+  if (!isAbsolute(parent)) throw new Error('the home directory is not an absolute path');
+  return join(parent, 'baton-code');
 }
 
 /** Windows has no such owners and modes, and protects a user's profile itself. */

@@ -50,6 +50,13 @@ it('a process stores its code at the first start, and uses it at the next', () =
   expect(start()).toEqual(first);
 });
 
+it('with an empty HOME, a command stores no code in the working directory', () => {
+  const program = join(packageRoot(), 'dist/src/bin/baton.js');
+  const { status } = spawnSync(process.execPath, [program, '--version'], { cwd: home, env: { HOME: '' } });
+  expect(status).toBe(0);
+  expect(fs.readdirSync(home)).toEqual([]);
+});
+
 it('only its user can read and write it', () => {
   const { file } = stored();
   expect([directory, file].map((path) => fs.statSync(path).mode & 0o777)).toEqual([0o700, 0o600]);
