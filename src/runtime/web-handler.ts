@@ -156,7 +156,9 @@ async function sendBody(
   const patience = claimed === '' ? soon() : nextTurn();
   const isWhole = next === undefined || (await Promise.race([next, patience]))?.done === true;
   if (isWhole && left === Number.POSITIVE_INFINITY) {
-    response.end(piece.done ? undefined : toBytes(piece.value));
+    const bytes = piece.done ? new Uint8Array() : toBytes(piece.value);
+    if (!response.headersSent) writeHeadFor(bytes, response);
+    response.end(bytes);
     return;
   }
   holdToClaim();
@@ -176,6 +178,12 @@ async function sendBody(
     );
   response.end();
   void reader.cancel().catch(() => undefined);
+}
+
+/** If `end` writes the head, node:http decodes `content-disposition` as UTF-8 (`processHeader` in lib/_http_outgoing.js). */
+function writeHeadFor(body: Uint8Array, response: ServerResponse): void {
+  if (!response.hasHeader('content-length')) response.setHeader('Content-Length', body.length);
+  response.writeHead(response.statusCode);
 }
 
 /** As far as the first piece tells, if it comes soon. */

@@ -189,10 +189,14 @@ export function responseForNode(value: unknown): unknown {
   return stateOf(value)?.real() ?? value;
 }
 
+// oxlint-disable-next-line typescript/unbound-method
+const getterOf = (key: string): unknown => Object.getOwnPropertyDescriptor(Deferred.prototype, key)?.get;
+const OWN_GETTERS = READ.map(getterOf);
+
 /** Marks the body as used. @returns undefined if the response must be read through its members, which a function may have overridden */
 export function takeWhole(response: Response): WholeResponse | undefined {
   const isPlain =
     Object.getPrototypeOf(response) === Deferred.prototype &&
-    !READ.some((key) => Object.hasOwn(response, key));
+    READ.every((key, at) => !Object.hasOwn(response, key) && getterOf(key) === OWN_GETTERS[at]);
   return isPlain ? stateOf(response)?.takeWhole() : undefined;
 }

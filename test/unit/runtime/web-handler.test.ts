@@ -322,3 +322,23 @@ describe('a handler that throws', () => {
     expect(outcome).toBe('cut');
   });
 });
+
+describe('a response of a string, and one that was read as a stream', () => {
+  const WAYS: [string, (response: Response) => Response][] = [
+    ['string', (response) => response],
+    ['stream', (response) => new Response(response.body, response)],
+  ];
+
+  test.each(WAYS)('%s: content-disposition keeps its bytes', async (_way, pass) => {
+    const headers = { 'content-disposition': 'attachment; filename="caf\xe9.txt"' };
+    const port = await serving(() => pass(new Response('menu', { headers })));
+    expect((await call({ port })).head.headers).toMatchObject({ ...headers, 'content-length': '4' });
+  });
+
+  test.each(WAYS)('%s: a getter that was replaced on the prototype is used', async (_way, pass) => {
+    const status = vi.spyOn(Response.prototype, 'status', 'get').mockReturnValue(202);
+    onTestFinished(() => status.mockRestore());
+    const port = await serving(() => pass(new Response('later')));
+    expect((await call({ port })).head.statusCode).toBe(202);
+  });
+});
