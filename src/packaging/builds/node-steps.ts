@@ -10,7 +10,7 @@ import { ownFiles } from '../files/own-files.ts';
 import { workspaceOf } from '../files/project-root.ts';
 import { invalidPath } from '../files/source.ts';
 import { foreignPackagesStep } from './native-packages.ts';
-import { managerOf } from './package-manager.ts';
+import { managerOf, NODE_LOCKS } from './package-manager.ts';
 import { commandStep, commandText, type RunOptions, type Step, type Steps } from './step.ts';
 
 /** Without a build script, these may compile the project. An installation runs them, but is not repeated when a source changes. */
@@ -79,6 +79,7 @@ export async function nodeSteps(project: Project, build: NodeBuild = {}): Promis
   const own = buildCommands(project, program, build.usual).map((command) =>
     commandStep(command, { env: { ...env, ...build.env } }),
   );
+  const unusedLocks = NODE_LOCKS.filter((name) => name !== lock && existsSync(join(root, name)));
   const isForeign = workers.platform !== OWN_PLATFORM && build.isStatic !== true;
   return {
     root,
@@ -99,6 +100,7 @@ export async function nodeSteps(project: Project, build: NodeBuild = {}): Promis
     ],
     notes: [
       lock === undefined ? 'there is no lock file' : `${lock} selects ${manager?.packages[0] ?? program}`,
+      ...unusedLocks.map((name) => `${name} is not used`),
     ],
   };
 }

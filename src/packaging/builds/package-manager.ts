@@ -84,6 +84,10 @@ const ROWS: Readonly<Record<string, Row>> = {
   },
 };
 
+export const NODE_LOCKS: readonly string[] = [
+  ...new Set([NPM, ...Object.values(ROWS)].flatMap(({ locks }) => locks)),
+];
+
 export async function managerOf(root: string): Promise<Manager> {
   const detected = ROWS[(await detect({ cwd: root, stopDir: root }))?.agent ?? ''];
   const { program, locks } = detected ?? NPM;

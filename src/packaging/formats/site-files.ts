@@ -5,7 +5,7 @@ import { isReadable, listed } from '../files/file-choice.ts';
 import { ancestorsOf, contains, IGNORE_FILE } from '../files/left-out.ts';
 import { entriesOf } from '../files/own-files.ts';
 import { CLUSTER_TOKEN, hasSecretName, mayHoldSecrets } from '../files/secrets.ts';
-import { headTextOf } from '../files/source.ts';
+import { headTextOf, statOf } from '../files/source.ts';
 import { companionsOf, isScript, serverCodeException, type Exception } from './server-code.ts';
 import { listSite, type Listed } from './site-listing.ts';
 import { SiteOrigin } from './site-origin.ts';
@@ -97,6 +97,11 @@ export function siteFiles(directory: string, context: SiteContext): SiteFiles {
   const home = realpathSync(context.home);
   const place = contains(home, origin.directory) ? relative(home, origin.directory) : '';
   const notices = [
+    ...(context.handlerFiles === undefined ? pagesWorkerNotice(directory) : []),
+    ...leftOverNotice(
+      unasked.filter((name) => PAGE.test(name) && origin.isLeftOver(name)),
+      origin,
+    ),
     ...withheldNotice(objections, strayLinks, served, join('/', place, 'PATH')),
     ...publicNotice(
       `although ${IGNORED}`,
@@ -181,6 +186,22 @@ function withheldNotice(
   if (byReason.size === 0) return [];
   const groups = [...byReason].map(([reason, names]) => `${listed([...names])} (${reason})`);
   return [`not served: ${groups.join('; ')}; to serve one, add the line "!${rule}" to ${IGNORE_FILE}`];
+}
+
+/** On Cloudflare Pages, this module gets all requests: https://developers.cloudflare.com/pages/functions/advanced-mode/ */
+function pagesWorkerNotice(directory: string): readonly string[] {
+  if (statOf(join(directory, '_worker.js')) === undefined) return [];
+  return [
+    "warning: _worker.js is a Worker for Cloudflare Pages, which a static site does not run; to run it, move it out of the site’s directory, and deploy it with --set assets=DIRECTORY --set 'assets.handlerFirst=[/*]'",
+  ];
+}
+
+/** They are still served, because an incremental build also skips the pages whose sources are unchanged. */
+function leftOverNotice(pages: readonly string[], { home, directory }: SiteOrigin): readonly string[] {
+  if (pages.length === 0) return [];
+  return [
+    `warning: public although only an earlier build wrote them: ${listed(pages)}; if their sources are gone, delete ${relative(home, directory)}/ and deploy again`,
+  ];
 }
 
 function publicNotice(remark: string, names: readonly string[]): readonly string[] {

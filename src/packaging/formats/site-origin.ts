@@ -33,9 +33,17 @@ export class SiteOrigin {
     this.#isOutput = this.#git.ignores(join(this.directory, 'index.html'), false);
   }
 
-  /** A work copy keeps the times of the files that it has copied. */
   isGenerated(name: string): boolean {
-    if (this.#isOutput) return true;
+    return this.#isOutput || this.#isWritten(name);
+  }
+
+  /** Whether it is the output of an earlier build, and the present build has written the index page but not this file. */
+  isLeftOver(name: string): boolean {
+    return this.#isOutput && this.#isWritten('index.html') && !this.#isWritten(name);
+  }
+
+  /** A work copy keeps the times of the files that it has copied. */
+  #isWritten(name: string): boolean {
     if (this.#served === this.directory) return false;
     const original = statOf(join(this.directory, name))?.mtimeMs ?? 0;
     return Math.abs(original - (statOf(join(this.#served, name))?.mtimeMs ?? 0)) >= 1;

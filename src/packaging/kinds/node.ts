@@ -12,7 +12,9 @@ import { fileCommand, isModuleFile, isRunnable, procfileLine } from '../programs
 import { procfileRecipe } from './commands.ts';
 import type { Finding, Recipe, Row } from './kind.ts';
 import type { Project } from './project.ts';
-import { firstModuleOf, serverModuleOf } from './servers.ts';
+import { firstModuleOf, hasPage, serverModuleOf } from './servers.ts';
+
+const PREVIEW_SERVERS = ['browser-sync', 'live-server', 'lite-server'];
 
 interface FoundFile extends Finding {
   /** From the project's directory. */
@@ -126,7 +128,21 @@ async function scriptRecipe(project: Project, line: string): Promise<Recipe> {
   const production = steps.build.length > 0 ? project.script('start:prod') : undefined;
   const start = production ?? line;
   const uses = [production === undefined ? 'script start' : 'script start:prod'];
-  return { name: 'Node application', steps, output: { type: 'start-script', line: start }, start, uses };
+  const notes = [...(steps.notes ?? []), ...previewNotes(project)];
+  return {
+    name: 'Node application',
+    steps: { ...steps, notes },
+    output: { type: 'start-script', line: start },
+    start,
+    uses,
+  };
+}
+
+/** The start script of a site's template often watches its sources, and serves a preview. */
+function previewNotes(project: Project): readonly string[] {
+  const server = PREVIEW_SERVERS.find((name) => project.packages.has(name));
+  if (server === undefined || !hasPage(project)) return [];
+  return [`if the script only starts a preview with ${server}, add --kind site`];
 }
 
 function hasCommand(project: Project): boolean {

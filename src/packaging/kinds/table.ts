@@ -134,6 +134,9 @@ function nothingToRun(project: Project): Error {
   const hints = [
     ['Dockerfile', 'its Dockerfile needs a build; remove --no-build or the key build'],
     ['go.mod', 'build it first, in that directory: go build'],
+    ['mkdocs.yml', "add --build-command 'mkdocs build'; MkDocs must be in the project’s requirements"],
+    ['hugo.toml', 'install Hugo, and add --build-command hugo'],
+    ['_redirects', 'for a site without an index.html, add --set assets=.'],
   ] as const;
   return invalidPath(
     `${shown}: nothing to run in this directory`,

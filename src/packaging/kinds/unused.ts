@@ -48,6 +48,8 @@ const PLATFORM_FILES: Readonly<Record<string, string | undefined>> = {
     ].map((name) => [name, undefined]),
   ),
 };
+/** The lock files of PDM, Rye and PEP 751. */
+const UNREAD_LOCKS = ['pdm.lock', 'requirements.lock', 'pylock.toml'];
 const PYTHON_SCRIPTS = [
   ['pyproject.toml', 'project', 'scripts'],
   ['pyproject.toml', 'tool', 'poetry', 'scripts'],
@@ -70,7 +72,9 @@ export interface Unused {
 export function unusedBy(project: Project, plan: ProjectPlan): readonly Unused[] {
   // An image's build may use any of them.
   const inFiles =
-    plan.kind === 'dockerfile' ? [] : [...nodeScripts(project, plan), ...pythonScripts(project, plan)];
+    plan.kind === 'dockerfile'
+      ? []
+      : [...nodeScripts(project, plan), ...pythonScripts(project, plan), ...unreadLocks(project)];
   const all = [
     ...processes(project),
     ...inFiles,
@@ -147,6 +151,18 @@ function pythonScripts(project: Project, { start }: ProjectPlan): readonly Unuse
       .filter((name) => !start.split(/[\s/]+/).includes(name))
       .map((name): Unused => ({ type: 'script', name, file }));
   });
+}
+
+/** A requirements.txt is usually the export of such a file. */
+function unreadLocks(project: Project): readonly Unused[] {
+  if (project.has('requirements.txt')) return [];
+  const hint = 'to install its versions, export it as requirements.txt';
+  return UNREAD_LOCKS.filter((name) => project.has(name)).map((name) => ({
+    type: 'file',
+    name,
+    file: name,
+    hint,
+  }));
 }
 
 /** The installation reports a file that is not TOML. */

@@ -100,6 +100,32 @@ it.each<[Files, string]>([
   [{ 'public/index.php': '' }, '"CMD php -S 0.0.0.0:$PORT -t public"'],
   [{ 'streamlit_app.py': 'import streamlit as st' }, 'streamlit run streamlit_app.py'],
   [{ 'app.py': 'import streamlit as st' }, 'streamlit run app.py'],
+  [{ 'mkdocs.yml': '' }, "add --build-command 'mkdocs build'"],
+  [{ _redirects: '/a https://example.com/' }, 'add --set assets=.'],
+  [
+    {
+      'main.py': 'import absent_package',
+      'pyproject.toml': '[project]\ndependencies = ["absent-package"]',
+      'pdm.lock': '',
+    },
+    'pdm.lock; to install its versions, export it as requirements.txt',
+  ],
+  [
+    {
+      'package.json': '{ "scripts": { "start": "node a.js" }, "dependencies": { "absent-package": "1" } }',
+      'pnpm-lock.yaml': '',
+      'package-lock.json': '{}',
+    },
+    'package-lock.json is not used',
+  ],
+  [
+    {
+      'package.json':
+        '{ "scripts": { "start": "node watch.js" }, "devDependencies": { "browser-sync": "3" } }',
+      'dist/index.html': '',
+    },
+    'add --kind site',
+  ],
   [{ 'api/time.js': '' }, 'baton deploy app/api/time.js --name api-time --set routes=HOST/api/time'],
   [
     { 'netlify.toml': '[build]\nfunctions = "fn"', 'fn/go/go.js': 'exports.handler = () => {};' },

@@ -1,4 +1,4 @@
-import { cpSync, writeFileSync } from 'node:fs';
+import { cpSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { demandNoPlatformFunctions } from '../../../src/packaging/formats/server-code.ts';
@@ -94,4 +94,24 @@ describe('server code', () => {
 it('names the public files that are not usual on the web', () => {
   const { notices } = chosen({ 'index.html': '', 'robots.txt': '', 'old.zip': '', 'users.sqlite': '' });
   expect(notices).toMatch(/^public although not usual on the web: old\.zip, users\.sqlite;/);
+});
+
+it('warns that the Worker of a Pages project does not run', () => {
+  const { names, notices } = chosen({ 'index.html': '', '_worker.js': 'export default { fetch() {} };' });
+  expect(names).toEqual(['index.html']);
+  expect(notices).toContain('warning: _worker.js is a Worker for Cloudflare Pages');
+});
+
+it('names the pages that only an earlier build wrote, unless the index page is written by hand', () => {
+  const home = project({ '.git/HEAD': '', '.gitignore': 'dist', 'dist/index.html': '', 'dist/old.html': '' });
+  for (const page of ['index.html', 'old.html']) utimesSync(join(home, 'dist', page), 1_000, 1_000);
+  const built = project({});
+  cpSync(home, built, { recursive: true, preserveTimestamps: true });
+  const notices = (): string =>
+    siteFiles(join(built, 'dist'), { home, built, settingFiles: [] }).notices.join();
+  expect(notices()).toBe('');
+  writeFileSync(join(built, 'dist/index.html'), 'new');
+  expect(notices()).toContain(
+    'an earlier build wrote them: old.html; if their sources are gone, delete dist/',
+  );
 });
