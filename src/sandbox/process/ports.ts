@@ -74,7 +74,7 @@ export class PortCursor {
     }
     throw new BatonError('no-capacity', 'no port is free for another program', {
       fields: { path: 'ports' },
-      hint: 'widen the ports range in the worker’s configuration; without TLS, ports rest for ten minutes while baton status shows a data plane that is down',
+      hint: 'widen the ports range in the worker’s configuration; without TLS, ports rest for ten minutes while a data plane is down or cannot write its table file',
     });
   }
 
