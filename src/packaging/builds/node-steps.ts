@@ -1,4 +1,5 @@
 /** Installs and builds a Node project with its own package manager and lock file. */
+import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { OWN_PLATFORM } from '../../os/machine.ts';
@@ -112,7 +113,14 @@ function earlierOutput(directory: string): readonly string[] {
   const git = new GitIgnore(directory);
   return USUAL_OUTPUTS.filter((name) => words.length > 0 && (name === 'dist' || words.includes(name)))
     .map((name) => join(directory, name))
-    .filter((path) => git.ignores(path, true));
+    .filter((path) => git.ignores(path, true) && !hasTrackedFiles(path));
+}
+
+/** An ignored directory may still have committed files, such as a dist/index.html that is written by hand. */
+function hasTrackedFiles(directory: string): boolean {
+  // The repository's own configuration could name a monitor, which Git would run.
+  const { status, stdout } = spawnSync('git', ['-c', 'core.fsmonitor=', 'ls-files'], { cwd: directory });
+  return status === 0 && stdout.length > 0;
 }
 
 function buildCommands(

@@ -1,4 +1,5 @@
 /** Packages and output on the deploying machine count only if a build would give the same. */
+import { execFileSync } from 'node:child_process';
 import { rmSync } from 'node:fs';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { usage } from '../../../src/cli/flags.ts';
@@ -291,4 +292,12 @@ describe('the package manager', () => {
     vi.stubEnv('PATH', `${folder.at('bin')}:${process.env['PATH']}`);
     await expect(packagePath(request())).rejects.toThrow('bun@1.0.99 was installed, but does not run here');
   });
+});
+
+it('builds with the committed files of an ignored output directory', async () => {
+  const files = { '.gitignore': 'dist', 'dist/index.html': '', ...manifest({ scripts: { build: 'true' } }) };
+  folder.write(within('app', files));
+  execFileSync('git', ['init', '--quiet'], { cwd: folder.at('app') });
+  execFileSync('git', ['add', '--force', 'dist'], { cwd: folder.at('app') });
+  await expect(packagePath(request())).resolves.toMatchObject({ keys: { runtime: 'javascript' } });
 });
