@@ -11,12 +11,19 @@ const OF_MACHINE = /^(?:(?:de)?activate(?:\.\w+|_this\.py)?|pydoc\.bat|python[\d
 /** pip writes the second form where the interpreter's path is long. */
 const FIRST_LINE = /^#!(?:.*python.*|\/bin\/sh\n'''exec'.*\n' ''')/;
 
+const WITHOUT_OTHER_SITES =
+  'import sys\nsys.path[:] = [at for at in sys.path if not at.endswith("-packages")]\n';
+
 export function siteOf(directory: string, version: string): string {
   return join(directory, `.venv/lib/python${version}/site-packages`);
 }
 
-/** @param isUsual it is the version of the workers' `python3` */
-export function writeEnvironment(directory: string, version: string, isUsual: boolean): void {
+/** `isUsual`: it is the version of the workers' `python3`. `isIsolated`: the packages of the machine are not seen. */
+export function writeEnvironment(
+  directory: string,
+  version: string,
+  { isUsual, isIsolated }: { readonly isUsual: boolean; readonly isIsolated: boolean },
+): void {
   const [site, bin] = [siteOf(directory, version), join(directory, '.venv/bin')];
   for (const path of [site, bin]) mkdirSync(path, { recursive: true });
   // A real environment has links to this machine's interpreter, and scripts that name its own path.
@@ -50,7 +57,7 @@ PYTHONPATH="\${PYTHONPATH:+$PYTHONPATH:}$here/lib/python${version}/site-packages
   // Python reads .pth files only in site directories. The project's own package is not installed, so its src/ is added.
   writeFileSync(
     join(site, 'sitecustomize.py'),
-    'import os, site\nsite.addsitedir(os.path.dirname(__file__))\n',
+    `${isIsolated ? WITHOUT_OTHER_SITES : ''}import os, site\nsite.addsitedir(os.path.dirname(__file__))\n`,
   );
   if (existsSync(join(directory, 'src'))) writeFileSync(join(site, 'project.pth'), '../../../../src\n');
   writeFileSync(join(directory, '.venv/pyvenv.cfg'), `version = ${version}\n`);

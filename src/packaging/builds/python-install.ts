@@ -38,10 +38,10 @@ const MANAGERS = {
 };
 
 export async function installPythonPackages(step: PythonPackagesStep, copy: WorkCopy): Promise<void> {
-  const { target, manager, source, hasLocals, isUsual } = step;
+  const { target, manager, source, hasLocals } = step;
   await rm(join(copy.directory, '.venv'), { recursive: true, force: true });
   await MANAGERS[manager](await Installer.of(target, copy, hasLocals), source);
-  writeEnvironment(copy.directory, target.version, isUsual);
+  writeEnvironment(copy.directory, target.version, step);
   demandWheelsFor(target, copy);
 }
 

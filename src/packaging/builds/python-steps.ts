@@ -1,6 +1,6 @@
 /** Plans the installation of a Python project's packages for the workers' interpreter. */
 import { existsSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { OWN_PLATFORM, thisMachine } from '../../os/machine.ts';
 import type { Project } from '../kinds/project.ts';
 import { ownFiles } from '../files/own-files.ts';
@@ -22,6 +22,8 @@ import { NO_STEPS, withReason, type PythonTarget, type Step, type Steps } from '
 
 const HINT = 'fix the cause in its output below; if the workers have these packages, add --no-build';
 const COMMANDS = { uv: 'uv sync', poetry: 'poetry install', pipenv: 'pipenv sync' };
+/** Packages in one note. */
+const NAMED = 5;
 const CONFIGURATION = ['uv.toml', 'poetry.toml'];
 
 export interface PythonNeeds {
@@ -70,7 +72,10 @@ export async function pythonSteps(
       ? HINT
       : `${note}; put it on their PATH and restart them, or fix the cause in the output below`;
   const target = { version, platform: workers.platform, hint };
-  const steps = installation(directory, requirements, target, version === workers.pythons[0]);
+  const steps = installation(directory, requirements, target, {
+    isUsual: version === workers.pythons[0],
+    isIsolated: false,
+  });
   const names = namesOf(requirements);
   const added = servers.filter((name) => !names.includes(name));
   const server: Step = {
@@ -98,14 +103,30 @@ export async function pythonToolSteps(project: Project): Promise<Steps> {
   const version = all.find((one) => wish !== undefined && isMetByPython(wish, one)) ?? all[0];
   if (version === undefined) return NO_STEPS;
   const hint = 'fix the cause in its output below, and deploy again';
-  return installation(directory, requirements, { version, platform: OWN_PLATFORM, hint }, version === all[0]);
+  return installation(
+    directory,
+    requirements,
+    { version, platform: OWN_PLATFORM, hint },
+    { isUsual: version === all[0], isIsolated: true },
+  );
+}
+
+function unpinnedNotes({ source, listed, pinned }: Requirements): readonly string[] {
+  const open = listed.filter(
+    ({ name, range }) => name !== '' && range === '' && !pinned.some((one) => one.name === name),
+  );
+  if (open.length === 0 || PYTHON_LOCKS.includes(basename(source))) return [];
+  const names = [...open.slice(0, NAMED).map(({ name }) => name), ...(open.length > NAMED ? ['others'] : [])];
+  return [
+    `${source} has no version for ${names.join(', ')}, so the newest is installed, which older code may not work with`,
+  ];
 }
 
 function installation(
   directory: string,
   requirements: Requirements,
   target: PythonTarget,
-  isUsual: boolean,
+  kind: { readonly isUsual: boolean; readonly isIsolated: boolean },
 ): Steps {
   const { manager, source, locals } = requirements;
   const ofPip = source.endsWith('.txt')
@@ -118,7 +139,7 @@ function installation(
   return {
     root,
     install: [
-      { action: 'python-packages', shown, target, manager, source, hasLocals: locals.length > 0, isUsual },
+      { action: 'python-packages', shown, target, manager, source, hasLocals: locals.length > 0, ...kind },
     ],
     inputs: [
       ...[root, directory].flatMap((at) => files.map((name) => join(at, name))),
@@ -127,7 +148,7 @@ function installation(
     ],
     build: [],
     outside: locals,
-    notes: unused.map((name) => `${source} is used, and ${name} is not`),
+    notes: [...unused.map((name) => `${source} is used, and ${name} is not`), ...unpinnedNotes(requirements)],
     // pyenv would select that version, here and on a worker, and fail if it is missing.
     withheld: [root, directory].map((at) => join(at, '.python-version')),
   };

@@ -73,6 +73,8 @@ export interface PythonPackagesStep extends Shown, Pick<Requirements, 'manager' 
   readonly hasLocals: boolean;
   /** The target is the workers' `python3`. */
   readonly isUsual: boolean;
+  /** The environment does not see the packages of the machine. */
+  readonly isIsolated: boolean;
 }
 
 export interface PythonServersStep extends Shown {
