@@ -47,6 +47,7 @@ function reporting(
       owned: () => owned,
     },
     endpoints: () => table,
+    storedSeq: () => undefined,
     specs: { specIndex: 90_000 },
     routes: { unfollowed: () => [...unfollowed] },
     times: { take: () => [] },
