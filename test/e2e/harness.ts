@@ -25,9 +25,10 @@ export interface Ran {
 export const TICK: RegExp = /^ {2}.+ \(\d+ s\)(?:: .*)?\n/gm;
 
 export function baton(...args: string[]): Promise<Ran> {
-  // Node reads these authorities at each start, which is nearly half of a command's time. Only `up` may need them, to bring in NATS.
+  // Node reads these authorities at each start, which is nearly half of a command's time. Only downloads need them.
   const { NODE_EXTRA_CA_CERTS: _authorities, ...others } = process.env;
-  const env = { ...(args.includes('up') ? process.env : others), BATON_DIR: '' };
+  const downloads = args.includes('up') || process.env['BATON_TEST_REGISTRIES'] === '1';
+  const env = { ...(downloads ? process.env : others), BATON_DIR: '' };
   return new Promise((resolve) => {
     execFile(
       process.execPath,

@@ -39,6 +39,7 @@ if (chosen.length === 0)
 
 const folder = mkdtempSync(join(tmpdir(), 'baton-frameworks-'));
 process.env['BATON_BUILD_CACHE'] = join(folder, 'cache');
+process.env['BATON_TEST_REGISTRIES'] = '1';
 for (const name of [
   'DO_NOT_TRACK',
   'NEXT_TELEMETRY_DISABLED',
