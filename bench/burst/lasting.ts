@@ -16,7 +16,7 @@ const SHARE = 0.8;
 const WANTED_GROWTH = 1.5;
 const FIRST_RATE = 40;
 
-/** What the machine and the worker hold at the end of a minute. */
+/** Resource usage of the machine and the worker at the end of a minute. */
 interface Pools {
   readonly trackedConnections: number;
   readonly timeWait: number;

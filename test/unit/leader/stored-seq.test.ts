@@ -56,7 +56,7 @@ it('waits for a data plane that this leader has never heard, until it is removed
   expect(freedAfter(stage, 100)).toEqual(stage.published);
 });
 
-it('is not freed by a later leader, which may never hear of a data plane that holds the address', () => {
+it('is not freed after a failover, because a partitioned data plane may still have the endpoint', () => {
   const stage = serving();
   stage.failover();
   stage.run(5_000);
