@@ -42,7 +42,7 @@ make_server("0.0.0.0", int(os.environ["PORT"]), app).serve_forever()
 export const HOOKED_PYTHON: Files = {
   'views.py': 'def after_resume(request): "An ordinary function with the name of a hook."',
   'main.py': `
-import os, signal, sqlite3, sys, tempfile, views
+import os, signal, sqlite3, tempfile, threading, views
 from wsgiref.simple_server import make_server
 # Only the thread that has opened it may use it.
 own = sqlite3.connect(":memory:")
@@ -59,8 +59,10 @@ def app(environ, start_response):
     paths.append(environ["PATH_INFO"])
     start_response("200 OK", [])
     return [" ".join(events).encode()]
-signal.signal(signal.SIGTERM, lambda *_: sys.exit())
-make_server("0.0.0.0", int(os.environ["PORT"]), app).serve_forever()
+# Not sys.exit(): wsgiref catches SystemExit while it finishes a request, and goes on serving.
+signal.signal(signal.SIGTERM, lambda *_: threading.Thread(target=server.shutdown).start())
+server = make_server("0.0.0.0", int(os.environ["PORT"]), app)
+server.serve_forever(0.05)
 `,
   'loop.py': `
 import asyncio, os
