@@ -6,7 +6,8 @@ import type { Project, Surroundings } from '../kinds/project.ts';
 import { ancestorsOf, contains } from '../files/left-out.ts';
 import { codeIn, NamedFiles } from '../files/named-files.ts';
 import { statOf } from '../files/source.ts';
-import { CacheEntry, digestOf } from './cache.ts';
+import { trimCache } from './cache-space.ts';
+import { cacheDirectory, CacheEntry, digestOf } from './cache.ts';
 import { Mirror } from './mirror.ts';
 import { runCommand } from './run-command.ts';
 import { runStep } from './run-step.ts';
@@ -73,7 +74,12 @@ export async function build<T>(
       paths,
       (path) => withheld.has(path) || path === dirname(entry.path) || hasSecret(path, surroundings),
     );
-    await bringUpToDate({ entry, mirror, copy, steps, surroundings, begin }, options);
+    try {
+      await bringUpToDate({ entry, mirror, copy, steps, surroundings, begin }, options);
+    } finally {
+      // By now, the tools and interpreters of this build are marked as used.
+      trimCache(cacheDirectory());
+    }
     begin('packaging');
     return use(copy, paths);
   });

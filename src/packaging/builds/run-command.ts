@@ -7,6 +7,9 @@ import { commandText } from './step.ts';
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 const KEPT_CHARS = 16_384;
 const SHOWN_LINES = 30;
+const DISK_FULL = /no space left on device|disk quota exceeded/i;
+/** npm only warns of a file that it could not unpack. */
+const INCOMPLETE = /TAR_ENTRY_ERROR (?:ENOSPC|EDQUOT)/;
 
 export interface CommandPlace {
   readonly cwd: string;
@@ -18,7 +21,7 @@ export interface CommandPlace {
   readonly onLine: (line: string) => void;
 }
 
-/** @throws BatonError `invalid-argument` with the command and the end of its output */
+/** @throws BatonError `invalid-argument` with the command and the end of its output; `io` if a disk is full */
 export async function runCommand(
   command: readonly string[],
   { cwd, env, shown = commandText(command), hint, onOutput, onLine }: CommandPlace,
@@ -42,8 +45,10 @@ export async function runCommand(
   // A process that it left running would hold the pipes open.
   child.once('exit', kill);
   let output = '';
+  let isIncomplete = false;
   const show = (text: string): void => {
     output = (output + text).slice(-KEPT_CHARS);
+    isIncomplete ||= INCOMPLETE.test(output);
     onLine(linesOf(output).at(-1) ?? '');
   };
   child.stdout.setEncoding('utf8').on('data', onOutput ?? show);
@@ -53,6 +58,8 @@ export async function runCommand(
   });
   for (const signal of SIGNALS) process.off(signal, onSignal);
   process.off('exit', kill);
+  if (isIncomplete || (end !== 0 && DISK_FULL.test(output)))
+    throw new BatonError('io', `${shown} ran out of disk space`, { fields: { isDiskFull: true } });
   if (end === 0) return;
   if (end instanceof Error)
     throw new BatonError('invalid-argument', `${shown}: cannot run ${program} (${end.code})`, {

@@ -1,0 +1,76 @@
+/** The build cache is bounded, and a full disk gives one error and leaves the cache usable. */
+import { spawnSync } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
+import { existsSync, mkdirSync, readdirSync, utimesSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { beforeEach, expect, it, vi } from 'vitest';
+import { OWN_PLATFORM } from '../../../src/os/machine.ts';
+import { trimCache } from '../../../src/packaging/builds/cache-space.ts';
+import { CacheEntry } from '../../../src/packaging/builds/cache.ts';
+import { packagePath } from '../../../src/packaging/package-path.ts';
+import { folder, project } from './served.ts';
+
+const MIB = 1_048_576;
+const endedPid = spawnSync('true').pid;
+let cache = '';
+
+beforeEach(() => {
+  cache = folder();
+  vi.stubEnv('BATON_BUILD_CACHE', cache);
+  return () => vi.unstubAllEnvs();
+});
+
+/** An entry of 1 MiB. */
+function addEntry(name: string, ageDays: number, pid = endedPid): void {
+  const path = join(cache, `${name}-0123456789abcdef`);
+  for (const inner of ['.git', 'users']) mkdirSync(join(path, inner), { recursive: true });
+  writeFileSync(join(path, 'users', String(pid)), '');
+  writeFileSync(join(path, 'content'), randomBytes(MIB));
+  const seconds = Date.now() / 1_000 - ageDays * 86_400;
+  utimesSync(join(path, '.git'), seconds, seconds);
+}
+
+const names = (): readonly string[] => readdirSync(cache).map((name) => name.replace(/-.*/, ''));
+
+function build(path: string, line: string): ReturnType<typeof packagePath> {
+  const workers = { platform: OWN_PLATFORM, node: '20.19.0', pythons: [] };
+  const surroundings = () => Promise.resolve({ workers, variables: {}, secrets: [] });
+  return packagePath({ path, origin: '', env: {}, command: [], onLine: () => {}, surroundings, build: line });
+}
+
+it('keeps the most recent entries that fit, those in use, and files that are no entries', () => {
+  for (const [days, name] of ['a', 'b', 'c'].entries()) addEntry(name, days);
+  addEntry('running', 30, process.pid);
+  writeFileSync(join(cache, 'notes'), '');
+  trimCache(cache, 2.5 * MIB);
+  expect(names()).toEqual(['a', 'b', 'notes', 'running']);
+});
+
+it('removes the entries that were not used for two weeks, in each build', async () => {
+  addEntry('old', 15);
+  addEntry('recent', 13);
+  await build(project({ 'index.html': '' }), 'true');
+  expect(names()).toEqual(['project', 'recent']);
+});
+
+it.each([
+  ['a command that fails', 'echo "cp: No space left on device"; exit 1'],
+  ['a warning of npm', 'echo "npm warn tar TAR_ENTRY_ERROR ENOSPC: no space left on device, write"'],
+])('reports a full disk, frees the cache, and builds again after %s', async (_, line) => {
+  addEntry('other', 1);
+  const path = project({ 'index.html': '' });
+  await expect(build(path, line)).rejects.toThrow(`ran out of disk space; the build cache ${cache} was`);
+  expect(names()).toEqual(['project']);
+  expect(existsSync(join(cache, readdirSync(cache)[0] ?? '', 'copy'))).toBe(false);
+  await expect(build(path, 'true')).resolves.toMatchObject({ isBuilt: true });
+});
+
+it('does not take a failed download for an installation', async () => {
+  const entry = new CacheEntry('node', '');
+  const download = async (): Promise<void> => {
+    entry.state = { installed: 'partly' };
+    throw Object.assign(new Error('write'), { code: 'ENOSPC' });
+  };
+  await expect(entry.exclusively(download)).rejects.toMatchObject({ code: 'io' });
+  expect(entry.state).toEqual({});
+});
