@@ -17,6 +17,10 @@ import type { SandboxLifecycle } from './sandbox-lifecycle.ts';
 
 const CHECK =
   'OPTIONS * HTTP/1.1\r\nHost: localhost\r\nUser-Agent: baton-check\r\nExpect: baton-check\r\nConnection: close\r\n\r\n';
+/** A TLS alert (RFC 8446, section 5.1), or the text with which Go's and nginx's servers reject plain HTTP. */
+// oxlint-disable-next-line no-control-regex
+const TLS_REFUSAL = /^\x15\x03|HTTP request (?:to an HTTPS server|was sent to HTTPS port)/;
+const HANDSHAKE_MS = 1_000;
 const INSPECT_EVERY_MS = 500;
 const RETRY_MS = 20;
 /** A trial waits this long after the program has read the check: it may load its application at the first request. */
@@ -41,8 +45,8 @@ export interface ListeningProgram {
   timeout?: { readonly beganMs: number; readonly limitMs: number };
 }
 
-/** `lost`: refused, or dropped unread. `queued`: not accepted before the timeout. */
-type Outcome = 'responded' | 'ignored' | 'closed' | 'lost' | 'queued';
+/** `lost`: refused, or dropped unread. `queued`: not accepted before the timeout. `tls`: rejected for lack of TLS. */
+type Outcome = 'responded' | 'tls' | 'ignored' | 'closed' | 'lost' | 'queued';
 
 interface Wait {
   readonly program: ListeningProgram;
@@ -55,7 +59,7 @@ interface Wait {
 
 /**
  * Also resolves when the sandbox ends.
- * @throws BatonError `trial-failed` at the timeout
+ * @throws BatonError `trial-failed` at the timeout, and in a trial if the program requires TLS
  */
 export async function untilResponding(
   program: ListeningProgram,
@@ -73,6 +77,11 @@ export async function untilResponding(
   const reports = onQueued && setInterval(report, REPORT_EVERY_MS);
   const wait = { program, host, port, clock, endMs, silenceMs: trial ? TRIAL_SILENCE_MS : 0 };
   const outcome = await repeatCheck(wait).finally(() => clearInterval(reports));
+  if (trial && (outcome === 'tls' || (outcome === 'closed' && (await acceptsTls(wait)))))
+    throw new BatonError(
+      'trial-failed',
+      'the function accepts only HTTPS on its port; make it serve plain HTTP, because data planes handle TLS',
+    );
   if (program.lifecycle.isEnding || (outcome !== 'lost' && outcome !== 'queued')) return;
   const problem = `the function opened its port, but did not respond to OPTIONS * within ${timeoutMs} ms`;
   const hint = 'if it needs longer, raise the function’s startTimeoutMs (--start-timeout)';
@@ -124,11 +133,25 @@ async function check({ program, host, port, clock, endMs, silenceMs }: Wait): Pr
   }
 }
 
+/** The TLS servers of Node and Python close a plain connection without a response. */
+async function acceptsTls({ host, port, clock }: Wait): Promise<boolean> {
+  const { connect } = await import('node:tls');
+  const socket = connect({ host: host.replace(/^\[|\]$/g, ''), port, rejectUnauthorized: false });
+  const handshake = new Promise<boolean>((resolve) => {
+    socket.once('secureConnect', () => resolve(true)).on('error', () => resolve(false));
+  });
+  const isAccepted = await within(clock, HANDSHAKE_MS, handshake);
+  socket.destroy();
+  return isAccepted === true;
+}
+
 /** Closing a socket with unread data resets the connection (RFC 9293, section 3.6.1). */
 function reactionOf(socket: Socket, clock: Clock): Promise<Outcome> {
   const beganMs = clock.now();
   return new Promise((resolve) => {
-    socket.on('data', () => resolve('responded'));
+    socket.on('data', (bytes: Buffer) =>
+      resolve(TLS_REFUSAL.test(bytes.toString('latin1')) ? 'tls' : 'responded'),
+    );
     socket.once('end', () => resolve('closed'));
     socket.on('error', ({ code }: NodeJS.ErrnoException) => {
       const isReset = code === 'ECONNRESET' || code === 'EPIPE';

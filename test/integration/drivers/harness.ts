@@ -76,6 +76,8 @@ export interface BenchOptions {
   readonly stemCells?: number;
   readonly ports: { readonly from: number; readonly to: number };
   readonly startTimeoutMs?: number;
+  /** Each start is a trial. */
+  readonly isTrial?: boolean;
   readonly host?: string;
   readonly listenHost?: string;
   /** Undefined: plain processes. */
@@ -120,7 +122,7 @@ export async function makeBench(options: BenchOptions): Promise<Bench> {
       writeFileSync(join(artifact, name), text);
     }
     const started = driver
-      .start({ ...startRequest(id, spec, artifact), secrets })
+      .start({ ...startRequest(id, spec, artifact), secrets, ...(options.isTrial && { trial: true }) })
       .then((answer) => ({ ...answer, id }));
     return { id, started };
   };

@@ -1,5 +1,6 @@
 /** When a sandbox counts as started, and how a program behind a shell stops. */
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import { newAuthority } from '../../../src/tls/authority.ts';
 import { freeRange } from '../../fixtures/free-range.ts';
 import {
   BEHIND_A_SHELL,
@@ -48,6 +49,28 @@ describe.concurrent('a program starts', () => {
     );
     expect((await callOnce((await bench.start(counting, RUN_NODE_PROGRAM)).address)).body).toBe('1');
   });
+});
+
+test('a trial fails if the program accepts only HTTPS, but not if it only closes the connection', async ({
+  onTestFinished,
+}) => {
+  const trials = await makeBench({
+    stemCells: 0,
+    ports: await freeRange(5),
+    startTimeoutMs: 30_000,
+    isTrial: true,
+  });
+  onTestFinished(() => trials.remove());
+  const replying = (text: string): Record<string, string> =>
+    serverOf(
+      'net',
+      `(socket) => socket.on('error', () => {}).once('data', () => socket.end(${JSON.stringify(text)}))`,
+    );
+  const ofNode = serverOf('https', JSON.stringify(await newAuthority('test')));
+  const likeGo = replying('HTTP/1.0 400 Bad Request\r\n\r\nClient sent an HTTP request to an HTTPS server.');
+  for (const files of [ofNode, likeGo])
+    await expect(trials.start(files, RUN_NODE_PROGRAM)).rejects.toThrow('accepts only HTTPS');
+  await expect(trials.start(replying(''), RUN_NODE_PROGRAM)).resolves.toHaveProperty('address');
 });
 
 describe.runIf(hasPython()).concurrent('a program that listens before it loads', () => {
