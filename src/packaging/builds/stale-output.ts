@@ -47,6 +47,25 @@ export function isOlderThanGoSources(directory: string, program: string): boolea
   return newest([file]).timeMs < newest(sources).timeMs;
 }
 
+/**
+ * For Maven, Gradle and Cargo, which keep sources in directories named src.
+ * @param manifest such as pom.xml. @param outputs absolute paths
+ * @returns the reason for a build; undefined if the output is up to date, or there are no sources to build it from
+ */
+export function staleCompiled(
+  directory: string,
+  manifest: string,
+  outputs: readonly string[],
+): string | undefined {
+  const sources = ownFiles(directory).files.filter((file) =>
+    /^(?!target\/|build\/)(?:.*\/)?src\/(?!test\/)/.test(relative(directory, file)),
+  );
+  const built = newest(outputs);
+  const changed = newest([...sources, ...new Set(sources.map(dirname)), join(directory, manifest)]);
+  if (sources.length === 0 || built.timeMs >= changed.timeMs) return undefined;
+  return `${relative(directory, built.path)} is older than ${relative(directory, changed.path)}`;
+}
+
 interface PackageFiles {
   /** Groups of files. A build need not rewrite all files of a group. */
   readonly outputs: readonly (readonly string[])[];

@@ -1,7 +1,8 @@
 /** Languages for which baton installs nothing, each with the flags or the Dockerfile that deploy its projects. */
 import { readFileSync } from 'node:fs';
 import { dirname, extname, join } from 'node:path';
-import { commandStep, NO_STEPS, type Steps } from '../builds/step.ts';
+import { staleCompiled } from '../builds/stale-output.ts';
+import { commandStep, NO_STEPS, withReason, type Steps } from '../builds/step.ts';
 import { entriesOf } from '../files/own-files.ts';
 import type { Project } from './project.ts';
 
@@ -103,18 +104,24 @@ export function otherLanguageHint(project: Project): string | undefined {
   return languagesOf(project)[0]?.hint(project);
 }
 
-/** The project's own build, if the start command needs its output and that is missing. */
+/** The project's own build, if the start command needs its output and that is missing or older than the sources. */
 export function otherLanguageSteps(project: Project, line: string): Steps | undefined {
-  const { build, started } = languagesOf(project).find(({ started }) => started.test(line)) ?? {};
-  const [output] = started?.exec(line) ?? [];
-  if (build === undefined || output === undefined) return undefined;
-  if (!project.mayBuild || (hasOutput(project, output) && !project.isBuildAsked)) return undefined;
-  return { ...NO_STEPS, build: [commandStep(build(project))] };
+  const language = languagesOf(project).find(({ started }) => started.test(line));
+  const [output] = language?.started.exec(line) ?? [];
+  if (language?.build === undefined || output === undefined || !project.mayBuild) return undefined;
+  const steps = { ...NO_STEPS, build: [commandStep(language.build(project))] };
+  const outputs = filesMatching(project, output);
+  if (outputs.length === 0 || project.isBuildAsked) return steps;
+  const reason = staleCompiled(project.directory, language.file, outputs);
+  return reason === undefined ? undefined : withReason(reason, steps);
 }
 
-function hasOutput(project: Project, path: string): boolean {
-  if (!path.includes('*')) return project.has(path);
-  return entriesOf(join(project.directory, dirname(path))).some(({ name }) => name.endsWith(extname(path)));
+function filesMatching(project: Project, path: string): readonly string[] {
+  if (!path.includes('*')) return project.has(path) ? [join(project.directory, path)] : [];
+  const directory = join(project.directory, dirname(path));
+  return entriesOf(directory)
+    .filter(({ name }) => name.endsWith(extname(path)))
+    .map(({ name }) => join(directory, name));
 }
 
 /** The manifest whose packages the start command needs, although nothing installs them. */

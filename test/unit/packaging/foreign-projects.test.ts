@@ -1,4 +1,5 @@
 /** Projects of other platforms and languages run, or get the flags, the command or the Dockerfile that they need. */
+import { utimesSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { OWN_PLATFORM } from '../../../src/os/machine.ts';
@@ -13,7 +14,7 @@ const errorText = (error: unknown): string => `${String(error)}; ${(error as { h
 
 /** The plan, or the error with its hint. The directory is written as `app`. */
 async function planned(files: Files, request: Partial<PathRequest> = {}): Promise<string> {
-  const path = project(files);
+  const path = request.path ?? project(files);
   const workers = { platform: OWN_PLATFORM, node: '20.19.0', pythons: ['3.11'] };
   const surroundings = () => Promise.resolve({ workers, variables: {}, secrets: [] });
   const plan = planOf({ path, origin: '', env: {}, command: [], onLine: () => {}, surroundings, ...request });
@@ -137,4 +138,17 @@ it.each<[Files, string]>([
   ],
 ])('the plan of %j has %s', async (files, text) => {
   expect(await planned(files)).toContain(text);
+});
+
+it.each([
+  ['pom.xml', 'target/a.jar', 'java -jar target/*.jar', 'src/main/A.java'],
+  ['build.gradle', 'build/libs/a.jar', 'java -jar build/libs/a.jar', 'core/src/main/A.kt'],
+  ['Cargo.toml', 'target/release/a', 'target/release/a', 'src/main.rs'],
+])('with %s, %s is built again after a source has changed', async (manifest, output, line, source) => {
+  const path = project({ [manifest]: '', Procfile: `web: ${line}`, [source]: '', [output]: '' });
+  const inSeconds = (seconds: number): number => Date.now() / 1_000 + seconds;
+  utimesSync(join(path, output), inSeconds(10), inSeconds(10));
+  expect(await planned({}, { path })).toContain('needs no installation and no build');
+  utimesSync(join(path, source), inSeconds(20), inSeconds(20));
+  expect(await planned({}, { path })).toContain(`${output} is older than ${source}`);
 });
