@@ -33,13 +33,14 @@ const ON_DEMAND = ['adapters/acme/acme', 'adapters/otel/exporters', 'tls/authori
 /** Directories that packages read at run time. */
 const PACKAGE_FILES = ['@grpc/reflection/build/proto', 'grpc-health-check/proto'];
 
-/** Packaging uses the last two. Workers give the others to Python functions that are cloned or paused. */
+/** Packaging uses the last three. Workers give the others to Python functions that are cloned or paused. */
 export const PYTHON_MODULES: readonly string[] = [
   'src/runtime/sitecustomize.py',
   'src/runtime/baton_clones.py',
   'src/runtime/baton_hooks.py',
   'src/runtime/baton_randomness.py',
   'src/runtime/formats/lambda.py',
+  'src/runtime/formats/wsgi_server.py',
   'src/packaging/python/probe.py',
 ];
 

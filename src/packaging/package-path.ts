@@ -20,6 +20,7 @@ import { uninstalledManifest } from './kinds/other-languages.ts';
 import { resultOf } from './kinds/outputs.ts';
 import { Project, surroundingsIfUniform, type ProjectRequest } from './kinds/project.ts';
 import { isNotable, unusedBy, unusedLines, type Unused } from './kinds/unused.ts';
+import { projectWarnings } from './kinds/warnings.ts';
 import { fileStart, packageFunction, type PackageOptions } from './package-function.ts';
 import { packagedCode, type Packaged } from './packaged.ts';
 import { sourcesOf } from './artifact/plan.ts';
@@ -112,6 +113,7 @@ async function packageProject(original: Project, request: PathRequest): Promise<
   }
   const processes = plan.uses?.includes('process web') ? processWarnings(unusedBy(project, plan)) : [];
   const notices = [...processes, ...planned.notices, ...packaged.notices];
+  if (!isInPlace) notices.push(...projectWarnings(project, plan, packaged.kind));
   return { ...packaged, notices, passedWish: planned.passedWish };
 }
 

@@ -20,7 +20,8 @@ import {
 } from './python-requirements.ts';
 import { NO_STEPS, withReason, type PythonTarget, type Step, type Steps } from './step.ts';
 
-const HINT = 'fix the cause in its output below; if the workers have these packages, add --no-build';
+const HINT =
+  'fix the cause in its output below; if an old package does not compile, name an older Python in .python-version; if the workers have these packages, add --no-build';
 const COMMANDS = { uv: 'uv sync', poetry: 'poetry install', pipenv: 'pipenv sync' };
 /** Packages in one note. */
 const NAMED = 5;

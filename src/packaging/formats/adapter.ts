@@ -34,9 +34,9 @@ export async function adapterEntries(
 }
 
 /** The second path is for code that runs from its sources. */
-export function pythonAdapter(): string {
-  const prebuilt = at('../../../processes/lambda.py');
-  return existsSync(prebuilt) ? prebuilt : at('../../runtime/formats/lambda.py');
+export function pythonAdapter(name: 'lambda.py' | 'wsgi_server.py'): string {
+  const prebuilt = at(`../../../processes/${name}`);
+  return existsSync(prebuilt) ? prebuilt : at(`../../runtime/formats/${name}`);
 }
 
 /** Code that runs from its sources has no prebuilt file. */

@@ -9,7 +9,8 @@ import { arrayBuffers } from '../bundler/assets.ts';
 import { planModule } from '../bundler/package-module.ts';
 import { planProgram } from '../programs/package-program.ts';
 import type { Code, Plan } from '../artifact/plan.ts';
-import { invalidPath, statOf } from '../files/source.ts';
+import { invalidPath, shellWord, statOf } from '../files/source.ts';
+import { WSGI_SERVER } from '../python/python.ts';
 import { adapterEntries, pythonAdapter } from './adapter.ts';
 import { samEventOf, serverlessFunctionsIn } from './foreign-files.ts';
 import { adapterEntry, PYTHON_ADAPTER, type FormatKeys } from './keys.ts';
@@ -46,15 +47,24 @@ export async function planStart(
       `assets: ${shown} is a program, which listens by itself`,
       'serve the files from the program, or deploy their directory as a second function with a route',
     );
+  if (start.command.some((word) => word.includes(` ${WSGI_SERVER} `)))
+    return planWithWsgiServer(shown, code, start.command, isInPlace);
   if (start.lambda === undefined) return planProgram(shown, code, start.command, isInPlace);
   const { config, variables, notices } = lambdaOf(shown, start.lambda, options);
-  const script = isInPlace ? pythonAdapter() : PYTHON_ADAPTER;
+  const script = isInPlace ? pythonAdapter('lambda.py') : PYTHON_ADAPTER;
   const command = [...start.command, script, config.handler, config.event, `${limits.lambdaBodyBytes}`];
   if (variables !== undefined) command.push(JSON.stringify(variables));
-  const generated = { [PYTHON_ADAPTER]: readFileSync(pythonAdapter(), 'utf8') };
+  const generated = { [PYTHON_ADAPTER]: readFileSync(pythonAdapter('lambda.py'), 'utf8') };
   const plan = planProgram(shown, { ...code, generated }, command, isInPlace);
   const implied = { isLambda: true, variables, needsRegion: needsRegion(plan) };
   return { ...plan, notices: [...notices, ...plan.notices], implied };
+}
+
+function planWithWsgiServer(shown: string, code: Code, command: readonly string[], isInPlace: boolean): Plan {
+  const file = pythonAdapter('wsgi_server.py');
+  const inPlace = command.map((word) => word.replace(WSGI_SERVER, () => shellWord(file)));
+  const generated = { [WSGI_SERVER]: readFileSync(file, 'utf8') };
+  return planProgram(shown, { ...code, generated }, isInPlace ? inPlace : command, isInPlace);
 }
 
 async function planAdapted(

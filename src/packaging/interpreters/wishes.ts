@@ -3,7 +3,7 @@ import { dirname, join, relative } from 'node:path';
 import semver from 'semver';
 import { parse } from 'smol-toml';
 import { readSourceText } from '../../config/text.ts';
-import { isMap } from '../../lib/objects.ts';
+import { valueAt } from '../builds/python-requirements.ts';
 import { ancestorsOf, contains } from '../files/left-out.ts';
 import { projectRoot, workspaceOf } from '../files/project-root.ts';
 import { invalidPath, statOf } from '../files/source.ts';
@@ -198,8 +198,4 @@ function tomlOf(file: string): unknown {
 
 function textOf(file: string): string {
   return statOf(file)?.isFile() === true ? readSourceText(file) : '';
-}
-
-function valueAt(value: unknown, ...keys: readonly string[]): unknown {
-  return keys.reduce((outer, key) => (isMap(outer) ? outer[key] : undefined), value);
 }

@@ -29,7 +29,9 @@ interface Layout extends Pick<NodeBuild, 'env'> {
 }
 
 const NITRO: Layout = {
-  ...{ output: '.output/', start: 'node server/index.mjs', finished: '.output/server/index.mjs' },
+  output: '.output/',
+  start: 'node server/index.mjs',
+  finished: '.output/server/index.mjs',
   env: { NITRO_PRESET: 'node-server' },
   hint: "if its configuration names a preset, replace it by nitro: { preset: 'node-server' }",
   server: (built) =>
@@ -41,12 +43,10 @@ const NITRO: Layout = {
 /** By Vercel's name for the framework. */
 const LAYOUTS: Readonly<Record<string, Layout>> = {
   nextjs: {
-    ...{
-      output: '.next/standalone/',
-      start: 'node server.js',
-      finished: '.next/BUILD_ID',
-      caches: ['.next'],
-    },
+    output: '.next/standalone/',
+    start: 'node server.js',
+    finished: '.next/BUILD_ID',
+    caches: ['.next'],
     // The default of `output` in next.config.js.
     env: { NEXT_PRIVATE_STANDALONE: 'true' },
     server: nextServer,
@@ -55,7 +55,9 @@ const LAYOUTS: Readonly<Record<string, Layout>> = {
   nitro: NITRO,
   'solidstart-1': NITRO,
   'sveltekit-1': {
-    ...{ output: 'build/, with the dependencies', start: 'node build', finished: 'build/index.js' },
+    output: 'build/, with the dependencies',
+    start: 'node build',
+    finished: 'build/index.js',
     // adapter-auto then uses adapter-node.
     env: { GCP_BUILDPACKS: 'true' },
     foreign: /^@sveltejs\/adapter-(?!auto|node|static)/,
@@ -68,7 +70,9 @@ const LAYOUTS: Readonly<Record<string, Layout>> = {
     },
   },
   astro: {
-    ...{ output: 'dist/', start: 'its server, or static files', finished: 'dist/server/entry.mjs' },
+    output: 'dist/',
+    start: 'its server, or static files',
+    finished: 'dist/server/entry.mjs',
     foreign: /^@astrojs\/(?:vercel|netlify|cloudflare)$/,
     hint: "pages that are rendered on demand need Node's adapter: run npm install @astrojs/node, and write import node from '@astrojs/node' and adapter: node({ mode: 'standalone' }) in astro.config.mjs",
     server: (built) =>

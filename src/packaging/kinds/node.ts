@@ -4,8 +4,12 @@ import { dirname, extname, join, relative } from 'node:path';
 import { stepsForLine, stepsIfUnprepared } from '../builds/needed-steps.ts';
 import { hasNodePackages, nodeSteps } from '../builds/node-steps.ts';
 import { hasSteps, NO_STEPS, type Steps } from '../builds/step.ts';
+import { listed } from '../files/file-choice.ts';
+import { ownFiles } from '../files/own-files.ts';
+import { workspaceOf } from '../files/project-root.ts';
+import { shellWord } from '../files/source.ts';
 import { moduleHandler } from '../formats/lambda-handler.ts';
-import { findPackage } from '../node/installed-packages.ts';
+import { findPackage, manifestOf } from '../node/installed-packages.ts';
 import { LISTEN_ON_PORT, selfListening } from '../node/listening-module.ts';
 import { ModuleSyntax } from '../node/module-syntax.ts';
 import { fileCommand, isModuleFile, isRunnable, procfileLine } from '../programs/start-command.ts';
@@ -104,13 +108,27 @@ export const unbuiltPackage: Row = {
     project.mayBuild && project.script('build') !== undefined
       ? { kind: undefined, reason: 'package.json has a build script' }
       : undefined,
-  plan: async (project) => ({
-    name: 'Node package',
-    steps: await nodeSteps(project),
-    output: { type: 'built-package' },
-    start: 'detected after the build',
-  }),
+  async plan(project) {
+    const steps = await nodeSteps(project);
+    const notes = [...(steps.notes ?? []), workspaceHint(project) ?? []].flat();
+    return {
+      name: 'Node package',
+      steps: { ...steps, notes },
+      output: { type: 'built-package' },
+      start: 'detected after the build',
+    };
+  },
 };
+
+/** @returns undefined unless the project is the root of a workspace whose members have start scripts */
+export function workspaceHint({ directory, shown }: Project): string | undefined {
+  const members = ownFiles(directory)
+    .directories.filter((at) => workspaceOf(at) === directory && manifestOf(at).scripts?.['start'])
+    .map((at) => shellWord(join(shown, relative(directory, at))))
+    .sort();
+  if (members.length === 0) return undefined;
+  return `this is the root of a workspace, so give the directory of one application: ${listed(members)}`;
+}
 
 function moduleRecipe(file: string, steps: Steps): Recipe {
   return {

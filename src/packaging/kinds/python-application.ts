@@ -11,12 +11,12 @@ export const pythonApplication: Row<Finding & { readonly entry: PythonEntry }> =
   async detect(project) {
     const isAsked = project.request.kind === 'python';
     if (!isAsked && (await firstModuleOf(project)) !== undefined) return undefined;
-    const { entry, isExamined } = project.python;
+    const { entry, bare, isExamined } = project.python;
     if (entry === undefined) return undefined;
     // A script without any sign of a server is a tool, if the project says how it starts.
     if (!isAsked && entry.type === 'script' && isExamined && startLineOf(project) !== undefined)
       return undefined;
-    return { kind: 'python', reason: `${entry.file} has the application`, entry };
+    return { kind: 'python', reason: `${entry.file} has the application`, entry: bare ?? entry };
   },
   async plan(project, { entry }) {
     // As it would run with gunicorn, which a build installs.
@@ -29,5 +29,14 @@ export const pythonApplication: Row<Finding & { readonly entry: PythonEntry }> =
       output: { type: 'python', isDjango },
       start: `python ${line}`,
     };
+  },
+};
+
+/** A plain WSGI or ASGI function in a file such as wsgi.py. Every other kind comes first. */
+export const bareApplication: typeof pythonApplication = {
+  ...pythonApplication,
+  detect({ python: { bare }, request }) {
+    if (bare === undefined || typeof request.build === 'string') return undefined;
+    return { kind: 'python', reason: `${bare.file} has the application`, entry: bare };
   },
 };

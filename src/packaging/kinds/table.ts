@@ -14,10 +14,17 @@ import { functionsFramework } from './functions-framework.ts';
 import type { Finding, ProjectPlan, Row } from './kind.ts';
 import { namedLambda, pythonLambda } from './lambda.ts';
 import { KINDS } from './names.ts';
-import { firstModule, listeningServer, serverModule, startScript, unbuiltPackage } from './node.ts';
+import {
+  firstModule,
+  listeningServer,
+  serverModule,
+  startScript,
+  unbuiltPackage,
+  workspaceHint,
+} from './node.ts';
 import { otherLanguageHint } from './other-languages.ts';
 import type { Project } from './project.ts';
-import { pythonApplication } from './python-application.ts';
+import { bareApplication, pythonApplication } from './python-application.ts';
 import { bundledSite, pageWithScript, staticSite } from './site.ts';
 import { cloudflareWorker } from './worker.ts';
 
@@ -99,7 +106,7 @@ async function choose(project: Project): Promise<Choice | undefined> {
   if (openFaas !== undefined) throw openFaas;
   const rows = DETECTED.filter(({ kinds }) => kind === undefined || kinds.includes(kind));
   const choice = await firstOf(rows, project);
-  if (choice === undefined) return firstOf([...FOREIGN, customBuild], project);
+  if (choice === undefined) return firstOf([...FOREIGN, bareApplication, customBuild], project);
   return (await needsFramework(project, choice.found)) ? firstOf(FOREIGN, project) : choice;
 }
 
@@ -141,6 +148,7 @@ function nothingToRun(project: Project): Error {
   return invalidPath(
     `${shown}: nothing to run in this directory`,
     hints.find(([file]) => project.has(file))?.[1] ??
+      workspaceHint(project) ??
       otherLanguageHint(project) ??
       'add an index.ts, index.js or main.py, a "start" script, a Procfile or a Dockerfile, or give the start command after "--"',
   );

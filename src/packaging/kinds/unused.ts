@@ -5,6 +5,7 @@ import { readSourceText } from '../../config/text.ts';
 import { isMap } from '../../lib/objects.ts';
 import { commandsOf, serverlessFunctionsIn } from '../formats/foreign-files.ts';
 import { platformFunctions } from '../formats/platform-functions.ts';
+import { pythonWish } from '../interpreters/wishes.ts';
 import { procfileProcesses } from '../programs/start-command.ts';
 import type { ProjectPlan } from './kind.ts';
 import { uninstalledManifest } from './other-languages.ts';
@@ -175,8 +176,10 @@ function tomlOf({ directory }: Project, file: string): unknown {
 }
 
 function platformFiles(project: Project, plan: ProjectPlan): readonly Unused[] {
+  // The version of Python may come from runtime.txt.
+  const versionFile = project.mayBuild ? pythonWish(project.directory)?.file : undefined;
   return Object.entries(PLATFORM_FILES)
-    .filter(([name]) => project.has(name))
+    .filter(([name]) => project.has(name) && name !== versionFile)
     .map(([name, kind]) => {
       const isAlternative = kind !== undefined && kind !== plan.kind;
       const hint = isAlternative ? `--kind ${kind} uses it` : serverlessHint(project, plan, name);

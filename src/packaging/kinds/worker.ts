@@ -122,7 +122,8 @@ export function workerStart(built: Project, name: string): Start {
   const schedules = [...new Set(triggers?.crons)].map(triggerOf);
   const ignored = NOT_APPLIED.filter((key) => Object.keys(Object(config[key]) as object).length > 0);
   const worker = {
-    ...{ file, schedules },
+    file,
+    schedules,
     config: {
       ...(Object.keys(vars).length > 0 && { variables: vars }),
       ...(schedules.length > 0 && { needsScheduled: true }),

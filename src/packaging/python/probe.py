@@ -18,6 +18,8 @@ INTERFACES = {
 }
 OBJECTS = {"app", "application", "api", "server"}
 FACTORIES = {"create_app", "make_app"}
+CALLABLES = {"app", "application"}
+SIGNATURES = {(ast.FunctionDef, 2): "wsgi", (ast.AsyncFunctionDef, 3): "asgi"}
 HANDLERS = ["lambda_handler", "handler"]
 SERVER_CALLS = {"serve_forever", "serve", "listen", "make_server", "start_server", "run_app", "run_simple"}
 IMPORT_ERRORS = {"ImportError", "ModuleNotFoundError"}
@@ -75,10 +77,31 @@ def application(tree: ast.Module) -> dict[str, object] | None:
     return None
 
 
-def reads_port(nodes: list[ast.AST]) -> bool:
+def bare_application(tree: ast.Module, nodes: list[ast.AST]) -> dict[str, object] | None:
+    """A function with the parameters of WSGI or ASGI, unless the module may pass it to a server of its own."""
+    aliases = [value for name, value in assignments(tree) if name in CALLABLES]
+    aliased = {id(node) for value in aliases for node in ast.walk(value)}
+    loaded = [node for node in nodes if isinstance(node, ast.Name) and isinstance(node.ctx, ast.Load)]
+    used = {node.id for node in loaded if id(node) not in aliased}
+    if used & CALLABLES or any(re.search(r"\w:app(lication)?\b", text) for text in texts_of(nodes)):
+        return None
+    exported = [name for name, _value in assignments(tree) if name in CALLABLES]
+    for node in tree.body:
+        if not isinstance(node, (ast.FunctionDef, ast.AsyncFunctionDef)) or node.decorator_list:
+            continue
+        interface = SIGNATURES.get((type(node), len(node.args.posonlyargs + node.args.args)))
+        if interface and node.name in CALLABLES:
+            return {"name": exported[-1] if exported else node.name, "interface": interface}
+    return None
+
+
+def texts_of(nodes: list[ast.AST]) -> list[str]:
     docstrings = {id(node.value) for node in nodes if isinstance(node, ast.Expr)}
-    texts = [str(node.value) for node in nodes if isinstance(node, ast.Constant) and id(node) not in docstrings]
-    return any(re.search(r"\bPORT\b", text) for text in texts + [name_of(node) for node in nodes])
+    return [str(node.value) for node in nodes if isinstance(node, ast.Constant) and id(node) not in docstrings]
+
+
+def reads_port(nodes: list[ast.AST]) -> bool:
+    return any(re.search(r"\bPORT\b", text) for text in texts_of(nodes) + [name_of(node) for node in nodes])
 
 
 def starts_server(call: ast.Call) -> bool:
@@ -139,6 +162,7 @@ def examine(tree: ast.Module, nodes: list[ast.AST], own: list[str]) -> dict[str,
         "functions": [node.name for node in tree.body if isinstance(node, ast.FunctionDef)],
         "interface": next((one for one in ("asgi", "wsgi") if one in interfaces), None),
         "application": application(tree),
+        "bareApplication": bare_application(tree, nodes),
         "handler": lambda_handler(tree, calls),
         "readsPort": reads_port(nodes),
         "startsServer": any(map(starts_server, calls)),

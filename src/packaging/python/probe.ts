@@ -30,6 +30,8 @@ export interface PythonModule {
     readonly maker: string;
     readonly interface: Interface | null;
   } | null;
+  /** A function such as `app(environ, start_response)`, which the module passes to no server. */
+  readonly bareApplication: { readonly name: string; readonly interface: Interface } | null;
   /** The name of its Lambda handler. */
   readonly handler: string | null;
   readonly readsPort: boolean;

@@ -3,6 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { readSourceText } from '../../config/text.ts';
+import { ADAPTER_DIRECTORY } from '../../lib/formats.ts';
 import { namesOf, requirementsOf } from '../builds/python-requirements.ts';
 import { GUNICORN } from './gunicorn.ts';
 import { ancestorsOf } from '../files/left-out.ts';
@@ -18,6 +19,9 @@ for name in sys.argv[1:]:
 const UNEXAMINED =
   'warning: python3 is not installed here, so the code was not examined; if it needs gunicorn or uvicorn, install Python or give the command after "--"';
 
+/** The name of src/runtime/formats/wsgi_server.py in an artifact. */
+export const WSGI_SERVER: string = `${ADAPTER_DIRECTORY}/wsgi.py`;
+
 export interface PythonStart {
   readonly command: readonly string[];
   readonly notices: readonly string[];
@@ -29,9 +33,10 @@ export interface PythonStart {
  */
 export function pythonStart(
   directory: string,
-  { entry, isExamined }: PythonSources,
+  { bare, entry: found, isExamined }: PythonSources,
   only?: string,
 ): PythonStart | undefined {
+  const entry = bare ?? found;
   if (entry === undefined) return undefined;
   const environment = only === undefined ? pythonEnvironment(directory) : undefined;
   const python = environment === undefined ? 'python3' : `${environment}/bin/python`;
@@ -92,6 +97,7 @@ export function pythonRun(
   }
   if (isInstalled('gunicorn'))
     return { server: 'gunicorn', line: `${GUNICORN} '${object}${entry.isFactory ? '()' : ''}'`, needs: [] };
+  if (entry.isBare === true) return { line: `${WSGI_SERVER} ${object}`, needs: [] };
   if (isDirectory && existsSync(join(directory, 'manage.py'))) return development;
   return { line: `-m flask --app ${object} run --host "$HOST" --port "$PORT"`, needs: ['flask'] };
 }

@@ -18,6 +18,8 @@ export interface Application {
   readonly module: string;
   readonly name: string;
   readonly isFactory: boolean;
+  /** It is a plain function, without a framework. */
+  readonly isBare?: boolean;
 }
 
 export type PythonEntry =
@@ -28,6 +30,8 @@ export type PythonEntry =
 
 export interface PythonSources {
   readonly entry: PythonEntry | undefined;
+  /** A plain WSGI or ASGI function. It is started only if the directory has no other server. */
+  readonly bare: Application | undefined;
   /** FILE.FUNCTION. An application that also has a server, such as FastAPI with Mangum, has none. */
   readonly handler: { readonly file: string; readonly name: string } | undefined;
   /** The same, whatever else the directory has. */
@@ -60,7 +64,9 @@ export function pythonSources(directory: string, only?: string): PythonSources {
     ) ??
     as('script', scripts[0]);
   const isServed = entry !== undefined && entry.type !== 'script';
-  return { entry, handler: isServed ? undefined : anyHandler, anyHandler, isExamined: modules.isExamined };
+  const bare = isServed ? undefined : bareApplicationOf(modules, present(USUAL), entry?.file);
+  const handler = isServed ? undefined : anyHandler;
+  return { entry, bare, handler, anyHandler, isExamined: modules.isExamined };
 }
 
 /** Also those of a package, as in `app/main.py`, `flaskr/__init__.py` or, once it is installed, `src/shop/main.py`. */
@@ -104,6 +110,21 @@ function applicationIn(modules: PythonModules, file: string): Application | unde
     .replace(/(?:\/__init__)?\.py$/, '')
     .replaceAll('/', '.');
   return { type, file, module, name, isFactory };
+}
+
+/** @param script it would run otherwise. If it has a main block, or another file has the function, it may start a server in an unknown way */
+function bareApplicationOf(
+  modules: PythonModules,
+  files: readonly string[],
+  script: string | undefined,
+): Application | undefined {
+  if (script !== undefined && modules.get(script)?.hasMainBlock === true) return undefined;
+  for (const file of script === undefined ? files : [script]) {
+    const { name, interface: type } = modules.get(file)?.bareApplication ?? {};
+    if (name !== undefined && type !== undefined)
+      return { type, file, module: basename(file, '.py'), name, isFactory: false, isBare: true };
+  }
+  return undefined;
 }
 
 /** Of a file that could not be examined, only AWS's default is found. */

@@ -834,6 +834,45 @@ workspace-member:
       - "  build    npm run build, in ../greeting"
       - "  output   index.js, bundled with its imports"
       - "  start    the handler or server in it"
+server-with-migrations:
+  "0.3":
+    runs: program sh -c PATH="$PWD/node_modules/.bin:$PWD/.venv/bin:$PATH"; export PATH; exec node run.js
+    files:
+      - package.json
+      - run.js
+  "0.4":
+    plan:
+      - "Node application: package.json has a start script; it needs no installation and no build"
+      - "  output   the directory"
+      - "  start    node run.js"
+    runs: program sh -c PATH="$PWD/node_modules/.bin:$PWD/.venv/bin:$PATH"; export PATH; exec node run.js
+    files:
+      - package.json
+      - run.js
+    notices: []
+workspace-root:
+  "0.3":
+    refused: 'app: nothing to run in this directory (add an index.ts, index.js or main.py, a "main" in package.json, or give the start command after "--")'
+  "0.4":
+    refused: 'app: nothing to run in this directory (add an index.ts, index.js or main.py, a "start" script, a Procfile or a Dockerfile, or give the start command after "--")'
+workspace-root-whose-build-leaves-pages:
+  "0.3":
+    refused: 'app: nothing to run in this directory (add an index.ts, index.js or main.py, a "main" in package.json, or give the start command after "--")'
+  "0.4":
+    plan:
+      - "Node package: package.json has a build script; there is no lock file"
+      - "  for      PLATFORM"
+      - "  install  npm install --no-audit --no-fund --include=dev"
+      - "  build    npm run build"
+      - "  output   the directory"
+      - "  start    detected after the build"
+    runs: javascript .baton-adapter/main.mjs
+    files:
+      - .baton-adapter/formats.cjs
+      - .baton-adapter/main.mjs
+      - .baton-adapter/site/index.html
+    notices:
+      - static site of 1 file; open it by its host name, where links that start with / work
 worker:
   "0.3":
     refused: 'app: nothing to run in this directory (add an index.ts, index.js or main.py, a "main" in package.json, or give the start command after "--")'
@@ -1399,6 +1438,131 @@ fastapi-in-newer-syntax:
       - "  install  uv pip install uvicorn"
       - "  output   the directory"
       - '  start    python -m uvicorn --host "$HOST" --port "$PORT" main:app'
+wsgi-function:
+  "0.3":
+    runs: program python3 app.py
+    files:
+      - app.py
+  "0.4":
+    plan:
+      - "Python application: app.py has the application; it needs no installation and no build"
+      - "  output   the directory"
+      - "  start    python3 app.py"
+    runs: program python3 app.py
+    files:
+      - app.py
+    notices: []
+wsgi-function-with-requirements:
+  "0.3":
+    runs: program sh -c exec python3 -m flask --app wsgi:application run --host "$HOST" --port "$PORT"
+    files:
+      - requirements.txt
+      - runtime.txt
+      - wsgi.py
+  "0.4":
+    plan:
+      - "Python application: wsgi.py has the application"
+      - "  for      PLATFORM"
+      - "  install  uv pip install -r requirements.txt, for Python 3.11"
+      - "  install  uv pip install gunicorn"
+      - "  output   the directory"
+      - "  start    python -m gunicorn --timeout 0 --bind \"$HOST:$PORT\" 'wsgi:application'"
+asgi-function:
+  "0.3":
+    runs: program python3 main.py
+    files:
+      - main.py
+      - requirements.txt
+  "0.4":
+    plan:
+      - "Python application: main.py has the application; it needs no installation and no build"
+      - "  output   the directory"
+      - "  start    python3 main.py"
+    runs: program python3 main.py
+    files:
+      - main.py
+      - requirements.txt
+    notices:
+      - "uvicorn not installed; add --build, or run: python3 -m venv .venv && .venv/bin/pip install -r requirements.txt"
+wsgi-function-given-to-an-unknown-server:
+  "0.3":
+    runs: program python3 main.py
+    files:
+      - main.py
+  "0.4":
+    plan:
+      - "Python application: main.py has the application; it needs no installation and no build"
+      - "  output   the directory"
+      - "  start    python3 main.py"
+    runs: program python3 main.py
+    files:
+      - main.py
+    notices: []
+wsgi-function-named-in-a-command:
+  "0.3":
+    runs: program python3 main.py
+    files:
+      - main.py
+  "0.4":
+    plan:
+      - "Python application: main.py has the application; it needs no installation and no build"
+      - "  output   the directory"
+      - "  start    python3 main.py"
+    runs: program python3 main.py
+    files:
+      - main.py
+    notices: []
+wsgi-function-beside-a-page:
+  "0.3":
+    refused: 'app: nothing to run in this directory (add an index.ts, index.js or main.py, a "main" in package.json, or give the start command after "--")'
+  "0.4":
+    plan:
+      - "static site: it has index.html; it needs no installation and no build"
+      - "  output   ./"
+      - "  start    baton’s server for static files"
+    runs: javascript .baton-adapter/main.mjs
+    files:
+      - .baton-adapter/formats.cjs
+      - .baton-adapter/main.mjs
+      - .baton-adapter/site/index.html
+      - .baton-adapter/site/server.py
+    notices:
+      - static site of 2 files; open it by its host name, where links that start with / work
+wsgi-function-beside-a-start-script:
+  "0.3":
+    runs: program sh -c PATH="$PWD/node_modules/.bin:$PWD/.venv/bin:$PATH"; export PATH; exec node run.js
+    files:
+      - package.json
+      - run.js
+      - wsgi.py
+  "0.4":
+    plan:
+      - "Node application: package.json has a start script; it needs no installation and no build"
+      - "  output   the directory"
+      - "  start    node run.js"
+    runs: program sh -c PATH="$PWD/node_modules/.bin:$PWD/.venv/bin:$PATH"; export PATH; exec node run.js
+    files:
+      - package.json
+      - run.js
+      - wsgi.py
+    notices: []
+flask-with-migrations:
+  "0.3":
+    runs: program sh -c exec python3 -m flask --app app:app run --host "$HOST" --port "$PORT"
+    files:
+      - alembic.ini
+      - app.py
+  "0.4":
+    plan:
+      - "Python application: app.py has the application; it needs no installation and no build"
+      - "  output   the directory"
+      - '  start    exec python3 -m flask --app app:app run --host "$HOST" --port "$PORT"'
+    runs: program sh -c exec python3 -m flask --app app:app run --host "$HOST" --port "$PORT"
+    files:
+      - alembic.ini
+      - app.py
+    notices:
+      - "flask not installed; run: python3 -m venv .venv && .venv/bin/pip install flask"
 site:
   "0.3":
     refused: 'app: nothing to run in this directory (add an index.ts, index.js or main.py, a "main" in package.json, or give the start command after "--")'

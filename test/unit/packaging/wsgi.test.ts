@@ -3,7 +3,10 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
+import { packageFunction } from '../../../src/packaging/package-function.ts';
 import { hasWsgiDefault, wsgiDefaults } from '../../../src/packaging/python/wsgi.ts';
+import { running } from './running.ts';
+import { project } from './served.ts';
 
 const KEYS = { runtime: 'program', entry: '', artifact: '', artifactBytes: 0, image: undefined };
 
@@ -54,3 +57,21 @@ it.each([
     expect(hasWsgiDefault({ runtime: 'program', command: line.split(' '), bufferBodyMiB }, runtime)).toBe(is);
   },
 );
+
+it.each(['.', 'wsgi.py'])('a plain WSGI function is served when %s is deployed', async (name) => {
+  const code = `def application(environ, start_response):
+    start_response("201 Created", [])
+    body = environ["wsgi.input"].read(int(environ["CONTENT_LENGTH"]))
+    return [body, repr([environ.get("HTTP_X_USER"), environ.get("PASSWORD")]).encode()]`;
+  const path = join(project({ 'wsgi.py': code }), name);
+  const packaged = await packageFunction(path);
+  const { call } = await running(packaged, { PASSWORD: 'private' });
+  const reply = await call('/', {
+    method: 'POST',
+    body: 'sent',
+    headers: { 'x-user': 'ann', x_user: 'bob' },
+  });
+  expect([reply.status, reply.text]).toEqual([201, "sent['ann', None]"]);
+  const keys = { ...KEYS, command: packaged.command };
+  expect(wsgiDefaults({}, { keys }, path)).toEqual({ bufferBodyMiB: 16 });
+});

@@ -133,3 +133,26 @@ workspace-member:
     api/package.json: { name: api, dependencies: { greeting: '*' } }
     api/index.js: *importing
     greeting/package.json: { name: greeting, scripts: { build: tsc } }
+server-with-migrations:
+  runsAsIn: '0.4'
+  files:
+    package.json:
+      scripts: { start: node run.js, 'db:migrate': node tables.js, 'migrate:make': node draft.js }
+    run.js: require('http').createServer().listen(process.env.PORT);
+workspace-root:
+  files:
+    package.json: { workspaces: [apps/*, libs/*] }
+    apps/api/package.json: { scripts: { start: node run.js } }
+    apps/web/package.json: { scripts: { start: node run.js } }
+    libs/ui/package.json: {}
+workspace-root-whose-build-leaves-pages:
+  isBuilt: true
+  files:
+    package.json:
+      {
+        workspaces: [apps/*],
+        scripts: { build: 'mkdir apps/docs/out && cp page.txt apps/docs/out/index.html' },
+      }
+    page.txt: <h1>Components</h1>
+    apps/docs/package.json: { name: docs }
+    apps/api/package.json: { name: api, scripts: { start: node run.js } }

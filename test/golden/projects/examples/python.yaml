@@ -161,3 +161,50 @@ fastapi-in-newer-syntax:
       future statement that no Python parses:
           pass
       app = FastAPI()
+wsgi-function:
+  files:
+    app.py: &wsgi |
+      def app(environ, start_response):
+          start_response("200 OK", [])
+          return [b"ok"]
+wsgi-function-with-requirements:
+  files:
+    runtime.txt: python-3.11.9
+    requirements.txt: absent-package==1.0
+    wsgi.py: |
+      import absent_package
+      def app(environ, start_response): ...
+      application = absent_package.Middleware(app)
+asgi-function:
+  files:
+    requirements.txt: uvicorn==0.34.0
+    main.py: 'async def app(scope, receive, send): ...'
+wsgi-function-given-to-an-unknown-server:
+  runsAsIn: '0.3'
+  files:
+    main.py: |
+      import tiny
+      def app(environ, start_response): ...
+      tiny.go(app)
+wsgi-function-named-in-a-command:
+  runsAsIn: '0.3'
+  files:
+    main.py: |
+      import os
+      def app(environ, start_response): ...
+      if not os.getenv("SERVER_SOFTWARE"): os.system("gunicorn main:app")
+wsgi-function-beside-a-page:
+  runsAsIn: '0.4'
+  files:
+    index.html: <h1>Hello</h1>
+    server.py: *wsgi
+wsgi-function-beside-a-start-script:
+  runsAsIn: '0.4'
+  files:
+    package.json: { scripts: { start: node run.js } }
+    run.js: require('http').createServer().listen(process.env.PORT);
+    wsgi.py: *wsgi
+flask-with-migrations:
+  files:
+    alembic.ini: ''
+    app.py: *flask
