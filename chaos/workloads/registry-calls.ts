@@ -46,6 +46,7 @@ async function send(client: ApiClient, call: RegistryCall, timeoutMs: number): P
         hostPorts: [],
         resources: undefined,
         selector: {},
+        processes: {},
       };
       const request = { function: document, requestId, ifGeneration: input.ifGeneration, trial: false };
       const { uid, generation } = await client.call('putFunction', request, timeoutMs);

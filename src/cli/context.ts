@@ -202,6 +202,10 @@ export class Context {
     );
   }
 
+  omitClusterName(): void {
+    this.#isNamed = true;
+  }
+
   /** Whether the output is JSON or YAML. */
   get isStructured(): boolean {
     return this.format === 'json' || this.format === 'yaml';

@@ -19,6 +19,7 @@ const COMMAND_GROUPS: Readonly<Record<string, readonly string[]>> = {
     'audit',
     'dashboard',
   ],
+  'Run:': ['run', 'runs', 'restart'],
   'Queued calls:': ['calls', 'trigger'],
   'Configure:': ['secret', 'key', 'https', 'cert', 'token', 'quota'],
   'Local cluster:': ['up', 'down', 'start', 'stop'],

@@ -1,6 +1,7 @@
 /** The command-line program. Exit codes: 0 success, 1 the operation failed, 2 wrong usage. */
 import { Command, CommanderError } from 'commander';
 import { isBatonError } from '../lib/errors.ts';
+import { ExitStatus } from './exit-status.ts';
 import { collect, usage } from './flags.ts';
 import { configureHelp, groupCommands } from './help.ts';
 import { renderError, type Terminal } from './terminal.ts';
@@ -99,6 +100,7 @@ export async function run(options: ProgramOptions, argv: readonly string[]): Pro
     return 0;
   } catch (error) {
     if (error instanceof CommanderError) return error.exitCode === 0 ? 0 : 2;
+    if (error instanceof ExitStatus) return error.status;
     options.terminal.err(renderError(error));
     const path = isBatonError(error, 'invalid-argument') ? error.fields['path'] : undefined;
     return typeof path === 'string' && /^(-|[A-Z]+$)/.test(path) ? 2 : 1;

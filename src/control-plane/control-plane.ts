@@ -34,6 +34,7 @@ import type {
 } from '../api/server/backend.ts';
 import type { LogPage, LogsQuery } from '../api/server/logs-backend.ts';
 import type { RequestPage, RequestsQuery } from '../api/server/requests-backend.ts';
+import type { ReleaseStart } from '../api/server/runs-backend.ts';
 import type { StoredArtifact } from '../ports/artifact-store.ts';
 import { Artifacts, transferMs } from './artifacts/artifacts.ts';
 import { Backups } from './backups.ts';
@@ -60,6 +61,8 @@ import { Registrations } from './functions/registrations.ts';
 import { Replica } from './replica.ts';
 import { requestRecords } from './monitoring/request-records.ts';
 import { Secrets } from './secrets/secrets.ts';
+import { Releases } from './tasks/releases.ts';
+import { Runs } from './tasks/runs.ts';
 import { Tokens } from './access/tokens.ts';
 import { Triggers } from './triggers/triggers.ts';
 import { replicateByLeader } from './artifacts/upload.ts';
@@ -83,6 +86,7 @@ export class ControlPlane implements ControlPlaneBackend {
   readonly backups: Backups;
   readonly calls: CallOperations;
   readonly hosts: Hosts;
+  readonly runs: Runs;
   readonly #config: ControlPlaneConfig;
   readonly #ports: ControlPlanePorts;
   readonly #replica: Replica;
@@ -124,7 +128,10 @@ export class ControlPlane implements ControlPlaneBackend {
       },
     );
     this.replicas = new Replicas(config, replica);
+    const releases = new Releases(replica);
+    this.runs = new Runs(replica, releases);
     this.#registrations = new Registrations(config, ports.clock, {
+      releases,
       artifacts: this.#artifacts,
       driver: () => replica.driver(),
       leading: () => replica.leading(),
@@ -208,6 +215,10 @@ export class ControlPlane implements ControlPlaneBackend {
 
   put(request: PutRequest, by: ApiToken = ROOT): Promise<PutResult> {
     return this.#registrations.put(request, by);
+  }
+
+  startRelease(request: PutRequest, by: ApiToken = ROOT): Promise<ReleaseStart | undefined> {
+    return this.#registrations.startRelease(request, by);
   }
 
   route(request: RouteRequest, by: ApiToken = ROOT): Promise<RouteResult> {
@@ -390,6 +401,7 @@ function figuresOf(term: Leadership, calls: CallOperations): LeaderFigures {
     endpointSeq: leader.endpointSeq,
     reconstruction: leader.reconstruction(),
     quotas: quotaViews(term),
+    processes: leader.processes(),
     calls: term.service(LeaderCalls).figures(),
     certificates: term.service(CertificateOrders).rows(),
     deadLetters: usage.map(({ name, deadLetters }) => [name, deadLetters.calls]),

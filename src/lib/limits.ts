@@ -139,6 +139,33 @@ export const limits = {
   commandLineBytes: 65_536,
   commandWords: 64,
   commandWordChars: 4_096,
+  /** Kinds of background processes of one function. */
+  processes: 16,
+  processCount: 1_000,
+  /** The default time from SIGTERM to SIGKILL for a process. */
+  processGraceMs: 30_000,
+  /** The same for a run and a release command. */
+  runGraceMs: 10_000,
+  /** A process that exits sooner than this after its start is restarted with a growing pause. */
+  processProvenMs: 30_000,
+  /** The default timeouts of a release command and of a run, and the longest. */
+  releaseMs: 1_800_000,
+  runMs: 86_400_000,
+  maxRunMs: 604_800_000,
+  /** At a time. */
+  runsPerFunction: 32,
+  /** An attached run ends when its client has not read for this long. */
+  runClientMs: 60_000,
+  /** The outcome of a command is unknown once its worker has been silent for this long. */
+  lostRunMs: 15_000,
+  /** Output that a worker holds for the client of one command. An attached run then waits; a release command loses the oldest lines. */
+  runOutputBytes: 1_048_576,
+  /** Input or output in one message. */
+  runChunkBytes: 262_144,
+  /** Of a command in lists. */
+  taskCommandChars: 200,
+  /** Ended runs that a leader lists. */
+  endedRuns: 200,
   /** The function keys `entry` and `ready`. */
   pathChars: 512,
   /** Labels of a worker, and of a function's selector. */
@@ -432,8 +459,8 @@ assert(limits.commandBytes < limits.raftAppendBytes, 'one command must fit an ap
 assert(limits.imageBytes <= limits.artifactBytes, 'replicas store an image as an artifact');
 assert(limits.fleet <= limits.workers, 'a fleet is of workers');
 assert(
-  limits.envBytes + limits.commandLineBytes + limits.settingsBytes + 64 * 1024 <= limits.commandBytes,
-  'a specification must fit a command, with room for all that is short',
+  limits.envBytes + 2 * limits.commandLineBytes + limits.settingsBytes + 64 * 1024 <= limits.commandBytes,
+  'a specification must fit a command, with its processes, and with room for all that is short',
 );
 assert(
   limits.secretsBytes + 64 * 1024 <= limits.commandBytes,

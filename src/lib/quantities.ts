@@ -54,3 +54,11 @@ function rounded(value: number): number {
 export function percentText(share: number): string {
   return `${Number((100 * share).toPrecision(share < 0.1 ? 2 : 3))}%`;
 }
+
+/** In the largest unit that divides it: `90s`, `2h`. */
+export function durationText(ms: number): string {
+  const [name, size] = (['d', 'h', 'm', 's'] as const)
+    .map((one) => [one, TIME_UNITS_MS[one] ?? 1] as const)
+    .find(([, length]) => ms % length === 0) ?? ['ms', 1];
+  return `${ms / size}${name}`;
+}

@@ -5,12 +5,13 @@
 import type { SandboxId } from '../lib/ids.ts';
 import type { CreateSandbox } from '../core/model/command.ts';
 import type { SecretValue } from '../core/model/secret.ts';
+import type { TerminalSize } from '../core/model/task.ts';
 import type { HostMemory, SandboxStarted } from '../core/worker/types.ts';
 
 export interface StartRequest
   extends
     Pick<CreateSandbox, 'sandbox' | 'name' | 'number' | 'generation' | 'spec' | 'isLimited'>,
-    Partial<Pick<CreateSandbox, 'trial'>> {
+    Partial<Pick<CreateSandbox, 'trial' | 'task'>> {
   /** The unpacked artifact, shared with others; empty for drivers that need none. */
   readonly artifactDir: string;
   /** The sandbox's `BATON_URL`. The driver adds it. */
@@ -24,7 +25,21 @@ export interface StartRequest
 export type ResumeRequest = Pick<StartRequest, 'sandbox' | 'name' | 'spec'>;
 
 /** It accepts connections now. Its template, if it has one, is ended by `drain` or `kill`, and has an exit of its own. */
-export type StartedSandbox = SandboxStarted;
+export interface StartedSandbox extends SandboxStarted {
+  /** Of an attached run, whose output does not come by `onLog`. A task has no address. */
+  readonly streams?: TaskStreams | undefined;
+}
+
+/** The outputs end after the last byte, which may be after the exit. The command waits while they are not read. */
+export interface TaskStreams {
+  readonly stdout: AsyncIterable<Uint8Array>;
+  readonly stderr: AsyncIterable<Uint8Array>;
+  /** Resolves when the command has taken the bytes, or never will. It does not reject. */
+  write(data: Uint8Array, isLast: boolean): Promise<void>;
+  resize(size: TerminalSize): void;
+  /** Discards the output that is left. */
+  close(): void;
+}
 
 export interface SandboxExit {
   readonly sandbox: SandboxId;
@@ -32,6 +47,8 @@ export interface SandboxExit {
   readonly reason: string;
   /** Last output lines, bounded. */
   readonly log: string;
+  /** As a shell reports it. Undefined: no process has ended. */
+  readonly exitStatus?: number | undefined;
 }
 
 export interface LogLine {

@@ -18,6 +18,8 @@ export interface SecretCipher {
   digest(key: DataKey, bytes: Uint8Array): number;
   /** Encrypts for the one worker process that announced this public key. */
   seal(sealingKey: string, context: string, bytes: Uint8Array): Uint8Array;
+  /** Decrypts that worker's reply. @throws BatonError `damaged` */
+  openReply(sealingKey: string, context: string, reply: Uint8Array): Uint8Array;
 }
 
 /** A worker's side. Its private key exists only in the memory of its process. */
@@ -25,4 +27,6 @@ export interface SecretOpener {
   readonly sealingKey: string;
   /** @throws BatonError `damaged` */
   open(context: string, sealed: Uint8Array): Uint8Array;
+  /** Encrypts for the replica that has sealed `request`. */
+  sealReply(request: Uint8Array, context: string, bytes: Uint8Array): Uint8Array;
 }

@@ -9,6 +9,7 @@ import type {
   SandboxStatus,
 } from '../core/model/sandbox.ts';
 import type * as wire from './gen/baton/v1/common.ts';
+import { taskFrom, taskTo } from './task-codec.ts';
 import { enumeration, required } from './wire-error.ts';
 
 const states = enumeration<Exclude<SandboxState, 'paused'>>('state', {
@@ -28,10 +29,13 @@ export function incarnationFrom(incarnation: wire.Incarnation | undefined): Inca
   return { ms, nonce };
 }
 
+type Sent = Omit<SandboxStatus, 'task'> & Pick<wire.SandboxStatus, 'task'>;
+
 export function statusTo(status: SandboxStatus): wire.SandboxStatus {
+  const message = (status.task === undefined ? status : { ...status, task: taskTo(status.task) }) as Sent;
   if (status.state === 'paused')
-    return { ...status, state: states.to('gone') as wire.SandboxState, paused: true };
-  return { ...status, state: states.to(status.state) as wire.SandboxState };
+    return { ...message, state: states.to('gone') as wire.SandboxState, paused: true };
+  return { ...message, state: states.to(status.state) as wire.SandboxState };
 }
 
 export function statusFrom(status: wire.SandboxStatus): SandboxStatus {
@@ -53,6 +57,7 @@ export function statusFrom(status: wire.SandboxStatus): SandboxStatus {
     ...(status.notCloned !== undefined && { notCloned: status.notCloned }),
     ...(status.isClonable !== undefined && { isClonable: status.isClonable }),
     ...(status.secretsStamp !== undefined && { secretsStamp: status.secretsStamp }),
+    ...(status.task !== undefined && { task: taskFrom(status.task) }),
   };
 }
 

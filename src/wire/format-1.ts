@@ -25,7 +25,12 @@ const placements = enumeration<FunctionSpecOfFormat1['placement']>('placement', 
 
 export function specOfFormat1(message: wire.FunctionSpec | undefined): FunctionSpecOfFormat1 {
   const spec = fieldsOf(required(message, 'spec'));
-  const { placement: _p, selector: _s, ...scaling } = fieldsOf(required(spec.scaling, 'spec.scaling'));
+  const {
+    placement: _p,
+    selector: _s,
+    processes: _later,
+    ...scaling
+  } = fieldsOf(required(spec.scaling, 'spec.scaling'));
   return {
     ...spec,
     name: functionName(spec.name),

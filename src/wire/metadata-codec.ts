@@ -1,5 +1,5 @@
 /** Codecs for the replicated state: commands in the log, and the state in snapshots. */
-import { functionName, functionUid, revisionId, type RevisionId } from '../lib/ids.ts';
+import { functionName, functionUid, revisionId, sandboxId, type RevisionId } from '../lib/ids.ts';
 import { assert, unreachable } from '../lib/assert.ts';
 import { limits } from '../lib/limits.ts';
 import { CURRENT_VERSION } from '../core/model/capabilities.ts';
@@ -46,6 +46,7 @@ import {
   scalingTo,
   tagsFrom,
 } from './spec-codec.ts';
+import { claimFrom, openReleaseFrom } from './task-codec.ts';
 import {
   encode,
   enumeration,
@@ -95,6 +96,10 @@ function commandTo(command: ProposedCommand): Command {
       return { $case: 'noteCallStore', value: command };
     case 'put-processes':
       return { $case: 'putProcesses', value: command };
+    case 'claim-task':
+      return { $case: 'claimTask', value: command };
+    case 'end-release':
+      return { $case: 'endRelease', value: command };
     case 'edit-hosts':
       return { $case: 'editHosts', value: { ...command, edit: JSON.stringify(command.edit) } };
     case 'edit-https':
@@ -206,6 +211,12 @@ function commandFrom(command: Command): MetadataCommand {
       return { kind: 'note-call-store', requestId, note: fieldsOf(required(command.value.note, 'note')) };
     case 'putProcesses':
       return { kind: 'put-processes', requestId, processes: command.value.processes.map(fieldsOf) };
+    case 'claimTask':
+      return claimFrom(command.value, requestId);
+    case 'endRelease': {
+      const { name, sandbox } = command.value;
+      return { kind: 'end-release', requestId, name: functionName(name), sandbox: sandboxId(sandbox) };
+    }
     case 'editHosts':
       return editHostsFrom(command.value, requestId);
     case 'editHttps':
@@ -344,6 +355,7 @@ export function* encodeMetadataSnapshotInParts(snapshot: MetadataSnapshot): Gene
       https: [],
       quotas: [],
       processes: [],
+      releases: [],
       ...part,
     });
   const { lastId, callStore, clusterVersion } = snapshot;
@@ -378,6 +390,7 @@ export function* encodeMetadataSnapshotInParts(snapshot: MetadataSnapshot): Gene
     yield encodePart({ processes: processes.slice(at, at + PART_ENTRIES) });
   if (snapshot.hosts !== undefined) yield encodePart({ hosts: JSON.stringify(snapshot.hosts) });
   if (snapshot.quotas !== undefined) yield encodePart({ quotas: snapshot.quotas.map(quotaTo) });
+  if (snapshot.releases !== undefined) yield encodePart({ releases: snapshot.releases });
   for (const record of restoring) yield encodePart({ restoring: [recordTo(record)] });
   if (snapshot.dataKeys.length > 0) yield encodePart({ dataKeys: snapshot.dataKeys.map(dataKeyTo) });
   for (const edit of snapshot.https ?? []) yield encodePart({ https: [JSON.stringify(edit)] });
@@ -412,6 +425,7 @@ export function decodeMetadataSnapshot(bytes: Uint8Array): MetadataSnapshot {
     ...auditListFrom(message.audit),
     ...(message.quotas.length > 0 && { quotas: message.quotas.map(quotaFrom) }),
     ...(message.processes.length > 0 && { processes: message.processes.map(fieldsOf) }),
+    ...(message.releases.length > 0 && { releases: message.releases.map(openReleaseFrom) }),
     ...hostsFrom(message.hosts),
     ...(message.https.length > 0 && { https: message.https.map(httpsEditFrom) }),
     ...(message.lastId === undefined ? {} : { lastId: message.lastId }),

@@ -12,13 +12,23 @@ export function withKeysFrom<Target extends object>(
   target: Target,
 ): Target {
   const fields = message as Fields;
-  for (const { name, field, isList, emptyFlag } of keys) {
-    const value = fields[field];
+  for (const { name, field, isList, isMap, emptyFlag } of keys) {
+    const value = isMap === true ? plainMap(fields[field]) : fields[field];
     if (value === undefined) continue;
     const isEmpty = isList === true && (value as readonly unknown[]).length === 0;
     if (!isEmpty || (emptyFlag !== undefined && fields[emptyFlag] === true)) (target as Fields)[name] = value;
   }
   return target;
+}
+
+/** Without the unset and unknown fields of its messages. Undefined: it is empty. */
+function plainMap(map: unknown = {}): Fields | undefined {
+  const isSet = ([name, value]: [string, unknown]): boolean =>
+    value !== undefined && name !== '_unknownFields';
+  const entries = Object.entries(map as Readonly<Record<string, Fields>>).map(
+    ([name, message]) => [name, Object.fromEntries(Object.entries(message).filter(isSet))] as const,
+  );
+  return entries.length === 0 ? undefined : Object.fromEntries(entries);
 }
 
 /** Adds the fields for the keys of `source` to `message`, and returns `message`. */
@@ -31,6 +41,7 @@ export function withFieldsFor<Message extends object>(
   for (const key of keys) {
     const value = valueOfKey(source, key);
     if (value !== undefined || key.isList === true) fields[key.field] = value ?? NO_ITEMS;
+    else if (key.isMap === true) fields[key.field] = {};
     if (key.emptyFlag !== undefined && (value as readonly unknown[] | undefined)?.length === 0)
       fields[key.emptyFlag] = true;
   }

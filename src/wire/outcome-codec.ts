@@ -1,6 +1,6 @@
 /** Codecs for the outcomes that snapshots remember with each request id. */
 import type { MetadataOutcome } from '../core/model/metadata.ts';
-import { functionName, functionUid } from '../lib/ids.ts';
+import { functionName, functionUid, sandboxId, workerId } from '../lib/ids.ts';
 import type * as wire from './gen/baton/v1/metadata.ts';
 import { resourceFrom } from './quota-codec.ts';
 
@@ -42,6 +42,8 @@ export function outcomeTo(outcome: MetadataOutcome): Outcome {
       return { $case: 'deleted', value: outcome };
     case 'generation-mismatch':
       return { $case: 'generationMismatch', value: outcome };
+    case 'claimed':
+      return { $case: 'claimed', value: outcome };
     case 'no-revision':
       return { $case: 'noRevision', value: outcome };
     case 'route-taken':
@@ -72,6 +74,12 @@ export function outcomeFrom(outcome: Outcome): MetadataOutcome {
       return { kind: 'deleted', uid: functionUid(outcome.value.uid), specIndex: outcome.value.specIndex };
     case 'generationMismatch':
       return { kind: 'generation-mismatch', generation: outcome.value.generation };
+    case 'claimed':
+      return {
+        kind: 'claimed',
+        sandbox: sandboxId(outcome.value.sandbox),
+        worker: workerId(outcome.value.worker),
+      };
     case 'noRevision':
       return { kind: 'no-revision', number: outcome.value.number };
     case 'routeTaken':

@@ -90,7 +90,7 @@ export function resourcesFrom(message: wire.ResourceSpec | undefined): ResourceS
 }
 
 export function scalingTo(scaling: ScalingSpec): wire.ScalingSpec {
-  return withFieldsFor<wire.ScalingSpec>(SCALING, scaling, { ...scaling });
+  return withFieldsFor<wire.ScalingSpec>(SCALING, scaling, { ...scaling, processes: {} });
 }
 
 export function scalingFrom(message: wire.ScalingSpec | undefined): ScalingSpec {

@@ -8,6 +8,7 @@ import { unreachable } from '../lib/assert.ts';
 import { fenceFrom, incarnationFrom, sandboxOwnerFrom, statusFrom, statusTo } from './common-codec.ts';
 import * as wire from './gen/baton/v1/bus.ts';
 import { digestFrom, digestTo, labelsFrom, sandboxSpecFrom, sandboxSpecTo } from './spec-codec.ts';
+import { taskFrom, taskTo } from './task-codec.ts';
 import { known, pack, required, unpack, WireError } from './wire-error.ts';
 import { infoFrom } from './process-info-codec.ts';
 
@@ -18,7 +19,7 @@ function commandTo(command: WorkerCommand): Command {
     case 'create':
       return {
         $case: 'create',
-        value: { ...command, spec: sandboxSpecTo(command.spec) },
+        value: { ...command, spec: sandboxSpecTo(command.spec), task: command.task && taskTo(command.task) },
       };
     case 'adopt':
       return { $case: 'adopt', value: command };
@@ -55,6 +56,7 @@ function commandFrom(command: Command): WorkerCommand {
         ...(value.sealedSecrets !== undefined && { sealedSecrets: value.sealedSecrets }),
         ...(value.secretsError !== undefined && { secretsError: value.secretsError }),
         ...(value.isExtra === true && { isExtra: true }),
+        ...(value.task !== undefined && { task: taskFrom(value.task) }),
       };
     }
     case 'adopt': {
@@ -109,6 +111,8 @@ function noticeTo(notice: WorkerNotice['notice']): Notice {
       return { $case: 'sendInventory', value: notice };
     case 'running-calls':
       return { $case: 'runningCalls', value: notice };
+    case 'exchange':
+      return { $case: 'exchange', value: notice };
     case 'duplicate-id':
       return { $case: 'duplicateId', value: notice };
     default:
@@ -122,6 +126,8 @@ function noticeFrom(notice: Notice): WorkerNotice['notice'] {
       return { kind: 'send-inventory', spreadMs: notice.value.spreadMs };
     case 'runningCalls':
       return { kind: 'running-calls', sandboxes: notice.value.sandboxes };
+    case 'exchange':
+      return { kind: 'exchange', sealed: notice.value.sealed };
     case 'duplicateId':
       return { kind: 'duplicate-id', other: incarnationFrom(notice.value.other) };
     default:
@@ -277,6 +283,7 @@ export function splitStatuses(sandboxes: readonly SandboxStatus[]): SandboxStatu
       status.address.length +
       (status.resumes === undefined ? 0 : 72) +
       (status.clonedFrom === undefined ? 0 : 72) +
+      (status.task === undefined ? 0 : 384 + 4 * status.task.command.length) +
       4 * (status.reason.length + status.log.length + (status.notCloned?.length ?? 0)) +
       32 * status.startStages.length;
     if (part.length > 0 && bytes + size > limits.chunkBytes) {

@@ -6,6 +6,7 @@ import type { CreateSandbox } from '../core/model/command.ts';
 import { needsIsolation } from '../core/model/function.ts';
 import { QUEUED, type StartStage } from '../core/model/sandbox.ts';
 import type { SecretValue } from '../core/model/secret.ts';
+import { HELD } from '../core/model/task.ts';
 import type { LogBuffer } from '../core/worker/log-buffer.ts';
 import type { WorkerCore } from '../core/worker/worker-core.ts';
 import { endOf } from '../lib/text.ts';
@@ -13,17 +14,26 @@ import type { WantedArtifact, WantedImage } from '../ports/unpacked-artifacts.ts
 import { decodeSecretValues } from '../wire/secret-codec.ts';
 import type { WorkerPorts } from './config.ts';
 import type { StartCounts } from './metrics.ts';
+import { RunSessions } from './run-sessions.ts';
 
 const LOG_TAIL_CHARACTERS = 8_000;
+/** The driver's reasons, in the words for a task. */
+const STOPPED: ReadonlyMap<string, string> = new Map([
+  ['drained', 'stopped'],
+  ['killed after drain', 'killed after its grace period'],
+]);
 
 interface RunnerHost {
   isStopped(): boolean;
   /** Called after the core has received a result. */
   onChanged(): void;
+  /** Adds a line of the worker's own to the logs of a sandbox. */
+  log(sandbox: SandboxId, text: string): void;
 }
 
 export class SandboxRunner {
   readonly starts: StartCounts = { started: 0, resumed: 0, failed: 0 };
+  readonly runs: RunSessions;
   readonly #core: WorkerCore;
   readonly #logs: LogBuffer;
   readonly #ports: WorkerPorts;
@@ -36,6 +46,10 @@ export class SandboxRunner {
     this.#logs = logs;
     this.#ports = ports;
     this.#host = host;
+    this.runs = new RunSessions(ports, (sandbox) => {
+      core.stopTask(sandbox);
+      host.onChanged();
+    });
   }
 
   async start(create: CreateSandbox): Promise<void> {
@@ -45,6 +59,7 @@ export class SandboxRunner {
     logger.debug({ sandbox, function: name, revision: number }, 'starting sandbox');
     this.#logs.belongsTo(sandbox, { uid, name, revision: number });
     const beganMs = clock.now();
+    const run = this.runs.open(create);
     let artifactDir = '';
     try {
       if (needsIsolation(spec) && !driver.isolates)
@@ -53,6 +68,10 @@ export class SandboxRunner {
         artifactDir = await artifacts.ensure(spec.artifact, create.artifactSources, this.#wantedBy(create));
         this.#directories.set(sandbox, artifactDir);
         core.onArtifact(spec.artifact);
+      }
+      if (run !== undefined) {
+        this.#progress(sandbox, HELD);
+        await run.hold();
       }
       if (!core.isWanted(sandbox) || this.#host.isStopped())
         return this.gone(sandbox, 'killed before it started', '');
@@ -70,6 +89,7 @@ export class SandboxRunner {
       });
       artifacts.onSandbox(artifactDir, 'started');
       this.starts.started++;
+      if (started.streams !== undefined) run?.attach(started.streams);
       if (started.template !== undefined && core.onCloned(sandbox, started.template, clock.now())) {
         this.#directories.set(started.template.id, artifactDir);
         artifacts.onSandbox(artifactDir, 'template');
@@ -144,7 +164,16 @@ export class SandboxRunner {
     this.#host.onChanged();
   }
 
-  gone(sandbox: SandboxId, reason: string, log: string): void {
+  gone(sandbox: SandboxId, how: string, log: string, exitStatus?: number): void {
+    const task = this.#core.sandboxes.get(sandbox)?.task;
+    const worded = task === undefined ? how : (STOPPED.get(how) ?? how);
+    const { reason } = this.runs.ended(sandbox, {
+      reason: worded,
+      log: endOf(log, LOG_TAIL_CHARACTERS),
+      exitStatus,
+    });
+    if (task !== undefined && task.request?.isAttached !== true)
+      this.#host.log(sandbox, `baton: ${task.name} ended: ${reason}`);
     if (this.#core.sandboxes.has(sandbox)) this.#ports.logger.debug({ sandbox, reason }, 'sandbox exited');
     this.#core.onGone(sandbox, reason, endOf(log, LOG_TAIL_CHARACTERS));
     this.#logs.end(sandbox);

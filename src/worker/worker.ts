@@ -7,7 +7,7 @@ import { unreachable } from '../lib/assert.ts';
 import { LogBuffer } from '../core/worker/log-buffer.ts';
 import type { Refusal, WorkerEffect } from '../core/worker/types.ts';
 import { WorkerCore } from '../core/worker/worker-core.ts';
-import type { CommandEnvelope } from '../core/model/command.ts';
+import type { CommandEnvelope, WorkerNotice } from '../core/model/command.ts';
 import { compareFence, NO_FENCE } from '../core/model/fence.ts';
 import { InfoSchedule } from '../core/model/process-info.ts';
 import type { SandboxStatus } from '../core/model/sandbox.ts';
@@ -129,18 +129,24 @@ export class Worker {
     );
     this.#runner = new SandboxRunner(this.#core, this.#logs, this.#ports, {
       isStopped: () => this.#stopped,
+      log: (sandbox, text) => keeper.add({ sandbox, text, stream: 'stderr', wallMs: clock.wall() }),
       onChanged: () => {
         this.#flushSoon();
         if (this.#stopping && this.#running().isEmpty) this.#onEmpty();
       },
     });
-    driver.onExit(({ sandbox, reason, log }) => this.#runner?.gone(sandbox, reason, log));
+    driver.onExit(({ sandbox, reason, log, exitStatus }) =>
+      this.#runner?.gone(sandbox, reason, log, exitStatus),
+    );
     driver.onMemory((sandbox, usedMiB) => this.#core?.onMemory(sandbox, usedMiB));
     driver.onHostMemory?.((memory) => {
       this.#core?.onHostMemory(memory, clock.now());
       this.#flushSoon();
     });
-    driver.onLog((line) => keeper.add(line));
+    driver.onLog((line) => {
+      keeper.add(line);
+      this.#runner?.runs.get(line.sandbox)?.onLine(line.stream, line.text);
+    });
     this.#subscribe();
     this.#core.onConnected(bus.status().server, clock.now());
     this.#flush();
@@ -169,7 +175,7 @@ export class Worker {
       // A probe: any answer will do.
       if (payload.length === 0) {
         if (reply !== '') bus.publish(reply, NO_PAYLOAD);
-      } else this.#count(core().onNotice(decodeNotice(payload), this.#ports.random.float()), 'notice');
+      } else this.#onNotice(decodeNotice(payload), reply);
     });
     on(this.#subjects.queryInbox(id), 'query', ({ payload, reply }) => {
       if (reply === '') return;
@@ -186,6 +192,18 @@ export class Worker {
         this.#flushSoon();
       }),
     );
+  }
+
+  #onNotice(message: WorkerNotice, reply: string): void {
+    const { bus, random } = this.#ports;
+    const { notice } = message;
+    const refusal = this.#running().onNotice(message, random.float());
+    this.#count(refusal, 'notice');
+    if (refusal !== undefined || notice.kind !== 'exchange' || reply === '') return;
+    this.#runner?.runs
+      .exchange(notice.sealed)
+      .then((sealed) => bus.publish(reply, sealed))
+      .catch(() => this.#drop('malformed exchange'));
   }
 
   /** Logs under which fence a command was carried out. */
@@ -326,6 +344,7 @@ export class Worker {
         return driver.drain(effect.sandbox, effect.graceMs);
       case 'kill':
         // One whose artifact is still being fetched has nothing to kill: its start finds that it is not wanted any more.
+        this.#runner?.runs.get(effect.sandbox)?.cancel();
         return driver.kill(effect.sandbox);
       case 'free-addresses':
         for (const sandbox of effect.sandboxes) driver.freeAddress?.(sandbox);
@@ -362,6 +381,7 @@ export class Worker {
     this.#stopped = true;
     this.#timer?.cancel();
     await this.#ports.driver.close();
+    this.#runner?.runs.close();
     await this.#keeper?.close();
   }
 

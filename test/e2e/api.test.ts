@@ -393,6 +393,10 @@ describe('the responses of a cluster with real sandboxes', () => {
     await until('a dead letter', async () => (await send('GET /v1/calls/{id}'))['state'] === 'failed');
     await send('POST /v1/calls/{id}/retry');
     expect(await rows('GET /v1/calls-usage')).toBeGreaterThan(0);
+    values['{id}'] = String(
+      (await send('POST /v1/functions/{name}/runs', { command: ['sleep', '60'] }))['id'],
+    );
+    await send('POST /v1/runs/{id}/stop');
     const hosts = [role, `${role}.example.com`];
     await send(
       'POST /v1/certificates',
@@ -426,6 +430,7 @@ describe('the responses of a cluster with real sandboxes', () => {
       'routes',
       'certificates',
       'calls',
+      'runs',
     ])
       expect(await rows(`GET /v1/${list}`)).toBeGreaterThan(0);
     for (const route of [
@@ -445,6 +450,7 @@ describe('the responses of a cluster with real sandboxes', () => {
       'POST /v1/secrets-key/rotate',
       'DELETE /v1/functions/{name}/secrets/{key}',
       'POST /v1/functions/{name}/trigger',
+      'POST /v1/functions/{name}/restart',
       'POST /v1/functions/{name}/rollback',
       'POST /v1/workers/{worker}/cordon',
       'POST /v1/workers/{worker}/drain',

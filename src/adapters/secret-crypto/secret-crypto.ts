@@ -78,12 +78,12 @@ class KeyPair {
 
 export function secretOpener(random: RandomBytes = randomBytes): SecretOpener {
   const pair = new KeyPair(random);
+  const keyFor = (sealed: Uint8Array): Uint8Array =>
+    pair.sharedWith(Buffer.from(sealed.subarray(0, KEY_BYTES)).toString('base64url'));
   return {
     sealingKey: pair.publicKey,
-    open(context, sealed) {
-      const sender = Buffer.from(sealed.subarray(0, KEY_BYTES)).toString('base64url');
-      return decrypt(pair.sharedWith(sender), context, sealed.subarray(KEY_BYTES));
-    },
+    open: (context, sealed) => decrypt(keyFor(sealed), context, sealed.subarray(KEY_BYTES)),
+    sealReply: (request, context, bytes) => encrypt(keyFor(request), context, bytes, random),
   };
 }
 
@@ -132,6 +132,10 @@ export class KeyFileCipher implements SecretCipher {
     const pair = (this.#pair ??= new KeyPair(this.#random));
     const encrypted = encrypt(pair.sharedWith(sealingKey), context, bytes, this.#random);
     return Buffer.concat([Buffer.from(pair.publicKey, 'base64url'), encrypted]);
+  }
+
+  openReply(sealingKey: string, context: string, reply: Uint8Array): Uint8Array {
+    return decrypt((this.#pair ??= new KeyPair(this.#random)).sharedWith(sealingKey), context, reply);
   }
 
   #wrap(id: string, bytes: Uint8Array, wrappedBy: string): DataKey {

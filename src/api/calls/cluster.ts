@@ -13,6 +13,7 @@ import { allScales, sumOf } from '../resources/function-views.ts';
 import { certificateProblems, listenerProblem, visibleRows } from '../resources/https-views.ts';
 import { bytesOf, pageOf } from '../resources/pages.ts';
 import { findProblems } from '../resources/problems.ts';
+import { processProblem } from '../resources/runs.ts';
 import type { MemberView } from '../server/backend.ts';
 import type { Call, CallContext } from './call.ts';
 import { flag, jsonBody } from './http-input.ts';
@@ -54,6 +55,9 @@ export const getStatus: Call<'getStatus'> = {
       others,
       ofHosts: leads ? backend.hosts.problems() : [],
       ofHttps: leads ? httpsProblems(context) : undefined,
+      ofProcesses: (leads ? backend.leading().processes() : []).flatMap(
+        (row) => (reaches(context.by, row.function) && processProblem(row)) || [],
+      ),
       isQueueWell: queue?.state === 'ok',
       mayShow: (name) => reaches(context.by, name),
     });

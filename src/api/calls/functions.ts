@@ -1,18 +1,18 @@
 /** API calls for functions, their revisions and their traffic. */
 import { z } from 'zod';
-import { splitAddress } from '../../core/model/address.ts';
-import { mainRevision, type FunctionRecord } from '../../core/model/function.ts';
+import type { DataPlaneRow } from '../../core/leader/types.ts';
+import { mainRevision, type FunctionRecord, type FunctionSpec } from '../../core/model/function.ts';
 import { hasRole, reaches, type ApiToken } from '../../core/model/token.ts';
 import { holdWarnings } from '../../core/triggers/changes.ts';
-import { functionUid, type Digest, type FunctionName } from '../../lib/ids.ts';
+import { functionUid } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
 import { isMap } from '../../lib/objects.ts';
 import * as api from '../../wire/gen/baton/api/v1/api.ts';
 import { unknownFunction } from '../errors.ts';
 import { applicationUrls } from '../resources/application-urls.ts';
-import { commitText, parseAuthor } from '../resources/audit.ts';
-import { canaryView, parseSteps, planOf } from '../resources/canary.ts';
-import { demandOnlySettings, documentFromWire, writtenToWire } from '../resources/document.ts';
+import { commitText } from '../resources/audit.ts';
+import { canaryView, parseSteps } from '../resources/canary.ts';
+import { documentFromWire, writtenToWire } from '../resources/document.ts';
 import {
   allScales,
   callersOf,
@@ -32,12 +32,13 @@ import { invalidField } from '../resources/invalid.ts';
 import { parseWrittenJson } from '../resources/json.ts';
 import { bytesOf, pageOf } from '../resources/pages.ts';
 import { parseRequestId } from '../resources/request-id.ts';
-import { forbidden, reachedName } from '../resources/rights.ts';
-import { parseFunctionDocument } from '../resources/spec.ts';
+import { reachedName } from '../resources/rights.ts';
+import { runView, unknownRun } from '../resources/runs.ts';
 import { demandTag } from '../resources/tags.ts';
 import type { RouteRequest } from '../server/backend.ts';
 import type { Call, CallContext } from './call.ts';
 import { flag, jsonBody, text, wholeNumber } from './http-input.ts';
+import { putRequestOf } from './put-request.ts';
 
 type Mutation = Pick<api.PutFunctionRequest, 'requestId' | 'ifGeneration'>;
 
@@ -56,15 +57,13 @@ export const listFunctions: Call<'listFunctions'> = {
       toJson: (reply) => ({ ...reply, rows: reply.rows.map(withWrittenSpec) }),
     },
   ],
-  async handle(request, { backend, by }) {
+  async handle(request, context) {
+    const { backend, by } = context;
     const records = (await backend.read()).list().filter(({ name }) => reaches(by, name));
     const scaleOf = allScales(backend.leading());
     const dataPlanes = backend.leading().dataPlanes();
-    const callers = callersOf(dataPlanes);
-    const rowOf = (record: FunctionRecord): api.FunctionMessage => ({
-      ...shownTo(by, functionView(record, scaleOf, callers)),
-      ...applicationUrls(record, mainRevision(record).spec.sandbox, backend.https.table(), dataPlanes),
-    });
+    const rowOf = (record: FunctionRecord): api.FunctionMessage =>
+      viewOf(record, scaleOf, dataPlanes, context);
     const page = pageOf(
       records,
       request,
@@ -85,25 +84,20 @@ export const getFunction: Call<'getFunction'> = {
       rows: 'revisions',
     },
   ],
-  async handle(request, { backend, by }) {
+  async handle(request, context) {
+    const { backend, by } = context;
     const name = reachedName(by, request.name);
     const record = (await backend.read()).get(name);
     if (record === undefined) throw unknownFunction(name);
     const leader = backend.leading();
     const scaleOf: ScaleOf = (revision) => leader.scale(revision);
-    const view = functionView(record, scaleOf, callersOf(leader.dataPlanes()));
     const main = record.routes[0] && leader.scale(record.routes[0].revision);
     return {
-      ...shownTo(by, view),
-      ...applicationUrls(
-        record,
-        mainRevision(record).spec.sandbox,
-        backend.https.table(),
-        leader.dataPlanes(),
-      ),
+      ...viewOf(record, scaleOf, leader.dataPlanes(), context),
       scale: main && scaleReportOf(main),
       revisions: revisionViews(record, scaleOf),
       triggers: record.settings?.triggers === undefined ? [] : backend.triggers().view(record),
+      processes: leader.processes(name),
       calls: backend.calls.backlog(record.uid),
       times: main?.times && timesOf(main.times),
       ...canaryView(record, leader),
@@ -149,47 +143,21 @@ export const putFunction: Call<'putFunction'> = {
   ],
   async handle(request, context) {
     const { backend, by } = context;
-    if (request.function === undefined)
-      throw invalidField('function', 'missing', 'send a function document (docs/reference/function-keys.md)');
-    const { origin = '' } = request;
-    if (origin.length > limits.originChars)
-      throw invalidField('origin', `longer than ${limits.originChars} characters`, 'shorten it, or omit it');
-    demandOnlySettings(request.function);
-    const { name, spec, settings, traffic, tag } = parseFunctionDocument(
-      documentFromWire(request.function),
-      'function.',
-    );
-    const canary = planOf(request);
-    if (canary !== undefined && traffic !== 100)
-      throw invalidField('canary', 'cannot be combined with traffic', 'remove one of the two');
-    if (by.prefix !== '') demandOwn(context, name, spec.sandbox.artifact);
-    const result = await backend.put(
-      {
-        ...mutationOf(request, by),
-        name,
-        spec,
-        origin,
-        author: parseAuthor(by.name, request),
-        percent: canary?.steps[0] ?? traffic,
-        ...(canary && { canary }),
-        tag,
-        trial: request.trial,
-        ...(request.function.settings && { settings }),
-      },
-      by,
-    );
+    const asked = putRequestOf(request, context);
+    const { name, spec, settings = {}, canary } = asked;
+    const result = await backend.put(asked, by);
     const { record, revision, isUnchanged, laggards, trialSkipped, trialStartMs, stagedSecrets } = result;
     const hasTriggers = record.settings?.triggers !== undefined;
     const warnings = await backend.triggers().deployed(record, result.before);
     const certificates = await backend.https.rowsOf(record.uid);
-    const callers = callersOf(backend.leading().dataPlanes());
+    const dataPlanes = servingPlanes(spec, backend.leading().dataPlanes());
     return {
       name,
       uid: record.uid,
       generation: record.generation,
       specIndex: record.specIndex,
-      urls: urlsOf(name, callers),
-      ...applicationUrls(record, spec.sandbox, backend.https.table(), backend.leading().dataPlanes()),
+      urls: urlsOf(name, callersOf(dataPlanes)),
+      ...applicationUrls(record, spec.sandbox, backend.https.table(), dataPlanes),
       routeUrls: (record.settings?.routes ?? []).flatMap(
         (one) => urlOfRoute(one, backend.https.table(), backend.leading().dataPlanes()) || [],
       ),
@@ -210,6 +178,28 @@ export const putFunction: Call<'putFunction'> = {
       traffic: trafficOf(record),
       ...(canary && record.canary?.revision === revision.number && canaryView(record, backend.leading())),
     };
+  },
+};
+
+export const startRelease: Call<'startRelease'> = {
+  role: 'deploy',
+  action: 'deploy',
+  mutates: true,
+  timeoutMs: limits.imageDeploymentMs,
+  // A release command that starts adds its own row.
+  audit: false,
+  http: [],
+  async handle(request, context) {
+    const { backend, by } = context;
+    const asked = putRequestOf(request, context);
+    const started = await backend.startRelease(asked, by);
+    if (started === undefined || 'waitsFor' in started) return { waitsFor: started?.waitsFor ?? '' };
+    const row = backend.leading().run(started.id);
+    const run =
+      row === undefined
+        ? unknownRun({ ...started, function: asked.name, kind: 'release' })
+        : runView(row, by);
+    return { run, waitsFor: '' };
   },
 };
 
@@ -329,14 +319,6 @@ async function route(request: RouteRequest, { backend, by }: CallContext): Promi
   };
 }
 
-function demandOwn({ backend, by }: CallContext, name: FunctionName, artifact: Digest): void {
-  reachedName(by, name);
-  // The prefix shop-- reaches shop--next, which would get the requests for the tag next of shop.
-  reachedName(by, splitAddress(name)?.name ?? name);
-  if (backend.tokens.isOthersArtifact(by.prefix, artifact))
-    throw forbidden(by, `deploy an artifact of functions outside its prefix ${by.prefix}`, 'upload it first');
-}
-
 /** Adds the name in the path to the function document. */
 function namedDocument(body: unknown, name: string): unknown {
   if (!isMap(body))
@@ -353,6 +335,28 @@ function namedDocument(body: unknown, name: string): unknown {
       'omit it in the body, or use the same name',
     );
   return { ...body, name };
+}
+
+/** A function without a web process has no URL. */
+function servingPlanes(
+  { routing }: FunctionSpec,
+  dataPlanes: readonly DataPlaneRow[],
+): readonly DataPlaneRow[] {
+  return routing.web === false ? [] : dataPlanes;
+}
+
+function viewOf(
+  record: FunctionRecord,
+  scaleOf: ScaleOf,
+  all: readonly DataPlaneRow[],
+  { backend, by }: CallContext,
+): api.FunctionMessage {
+  const { spec } = mainRevision(record);
+  const dataPlanes = servingPlanes(spec, all);
+  return {
+    ...shownTo(by, functionView(record, scaleOf, callersOf(dataPlanes))),
+    ...applicationUrls(record, spec.sandbox, backend.https.table(), dataPlanes),
+  };
 }
 
 function withWrittenSpec(row: api.FunctionMessage): unknown {

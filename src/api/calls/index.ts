@@ -21,6 +21,7 @@ import * as replicas from './replicas.ts';
 import * as requests from './requests.ts';
 import * as revisionDiff from './revision-diff.ts';
 import * as routes from './routes.ts';
+import * as runs from './runs.ts';
 import * as secrets from './secrets.ts';
 import * as tokens from './tokens.ts';
 import * as triggers from './triggers.ts';
@@ -33,6 +34,7 @@ const CALLS: { readonly [M in Method]: Call<M> } = {
   ...functions,
   ...revisionDiff,
   ...invoke,
+  ...runs,
   ...routes,
   ...https,
   ...secrets,
@@ -58,6 +60,7 @@ const CALLS: { readonly [M in Method]: Call<M> } = {
 export const RESOURCES: Readonly<Record<string, object>> = {
   Cluster: { ...cluster, ...replicas },
   Functions: { ...functions, ...revisionDiff, ...invoke },
+  Runs: runs,
   Routes: routes,
   Certificates: https,
   Secrets: secrets,

@@ -6,6 +6,7 @@ import { randomUUID } from 'node:crypto';
 import { systemClock } from '../../adapters/system/clock.ts';
 import { FIRST_RESPONSE_MS } from '../../core/model/function.ts';
 import { BatonError, isBatonError } from '../../lib/errors.ts';
+import { limits } from '../../lib/limits.ts';
 import { sleep } from '../../lib/waiting.ts';
 import type { ClientTls } from '../../tls/trust.ts';
 import type * as api from '../../wire/gen/baton/api/v1/api.ts';
@@ -51,7 +52,7 @@ export interface ClientOptions {
 
 export interface PutOptions extends Pick<
   api.PutFunctionRequest,
-  'canary' | 'stepMs' | 'commit' | 'dirty' | 'message'
+  'canary' | 'stepMs' | 'commit' | 'dirty' | 'message' | 'releaseId'
 > {
   readonly ifGeneration: number | undefined;
   readonly trial: boolean;
@@ -196,8 +197,17 @@ export class ApiClient {
     // Only an image needs the long timeout of the call. Others get their own start timeout and the worker's fetch in addition.
     const fetchMs = (message.artifactBytes ?? 0) / SLOWEST_UNPACK_BYTES_PER_MS;
     const startMs = message.startTimeoutMs ?? (message.command.length > 0 ? FIRST_RESPONSE_MS : 0);
-    const timeoutMs = message.runtime === 'image' ? undefined : this.#timeoutMs + startMs + fetchMs;
-    return this.mutate('putFunction', { ...options, function: message }, timeoutMs);
+    const ownMs =
+      message.runtime === 'image' ? this.#timeoutOf('putFunction') : this.#timeoutMs + startMs + fetchMs;
+    const releaseMs = message.release === undefined ? 0 : (message.releaseTimeoutMs ?? limits.releaseMs);
+    return this.mutate('putFunction', { ...options, function: message }, ownMs + releaseMs);
+  }
+
+  /** Optional, before {@link putFunction} with the same `releaseId`. @throws as that does */
+  async startRelease(document: unknown, options: PutOptions): Promise<api.StartReleaseReply> {
+    const message = writtenToWire(document);
+    await demandKnownKeys(message, () => this.#recentStatus(), options);
+    return this.mutate('startRelease', { ...options, function: message });
   }
 
   /** For work that precedes a deployment. @throws BatonError as {@link putFunction} does before it sends anything */

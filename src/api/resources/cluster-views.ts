@@ -38,6 +38,7 @@ export function sandboxView(row: SandboxRow): api.Sandbox {
     address: row.address,
     generation: row.generation,
     revision: row.number,
+    ...(row.process !== undefined && { process: row.process }),
   };
 }
 

@@ -47,6 +47,7 @@ export function functionView(
     tags: tagsOf(record),
     revisions: [],
     triggers: [],
+    processes: [],
     times: undefined,
     origin: main.origin,
   };

@@ -47,6 +47,8 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   ...named('maxBody: 1Mi', 'maxbodysize', 'bodylimit', 'clientmaxbodysize', 'maxrequestsize'),
   ...named('clone: true', 'clones', 'cloning', 'snapstart', 'snapshot', 'fork', 'preload', 'zygote'),
   ...named('args', 'arguments'),
+  ...named('release', 'releasecommand', 'predeploy', 'predeploycommand', 'migrate', 'migrations'),
+  ...named('processes', 'process', 'worker', 'workers', 'jobs', 'background'),
   ...named('user', 'runas', 'runasuser', 'uid', 'username'),
   ...named('port', 'ports', 'containerport', 'targetport', 'internalport', 'expose'),
   ...named('startTimeout: 1m', 'startuptimeout', 'startupprobe', 'boottimeout', 'inittimeout'),

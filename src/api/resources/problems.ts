@@ -26,6 +26,7 @@ export interface ProblemFacts {
   /** Undefined: there is no leader. */
   readonly others: Processes | undefined;
   readonly ofHosts: readonly api.Problem[];
+  readonly ofProcesses?: readonly api.Problem[];
   /** Undefined: the cluster has no certificates for callers, so nobody misses a public port. */
   readonly ofHttps?: readonly api.Problem[] | undefined;
   /** Otherwise the state of the queue has the cause. */
@@ -42,6 +43,7 @@ export function findProblems(facts: ProblemFacts): Pick<api.ClusterStatus, 'prob
     ...faultProblems(all, facts),
     ...facts.ofHosts,
     ...(facts.ofHttps ?? []),
+    ...(facts.ofProcesses ?? []),
   ];
   problems.sort((a, b) => a.severity.localeCompare(b.severity));
   return { problems: problems.slice(0, MAX_PROBLEMS), wallMs };

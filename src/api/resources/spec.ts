@@ -20,6 +20,7 @@ import { parseImageName, pinnedImage } from '../../sandbox/images/image-name.ts'
 import type { Digest, FunctionName } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
 import { invalidField, invalidInput } from './invalid.ts';
+import { commandLine, processes, processProblemOf } from './process-keys.ts';
 import { settingSchemas, settingsIn } from './settings.ts';
 import { demandTag } from './tags.ts';
 
@@ -66,6 +67,7 @@ const routing = {
       'name a header of the application, such as Mcp-Session-Id; for a cookie, use loadBalancing: cookie',
     )
     .optional(),
+  web: z.boolean().optional(),
 } satisfies Schemas<FunctionSpec['routing']>;
 
 /** The part for workers. */
@@ -135,6 +137,9 @@ const scaling = {
     z.string().refine(isLabelValue, LABEL_VALUE_HINT),
   ),
   packaging: z.string().max(limits.commandWordChars).optional(),
+  release: commandLine.optional(),
+  releaseTimeoutMs: whole(1_000, limits.runMs).optional(),
+  processes: processes.optional(),
 } satisfies Schemas<FunctionSpec['scaling']>;
 
 const functionDocument = z.strictObject({
@@ -214,9 +219,11 @@ export function parseFunctionDocument(document: unknown, where = ''): FunctionDe
   const parsed = {
     ...result.data,
     args: args?.length === 0 ? undefined : args,
+    processes: Object.keys(result.data.processes ?? {}).length === 0 ? undefined : result.data.processes,
     secrets: secrets.length === 0 ? undefined : [...new Set(secrets)].sort(),
   };
-  const problem = problemOf(parsed) ?? startProblemOf(parsed) ?? secretsProblemOf(parsed);
+  const problem =
+    problemOf(parsed) ?? startProblemOf(parsed) ?? secretsProblemOf(parsed) ?? processProblemOf(parsed);
   if (problem !== undefined) throw invalidField(`${where}${problem[0]}`, problem[1], problem[2]);
   const { tag, traffic } = parsed;
   const name = parsed.name as FunctionName;
@@ -273,7 +280,7 @@ type Problem = readonly [path: string, message: string, hint: string];
 /** Checks that involve several keys. */
 function problemOf(parsed: Parsed): Problem | undefined {
   const { runtime, image, entry, command, min, max, env, selector } = parsed;
-  if (runtime === 'javascript' && entry === '')
+  if (runtime === 'javascript' && entry === '' && parsed.web !== false)
     return [
       'entry',
       'a javascript function needs an entry module',
@@ -283,7 +290,7 @@ function problemOf(parsed: Parsed): Problem | undefined {
     return ['entry', 'must stay inside the artifact', 'give a relative path without ".."'];
   if (parsed.interpreter !== undefined && runtime !== 'javascript')
     return ['interpreter', 'applies only to a handler', 'remove it, and name the interpreter in the command'];
-  if (runtime === 'program' && command.length === 0)
+  if (runtime === 'program' && command.length === 0 && parsed.web !== false)
     return ['command', 'a program needs a command', 'give argv, such as ["python3", "main.py"]'];
   if (image !== undefined && (runtime !== 'image' || !image.endsWith(`:${parsed.artifact}`)))
     return [

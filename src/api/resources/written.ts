@@ -79,6 +79,8 @@ function canonicalMap(written: Entries, keys: Readonly<Record<string, KeySchema>
 }
 
 function canonicalValue(value: unknown, key: string, known: KeySchema, path: string): unknown {
+  if (key === 'release') return lineOf(value, path);
+  if (key === 'processes') return processesOf(value, known.additionalProperties, path);
   switch (known.type) {
     case 'integer':
     case 'number':
@@ -100,6 +102,39 @@ function canonicalValue(value: unknown, key: string, known: KeySchema, path: str
     default:
       return value;
   }
+}
+
+/** A list of words becomes a line for the shell. */
+function lineOf(value: unknown, path: string): unknown {
+  if (!Array.isArray(value)) return textOf(value, path);
+  const quoted = (word: string): string =>
+    /^[\w@%+:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`;
+  return value.map((word: unknown, i) => quoted(String(textOf(word, `${path}.${i}`)))).join(' ');
+}
+
+/** A process is its command, or a map with its command. */
+function processesOf(value: unknown, process: KeySchema['additionalProperties'], path: string): unknown {
+  if (isEmpty(value)) return {};
+  if (!isMap(value)) throw invalidField(path, 'not a map', 'write NAME: COMMAND, one per line and indented');
+  const keys = typeof process === 'object' ? (process.properties ?? {}) : {};
+  const entries = Object.entries(value).map(([name, written]) => {
+    const where = `${path}.${name.slice(0, 80)}.`;
+    const { command, grace, ...rest } = isMap(written) ? written : { command: written, grace: undefined };
+    if (grace !== undefined && 'graceMs' in rest)
+      throw invalidField(`${where}grace`, 'given twice, in two forms', 'remove one of them');
+    const other = Object.keys(rest).find((key) => !Object.hasOwn(keys, key));
+    if (other !== undefined)
+      throw invalidField(`${where}${other}`, 'no such key', 'a process has command, count and grace');
+    return [
+      name,
+      {
+        ...(command !== undefined && { command: lineOf(command, `${where}command`) }),
+        ...canonicalMap(rest, keys, where),
+        ...(grace !== undefined && { graceMs: quantityOf(grace, 'graceMs', `${where}grace`) }),
+      },
+    ];
+  });
+  return Object.fromEntries(entries);
 }
 
 /** @param key the canonical one: its ending is the unit */

@@ -30,6 +30,7 @@ import type { LogPage, LogsQuery } from './logs-backend.ts';
 import type { RequestPage, RequestsQuery } from './requests-backend.ts';
 import type { AuditBackend } from './audit-backend.ts';
 import type { QuotaBackend } from './quotas-backend.ts';
+import type { ReleaseStart, RunsBackend } from './runs-backend.ts';
 import type { CallsBackend } from './calls-backend.ts';
 import type { HostAction, HostsBackend, InitialHost, InitialHosts } from './hosts-backend.ts';
 import type { HttpsBackend } from './https-backend.ts';
@@ -64,6 +65,8 @@ export interface ReplicasBackend {
 export type PutRequest = Omit<PutFunction, 'kind' | 'deployment' | 'prefix'> & {
   readonly trial: boolean;
   readonly author?: Author;
+  /** Identifies the run of its release command. Undefined: its request id does. */
+  readonly releaseId?: RequestId;
 };
 export interface RouteRequest extends Omit<RouteFunction, 'kind' | 'isReversible' | 'verdict'> {
   readonly isRollback?: true;
@@ -157,7 +160,10 @@ type Queries<Core> = {
 
 export type ReplicatedState = Omit<Queries<MetadataState>, 'apply'>;
 /** The leader's soft state. */
-export type LeaderState = Omit<Queries<Leader>, 'cordon' | 'forget' | 'takeEffects' | 'takeChecks'>;
+export type LeaderState = Omit<
+  Queries<Leader>,
+  'cordon' | 'forget' | 'startRun' | 'restart' | 'takeEffects' | 'takeChecks'
+>;
 
 export interface Histories {
   /** Empty: it sent none. */
@@ -302,6 +308,7 @@ export interface ControlPlaneBackend {
   readonly backups: BackupBackend;
   readonly calls: CallsBackend;
   readonly hosts: HostsBackend;
+  readonly runs: RunsBackend;
 
   /** The state of this replica only. */
   raft(): RaftStatus;
@@ -317,6 +324,8 @@ export interface ControlPlaneBackend {
 
   // Leader only: other replicas throw `not-leader`.
   put(request: PutRequest, by: ApiToken): Promise<PutResult>;
+  /** Undefined: the deployment has no release command to run. */
+  startRelease(request: PutRequest, by: ApiToken): Promise<ReleaseStart | undefined>;
   route(request: RouteRequest, by: ApiToken): Promise<RouteResult>;
   delete(
     name: FunctionName,

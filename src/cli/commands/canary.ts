@@ -7,7 +7,7 @@ import { BatonError, isBatonError, isTransient } from '../../lib/errors.ts';
 import { until, type Attempt } from '../../lib/waiting.ts';
 import type { Context } from '../context.ts';
 import { canaryText } from '../figures.ts';
-import { duration, usage } from '../flags.ts';
+import { duration } from '../flags.ts';
 import { NO_LEADER } from '../follow.ts';
 
 const POLL_MS = 250;
@@ -32,14 +32,12 @@ export function addCanaryOptions<Own extends Command>(command: Own): Own {
         .conflicts('traffic'),
     )
     .option('--step <time>', 'shortest duration of each step of --canary (default: 1m)', duration('--step'))
-    .option('--no-wait', 'return once the canary has started; the cluster continues it');
+    .option('--no-wait', 'do not wait for the canary, or for background processes; the cluster continues');
 }
 
 /** Runs before anything is packaged. */
-export function demandCanaryFlags({ canary, step, wait }: CanaryFlags): void {
+export function demandCanaryFlags({ canary, step }: CanaryFlags): void {
   planOf({ canary, stepMs: step }, ['--canary', '--step']);
-  if (wait === false && canary === undefined)
-    throw usage('--no-wait', 'requires --canary', 'add --canary, or remove --no-wait');
 }
 
 /** @returns for each deployment its canary as it has ended; undefined if it has none */

@@ -10,6 +10,7 @@ import { addInvokeCommand } from './invoke.ts';
 import { addLogsCommand } from './logs.ts';
 import { addPreviewCommands } from './preview.ts';
 import { addRevisionCommands } from './revisions.ts';
+import { addRunCommands } from './run.ts';
 import { noteKeptSecrets } from './secret.ts';
 import { addTriggerCommand } from './trigger.ts';
 
@@ -20,6 +21,7 @@ export function addFunctionCommands(program: UserCommand): void {
   addPreviewCommands(program);
   addDeleteCommand(program);
   addInvokeCommand(program);
+  addRunCommands(program);
   addTriggerCommand(program);
   addCallsCommands(program);
   addLogsCommand(program);

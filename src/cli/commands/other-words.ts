@@ -3,7 +3,10 @@ import { usage } from '../flags.ts';
 import type { UserCommand } from '../user-command.ts';
 
 const HINTS: readonly (readonly [words: readonly string[], hint: string])[] = [
-  [['ps'], 'run baton get sandboxes, or baton top for the load of each function'],
+  [
+    ['ps'],
+    'run baton get sandboxes, baton runs for one-off commands, or baton top for the load of each function',
+  ],
   [
     ['env', 'config', 'set'],
     'set a variable with baton deploy --env KEY=VALUE or baton secret set NAME KEY; baton describe NAME -o yaml shows the settings',
@@ -13,10 +16,10 @@ const HINTS: readonly (readonly [words: readonly string[], hint: string])[] = [
     'functions scale with their load; set the bounds with baton deploy --min N --max N',
   ],
   [
-    ['exec', 'ssh', 'shell'],
-    'sandboxes have no shell; call a function with baton invoke NAME, read its output with baton logs NAME, or run it here with baton dev',
+    ['exec', 'ssh', 'shell', 'console'],
+    'baton run NAME opens a shell in a new sandbox, and baton run NAME -- COMMAND runs a command there',
   ],
-  [['run', 'serve'], 'run a function here with baton dev, or call a deployed one with baton invoke NAME'],
+  [['serve'], 'run a function here with baton dev, or call a deployed one with baton invoke NAME'],
   [['call', 'curl'], 'run baton invoke NAME; baton calls lists asynchronous calls'],
   [['create', 'update', 'publish', 'push', 'launch'], 'run baton deploy PATH'],
   [['build'], 'baton deploy PATH builds the project; --plan prints the steps'],

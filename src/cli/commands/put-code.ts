@@ -27,8 +27,8 @@ import { confirmStagedSecrets } from '../staged-secrets.ts';
 import { tellNotices } from './answers.ts';
 import { currentFunction, demandRevisions } from './current.ts';
 import { removalNotices, withUsableDefaults } from './default-keys.ts';
-import { withPulls } from './pulls.ts';
 import { isRouted, type PutFlags } from './put-functions.ts';
+import { putDocument, type Deployment } from './release.ts';
 
 /** Attempts if other clients change the function at the same time. */
 const MAX_ATTEMPTS = 5;
@@ -56,6 +56,7 @@ interface Put {
 export async function putCode(context: Context, client: ApiClient, wanted: Wanted): Promise<Put> {
   const { name, flags } = wanted;
   const authorship = await authorshipOf(wanted.path, flags.message);
+  const deployment: Deployment = {};
   for (let attempt = 1; ; attempt++) {
     const current = await currentFunction(client, name);
     const generation = current?.generation ?? 0;
@@ -96,10 +97,11 @@ export async function putCode(context: Context, client: ApiClient, wanted: Wante
         origin,
         canary: flags.canary,
         stepMs: flags.step,
+        waits: flags.wait !== false,
         ...authorship,
       };
       const reply = await deploying(context, client, { name, packaged }, () =>
-        withPulls(context, client, document, () => client.putFunction(document, put)),
+        putDocument(context, client, document, put, deployment),
       );
       return { reply, document };
     } catch (error) {

@@ -25,7 +25,7 @@ import { oneByOne, tellNotices } from './answers.ts';
 import type { CanaryFlags } from './canary.ts';
 import { currentFunction, demandRevisions } from './current.ts';
 import { withUsableDefaults } from './default-keys.ts';
-import { withPulls } from './pulls.ts';
+import { putDocument } from './release.ts';
 
 export interface PutFlags extends CanaryFlags {
   readonly trial: boolean;
@@ -146,7 +146,7 @@ async function put(
   context: Context,
   client: ApiClient,
   { document, packaged, defaults }: Prepared,
-  { trial, ifGeneration, canary, step }: PutFlags,
+  { trial, ifGeneration, canary, step, wait }: PutFlags,
   authorship: Authorship,
 ): Promise<PutFunctionReply> {
   const options = {
@@ -154,9 +154,10 @@ async function put(
     trial,
     canary,
     stepMs: step,
+    waits: wait !== false,
     ...authorship,
     ...(packaged && { origin: packaged.origin }),
   };
   const sent = await withUsableDefaults(context, client, document, defaults);
-  return withPulls(context, client, sent, () => client.putFunction(sent, options));
+  return putDocument(context, client, sent, options);
 }

@@ -1,5 +1,5 @@
 /**
- * Deploys, routes and deletes functions. A deployment secures the artifact on a majority, runs a trial start, commits a command, and
+ * Deploys, routes and deletes functions. A deployment secures the artifact on a majority, runs its release command and a trial start, commits a command, and
  * answers once every live data plane follows. A retry with the same request id gets the same answer.
  */
 import { BatonError, isBatonError } from '../../lib/errors.ts';
@@ -12,6 +12,7 @@ import {
 } from '../../lib/ids.ts';
 import type { Cloning } from '../../core/model/sandbox.ts';
 import type { PutRequest, PutResult, RouteRequest, RouteResult } from '../../api/server/backend.ts';
+import type { ReleaseStart } from '../../api/server/runs-backend.ts';
 import type { TrialPlan } from '../../core/leader/nodes.ts';
 import { nextNumber, returnsToEarlier, revisionInUse } from '../../core/metadata/changes.ts';
 import { splitAddress } from '../../core/model/address.ts';
@@ -39,6 +40,7 @@ import {
   secretsRefusalOf,
   untilSecretsReplaced,
 } from '../secrets/rollout.ts';
+import type { Release, Releases } from '../tasks/releases.ts';
 import { demandWithinQuotas } from './quota-check.ts';
 import { demandValidPreview, tagRefusalOf } from './previews.ts';
 import {
@@ -74,6 +76,7 @@ export type RegistrationOptions = Pick<ControlPlaneConfig, 'keptRevisions'>;
 /** What registrations need of their replica. */
 export interface RegisteringReplica {
   readonly artifacts: Artifacts;
+  readonly releases: Releases;
   readonly driver: () => RaftDriver;
   /** @throws BatonError `not-leader` */
   readonly leading: () => Leadership;
@@ -95,17 +98,11 @@ export class Registrations {
   }
 
   async put(request: PutRequest, by: ApiToken): Promise<PutResult> {
-    const { trial: _trial, settings: _settings, author, ...asked } = request;
+    const { trial: _trial, settings: _settings, releaseId: _releaseId, author, ...asked } = request;
     let prepared: Prepared;
     try {
-      const features = dataPlaneFeatures(request.spec, request.canary !== undefined);
-      if (features.length > 0) await demandOfDataPlanes(this.#replica.leading(), request.name, features);
-      if (request.settings !== undefined) await this.#checkSettings(request, by);
-      const taken = tagRefusalOf(this.#replica.driver().state, request.name, [request.tag]);
-      if (taken !== undefined) throw taken;
-      demandWithinQuotas(this.#replica.driver().state, request);
-      demandStagedTakeOver(this.#replica.driver().state, request);
-      prepared = await this.#prepare(request);
+      await this.#check(request, by);
+      prepared = await this.#prepare(request, by);
     } catch (error) {
       // If the state machine has already decided about this request id, that decision is the answer.
       if (!isRefusal(error) || (await this.spend(request, by))) throw error;
@@ -165,7 +162,46 @@ export class Registrations {
     };
   }
 
-  /** Refuses before a trial is run. The state machine decides about routes again. */
+  /** Starts the release command of a deployment that {@link put} completes. Undefined: it has none to run. */
+  async startRelease(request: PutRequest, by: ApiToken): Promise<ReleaseStart | undefined> {
+    await this.#check(request, by);
+    const release = await this.#releaseOf(request);
+    return release && this.#replica.releases.start(release, by);
+  }
+
+  /** Refuses what can be refused before anything runs, and secures the artifact on a majority. */
+  async #check(request: PutRequest, by: ApiToken): Promise<void> {
+    const { name, spec } = request;
+    const features = dataPlaneFeatures(spec, request.canary !== undefined);
+    if (features.length > 0) await demandOfDataPlanes(this.#replica.leading(), name, features);
+    if (request.settings !== undefined) await this.#checkSettings(request, by);
+    const taken = tagRefusalOf(this.#replica.driver().state, name, [request.tag]);
+    if (taken !== undefined) throw taken;
+    demandWithinQuotas(this.#replica.driver().state, request);
+    demandStagedTakeOver(this.#replica.driver().state, request);
+    this.#replica.leading();
+    if (spec.sandbox.secrets !== undefined) {
+      await this.#replica.driver().readIndex();
+      demandListedSecrets(this.#replica.driver().state, name, spec);
+    }
+    await this.#secure(request);
+  }
+
+  async #secure({ spec }: PutRequest): Promise<void> {
+    const artifact = keptArtifact(spec.sandbox);
+    if (artifact !== undefined) await this.#replica.artifacts.secure(artifact);
+  }
+
+  /** Undefined: it has no release command, or adds no revision. */
+  async #releaseOf(request: PutRequest): Promise<Release | undefined> {
+    const { name, spec, requestId, releaseId = requestId } = request;
+    const command = spec.scaling.release;
+    const plan = command === undefined ? undefined : await this.#planOf(request);
+    const isNew = plan?.number === nextNumber(this.#replica.driver().state.get(name));
+    return command !== undefined && isNew ? { releaseId, command, plan } : undefined;
+  }
+
+  /** The state machine decides about routes again. */
   async #checkSettings(request: PutRequest, { prefix }: ApiToken): Promise<void> {
     const { name, requestId } = request;
     const leadership = this.#replica.leading();
@@ -249,15 +285,11 @@ export class Registrations {
     return { record: { ...record, generation, specIndex }, isUnchanged: unchanged === true, laggards };
   }
 
-  /** Runs before the revision is proposed: secures its artifact on a majority and, if the caller wants it, runs a trial. */
-  async #prepare(request: PutRequest): Promise<Prepared> {
-    this.#replica.leading();
-    if (request.spec.sandbox.secrets !== undefined) {
-      await this.#replica.driver().readIndex();
-      demandListedSecrets(this.#replica.driver().state, request.name, request.spec);
-    }
-    const artifact = keptArtifact(request.spec.sandbox);
-    if (artifact !== undefined) await this.#replica.artifacts.secure(artifact);
+  /** Runs before the revision is proposed: its release command and, if the caller wants it, a trial. */
+  async #prepare(request: PutRequest, by: ApiToken): Promise<Prepared> {
+    const release = await this.#releaseOf(request);
+    // Replicas would delete the artifact during a long command.
+    if (release !== undefined) await this.#replica.releases.run(release, by, () => this.#secure(request));
     // Without a trial, the state machine alone checks the precondition, and no read round is needed.
     const plan = request.trial ? await this.#planOf(request) : undefined;
     // Read now: another term may have begun while members were asked.
@@ -314,6 +346,7 @@ export class Registrations {
   }
 
   async trial(leadership: Leadership, plan: TrialPlan): Promise<Prepared> {
+    if (plan.spec.routing.web === false) return { leadership, sandbox: undefined, skipped: '' };
     const schedulable = leadership.leader
       .workers()
       .some((worker) => worker.state === 'alive' && !worker.cordoned);

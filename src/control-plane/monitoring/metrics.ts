@@ -1,7 +1,7 @@
 /** The metrics of a replica. docs/reference/metrics.md documents them. */
 import { CERTIFICATE_STATES, type CertificateRow } from '../../core/https/states.ts';
 import type { QuotaView } from '../../api/server/quotas-backend.ts';
-import type { ReconstructionView } from '../../core/leader/types.ts';
+import type { ProcessRow, ReconstructionView } from '../../core/leader/types.ts';
 import { concerns, QUOTA_RESOURCES, RESOURCE_NAMES, type QuotaLimits } from '../../core/model/quota.ts';
 import { reaches } from '../../core/model/token.ts';
 import { votersOf } from '../../core/raft/membership.ts';
@@ -37,6 +37,7 @@ export interface LeaderFigures {
   /** Of the functions that have any call in the queue. */
   readonly deadLetters?: readonly (readonly [name: string, count: number])[];
   readonly quotas?: readonly QuotaView[];
+  readonly processes?: readonly ProcessRow[];
 }
 
 const PHASES: readonly ReconstructionView['phase'][] = ['announced', 'known-workers', 'reconciled'];
@@ -90,6 +91,7 @@ export function replicaMetrics(figures: ReplicaFigures, prefix = ''): string {
     ...(leader === undefined ? [] : [...leaderSeries(leader), ...termSeries(leader.reconstruction)]),
     ...(leader?.calls === undefined ? [] : callSeries(leader.calls, prefix)),
     leader?.deadLetters === undefined ? '' : deadLetterSeries(leader.deadLetters, prefix),
+    ...processSeries(leader?.processes?.filter((row) => reaches({ prefix }, row.function)) ?? []),
     ...quotaSeries(leader?.quotas?.filter((quota) => concerns(quota, prefix)) ?? []),
   ].join('');
 }
@@ -141,6 +143,33 @@ function callSeries({ functions: all, fill }: CallFigures, prefix: string): stri
     fill === undefined
       ? ''
       : gauge('baton_queue_fill_ratio', "Share of the queue's stream that is in use", fill),
+  ];
+}
+
+/** Those with a problem come first. */
+function processSeries(all: readonly ProcessRow[]): string[] {
+  if (all.length === 0) return [];
+  const rows = all
+    .toSorted((a, b) => Number(a.state === 'ok') - Number(b.state === 'ok'))
+    .slice(0, limits.revisionSeries);
+  const each = (valueOf: (row: ProcessRow) => number): Sample[] =>
+    rows.map((row) => [{ function: row.function, process: row.name }, valueOf(row)]);
+  return [
+    gauge(
+      'baton_process_wanted',
+      'The count of a background process',
+      each(({ count }) => count),
+    ),
+    gauge(
+      'baton_process_running',
+      'Its instances with the present revision and secrets',
+      each(({ running }) => running),
+    ),
+    gauge(
+      'baton_process_failures',
+      'Its early exits in a row',
+      each(({ failures }) => failures),
+    ),
   ];
 }
 

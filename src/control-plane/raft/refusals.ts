@@ -114,6 +114,7 @@ export function refusal(
     case 'key-exists':
     case 'too-many-keys':
     case 'done':
+    case 'claimed':
     case 'put':
     case 'deleted':
       return new BatonError('internal', `unexpected outcome: ${outcome.kind}`);

@@ -13,7 +13,7 @@ import {
   type Secret,
 } from '../../core/model/secret.ts';
 import { BatonError } from '../../lib/errors.ts';
-import type { FunctionName, FunctionUid } from '../../lib/ids.ts';
+import type { FunctionName } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
 import { missingSecrets } from '../../api/errors.ts';
 import type { Replica } from '../replica.ts';
@@ -101,11 +101,11 @@ export function demandWithinLimits(secrets: FunctionSecrets): void {
  */
 export async function untilSecretsReplaced(
   replica: Pick<Replica, 'leading' | 'until'>,
-  { name, uid, revisions }: FunctionRecord,
+  record: FunctionRecord,
   stallMs: number,
 ): Promise<void> {
-  const startMs = Math.max(0, ...revisions.map(({ spec }) => spec.sandbox.startTimeoutMs ?? 0));
-  const left = await remainingUsers(replica, uid, stallMs + startMs);
+  const { name } = record;
+  const left = await remainingOutdated(replica, record, stallMs);
   if (left === undefined) return;
   throw new BatonError(
     'timeout',
@@ -116,16 +116,20 @@ export async function untilSecretsReplaced(
   );
 }
 
-/** @returns the users of the earlier secrets when the wait has stalled; undefined: there are none */
-async function remainingUsers(
+/** Waits until the outdated sandboxes get no requests. @returns what is left when the wait has stalled; undefined: nothing is */
+export async function remainingOutdated(
   replica: Pick<Replica, 'leading' | 'until'>,
-  uid: FunctionUid,
+  { uid, revisions }: FunctionRecord,
   stallMs: number,
 ): Promise<string | undefined> {
+  const slowestMs = revisions.flatMap(({ spec: { sandbox, scaling } }) => [
+    sandbox.startTimeoutMs ?? 0,
+    ...Object.values(scaling.processes ?? {}).map(({ graceMs = limits.processGraceMs }) => graceMs),
+  ]);
   const leadership = replica.leading();
   const { leader } = leadership;
   const until = (condition: () => boolean): Promise<boolean> =>
-    replica.until(stallMs, () => {
+    replica.until(stallMs + Math.max(0, ...slowestMs), () => {
       leadership.demandLeading();
       return condition();
     });

@@ -167,7 +167,10 @@ export class Routes {
     const { endpointsOf } = this.#options;
     if (!followed.routes.every(({ revision }) => has(newest, revision))) return true;
     if (this.#endpointsOf(followed) === 0) return true;
-    const gaining = newest.routes.filter(({ revision, percent }) => percent > percentOf(followed, revision));
+    const gaining = newest.routes.filter(
+      ({ revision, percent }) =>
+        percent > percentOf(followed, revision) && revisionOf(newest, revision).routing.web !== false,
+    );
     if (!gaining.every(({ revision }) => endpointsOf(revision) > 0)) return false;
     if (nowMs < this.#catchUpUntilMs) return true;
     // Half of them is enough: what served may have had more than it needed, and the others are about to come.

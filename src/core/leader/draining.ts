@@ -10,9 +10,11 @@
 import type { WorkerId } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
 import type { CurrentScale } from '../autoscaler/kpa.ts';
+import { whyOutdated } from './outdated.ts';
 import { isForeign } from './ownership.ts';
 import { obstacleOf } from './reason.ts';
 import type { RevisionNode, Placed, WorkerNode } from './nodes.ts';
+import { processRows } from './processes.ts';
 import type { LeaderState } from './state.ts';
 import type { DrainRow } from './types.ts';
 import { withdraw } from './withdrawal.ts';
@@ -99,7 +101,7 @@ export function release(s: LeaderState, node: RevisionNode, leaving: readonly Pl
 
 function whyMoved(s: LeaderState, placed: Placed): string {
   const { id, view } = placed.worker;
-  if (s.outdated.has(placed)) return 'its secrets have changed';
+  if (s.outdated.has(placed)) return whyOutdated(s, placed);
   if (view.draining) return `worker ${id} is draining`;
   return isFailing(s, placed) ? FAILING : `it is unreachable on worker ${id}`;
 }
@@ -110,7 +112,9 @@ export function noteDraining(s: LeaderState, node: WorkerNode): void {
   if (draining === s.draining.has(node)) return;
   if (draining) {
     s.draining.add(node);
-    for (const { revision } of node.placed.values()) s.active.add(revision);
+    for (const { revision, task } of node.placed.values())
+      if (task === undefined) s.active.add(revision);
+      else s.supervised.add(s.tasksOf(task.function));
     s.nextDecideMs = s.nowMs;
     return;
   }
@@ -161,7 +165,23 @@ export function drainOf(s: LeaderState, worker: WorkerId): DrainRow | undefined 
     const line = lineOf(s, fn);
     if (line !== undefined && waiting.length < limits.drainReasons) waiting.push(line);
   }
-  return { worker, phase, left: node.placed.size, moving, finishing, waiting };
+  waiting.push(...new Set([...node.placed.values()].flatMap((placed) => lineOfTask(s, placed) ?? [])));
+  return {
+    worker,
+    phase,
+    left: node.placed.size,
+    moving,
+    finishing,
+    waiting: waiting.slice(0, limits.drainReasons),
+  };
+}
+
+/** A run or a release command cannot move. */
+function lineOfTask(s: LeaderState, { id, task, state }: Placed): string | undefined {
+  if (task === undefined || state === 'draining') return undefined;
+  if (task.kind !== 'process') return `${id} is still running; baton runs stop ${id} ends it`;
+  const row = processRows(s, s.tasks.get(task.function)).find(({ name }) => name === task.name);
+  return row?.reason ? `process ${task.name} of ${task.function}: ${row.reason}` : undefined;
 }
 
 function phaseOf(s: LeaderState, node: WorkerNode | undefined): DrainRow['phase'] | undefined {

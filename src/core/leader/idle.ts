@@ -74,19 +74,33 @@ export function evictIdle(
   }
 }
 
-function evict(s: LeaderState, placed: Placed, waiting: RevisionNode, quota: QuotaNode | undefined): void {
+/** Makes room for one task. @returns false: the idle sandboxes are not enough */
+export function evictIdleFor(s: LeaderState, request: FitRequest, quota: QuotaNode | undefined): boolean {
+  const taker: Taker = { request, has: 0, usedBeforeMs: s.nowMs, idle: idleSandboxes(s, quota) };
+  const sandboxes = choose(s, taker, taker.idle.keys());
+  for (const placed of sandboxes ?? []) evict(s, placed, undefined, quota);
+  return sandboxes !== undefined;
+}
+
+/** @param waiting undefined: a task waits */
+function evict(
+  s: LeaderState,
+  placed: Placed,
+  waiting: RevisionNode | undefined,
+  quota: QuotaNode | undefined,
+): void {
   const node = s.revisions.get(placed.revision);
   if (node === undefined) return;
   const { load } = node;
   node.forgetLoad(s.nowMs);
   node.scaler.observe(s.nowMs, load);
-  placed.roomFor = waiting.id;
+  placed.roomFor = waiting?.id;
   // The event must not name the other function: a token's prefix may hide it.
   withdraw(
     s,
     placed,
     node.spec.routing.timeoutMs,
-    `it is idle, and a request to another function waits for ${quota === undefined ? 'capacity' : `the quota of ${quota.prefix}`}`,
+    `it is idle, and ${waiting === undefined ? 'a command' : 'a request to another function'} waits for ${quota === undefined ? 'capacity' : `the quota of ${quota.prefix}`}`,
     'pause',
   );
 }

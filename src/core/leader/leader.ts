@@ -1,5 +1,12 @@
 /** See types.ts. Inputs are methods; each may produce effects, which the shell takes at the end of its turn. */
-import type { DataPlaneId, FunctionUid, RevisionId, SandboxId, WorkerId } from '../../lib/ids.ts';
+import type {
+  DataPlaneId,
+  FunctionName,
+  FunctionUid,
+  RevisionId,
+  SandboxId,
+  WorkerId,
+} from '../../lib/ids.ts';
 import type { EndpointSnapshot, TableDigest } from '../model/broadcast.ts';
 import type { Cordon } from '../model/command.ts';
 import type { ConnectionCheck } from '../model/condition.ts';
@@ -25,18 +32,21 @@ import {
 } from './data-planes.ts';
 import { drainOf, tellDraining } from './draining.ts';
 import { shutOutOutdated } from './outdated-data-planes.ts';
-import { countOutdated, dataPlanesBehind, secretsChanged } from './outdated.ts';
+import { countOutdated, dataPlanesBehind, restart, secretsChanged } from './outdated.ts';
 import { evictUnused, recheckPaused } from './pausing.ts';
 import { endPromises } from './preemption.ts';
 import { changeQuota, quotaRow, reachedQuotas, trimQuotas } from './quotas.ts';
 import { takeChecks } from './reachability.ts';
-import { reasonOf, scaleView } from './reason.ts';
+import { noteFunction, processRows, superviseTasks } from './processes.ts';
+import { scaleView } from './reason.ts';
 import { close, mayClose } from './reconstruction.ts';
 import { deleteFunction, putFunction, revisionsInUse } from './rollout.ts';
+import { dataPlaneRows, revisionRows, sandboxRows, workerLink, workerRows } from './rows.ts';
 import { scaleOf } from './scale.ts';
 import { evaluate, isPressing, replaceForeign } from './scaling.ts';
 import type { TrialPlan } from './nodes.ts';
 import { LeaderState } from './state.ts';
+import { runRow, runRows, startRun, stopTask, type TaskLack, type TaskPlan } from './tasks.ts';
 import { dropTrial, expireTrials, repeatTrials, startTrial } from './trials.ts';
 import type {
   DataPlaneRow,
@@ -44,15 +54,18 @@ import type {
   LeaderBus,
   LeaderEffect,
   LeaderOptions,
+  ProcessRow,
   QuotaRow,
   ReconstructionView,
   RevisionRow,
+  RunRow,
   ScaleView,
   SandboxRow,
+  WorkerLink,
   WorkerRow,
 } from './types.ts';
 import { checkWorkers, onWorkerProbed, onWorkerReport } from './workers.ts';
-import { forget, isListed } from './forgetting.ts';
+import { forget } from './forgetting.ts';
 import { storedSeq } from './stored-seq.ts';
 import { heardProcesses, type HeardProcess } from './known-processes.ts';
 
@@ -67,6 +80,7 @@ export class Leader {
   constructor(options: LeaderOptions, functions: readonly FunctionRecord[], nowMs: number, bus: LeaderBus) {
     this.#s = new LeaderState(options, functions, nowMs, bus);
     for (const quota of options.quotas ?? []) changeQuota(this.#s, quota.prefix, quota);
+    for (const record of functions) noteFunction(this.#s, record);
   }
 
   #at(nowMs: number): LeaderState {
@@ -80,6 +94,8 @@ export class Leader {
     const { record } = change;
     const before = s.revisions.function(change.uid);
     recheckPaused(s, before?.revisions ?? []);
+    const changed = record ?? before;
+    if (changed !== undefined) noteFunction(s, changed);
     if (record === undefined) {
       noteCanary(s, before, record, token);
       return deleteFunction(s, change.uid, token);
@@ -124,6 +140,8 @@ export class Leader {
   workerReport(from: WorkerId, report: WorkerReport, nowMs: number): void {
     const s = this.#at(nowMs);
     onWorkerReport(s, from, report);
+    // First: the replacement of a process needs the room that its predecessor has left.
+    superviseTasks(s);
     if (s.hasJoined) this.#decide(s, s.unschedulable);
     s.hasJoined = false;
     if (s.arrived.size > 0) this.#decide(s, s.arrived);
@@ -175,7 +193,8 @@ export class Leader {
     const s = this.#s;
     if (s.postponed.size + s.unobserved.size > 0) return tickedMs + TICK_MS.hurried;
     const soonMs = tickedMs + TICK_MS.busy;
-    if (!s.closed || s.deciding.size > 0 || s.startsLeft < limits.startsPerTick / 2) return soonMs;
+    if (!s.closed || s.deciding.size + s.supervised.size > 0 || s.startsLeft < limits.startsPerTick / 2)
+      return soonMs;
     if (s.active.size + s.trials.size + s.withdrawing.size === 0) return tickedMs + TICK_MS.resting;
     return Math.max(soonMs, Math.min(tickedMs + TICK_MS.watching, s.nextDecideMs));
   }
@@ -198,6 +217,7 @@ export class Leader {
       judgeCanaries(s);
     }
     s.startsLeft = limits.startsPerTick;
+    superviseTasks(s);
     this.#decide(s, s.postponed, limits.startsPerTick);
     observeMore(s);
     if (nowMs >= s.nextDecideMs && s.deciding.size === 0) {
@@ -243,6 +263,24 @@ export class Leader {
   /** The deployment was proposed or given up: a trial that was not adopted ends. */
   endTrial(sandbox: SandboxId, nowMs: number): void {
     dropTrial(this.#at(nowMs), sandbox);
+  }
+
+  /** Only after reconciliation has closed. The sandbox is held until its worker gets `begin`. */
+  startRun(plan: TaskPlan, nowMs: number): SandboxId | TaskLack {
+    return startRun(this.#at(nowMs), plan);
+  }
+
+  stopRun(sandbox: SandboxId, why: string, nowMs: number): void {
+    const s = this.#at(nowMs);
+    const placed = s.placed.get(sandbox);
+    if (placed?.task !== undefined) stopTask(s, placed, why);
+  }
+
+  /** Only after reconciliation has closed. @returns the number of sandboxes that it replaces */
+  restart(record: FunctionRecord, nowMs: number, token: string): number {
+    const s = this.#at(nowMs);
+    s.functionEvent('restarted', record.name, `generation ${record.generation}`, token);
+    return restart(s, record);
   }
 
   /** How many revisions the next deployment must keep at least. */
@@ -349,95 +387,41 @@ export class Leader {
   // ---- views ------------------------------------------------------------------------------------------------------
 
   workers(): WorkerRow[] {
-    const s = this.#s;
-    return [...s.workers.values()].filter(isListed).map((node) => ({
-      id: node.id,
-      state: node.state,
-      cordoned: node.view.cordoned,
-      draining: node.view.draining,
-      driver: node.view.driver,
-      isolation: node.view.isolation,
-      hostPorts: node.view.hostPorts,
-      info: node.view.info,
-      infoAgeMs: s.nowMs - node.infoMs,
-      isUnreachable: node.reachability.isUnreachable,
-      labels: node.view.labels,
-      artifacts: node.view.artifacts.size,
-      capacity: node.view.capacity,
-      allocated: { ...node.used },
-      sandboxes: node.placed.size,
-      incarnationMs: node.view.incarnation.ms,
-      heardMsAgo: s.nowMs - node.heardMs,
-    }));
+    return workerRows(this.#s);
   }
 
   sandboxes(): SandboxRow[] {
+    return sandboxRows(this.#s);
+  }
+
+  /** Undefined: it is not running, and has not ended lately. */
+  run(sandbox: SandboxId): RunRow | undefined {
+    const placed = this.#s.placed.get(sandbox);
+    return placed === undefined ? this.#s.endedRuns.get(sandbox) : runRow(placed);
+  }
+
+  runs(name?: FunctionName): RunRow[] {
+    return runRows(this.#s, name);
+  }
+
+  /** @param name undefined: of all functions */
+  processes(name?: FunctionName): ProcessRow[] {
     const s = this.#s;
-    const paused = s.paused.all().map((one) => ({ ...one, state: 'paused', address: '' }) as const);
-    const templates = s.templates.all().map((one) => ({ ...one, state: 'template', address: '' }) as const);
-    return [...s.placed.values(), ...paused, ...templates].map(
-      ({ id, revision, worker, pid, state, address }) => {
-        const node = s.revisions.get(revision);
-        const { number = 0, generation = 0 } = node?.revision ?? {};
-        return {
-          id,
-          revision,
-          function: node?.name ?? '',
-          number,
-          generation,
-          worker: worker.id,
-          pid,
-          state,
-          address,
-        };
-      },
-    );
+    const nodes = name === undefined ? [...s.tasks.values()] : [s.tasks.get(name)];
+    return nodes.flatMap((node) => processRows(s, node));
+  }
+
+  workerLink(worker: WorkerId): WorkerLink {
+    return workerLink(this.#s, worker);
   }
 
   dataPlanes(): DataPlaneRow[] {
-    const s = this.#s;
-    return [...s.dataPlanes.values()].filter(isListed).map((node) => {
-      let inFlight = 0;
-      let queued = 0;
-      for (const load of node.loads.values()) {
-        inFlight += load.inFlight;
-        queued += load.queued;
-      }
-      const { id, live, caller, peer, settingsVersion, domain, endpointSeq, specIndex } = node;
-      return {
-        id,
-        live,
-        caller,
-        peer,
-        settingsVersion,
-        info: node.info,
-        infoAgeMs: s.nowMs - node.infoMs,
-        domain,
-        endpointSeq,
-        specIndex,
-        inFlight,
-        queued,
-        heardMsAgo: s.nowMs - node.heardMs,
-      };
-    });
+    return dataPlaneRows(this.#s);
   }
 
   /** Revisions that are missing here have no sandbox, and no request in this term. */
   scales(): RevisionRow[] {
-    const s = this.#s;
-    return Array.from(s.revisions.touched(), (node) => {
-      const { ready, starting } = scaleOf(s, node);
-      return {
-        revision: node.id,
-        ready,
-        starting,
-        paused: s.paused.of(node.id).size,
-        desired: node.desired,
-        load: node.load,
-        reason: reasonOf(s, node, starting),
-        ...(node.notCloned !== undefined && { notCloned: node.notCloned }),
-      };
-    });
+    return revisionRows(this.#s);
   }
 
   /** Undefined: there is no such revision. */

@@ -17,6 +17,7 @@ import type { Responses } from '../metrics/comparison.ts';
 import type { Label, ResourceSpec } from '../model/resources.ts';
 import type { SandboxOwner, SandboxStatus } from '../model/sandbox.ts';
 import { withSecretsStamp } from '../model/secret.ts';
+import type { Task } from '../model/task.ts';
 import type { WorkerCapacity } from '../model/worker-report.ts';
 import { couldFit, fits, type Candidate, type FitRequest } from '../placement/filter.ts';
 import type { Turn } from '../placement/placement.ts';
@@ -29,7 +30,7 @@ import type { PlacedState } from './types.ts';
 /** A sandbox that the leader uses, has created or is removing. */
 export interface Placed {
   readonly id: SandboxId;
-  /** 0: a trial that has not been adopted. */
+  /** 0: a trial that has not been adopted, or a task. */
   revision: RevisionId;
   readonly worker: WorkerNode;
   state: PlacedState;
@@ -50,6 +51,7 @@ export interface Placed {
   roomFor: RevisionId | undefined;
   /** The quotas that count it. */
   quotas: readonly QuotaNode[];
+  task: Task | undefined;
 }
 
 export const NO_QUOTAS: readonly QuotaNode[] = [];
@@ -88,6 +90,7 @@ export function newPlaced(known: Pick<Placed, Known> & Partial<Pick<Placed, Opti
     mayPause: false,
     roomFor: undefined,
     quotas: NO_QUOTAS,
+    task: undefined,
   };
 }
 
@@ -264,6 +267,8 @@ export class RevisionNode {
   isHeldBack = false;
   /** A sandbox of a revision that it replaces makes room for its first one, if that still waits for room (RO3). */
   isGivenRoom = false;
+  /** The sandboxes and templates that `baton restart` replaces (outdated.ts). */
+  restarted: ReadonlySet<SandboxId> | undefined = undefined;
   /** Its traffic went elsewhere; the load that is still reported is older (RO2). */
   isRetired = false;
   /** Until when it serves those who wait for it, though its traffic went elsewhere (RO2); undefined: nobody did. */

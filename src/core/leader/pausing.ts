@@ -101,6 +101,7 @@ function evictUnusedOf(s: LeaderState, index: PausedIndex): void {
     const isUseful = ({ id, worker }: PausedSandbox): boolean =>
       node !== undefined &&
       isInUse(node.record, node) &&
+      node.restarted?.has(id) !== true &&
       worker.view.sandboxes.get(id)?.secretsStamp === node.spec.sandbox.secretsStamp;
     const unused = [...index.of(revision).values()].filter((paused) => !isUseful(paused));
     for (const paused of unused) {

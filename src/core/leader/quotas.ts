@@ -51,6 +51,7 @@ export function changeQuota(s: LeaderState, prefix: string, quota: Quota | undef
     recount(node.name, node.placed);
   }
   for (const { plan, placed } of s.trials.values()) if (s.placed.has(placed.id)) recount(plan.name, [placed]);
+  for (const { name, placed } of s.tasks.values()) recount(name, placed);
 }
 
 /**
@@ -152,7 +153,7 @@ const isLarger = ({ resources: a }: Placed, { resources: b }: Placed): boolean =
 
 /** QT2: the sandbox that it replaces is still needed. */
 function isReplacing(s: LeaderState, placed: Placed): boolean {
-  if (s.trials.has(placed.id)) return true;
+  if (s.trials.has(placed.id) || placed.task?.kind === 'release') return true;
   const node = s.revisions.peek(placed.revision);
   if (node === undefined) return false;
   return takesOver(s, node) || (placed.state !== 'ready' && s.moves.has(placed));

@@ -129,6 +129,7 @@ function takeOver(s: LeaderState, node: RevisionNode, scale: number): void {
 
 /** A floor above the maximum would never be reached, and never lifted. */
 function reachable({ spec }: RevisionNode, floor: number): number {
+  if (spec.routing.web === false) return 0;
   const { max } = spec.scaling;
   return max > 0 ? Math.min(floor, max) : floor;
 }

@@ -34,7 +34,8 @@ export function evaluate(s: LeaderState, node: RevisionNode): void {
   const scale = leaving.length === 0 ? all : withoutMoves(node, all, leaving);
   const have = scale.ready + scale.starting;
   const decision = node.scaler.decide(s.nowMs, scale, node.min);
-  let desired = Math.max(decision.desired, node.rolloutFloor);
+  // Calls that were queued for an earlier revision may still count as load.
+  let desired = node.spec.routing.web === false ? 0 : Math.max(decision.desired, node.rolloutFloor);
   node.obstacle = undefined;
   const hadNoRoom = s.unschedulable.delete(node.id);
   const isReplaced = node.percent === 0 && s.rollouts.has(node.record.uid);

@@ -44,7 +44,8 @@ import { PausedIndex } from './paused-index.ts';
 import { Progress } from './progress.ts';
 import { Revisions } from './revisions.ts';
 import { Starts } from './starts.ts';
-import type { LeaderBus, LeaderEffect, LeaderOptions } from './types.ts';
+import { TaskNode } from './task-node.ts';
+import type { LeaderBus, LeaderEffect, LeaderOptions, RunRow } from './types.ts';
 
 export const NO_RESOURCES: ResourceSpec = { cpuMillis: 0, memoryMiB: 0 };
 
@@ -112,6 +113,13 @@ export class LeaderState {
   readonly trials: Map<SandboxId, Trial> = new Map();
   /** Trials that failed or were lost with their workers, to be repeated once: the fault may be the worker's. */
   failedTrials: Trial[] = [];
+  readonly tasks: Map<FunctionName, TaskNode> = new Map();
+  /** Functions whose tasks are to be decided about, and those that are decided again every little while (processes.ts). */
+  readonly supervised: Set<TaskNode> = new Set();
+  readonly unsettled: Set<TaskNode> = new Set();
+  nextSuperviseMs = 0;
+  /** In the order of their ends. */
+  readonly endedRuns: Map<SandboxId, RunRow> = new Map();
   readonly waits: Map<number, RoutesWait> = new Map();
   /** Functions with new routes, for as long as a data plane may use the previous ones. */
   readonly rollouts: Set<FunctionUid> = new Set();
@@ -186,6 +194,12 @@ export class LeaderState {
     return this.quotas.length === 0 ? NO_QUOTAS : this.quotas.filter((quota) => reaches(quota, name));
   }
 
+  tasksOf(name: FunctionName): TaskNode {
+    const node = this.tasks.get(name) ?? new TaskNode(name, this.placer.newTurn());
+    this.tasks.set(name, node);
+    return node;
+  }
+
   effect(effect: LeaderEffect): void {
     this.#effects.push(effect);
   }
@@ -208,17 +222,18 @@ export class LeaderState {
 
   sandboxEvent(
     event: EventKind,
-    { id, revision }: { id: SandboxId; revision: RevisionId },
+    { id, revision, task }: Pick<Placed, 'id' | 'revision'> & Partial<Pick<Placed, 'task'>>,
     message: string,
   ): void {
-    const name = this.revisions.get(revision)?.name ?? this.trials.get(id)?.plan.name ?? '';
+    const name = task?.function ?? this.revisions.get(revision)?.name ?? this.trials.get(id)?.plan.name ?? '';
     this.#effects.push({ kind: 'event', event, subject: id, function: name, message });
   }
 
-  /** The fence makes it unique within one log; the offset, if a replaced log repeats the fence. */
-  nextSandboxId(name: string): SandboxId {
+  /** The fence makes it unique within one log; the offset, if a replaced log repeats the fence. Logs name a task by it. */
+  nextSandboxId(name: string, task?: string): SandboxId {
     const { fence, sandboxOffset = 0 } = this.options;
-    const suffix = `-${fence.epoch}-${fence.term}-${sandboxOffset + ++this.#created}`;
+    const own = task === undefined ? '' : `-${task.toLowerCase().replaceAll('_', '-')}`;
+    const suffix = `${own}-${fence.epoch}-${fence.term}-${sandboxOffset + ++this.#created}`;
     return (name.slice(0, 63 - suffix.length).replace(/-+$/, '') + suffix) as SandboxId;
   }
 
@@ -240,6 +255,7 @@ export class LeaderState {
   /**
    * @param avoided workers to use only if no other has room
    * @param cloners the workers that hold a template of the revision
+   * @param version the lowest that the worker must have, whatever the specification needs
    * @returns the worker, or in one line why there is none
    */
   place(
@@ -247,13 +263,16 @@ export class LeaderState {
     turn: Turn,
     avoided?: { has(worker: Candidate): boolean },
     cloners: readonly WorkerNode[] = [],
+    version = 0,
   ): WorkerNode | string {
     const { placement } = spec.scaling;
     const strategy = placement === 'default' ? this.options.placement : placement;
+    const needed = fitRequestOf(spec);
     const request: PlacementRequest = {
       strategy,
       isSlowToFetch: cloners.length > 0 || spec.sandbox.runtime === 'image' || hasLargeArtifact(spec.sandbox),
-      ...fitRequestOf(spec),
+      ...needed,
+      specVersion: Math.max(needed.specVersion ?? 0, version),
     };
     const holders = cloners.length > 0 ? cloners : this.holders.of(spec.sandbox.artifact);
     const place = (wanted: PlacementRequest): WorkerNode | undefined =>
@@ -292,6 +311,7 @@ export class LeaderState {
     placed.worker.placed.set(placed.id, placed);
     const node = this.revisions.get(placed.revision);
     node?.placed.add(placed);
+    if (placed.task !== undefined) this.tasksOf(placed.task.function).placed.add(placed);
     placed.quotas = node?.quotas ?? placed.quotas;
     for (const quota of placed.quotas) quota.count(placed, 1);
     take(placed.worker.reserved, placed.resources, 1);
@@ -301,6 +321,8 @@ export class LeaderState {
     if (!this.placed.delete(placed.id)) return;
     placed.worker.placed.delete(placed.id);
     this.revisions.get(placed.revision)?.placed.delete(placed);
+    const tasks = placed.task && this.tasks.get(placed.task.function);
+    if (tasks?.placed.delete(placed) === true) this.supervised.add(tasks);
     placed.worker.unseen.delete(placed);
     placed.worker.starting.delete(placed);
     this.withdrawing.delete(placed);

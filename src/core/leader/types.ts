@@ -7,10 +7,11 @@ import type { DataPlaneId, FunctionName, RevisionId, SandboxId, WorkerId } from 
 import type { EndpointBatch } from '../model/broadcast.ts';
 import type { CanaryVerdict } from '../model/canary.ts';
 import type { CommandEnvelope, WorkerNotice } from '../model/command.ts';
-import type { Fence } from '../model/fence.ts';
+import type { Fence, Incarnation } from '../model/fence.ts';
 import type { PlacementStrategy } from '../model/function.ts';
 import type { Quota } from '../model/quota.ts';
 import type { Label } from '../model/resources.ts';
+import type { Task, TaskOrigin } from '../model/task.ts';
 import type { ColdStart } from '../model/timing.ts';
 import type { EventKind } from './event-kinds.ts';
 import type { WorkerCapacity } from '../model/worker-report.ts';
@@ -134,7 +135,40 @@ export interface SandboxRow {
   readonly pid: number;
   readonly state: PlacedState | 'paused' | 'template';
   readonly address: string;
+  /** The name of its task. */
+  readonly process?: string | undefined;
 }
+
+/** A run or a release command. */
+export interface RunRow {
+  readonly id: SandboxId;
+  readonly worker: WorkerId;
+  readonly task: Task;
+  readonly request: TaskOrigin;
+  /** held: it has its code, and waits for `begin`. unknown: its worker has not reported its end. */
+  readonly state: 'starting' | 'held' | 'running' | 'stopping' | 'ended' | 'unknown';
+  readonly reason: string;
+}
+
+/** As `ProcessState` of the API. */
+export interface ProcessRow {
+  readonly function: FunctionName;
+  readonly name: string;
+  readonly revision: number;
+  readonly count: number;
+  readonly running: number;
+  readonly upMs: number;
+  readonly failures: number;
+  readonly state: 'ok' | 'starting' | 'waiting' | 'failing';
+  readonly reason: string;
+  readonly log: string;
+}
+
+/** What the leader needs for an exchange with a task. `lost`: the worker has been silent for `limits.lostRunMs`. */
+export type WorkerLink =
+  | { readonly state: 'unheard' | 'lost' }
+  /** `sealingKey` undefined: the worker is too old for tasks. */
+  | { readonly state: 'up'; readonly incarnation: Incarnation; readonly sealingKey: string | undefined };
 
 export interface DataPlaneRow {
   readonly id: DataPlaneId;

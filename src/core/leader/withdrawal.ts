@@ -36,7 +36,7 @@ export function withdraw(
 
 /** Its revision is gone, or is not in the log any more after `recover --force`; or it is a trial that nobody adopted. */
 export function sweepOrphan(s: LeaderState, placed: Placed): boolean {
-  if (s.trials.has(placed.id) || s.revisions.has(placed.revision)) return false;
+  if (placed.task !== undefined || s.trials.has(placed.id) || s.revisions.has(placed.revision)) return false;
   withdraw(s, placed, placed.graceMs, 'its revision no longer exists');
   s.sandboxEvent('swept', placed, 'its revision no longer exists');
   return true;

@@ -26,8 +26,10 @@ import { endedByItself, startFailed, withNextTry } from './failures.ts';
 import { newPlaced, type Placed, type WorkerNode } from './nodes.ts';
 import { isOutdated, noteSecrets, withdrawWithheld } from './outdated.ts';
 import { indexOf, notePaused, notePauseEnded, noteResumed } from './pausing.ts';
+import { processExited } from './processes.ts';
 import { NO_RESOURCES, type LeaderState } from './state.ts';
 import { answerStopping } from './stopping.ts';
+import { forgetTask, noteTask } from './tasks.ts';
 import { proceed, settleTrial } from './trials.ts';
 import { checkTerm } from './used-terms.ts';
 import { sweepOrphan } from './withdrawal.ts';
@@ -202,6 +204,7 @@ function applyChange(s: LeaderState, node: WorkerNode, change: SandboxChange): v
     if (placed !== undefined) gone(s, placed, after);
     return;
   }
+  if (after.task !== undefined) return noteTask(s, node, after, after.task);
   if (after.state === 'paused') {
     notePaused(s, node, after);
     if (placed !== undefined) vanish(s, placed, 'it is paused');
@@ -280,6 +283,10 @@ function adoptStatus(s: LeaderState, node: WorkerNode, placed: Placed, status: S
 
 function gone(s: LeaderState, placed: Placed, status: SandboxStatus | undefined): void {
   const reason = status?.reason ?? 'it exited between two worker reports';
+  if (placed.task !== undefined) {
+    processExited(s, placed, status);
+    return forgetTask(s, placed, reason, status === undefined);
+  }
   const node = s.revisions.get(placed.revision);
   if (placed.state === 'pending' || placed.state === 'starting') {
     const log = status?.log === undefined || status.log === '' ? '' : `: ${status.log}`;
@@ -294,6 +301,7 @@ function gone(s: LeaderState, placed: Placed, status: SandboxStatus | undefined)
 
 /** Withdraws it at once, if it was published, and forgets it. */
 export function vanish(s: LeaderState, placed: Placed, why: string): void {
+  if (placed.task !== undefined) return forgetTask(s, placed, why, true);
   if (placed.state === 'ready' || placed.state === 'unconfirmed') {
     s.writer.withdraw(placed.id, placed.revision, why);
     s.sandboxEvent('withdrawn', placed, why);

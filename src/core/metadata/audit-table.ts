@@ -38,7 +38,8 @@ export class AuditTable implements ReplicatedTable<AddAudit, Snapshot> {
 
   /** Adds the record that came with a command of another table, unless that was refused or changed nothing. */
   onExecuted(record: AuditRecord, command: Mutation, { outcome, change, secretsChange }: Executed): void {
-    if (outcome.kind !== 'done' && change === undefined && secretsChange === undefined) return;
+    const isDone = outcome.kind === 'done' || outcome.kind === 'claimed';
+    if (!isDone && change === undefined && secretsChange === undefined) return;
     const routed =
       command.kind === 'route-function' && command.routes !== 'keep' ? change?.record : undefined;
     const deployed = outcome.kind === 'put' ? outcome.revision : undefined;

@@ -61,6 +61,9 @@ function usedBy(command: ProposedCommand): Used {
       return ['asyncCalls'];
     case 'put-processes':
       return ['processNames'];
+    case 'claim-task':
+    case 'end-release':
+      return ['tasks'];
     case 'edit-https':
       return ['https'];
     case 'edit-hosts':

@@ -7,6 +7,7 @@ import { HttpsTable } from './https-table.ts';
 import { KeyTable } from './key-table.ts';
 import { ProcessTable } from './process-table.ts';
 import { QuotaTable } from './quota-table.ts';
+import { ReleaseTable } from './release-table.ts';
 import { SecretTable } from './secret-table.ts';
 import { TokenTable } from './token-table.ts';
 
@@ -22,6 +23,7 @@ export class Tables {
   readonly callStore: CallStoreTable = new CallStoreTable();
   readonly hosts: HostTable = new HostTable();
   readonly processes: ProcessTable = new ProcessTable();
+  readonly releases: ReleaseTable = new ReleaseTable();
 }
 
 type AnyTable = Tables[keyof Tables];

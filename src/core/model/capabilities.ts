@@ -49,6 +49,7 @@ export const CAPABILITIES = {
   callChains: { release: '0.5', replica: 9, worker: 9, dataPlane: 9 }, // a function that another one waits for starts above a quota or a worker's capacity
   interpreters: { release: '0.5', replica: 9, worker: 9, dataPlane: 9 }, // a handler runs with a Node of its own
   packagingKey: { release: '0.5', replica: 9, worker: 9, dataPlane: 9 }, // a revision stores the kind and the build keys of its deployment
+  tasks: { release: '0.5', replica: 9, worker: 9, dataPlane: 9 }, // sandboxes without a port: runs, release commands and processes
 } as const;
 
 export type CapabilityName = keyof typeof CAPABILITIES;

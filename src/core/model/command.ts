@@ -3,10 +3,11 @@ import type { Digest, FunctionName, FunctionUid, RevisionId, SandboxId } from '.
 import type { Fence, Incarnation } from './fence.ts';
 import type { SandboxSpec } from './function.ts';
 import type { SandboxOwner } from './sandbox.ts';
+import type { Task } from './task.ts';
 
 /** The revision and function that a sandbox belongs to. */
 export interface SandboxIdentity {
-  /** 0 for a trial: its revision does not exist yet. */
+  /** 0 for a trial: its revision does not exist yet. Also 0 for a task. */
   readonly revision: RevisionId;
   /** 0 for the trial of a new function. */
   readonly uid: FunctionUid;
@@ -34,6 +35,8 @@ export interface CreateSandbox extends SandboxIdentity {
   readonly secretsError?: string | undefined;
   /** Other sandboxes wait for this one, so it may exceed the worker's capacity (leader/chains.ts). */
   readonly isExtra?: true | undefined;
+  /** It has no port, and runs `spec.command`, whatever its runtime. */
+  readonly task?: Task | undefined;
 }
 
 /** The worker persists this. */
@@ -87,6 +90,8 @@ export interface WorkerNotice {
     | { readonly kind: 'send-inventory'; /** Spread the parts over this long. */ readonly spreadMs: number }
     /** The answer to a heartbeat with `stopping`: how many of its sandboxes may be running an asynchronous call. */
     | { readonly kind: 'running-calls'; readonly sandboxes: number }
+    /** A sealed `TaskRequest` (task.ts), to which the worker replies. */
+    | { readonly kind: 'exchange'; readonly sealed: Uint8Array }
     /** Another process is alive under the same worker id. */
     | { readonly kind: 'duplicate-id'; readonly other: Incarnation };
 }

@@ -52,6 +52,8 @@ export interface RoutingSpec {
   readonly bufferBodyMiB?: number | undefined;
   /** In lower case. A request that returns this header of a response goes to the sandbox that sent it. */
   readonly affinityHeader?: string | undefined;
+  /** False: it has only processes, and requests are refused. */
+  readonly web?: boolean | undefined;
 }
 
 /** Whether callers stay with their sandbox, by a cookie or by a header. */
@@ -167,6 +169,20 @@ export interface ScalingSpec {
   readonly selector: readonly Label[];
   /** The kind and the build keys of its deployment, for the command line. It is in this part because no other process needs it. */
   readonly packaging?: string | undefined;
+  /** A line for the shell, which runs before the trial. */
+  readonly release?: string | undefined;
+  /** Undefined: `limits.releaseMs`. */
+  readonly releaseTimeoutMs?: number | undefined;
+  /** By name. Never empty. */
+  readonly processes?: Readonly<Record<string, ProcessSpec>> | undefined;
+}
+
+export interface ProcessSpec {
+  /** A line for the shell. */
+  readonly command: string;
+  readonly count: number;
+  /** Undefined: `limits.processGraceMs`. */
+  readonly graceMs?: number | undefined;
 }
 
 export interface FunctionSpec {

@@ -1,5 +1,5 @@
 /** The closed union of replicated commands, and their outcomes. */
-import type { Digest, FunctionName, FunctionUid, RevisionId } from '../../lib/ids.ts';
+import type { Digest, FunctionName, FunctionUid, RevisionId, SandboxId, WorkerId } from '../../lib/ids.ts';
 import type { AuditRecord, Author } from './audit.ts';
 import type { CanaryPlan, CanaryVerdict } from './canary.ts';
 import type { FunctionSpec, Revision } from './function.ts';
@@ -203,6 +203,34 @@ export interface PutProcesses {
   readonly processes: readonly KnownProcess[];
 }
 
+/** Ties a run or a release command to the one sandbox that may begin for its request id (metadata/release-table.ts). */
+export interface ClaimTask {
+  readonly kind: 'claim-task';
+  readonly requestId: RequestId;
+  readonly name: FunctionName;
+  /** A hash of what was asked for. The fields below are the leader's, and not part of the fingerprint. */
+  readonly digest: number;
+  readonly sandbox: SandboxId;
+  readonly worker: WorkerId;
+  readonly release?: {
+    /** The open release command that the leader knows to be over. The claim is refused if another one is open. */
+    readonly follows: string;
+    /** Wall clock of the leader. */
+    readonly atMs: number;
+    readonly untilMs: number;
+  };
+}
+
+export interface EndRelease extends Pick<ClaimTask, 'requestId' | 'name' | 'sandbox'> {
+  readonly kind: 'end-release';
+}
+
+/** A release command that may be running. */
+export interface OpenRelease extends Pick<ClaimTask, 'name' | 'sandbox' | 'worker'> {
+  /** Wall clock. By then its worker has ended it. */
+  readonly untilMs: number;
+}
+
 export interface EditHosts {
   readonly kind: 'edit-hosts';
   readonly requestId: RequestId;
@@ -244,6 +272,8 @@ export type ProposedCommand =
   | DeleteQuota
   | NoteCallStore
   | PutProcesses
+  | ClaimTask
+  | EndRelease
   | AddAudit
   | EditHttps
   | EditHosts;
@@ -295,6 +325,7 @@ export type MetadataOutcome =
       readonly unchanged?: true;
     }
   | { readonly kind: 'deleted'; readonly uid: FunctionUid; readonly specIndex: number }
+  | { readonly kind: 'claimed'; readonly sandbox: SandboxId; readonly worker: WorkerId }
   | { readonly kind: 'not-found' }
   | {
       readonly kind: 'no-revision';
@@ -313,7 +344,7 @@ export type MetadataOutcome =
   | { readonly kind: 'too-many-keys' }
   | { readonly kind: 'too-many-secrets' }
   | { readonly kind: 'too-many-certificates' }
-  /** A restored revision does not follow those that came before it. */
+  /** A restored revision does not follow those that came before it, or a release command does not follow the open one. */
   | { readonly kind: 'out-of-order' }
   | { readonly kind: 'request-expired' }
   | { readonly kind: 'request-id-reused' };

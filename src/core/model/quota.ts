@@ -22,7 +22,7 @@ export interface ReachedQuota {
   readonly resource: QuotaResource;
 }
 
-/** The use that follows from the replicated state: functions, and the sandboxes of their minimums. */
+/** The use that follows from the replicated state: functions, and the sandboxes of their minimums and processes. */
 export type Reserved = Record<SandboxResource | 'functions', number>;
 
 /** As in the flags of `baton quota set`. */
@@ -66,12 +66,14 @@ export function limitsIn(fields: { readonly [Resource in QuotaResource]?: number
 export const concerns = ({ prefix }: Pick<Quota, 'prefix'>, tokenPrefix: string): boolean =>
   reaches({ prefix: tokenPrefix }, prefix) || reaches({ prefix }, tokenPrefix);
 
-/** Each revision with traffic has its own minimum. */
+/** Each revision with traffic has its own minimum. The one with the most traffic also has its processes. */
 export function reservedBy(record: FunctionRecord | undefined): Reserved {
   const reserved = { functions: record === undefined ? 0 : 1, sandboxes: 0, memoryMiB: 0, cpuMillis: 0 };
   if (record === undefined) return reserved;
   for (const { id, spec } of record.revisions) {
-    const min = percentOf(record, id) > 0 ? spec.scaling.min : 0;
+    const processes = id === record.routes[0]?.revision ? Object.values(spec.scaling.processes ?? {}) : [];
+    const web = percentOf(record, id) > 0 ? spec.scaling.min : 0;
+    const min = processes.reduce((sum, { count }) => sum + count, web);
     reserved.sandboxes += min;
     reserved.memoryMiB += min * spec.sandbox.resources.memoryMiB;
     reserved.cpuMillis += min * spec.sandbox.resources.cpuMillis;

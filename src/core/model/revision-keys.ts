@@ -15,6 +15,8 @@ interface Key<Value> {
   readonly short?: string | Readonly<Record<string, string>>;
   /** Its field is `repeated`, so an empty list arrives as no list. */
   readonly isList?: true;
+  /** Its field is a map of messages, so an empty map arrives as no map. */
+  readonly isMap?: true;
   /** The field that is true for an empty list, if that differs from no list. */
   readonly emptyFlag?: string;
   /** The only values that the codec accepts. */
@@ -28,7 +30,9 @@ type Encoding<Value> = [Value] extends [readonly unknown[]]
     ? string extends Value
       ? unknown
       : { readonly oneOf: readonly Value[] }
-    : unknown;
+    : [Value] extends [object]
+      ? { readonly isMap: true }
+      : unknown;
 
 /** Exactly the keys of the first release are required: a later key that had a default would change the hashes of stored functions. */
 type Rows<Part> = {
@@ -75,6 +79,7 @@ const TABLE: { readonly [Part in SpecPart]: Rows<FunctionSpec[Part]> } = {
     loadBalancing: { ...ORIGINAL, laterValues: { cookie: 'cookieAffinity' } },
     bufferBodyMiB: { since: 'bufferedBodies', short: 'bufferBody' },
     affinityHeader: { since: 'headerAffinity' },
+    web: { since: 'tasks' },
   },
   scaling: {
     target: ORIGINAL,
@@ -94,6 +99,9 @@ const TABLE: { readonly [Part in SpecPart]: Rows<FunctionSpec[Part]> } = {
     placement: ORIGINAL,
     selector: ORIGINAL,
     packaging: { since: 'packagingKey' },
+    release: { since: 'tasks' },
+    releaseTimeoutMs: { since: 'tasks', short: 'releaseTimeout' },
+    processes: { since: 'tasks', isMap: true },
   },
 };
 

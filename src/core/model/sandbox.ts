@@ -1,6 +1,7 @@
 /** Sandboxes and endpoints: soft state, owned by the worker that runs them. */
 import type { DataPlaneId, RevisionId, SandboxId, WorkerId } from '../../lib/ids.ts';
 import { orderIncarnation, type Incarnation } from './fence.ts';
+import type { Task } from './task.ts';
 
 /**
  * starting → ready → draining → paused → gone; any state may go to `gone`. A `gone` sandbox is reported once as a change and does not
@@ -40,7 +41,7 @@ export interface Cloning {
 
 export interface SandboxStatus extends Cloning {
   readonly id: SandboxId;
-  /** 0 while the sandbox is a trial that has not been adopted. */
+  /** 0 while the sandbox is a trial that has not been adopted, and for a task. */
   readonly revision: RevisionId;
   readonly state: SandboxState;
   /** The worker's change counter at this sandbox's last change. The counter increases with every change within an incarnation. */
@@ -64,6 +65,8 @@ export interface SandboxStatus extends Cloning {
   readonly clonedFrom?: SandboxId | undefined;
   /** As in the specification that it was started with. */
   readonly secretsStamp?: number | undefined;
+  /** It has no port. `ready` means that its command runs. */
+  readonly task?: Task | undefined;
 }
 
 export interface Endpoint {

@@ -65,7 +65,7 @@ export class PauseCache {
   create(create: CreateSandbox): SandboxId | undefined {
     let found: SandboxId | undefined;
     for (const [id, paused] of this.#paused)
-      if (!paused.isTemplate && isSameRevision(paused, create)) found = id;
+      if (!paused.isTemplate && create.task === undefined && isSameRevision(paused, create)) found = id;
     const { bootMs = 0, uses = 0, usedMiB } = (found && this.#paused.get(found)) ?? {};
     if (found !== undefined) this.#paused.delete(found);
     this.#running.set(create.sandbox, { create, bootMs, uses: uses + 1, usedMiB });

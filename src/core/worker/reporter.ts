@@ -201,8 +201,8 @@ export class Reporter {
 
 function countByRevision(sandboxes: Iterable<SandboxStatus>): RevisionCounts[] {
   const counts = new Map<RevisionId, { revision: RevisionId; starting: number; ready: number }>();
-  for (const { revision, state, trial } of sandboxes) {
-    if (trial || (state !== 'starting' && state !== 'ready')) continue;
+  for (const { revision, state, trial, task } of sandboxes) {
+    if (trial || task !== undefined || (state !== 'starting' && state !== 'ready')) continue;
     const count = counts.get(revision) ?? { revision, starting: 0, ready: 0 };
     count[state]++;
     counts.set(revision, count);

@@ -32,7 +32,7 @@ export class SandboxMemory {
       const status = sandboxes.get(id);
       // A resumed sandbox has a new id.
       if (status === undefined) this.#usedMiB.delete(id);
-      else if (!status.trial && status.state !== 'paused')
+      else if (!status.trial && status.task === undefined && status.state !== 'paused')
         sums.set(status.revision, (sums.get(status.revision) ?? 0) + usedMiB);
     }
     return { revisions: [...sums.keys()], mebibytes: Array.from(sums.values(), Math.ceil) };

@@ -4,7 +4,7 @@
  *   WC1  a fence that is higher than any before is persisted before anything is done under it; a lower one is refused (R4);
  *   WC2  commands are applied in the order of their numbers, each once, for this incarnation only (R3);
  *   WC3  every change of a sandbox has a version of its own, so that reports merge in any order (model/worker-report.ts);
- *   WC4  a running sandbox ends only by a command, by itself, or when a trial's lifetime is over, never because there is no leader (R2).
+ *   WC4  a running sandbox ends only by a command, by itself, or when a trial's or a run's time is over, never because there is no leader (R2).
  */
 import type { Digest, RevisionId, SandboxId } from '../../lib/ids.ts';
 import { unreachable } from '../../lib/assert.ts';
@@ -193,6 +193,9 @@ export class WorkerCore {
       case 'running-calls':
         this.#runningCalls = notice.sandboxes;
         return undefined;
+      case 'exchange':
+        // The role carries it out. A higher fence is not persisted yet (WC1).
+        return compareFence(fence, this.#fence) === 0 ? undefined : 'fenced';
       case 'duplicate-id':
         this.#effects.push({ kind: 'duplicate-id', other: notice.other });
         return undefined;
@@ -290,6 +293,11 @@ export class WorkerCore {
     this.#change({ ...status, state: 'gone', reason, log });
   }
 
+  /** Its time is up, or its client is gone. */
+  stopTask(id: SandboxId): void {
+    this.#end(id, 'drain', this.#sandboxes.get(id)?.task?.graceMs ?? 0);
+  }
+
   /** The artifact is unpacked, and was just used. */
   onArtifact(digest: Digest): void {
     if (this.#artifacts.use(digest)) this.#reporter.onArtifactsChanged();
@@ -378,7 +386,7 @@ export class WorkerCore {
   }
 
   #create(create: CreateSandbox, nowMs: number): void {
-    const { sandbox, revision, trial, owner } = create;
+    const { sandbox, revision, trial, owner, task } = create;
     const { secretsStamp } = create.spec;
     if (this.#sandboxes.has(sandbox)) return;
     const status: SandboxStatus = {
@@ -394,6 +402,7 @@ export class WorkerCore {
       log: '',
       startStages: [],
       ...(secretsStamp !== undefined && { secretsStamp }),
+      ...(task && { task }),
     };
     if (this.#isLeaving) return this.#change({ ...status, state: 'gone', reason: 'its worker is stopping' });
     const paused = this.#cache.create(create);

@@ -136,6 +136,8 @@ export class Reception {
     call.observed.hsts = hstsOf(fn, call.observed, this.#options.config.isTrustedProxy);
     call.observed.isPreview = fn.settings?.preview !== undefined;
     const revision = this.#chooseRevision(call, fn);
+    if (revision.routing.web === false)
+      return this.#refuse(call.request, call.callId, 'no-route', `${fn.name} has only background processes`);
     if (call.asyncBy !== undefined) return this.#submit(call, fn);
     if ((revision.routing.bufferBodyMiB ?? 0) > 0 && lacksLength(call.request))
       return this.#buffer(call, call.request.body, fn.name, revision);

@@ -14,6 +14,13 @@ export function readImageFile(rootfs: string, path: string): string {
   return readFileSync(place, 'utf8');
 }
 
+export function hasImageFile(rootfs: string, path: string): boolean {
+  const parts = resolved(rootfs, path);
+  return (
+    parts !== undefined && lstatSync(join(rootfs, ...parts), { throwIfNoEntry: false })?.isFile() === true
+  );
+}
+
 /**
  * What exists stays as it is.
  * @param uid @param gid as the host sees them

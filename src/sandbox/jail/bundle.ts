@@ -1,6 +1,7 @@
 /** The configuration of one jail, for an OCI runtime (https://github.com/opencontainers/runtime-spec/blob/main/config.md). */
 import { readFileSync } from 'node:fs';
 import { dirname } from 'node:path';
+import type { TerminalSize } from '../../core/model/task.ts';
 import { limits } from '../../lib/limits.ts';
 import { CGROUPS } from './cgroup-home.ts';
 import { seccomp } from './seccomp.ts';
@@ -13,6 +14,8 @@ export interface JailedProcess {
   readonly args: readonly string[];
   readonly env: Readonly<Record<string, string>>;
   readonly cwd: string;
+  /** The runtime creates a terminal inside, and connects it to its own. */
+  readonly terminal?: TerminalSize | undefined;
   readonly user?: { readonly uid: number; readonly gid: number; readonly groups: readonly number[] };
 }
 
@@ -59,6 +62,7 @@ let openFiles: number | undefined;
 export function bundleOf(process: JailedProcess, around: Surroundings): Readonly<Record<string, unknown>> {
   openFiles ??= Math.min(limits.jailOpenFiles, openFilesOfThisProcess());
   const { uid, gid, groups } = process.user ?? { uid: 0, gid: 0, groups: [] };
+  const { terminal } = process;
   const ids = [{ containerID: 0, hostID: JAIL_USERS.first, size: JAIL_USERS.count }];
   const first = around.isGvisor ? JAIL_USERS.first : 0;
   // Without a user namespace, capabilities would apply to the host's files.
@@ -71,6 +75,7 @@ export function bundleOf(process: JailedProcess, around: Surroundings): Readonly
       args: process.args,
       env: Object.entries(process.env).map(([name, value]) => `${name}=${value}`),
       cwd: process.cwd,
+      ...(terminal && { terminal: true, consoleSize: { width: terminal.columns, height: terminal.rows } }),
       capabilities: { bounding, effective: held, permitted: held, inheritable: [], ambient: [] },
       oomScoreAdj: KILLED_FIRST,
       noNewPrivileges: around.isGvisor || !around.isRootWritable,

@@ -1,10 +1,11 @@
 /** The jail of one sandbox, from its empty file system to its removal. */
-import { chmodSync, chownSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { chmodSync, chownSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { constants as system } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { assert } from '../../lib/assert.ts';
 import { BatonError } from '../../lib/errors.ts';
 import { MEMORY_LIMIT_MIB } from '../../core/model/function.ts';
+import type { TerminalSize } from '../../core/model/task.ts';
 import type { StartRequest } from '../../ports/sandbox-driver.ts';
 import type { CloneSite } from '../clones/site.ts';
 import { ROOTFS, type ImageProgram } from '../images/image-program.ts';
@@ -13,6 +14,7 @@ import { signalGroup } from '../process/group-signal.ts';
 import type { Command, Hints, ListenerHosts, Place, SandboxProcess } from '../process/place.ts';
 import type { PortChoice } from '../process/port-choice.ts';
 import { groupOf, hasDefaultAction, send, textOf } from '../process/proc.ts';
+import { resizeInputOf } from '../process/terminal.ts';
 import { bundleOf, type Surroundings } from './bundle.ts';
 import type { JailCgroups } from './cgroups.ts';
 import { JailCloneSite } from './clone-site.ts';
@@ -161,19 +163,22 @@ export class Jail implements Place {
 
   async #spawn(command: Command): Promise<RuntimeProcess> {
     this.#demandOpen();
-    const { argv, env, cwd, hasChannel, image } = command;
+    const { argv, env, cwd, hasChannel, image, input } = command;
+    const terminal = typeof input === 'object' ? input : undefined;
+    terminal?.makeRaw();
     const { runtime, keeper, cgroups, mark } = this.#site;
     this.#ports = command.ports;
     this.#stopSignal = signalNamed(image?.stopSignal);
     const options = ['--pid-file', join(this.#folder, 'pid'), '--bundle', this.#folder, this.#id];
     // The processes inside gVisor are not visible here, so no signal can go past an image's shell.
-    this.#hasInit = image === undefined || (runtime.isGvisor && argv[0] === INIT[0]);
+    this.#hasInit =
+      image === undefined || command.needsInit === true || (runtime.isGvisor && argv[0] === INIT[0]);
     const { outside, inside, channel } = runtime.run(
       options,
       this.#hasInit ? [...INIT, ...argv] : argv,
       hasChannel,
     );
-    const first = { args: inside, env, cwd, ...(image && { user: image.user }) };
+    const first = { args: inside, env, cwd, terminal: terminal?.size, ...(image && { user: image.user }) };
     const bundle = { annotations: runtime.annotations, ...bundleOf(first, this.#surroundings(image)) };
     const config = { file: this.#own('config.json'), text: JSON.stringify(bundle) };
     const plan = {
@@ -184,6 +189,7 @@ export class Jail implements Place {
       network: runtime.isGvisor ? undefined : this.#network.namespace,
       cgroup: runtime.inheritsCgroup ? cgroups.entry(this.#id) : undefined,
       input: join(this.#folder, 'in'),
+      attached: input === 'pipe' ? input : terminal?.slave,
       channel,
     };
     this.#runtime = await startRuntime(keeper, plan, config);
@@ -192,17 +198,24 @@ export class Jail implements Place {
     return this.#runtime;
   }
 
+  /** At SIGWINCH the other runtimes copy the size to the terminal inside. crun 1.8 only passes the signal on. */
+  onResize(size: TerminalSize): void {
+    if (this.#isOver || this.#runtime?.exitCode !== null || this.#first === undefined) return;
+    if (this.#site.runtime.inheritsCgroup) resizeInputOf(this.#first, size);
+    else send(this.#runtime.pid, 'SIGWINCH');
+  }
+
   /** crun keeps a copy of the bundle's file, and reads it again when it deletes the jail. */
   eraseVariables(): void {
     const { keeper, runtime } = this.#site;
+    if (this.#isOver) return;
+    // A task counts as started before its runtime has read the file.
+    if (this.#first === undefined) return void setTimeout(() => this.eraseVariables(), LOOK_AGAIN_MS).unref();
     const files = [
       this.#own('config.json'),
       keeper.fromOutside(join(runtime.state, this.#id, 'config.json')),
     ];
-    for (const file of files.filter((path) => existsSync(path))) {
-      const bundle = JSON.parse(readFileSync(file, 'utf8')) as { process: object };
-      writeFileSync(file, JSON.stringify({ ...bundle, process: { ...bundle.process, env: [] } }));
-    }
+    for (const file of files) eraseVariablesIn(file);
   }
 
   #surroundings(image: ImageProgram | undefined): Surroundings {
@@ -405,6 +418,17 @@ export class Jail implements Place {
     await cgroups.remove(this.#id);
     await this.#bundle.remove();
     networks.release(this.#network);
+  }
+}
+
+function eraseVariablesIn(file: string): void {
+  try {
+    const bundle = JSON.parse(readFileSync(file, 'utf8')) as { process: object };
+    const text = JSON.stringify({ ...bundle, process: { ...bundle.process, env: [] } });
+    // Never empty in between, and never created again: the runtime reads and removes it when a short command ends.
+    writeFileSync(file, text.padEnd(statSync(file).size), { flag: 'r+' });
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
   }
 }
 

@@ -2,6 +2,7 @@
 import type { ChildProcess } from 'node:child_process';
 import type { EventEmitter } from 'node:events';
 import type { SandboxSpec } from '../../core/model/function.ts';
+import type { TerminalSize } from '../../core/model/task.ts';
 import type { SandboxId } from '../../lib/ids.ts';
 import type { StartRequest } from '../../ports/sandbox-driver.ts';
 import type { Clock, Logger, Random } from '../../ports/system.ts';
@@ -11,6 +12,7 @@ import type { CallRelay } from './call-relay.ts';
 import type { PortUse } from './connected-ports.ts';
 import type { PortChoice } from './port-choice.ts';
 import type { PortCursor, PortRange } from './ports.ts';
+import type { Terminal } from './terminal.ts';
 
 export interface PlaceOptions {
   /** The worker's own. */
@@ -76,11 +78,16 @@ export interface Command {
   readonly image?: ImageProgram;
   /** Only in jails. Undefined: it listens on the place's port. */
   readonly ports?: PortChoice;
+  /** A terminal is its input and its output. Undefined: its input is empty. */
+  readonly input?: 'pipe' | Terminal;
+  /** Of an image with a shell: the command is not the first process, which would ignore Ctrl-C and SIGTERM. */
+  readonly needsInit?: boolean;
 }
 
 /** The part of a child process that the driver uses. It emits `exit` with a code and a signal, and may emit `error`. */
 export type SandboxProcess = EventEmitter &
-  Pick<ChildProcess, 'pid' | 'exitCode' | 'signalCode' | 'stdout' | 'stderr'> & {
+  Pick<ChildProcess, 'pid' | 'exitCode' | 'signalCode' | 'stdout' | 'stderr'> &
+  Partial<Pick<ChildProcess, 'stdin'>> & {
     readonly stdio: readonly unknown[];
   };
 
@@ -114,6 +121,8 @@ export interface Place extends Enclosure {
    * @throws BatonError `trial-failed` if it listens where data planes do not reach it
    */
   findListener(port: number): Promise<ListenerHosts | undefined>;
+  /** The size of its command's terminal has changed. */
+  onResize?(size: TerminalSize): void;
   /** For clones of its process. */
   cloneSite?(spec: SandboxSpec): CloneSite;
 }

@@ -133,13 +133,17 @@ class PlainPlace implements Place {
     writeSecretFiles(request, this.#secrets);
   }
 
-  run({ argv, env, cwd, hasChannel }: Command): ChildProcess {
+  run({ argv, env, cwd, hasChannel, input }: Command): ChildProcess {
     assert(this.#child === undefined, 'a place has one process');
-    const [file = '', ...args] = this.#places.guardian.wrap(argv);
+    const terminal = typeof input === 'object' ? input : undefined;
+    // The first terminal that the leader of a new session opens becomes its controlling terminal (credentials(7)).
+    const opening = terminal === undefined ? [] : ['/bin/sh', '-c', 'exec "$@" <>"$0"', terminal.path];
+    const [file = '', ...args] = this.#places.guardian.wrap([...opening, ...argv]);
+    const output = terminal?.slave ?? 'pipe';
     this.#child = spawn(file, args, {
       cwd,
       env,
-      stdio: ['ignore', 'pipe', 'pipe', ...(hasChannel ? ['pipe' as const] : [])],
+      stdio: [input === 'pipe' ? 'pipe' : 'ignore', output, output, ...(hasChannel ? ['pipe' as const] : [])],
       detached: true,
     });
     return this.#child;

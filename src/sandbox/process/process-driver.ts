@@ -13,6 +13,7 @@ import { BatonError, explain } from '../../lib/errors.ts';
 import type { SandboxId } from '../../lib/ids.ts';
 import { MEMORY_LIMIT_MIB, type SandboxSpec } from '../../core/model/function.ts';
 import { QUEUE_STAGE, type SandboxAddress, type StartStage } from '../../core/model/sandbox.ts';
+import type { Task } from '../../core/model/task.ts';
 import type { HostMemory } from '../../core/worker/types.ts';
 import { limits } from '../../lib/limits.ts';
 import { holdsWithin } from '../../lib/waiting.ts';
@@ -44,6 +45,7 @@ import { StartGate } from './start-gate.ts';
 import { startTimeout } from './start-timeout.ts';
 import { writeShimCode } from './shim-code.ts';
 import { SHIM, StemCells } from './stem-cells.ts';
+import { runTask } from './task-start.ts';
 
 const START_TIMEOUT_MS = 10_000;
 const IN_USE_POLL_MS = 50;
@@ -162,8 +164,11 @@ export class ProcessDriver implements SandboxDriver {
     try {
       const pid = (): number | undefined => lifecycle.pid ?? this.#templates.loaderOf(request);
       const queuedMs = await Promise.race([this.#gate.enter(request, pid), ended]);
-      const work = request.spec.clone === true ? this.#clone(request, running) : this.#boot(request, running);
-      const started = await Promise.race([work, ended]);
+      const isClone = request.spec.clone === true && request.task === undefined;
+      const started = await Promise.race([
+        isClone ? this.#clone(request, running) : this.#boot(request, running),
+        ended,
+      ]);
       running.started = { address: started.address, pid: started.pid, stages: [] };
       this.#announce(running);
       if (secrets) running.ownPlace?.eraseVariables?.();
@@ -183,9 +188,10 @@ export class ProcessDriver implements SandboxDriver {
   }
 
   async #boot(request: StartRequest, running: Running): Promise<StartedSandbox> {
-    const { name, spec, trial } = request;
+    const { name, spec, trial, task } = request;
     const started = await this.#inTime(request, running, async () => {
       const placed = { callerUrl: await this.#places.callerUrlFor(name, running.lifecycle.over), ...request };
+      if (task !== undefined) return this.#startTask({ ...placed, task }, running);
       return spec.runtime === 'javascript'
         ? this.#startModule(placed, running)
         : this.#startProgram(placed, running);
@@ -336,6 +342,23 @@ export class ProcessDriver implements SandboxDriver {
       { name: 'listen', micros: Math.round((clock.now() - spawnedMs) * 1_000) },
     ];
     return { address: `tcp:${hosts.announced}:${port}`, pid: child.pid ?? 0, stages };
+  }
+
+  async #startTask(
+    request: StartRequest & { readonly task: Task },
+    running: Running,
+  ): Promise<StartedSandbox> {
+    const place = await this.#places.open();
+    if (!this.#settle(running, place)) return running.ended;
+    running.ownPlace = place;
+    const { child, streams } = await runTask(request, this.#places, place, {
+      mergesOutput: this.#options.mergesOutput === true,
+      isCanceled: () => running.lifecycle.isEnding,
+    });
+    if (running.lifecycle.isEnding) streams?.close();
+    running.lifecycle.adopt(child, streams === undefined ? 'program' : 'attached');
+    this.#limitMemory(running, child, request.spec);
+    return { address: '', pid: child.pid ?? 0, stages: [], streams };
   }
 
   /** @returns false: the sandbox has ended meanwhile, and the place is closed */

@@ -59,7 +59,11 @@ export function freshShimOf(request: StartRequest, places: Places): Omit<OwnStar
 }
 
 /** All variables of a new process. */
-function environmentOf(request: StartRequest, places: Places, defaults: Command['env'] = {}): Command['env'] {
+export function environmentOf(
+  request: StartRequest,
+  places: Places,
+  defaults: Command['env'] = {},
+): Command['env'] {
   const inside = { ...request, artifactDir: places.home ?? places.directoryOf(request.artifactDir) };
   return fullEnvironment(inside, {
     ...callerVariable(request),

@@ -1,5 +1,6 @@
 /** One sandbox from the call of start to its one exit (PD2), with or without a process in between. */
 import { once } from 'node:events';
+import { constants } from 'node:os';
 import { Readable } from 'node:stream';
 import { systemClock } from '../../adapters/system/clock.ts';
 import type { SandboxId } from '../../lib/ids.ts';
@@ -13,6 +14,8 @@ import type { Enclosure, Hints, SandboxProcess } from './place.ts';
 /** How long to wait for output that a process outside the sandbox still holds open. */
 const LAST_WORDS_MS = 500;
 const SHUTDOWN_POLL_MS = 100;
+/** A shell adds this to the number of the signal that has ended a process. */
+const ENDED_BY_SIGNAL = 128;
 
 export interface LifecycleOptions {
   readonly clock: Clock;
@@ -40,6 +43,7 @@ export class SandboxLifecycle {
   #isItsFault = false;
   #hasFailed = false;
   #isEnding = false;
+  #isAttached = false;
 
   constructor(id: SandboxId, options: LifecycleOptions) {
     this.id = id;
@@ -82,18 +86,24 @@ export class SandboxLifecycle {
 
   /**
    * From now on the sandbox ends with this process.
+   * @param kind `attached`: a program whose output has another reader, and is in no log
    * @param describe makes the reason of how it ended by itself
    */
-  adopt(child: SandboxProcess, kind: 'shim' | 'program', describe = (how: string): string => how): void {
+  adopt(
+    child: SandboxProcess,
+    kind: 'shim' | 'program' | 'attached',
+    describe = (how: string): string => how,
+  ): void {
     this.#child = child;
-    const drained = this.#collect(child, kind === 'shim');
+    this.#isAttached = kind === 'attached';
+    const drained = this.#isAttached ? Promise.resolve() : this.#collect(child, kind === 'shim');
     const ended = (how: string): void => void this.#finish(describe(how), drained);
     child.once('error', (error) => ended(error.message));
     const explain = (code: number | null, signal: NodeJS.Signals | null): string =>
       this.#place?.explain(code, signal) ?? '';
     child.once('exit', (code: number | null, signal: NodeJS.Signals | null) => {
       const how = explain(code, signal);
-      if (kind === 'program' && code !== 0 && this.#isShuttingDown())
+      if (kind !== 'shim' && code !== 0 && this.#isShuttingDown())
         void this.#untilShutDown().then(() => ended(how));
       else ended(how);
     });
@@ -173,18 +183,25 @@ export class SandboxLifecycle {
     const child = this.#child;
     this.#hints?.stop();
     await this.#place?.close(this.firstId);
-    if (child !== undefined) {
+    if (child !== undefined && !this.#isAttached) {
       await within(systemClock, LAST_WORDS_MS, drained);
       child.stdout?.destroy();
       child.stderr?.destroy();
-      // A refused connection may be the cause.
-      if (this.#why === '' || this.#hasFailed) await this.#hints?.flush();
     }
+    // A refused connection may be the cause.
+    if (child !== undefined && (this.#why === '' || this.#hasFailed)) await this.#hints?.flush();
     const reason = this.#why === '' ? how : this.#why;
     this.#report({
       sandbox: this.id,
       reason: this.masked(reason),
       log: this.#tail.toString(),
+      exitStatus: child && exitStatusOf(child),
     });
   }
+}
+
+function exitStatusOf({ exitCode, signalCode }: SandboxProcess): number | undefined {
+  if (signalCode !== null) return ENDED_BY_SIGNAL + constants.signals[signalCode];
+  // Node sets a negative code if it could not spawn the process.
+  return exitCode !== null && exitCode >= 0 ? exitCode : undefined;
 }

@@ -18,6 +18,7 @@ export function behindEntry(
     needsArtifacts: driver.needsArtifacts,
     prepare: () => driver.prepare(),
     async start(request) {
+      if (request.task !== undefined) return driver.start(request);
       const { sandbox } = request;
       running.add(sandbox);
       const started = await driver.start(request);

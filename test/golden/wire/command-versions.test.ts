@@ -18,6 +18,14 @@ interface Field {
   readonly typeName: string;
 }
 
+interface Descriptor {
+  readonly name: string;
+  readonly field?: readonly Field[];
+  readonly value?: readonly Field[];
+  /** The entries of its maps. */
+  readonly nestedType?: readonly Descriptor[];
+}
+
 const here = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
 const schema = loadSync('baton/v1/metadata.proto', { includeDirs: [here('../../../proto')] });
 
@@ -31,11 +39,14 @@ function typeOf(name: string): Message | EnumTypeDefinition {
 function vocabulary(name: string, seen = new Set<string>()): string[] {
   if (seen.has(name)) return [];
   seen.add(name);
-  const { type } = typeOf(name) as { type: { field?: readonly Field[]; value?: readonly Field[] } };
+  const { type } = typeOf(name) as { type: Descriptor };
   const own = [...(type.field ?? []), ...(type.value ?? [])];
   return [
     ...own.map((field) => `${name}.${field.name} = ${field.number}`),
     ...(type.field ?? [])
+      .flatMap(
+        (field) => type.nestedType?.find(({ name: entry }) => entry === field.typeName)?.field ?? field,
+      )
       .filter(({ typeName }) => typeName !== '')
       .flatMap(({ typeName }) => vocabulary(typeName.split('.').at(-1) ?? '', seen)),
   ];
@@ -71,6 +82,9 @@ it.each([
   [9, { clone: true, allowSharedRandomness: true }],
   [9, { packaging: '{}' }],
   [9, { runtime: 'javascript', entry: 'index.mjs', interpreter: 'bin/node' }],
+  [9, { release: 'migrate' }],
+  [9, { processes: { jobs: { command: 'work' } } }],
+  [1, { processes: {} }],
   [5, { loadBalancing: 'cookie' }],
   [1, { secrets: [] }],
   [6, { secrets: ['A'] }],

@@ -102,6 +102,7 @@ export async function startReplica(access: Partial<GrpcServerOptions> = {}): Pro
       functionActivity: () => new Map(),
       canary: () => undefined,
       revisionActivity: () => undefined,
+      processes: () => [],
       reconstruction: () => ({ ageMs: 0 }),
       scales: () =>
         state.records().flatMap(({ revisions }) => revisions.map(({ id }) => ({ revision: id, ...SCALE }))),

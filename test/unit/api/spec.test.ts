@@ -8,6 +8,7 @@ import {
   toFunctionDocument,
   type FunctionDocument,
 } from '../../../src/api/resources/spec.ts';
+import { canonicalDocument } from '../../../src/api/resources/written.ts';
 import { digest } from '../../../src/lib/ids.ts';
 import { limits } from '../../../src/lib/limits.ts';
 import { FunctionDocument as WireDocument } from '../../../src/wire/gen/baton/api/v1/api.ts';
@@ -86,12 +87,55 @@ const everything: FunctionDocument = {
 };
 const keys = Object.keys((functionDocumentSchema() as { properties: object }).properties);
 
+const TASK_KEYS = {
+  release: 'node migrate.js',
+  releaseTimeoutMs: 5_000,
+  processes: {
+    jobs: { command: 'node jobs.js', count: 2, graceMs: 1_000 },
+    constructor: { command: 'true', count: 0 },
+  },
+  web: true,
+};
+
+describe('the keys for commands and processes', () => {
+  const base = { name: 'shop', artifact: 'a'.repeat(64), entry: 'index.mjs' };
+  const parsed = (keys: object) =>
+    parseFunctionDocument(canonicalDocument({ ...base, ...keys })).spec.scaling;
+
+  it('may be written in short forms', () => {
+    const written = { clock: 'beat', jobs: { command: ['echo', "it's $A"], count: '2', grace: '1m' } };
+    expect(
+      parsed({ release: ['npm', 'run', 'migrate'], releaseTimeout: '1h', processes: written }),
+    ).toMatchObject({
+      release: 'npm run migrate',
+      releaseTimeoutMs: 3_600_000,
+      processes: {
+        clock: { command: 'beat', count: 1 },
+        jobs: { command: `echo 'it'\\''s $A'`, count: 2, graceMs: 60_000 },
+      },
+    });
+  });
+
+  it.each([
+    [{ release: ' ' }, 'release: write a command'],
+    [{ processes: ['work'] }, 'processes: not a map'],
+    [{ processes: { web: 'serve' } }, 'processes.web: web, release and run are no names'],
+    [{ processes: { jobs: { count: 1 } } }, 'processes.jobs.command: missing'],
+    [{ processes: { jobs: { command: 'work', replicas: 2 } } }, 'processes.jobs.replicas: no such key'],
+    [{ processes: { jobs: { command: 'work', grace: 30 } } }, 'processes.jobs.grace: 30 has no unit'],
+    [{ web: false }, 'web: false, but the function has no processes'],
+    [{ web: false, processes: { jobs: 'work' }, min: 1 }, 'min: applies to requests'],
+  ])('are refused by name: %j', (keys, message) => {
+    expect(() => parsed(keys)).toThrow(message);
+  });
+});
+
 describe('a function document', () => {
   it('is the same after it was a specification, and on the wire, in every key', () => {
     const { jwt: _jwt, ...others } = everything;
     const internal = { ...others, access: 'internal' as const, callers: ['billing', 'shop-*'] };
     const { image: _image, user: _user, port: _port, args: _args, ...code } = everything;
-    const handler = { ...code, runtime: 'javascript' as const, interpreter: 'bin/node' };
+    const handler = { ...code, runtime: 'javascript' as const, interpreter: 'bin/node', ...TASK_KEYS };
     const used = Object.keys({ ...everything, ...internal, ...handler });
     expect(used.toSorted()).toEqual(keys.filter((key) => key !== 'kind').toSorted());
     for (const whole of [everything, internal, handler]) {

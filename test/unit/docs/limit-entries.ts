@@ -7,6 +7,7 @@ export const SECTIONS = [
   'Access',
   'Asynchronous calls',
   'Sandboxes',
+  'Runs and processes',
   'Images',
   'Logs and events',
   'Cluster and API',
@@ -17,7 +18,7 @@ type Section = (typeof SECTIONS)[number];
 /** `setting` is a key that changes the limit. */
 type LimitEntry = readonly [section: Section, limit: string, beyond: string, setting?: string];
 
-const [FUNCTIONS, REQUESTS, ACCESS, CALLS, SANDBOXES, IMAGES, LOGS, CLUSTER, INTERNAL] = SECTIONS;
+const [FUNCTIONS, REQUESTS, ACCESS, CALLS, SANDBOXES, RUNS, IMAGES, LOGS, CLUSTER, INTERNAL] = SECTIONS;
 
 const error = (code: string): string => `Rejected with \`${code}\`.`;
 const INVALID = error('invalid-argument');
@@ -85,6 +86,42 @@ export const LIMIT_ENTRIES: Readonly<Record<keyof typeof limits, LimitEntry>> = 
   commandWords: [FUNCTIONS, 'Words in `command`', INVALID],
   commandWordChars: [FUNCTIONS, 'Length of one word in `command`', INVALID],
   commandLineBytes: [FUNCTIONS, 'Size of `command`; each character counts as 3 bytes', INVALID],
+  processes: [RUNS, 'Names in `processes`', INVALID],
+  processCount: [RUNS, '`count` of one process', INVALID],
+  processGraceMs: [RUNS, 'From SIGTERM to SIGKILL for a process', 'It is killed.', 'grace'],
+  runGraceMs: [RUNS, 'The same for a run or a release command', 'It is killed.'],
+  processProvenMs: [
+    RUNS,
+    'Time after which the exit of a process is no failure',
+    'An earlier exit is restarted after a growing pause.',
+  ],
+  releaseMs: [
+    RUNS,
+    'Duration of a release command',
+    'It is stopped, and the deployment fails.',
+    'releaseTimeout',
+  ],
+  runMs: [
+    RUNS,
+    'Duration of a run without `--timeout`, and the longest `releaseTimeout`',
+    'It is stopped, with exit status 124.',
+  ],
+  maxRunMs: [RUNS, 'Longest `--timeout` of a run', INVALID],
+  runsPerFunction: [RUNS, 'Runs of one function at a time', NO_CAPACITY],
+  runClientMs: [RUNS, 'Time for which an attached run waits for its client', 'It is stopped.'],
+  lostRunMs: [
+    RUNS,
+    'Silence of the worker of a run or a release command',
+    'Its outcome is reported as unknown.',
+  ],
+  runOutputBytes: [
+    RUNS,
+    'Output that a worker holds for a client',
+    'An attached run waits. Earlier lines of a release command are only in the logs.',
+  ],
+  runChunkBytes: [RUNS, 'Input in one `WriteRun` call', INVALID],
+  taskCommandChars: [RUNS, 'Length of a command in `baton runs`', 'It is cut.'],
+  endedRuns: [RUNS, 'Ended runs that a leader lists', OLDEST_DROPPED],
   pathChars: [FUNCTIONS, 'Length of the `entry` and `ready` paths', INVALID],
   revisionMessageChars: [FUNCTIONS, 'Message of a revision', `${INVALID} The subject of a commit is cut.`],
   auditRecords: [LOGS, 'Rows of the audit list', 'The token with the most rows loses its oldest.'],

@@ -8,6 +8,7 @@ import { DataPlaneMetrics } from '../../../src/data-plane/monitoring/metrics.ts'
 import { Counter, SecondsHistogram } from '../../../src/data-plane/monitoring/instruments.ts';
 import { processSeries } from '../../../src/lib/exposition.ts';
 import { ClusterStatus } from '../../../src/wire/gen/baton/api/v1/api.ts';
+import { functionName } from '../../../src/lib/ids.ts';
 import { tableRows } from './tables.ts';
 
 interface Exported {
@@ -41,6 +42,20 @@ const FIGURES: ReplicaFigures = {
     ready: 1,
     endpointSeq: 1,
     deadLetters: [['some', 1]],
+    processes: [
+      {
+        function: functionName('some'),
+        name: 'jobs',
+        revision: 1,
+        count: 1,
+        running: 1,
+        upMs: 1,
+        failures: 0,
+        state: 'ok',
+        reason: '',
+        log: '',
+      },
+    ],
     calls: { functions: [['some', { waiting: 1, running: 1, oldestAgeMs: 1 }]], fill: 0.5 },
     quotas: [
       {

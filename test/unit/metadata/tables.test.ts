@@ -23,9 +23,9 @@ const edit = {
   digest: 0,
 } as const;
 
-/** For each table a command that adds a row, and one that removes it. The note on the call store, the hosts and the processes have no backup, and no command removes audit records (audit.test.ts). */
+/** For each table a command that adds a row, and one that removes it. The note on the call store, the hosts, the processes and the release commands (releases.test.ts) have no backup, and no command removes audit records (audit.test.ts). */
 const SAMPLES: Record<
-  Exclude<keyof Tables, 'audit' | 'callStore' | 'hosts' | 'processes'>,
+  Exclude<keyof Tables, 'audit' | 'callStore' | 'hosts' | 'processes' | 'releases'>,
   readonly [add: Mutation, remove: Mutation]
 > = {
   tokens: [

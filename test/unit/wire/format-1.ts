@@ -33,6 +33,7 @@ export function encodeSnapshotOfFormat1({ functions, ...rest }: SnapshotOfFormat
     https: [],
     quotas: [],
     processes: [],
+    releases: [],
     revised: [],
   });
   // Messages that follow one another are one message.
@@ -45,7 +46,7 @@ function specTo(spec: FunctionSpecOfFormat1): common.FunctionSpec {
     ...spec,
     runtime: (1 + FUNCTION_RUNTIMES.indexOf(spec.runtime)) as common.Runtime,
     artifact: fromHex(spec.artifact),
-    scaling: { ...spec.scaling, placement: '', selector: [] },
+    scaling: { ...spec.scaling, placement: '', selector: [], processes: {} },
     resources: { cpuMillis, memoryMib },
     loadBalancing: (1 + LOAD_BALANCING.indexOf(spec.loadBalancing)) as common.LoadBalancing,
     placement: (['default', ...PLACEMENT_STRATEGIES] as const).indexOf(spec.placement) as common.Placement,

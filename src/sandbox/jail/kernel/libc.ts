@@ -12,6 +12,10 @@ interface Libc {
   chdir(path: string): number;
   umask(mask: number): number;
   fcntl(fd: number, command: number, value: number): number;
+  ioctl(fd: number, request: number, argument: Uint16Array | Uint32Array): number;
+  tcgetattr(fd: number, settings: Buffer): number;
+  tcsetattr(fd: number, when: number, settings: Buffer): number;
+  cfmakeraw(settings: Buffer): void;
   pipe2(fds: Int32Array, flags: number): number;
   socket(family: number, type: number, protocol: number): number;
   socketpair(family: number, type: number, protocol: number, fds: Int32Array): number;
@@ -43,6 +47,10 @@ const PROTOTYPES: Readonly<Record<keyof Libc, string>> = {
   chdir: 'int (const char *)',
   umask: 'int (int)',
   fcntl: 'int (int, int, long)',
+  ioctl: 'int (int, unsigned long, void *)',
+  tcgetattr: 'int (int, void *)',
+  tcsetattr: 'int (int, int, void *)',
+  cfmakeraw: 'void (void *)',
   pipe2: 'int (void *, int)',
   socket: 'int (int, int, int)',
   socketpair: 'int (int, int, int, void *)',

@@ -12,6 +12,7 @@ const WNOHANG = 1;
 
 export class RuntimeProcess extends EventEmitter implements SandboxProcess {
   readonly pid: number;
+  readonly stdin: Socket | null;
   readonly stdout: Socket;
   readonly stderr: Socket;
   readonly stdio: readonly (Socket | undefined)[];
@@ -19,9 +20,10 @@ export class RuntimeProcess extends EventEmitter implements SandboxProcess {
   exitCode: number | null = null;
   signalCode: NodeJS.Signals | null = null;
 
-  constructor({ pid, pidfd, stdout, stderr, channel }: Spawned) {
+  constructor({ pid, pidfd, stdin, stdout, stderr, channel }: Spawned) {
     super();
     this.pid = pid;
+    this.stdin = stdin === undefined ? null : new Socket({ fd: stdin, readable: false, writable: true });
     this.stdout = new Socket({ fd: stdout, readable: true, writable: false });
     this.stderr = new Socket({ fd: stderr, readable: true, writable: false });
     const socket =

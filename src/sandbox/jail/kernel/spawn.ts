@@ -26,6 +26,8 @@ export interface SpawnPlan {
   readonly cgroup: CgroupEntry | undefined;
   /** A path for an empty file as stdin. It is not the host's /dev/null, because crun gives stdin to the user inside. */
   readonly input: string;
+  /** Instead of `input`: a pipe from the worker, or the descriptor of a terminal, which is its stdout too. */
+  readonly attached?: 'pipe' | number | undefined;
   /** The descriptor as which it gets a socket to the worker; undefined: it gets none. */
   readonly channel: 0 | 3 | undefined;
 }
@@ -39,6 +41,7 @@ export interface Spawned {
   readonly pid: number;
   /** Readable once the process has exited (pidfd_open(2)). */
   readonly pidfd: number;
+  readonly stdin?: number | undefined;
   readonly stdout: number;
   readonly stderr: number;
   readonly channel: number | undefined;
@@ -51,32 +54,36 @@ export function spawnRuntime(plan: SpawnPlan): Spawned {
   const connect = (as: number, open: (ends: Int32Array) => number): number => {
     const ends = new Int32Array(2);
     checked('create a pipe', open(ends));
-    const [near = -1, far = -1] = ends;
+    // A pipe is read at its first end.
+    const [near = -1, far = -1] = as === 0 ? ends.toReversed() : ends;
     ours.push(near);
     theirs.set(as, far);
     return near;
   };
-  const output = (as: number): number => {
+  const pipeAs = (as: number): number => {
     // Many programs open /dev/stdout, which the kernel refuses where it is a socket (ENXIO of open(2)), or another user's pipe.
     const pipe = connect(as, (ends) => libc().pipe2(ends, CLOSE_ON_EXEC));
     fchmodSync(pipe, 0o666);
     return pipe;
   };
   try {
-    const [stdout, stderr] = [output(1), output(2)];
+    const [stdout, stderr] = [pipeAs(1), pipeAs(2)];
+    const { attached } = plan;
+    const stdin = attached === 'pipe' ? pipeAs(0) : undefined;
     const channel =
       plan.channel === undefined
         ? undefined
         : connect(plan.channel, (ends) => libc().socketpair(AF_UNIX, SOCK_STREAM | CLOSE_ON_EXEC, 0, ends));
     const pid = inside('mnt', plan.mounts, () => {
       writeFileSync(plan.input, '');
-      if (plan.channel !== 0) theirs.set(0, openSync(plan.input, 'r'));
-      const start = (): number => spawnInCgroup(plan, theirs);
+      if (!theirs.has(0)) theirs.set(0, openSync(plan.input, 'r'));
+      const all = typeof attached === 'number' ? new Map(theirs).set(0, attached).set(1, attached) : theirs;
+      const start = (): number => spawnInCgroup(plan, all);
       return plan.network === undefined ? start() : inside('net', plan.network, start);
     });
     // A descriptor is free then, even if the worker has run out of them.
     closeAll(theirs);
-    return { pid, pidfd: watch(pid), stdout, stderr, channel };
+    return { pid, pidfd: watch(pid), stdin, stdout, stderr, channel };
   } catch (error) {
     closeAll(theirs);
     for (const fd of ours) closeSync(fd);

@@ -114,6 +114,22 @@ export interface ScalingSpec {
   readonly placement: string;
   readonly selector: readonly Label[];
   readonly packaging?: string | undefined;
+  readonly release?: string | undefined;
+  readonly releaseTimeoutMs?: number | undefined;
+  readonly processes: { [key: string]: ProcessSpec };
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface ScalingSpec_ProcessesEntry {
+  readonly key: string;
+  readonly value: ProcessSpec | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface ProcessSpec {
+  readonly command: string;
+  readonly count: number;
+  readonly graceMs?: number | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -131,6 +147,7 @@ export interface RoutingSpec {
   readonly loadBalancing: string;
   readonly bufferBodyMib?: number | undefined;
   readonly affinityHeader?: string | undefined;
+  readonly web?: boolean | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -288,7 +305,42 @@ export interface SandboxStatus {
     | boolean
     | undefined;
   /** As in the SandboxSpec that it was started with. */
-  readonly secretsStamp?: number | undefined;
+  readonly secretsStamp?:
+    | number
+    | undefined;
+  /** As in its create command. */
+  readonly task?: Task | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+/** A sandbox without a port. The fields are described in core/model/task.ts. */
+export interface Task {
+  readonly kind: string;
+  readonly name: string;
+  readonly function: string;
+  readonly uid: number;
+  readonly number: number;
+  readonly secretsStamp: number;
+  readonly resources: ResourceSpec | undefined;
+  readonly command: string;
+  readonly graceMs: number;
+  readonly request?: TaskOrigin | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface TaskOrigin {
+  readonly key: string;
+  readonly token: string;
+  readonly wallMs: number;
+  readonly timeoutMs: number;
+  readonly isAttached: boolean;
+  readonly terminal?: TerminalSize | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface TerminalSize {
+  readonly columns: number;
+  readonly rows: number;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -554,6 +606,9 @@ function createBaseScalingSpec(): ScalingSpec {
     placement: "",
     selector: [],
     packaging: undefined,
+    release: undefined,
+    releaseTimeoutMs: undefined,
+    processes: {},
     _unknownFields: {},
   };
 }
@@ -611,6 +666,15 @@ export const ScalingSpec: MessageFns<ScalingSpec> = {
     if (message.packaging !== undefined) {
       writer.uint32(6082).string(message.packaging);
     }
+    if (message.release !== undefined) {
+      writer.uint32(6242).string(message.release);
+    }
+    if (message.releaseTimeoutMs !== undefined) {
+      writer.uint32(6248).uint32(message.releaseTimeoutMs);
+    }
+    globalThis.Object.entries(message.processes).forEach(([key, value]: [string, ProcessSpec]) => {
+      ScalingSpec_ProcessesEntry.encode({ key: key as any, value }, writer.uint32(6258).fork()).join();
+    });
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
         const tag = parseInt(key, 10);
@@ -771,6 +835,190 @@ export const ScalingSpec: MessageFns<ScalingSpec> = {
             message.packaging = reader.string();
             continue;
           }
+          case 780: {
+            if (tag !== 6242) {
+              break;
+            }
+
+            message.release = reader.string();
+            continue;
+          }
+          case 781: {
+            if (tag !== 6248) {
+              break;
+            }
+
+            message.releaseTimeoutMs = reader.uint32();
+            continue;
+          }
+          case 782: {
+            if (tag !== 6258) {
+              break;
+            }
+
+            const entry782 = ScalingSpec_ProcessesEntry.decode(reader, reader.uint32());
+            if (entry782.value !== undefined) {
+              message.processes[entry782.key] = entry782.value;
+            }
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseScalingSpec_ProcessesEntry(): ScalingSpec_ProcessesEntry {
+  return { key: "", value: undefined, _unknownFields: {} };
+}
+
+export const ScalingSpec_ProcessesEntry: MessageFns<ScalingSpec_ProcessesEntry> = {
+  encode(message: ScalingSpec_ProcessesEntry, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.key !== "") {
+      writer.uint32(10).string(message.key);
+    }
+    if (message.value !== undefined) {
+      ProcessSpec.encode(message.value, writer.uint32(18).fork()).join();
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ScalingSpec_ProcessesEntry {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseScalingSpec_ProcessesEntry() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.key = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.value = ProcessSpec.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseProcessSpec(): ProcessSpec {
+  return { command: "", count: 0, graceMs: undefined, _unknownFields: {} };
+}
+
+export const ProcessSpec: MessageFns<ProcessSpec> = {
+  encode(message: ProcessSpec, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.command !== "") {
+      writer.uint32(10).string(message.command);
+    }
+    if (message.count !== 0) {
+      writer.uint32(16).uint32(message.count);
+    }
+    if (message.graceMs !== undefined) {
+      writer.uint32(24).uint32(message.graceMs);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ProcessSpec {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseProcessSpec() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.command = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.count = reader.uint32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.graceMs = reader.uint32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -873,6 +1121,7 @@ function createBaseRoutingSpec(): RoutingSpec {
     loadBalancing: "",
     bufferBodyMib: undefined,
     affinityHeader: undefined,
+    web: undefined,
     _unknownFields: {},
   };
 }
@@ -896,6 +1145,9 @@ export const RoutingSpec: MessageFns<RoutingSpec> = {
     }
     if (message.affinityHeader !== undefined) {
       writer.uint32(50).string(message.affinityHeader);
+    }
+    if (message.web !== undefined) {
+      writer.uint32(6240).bool(message.web);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -967,6 +1219,14 @@ export const RoutingSpec: MessageFns<RoutingSpec> = {
             }
 
             message.affinityHeader = reader.string();
+            continue;
+          }
+          case 780: {
+            if (tag !== 6240) {
+              break;
+            }
+
+            message.web = reader.bool();
             continue;
           }
         }
@@ -2228,6 +2488,7 @@ function createBaseSandboxStatus(): SandboxStatus {
     notCloned: undefined,
     isClonable: undefined,
     secretsStamp: undefined,
+    task: undefined,
     _unknownFields: {},
   };
 }
@@ -2287,6 +2548,9 @@ export const SandboxStatus: MessageFns<SandboxStatus> = {
     }
     if (message.secretsStamp !== undefined) {
       writer.uint32(1120).uint64(message.secretsStamp);
+    }
+    if (message.task !== undefined) {
+      Task.encode(message.task, writer.uint32(6242).fork()).join();
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -2454,6 +2718,377 @@ export const SandboxStatus: MessageFns<SandboxStatus> = {
             }
 
             message.secretsStamp = longToNumber(reader.uint64());
+            continue;
+          }
+          case 780: {
+            if (tag !== 6242) {
+              break;
+            }
+
+            message.task = Task.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseTask(): Task {
+  return {
+    kind: "",
+    name: "",
+    function: "",
+    uid: 0,
+    number: 0,
+    secretsStamp: 0,
+    resources: undefined,
+    command: "",
+    graceMs: 0,
+    request: undefined,
+    _unknownFields: {},
+  };
+}
+
+export const Task: MessageFns<Task> = {
+  encode(message: Task, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.kind !== "") {
+      writer.uint32(10).string(message.kind);
+    }
+    if (message.name !== "") {
+      writer.uint32(18).string(message.name);
+    }
+    if (message.function !== "") {
+      writer.uint32(26).string(message.function);
+    }
+    if (message.uid !== 0) {
+      writer.uint32(32).uint64(message.uid);
+    }
+    if (message.number !== 0) {
+      writer.uint32(40).uint64(message.number);
+    }
+    if (message.secretsStamp !== 0) {
+      writer.uint32(48).uint64(message.secretsStamp);
+    }
+    if (message.resources !== undefined) {
+      ResourceSpec.encode(message.resources, writer.uint32(58).fork()).join();
+    }
+    if (message.command !== "") {
+      writer.uint32(66).string(message.command);
+    }
+    if (message.graceMs !== 0) {
+      writer.uint32(72).uint32(message.graceMs);
+    }
+    if (message.request !== undefined) {
+      TaskOrigin.encode(message.request, writer.uint32(82).fork()).join();
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Task {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseTask() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.kind = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.function = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.uid = longToNumber(reader.uint64());
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.number = longToNumber(reader.uint64());
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.secretsStamp = longToNumber(reader.uint64());
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.resources = ResourceSpec.decode(reader, reader.uint32());
+            continue;
+          }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.command = reader.string();
+            continue;
+          }
+          case 9: {
+            if (tag !== 72) {
+              break;
+            }
+
+            message.graceMs = reader.uint32();
+            continue;
+          }
+          case 10: {
+            if (tag !== 82) {
+              break;
+            }
+
+            message.request = TaskOrigin.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseTaskOrigin(): TaskOrigin {
+  return { key: "", token: "", wallMs: 0, timeoutMs: 0, isAttached: false, terminal: undefined, _unknownFields: {} };
+}
+
+export const TaskOrigin: MessageFns<TaskOrigin> = {
+  encode(message: TaskOrigin, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.key !== "") {
+      writer.uint32(10).string(message.key);
+    }
+    if (message.token !== "") {
+      writer.uint32(18).string(message.token);
+    }
+    if (message.wallMs !== 0) {
+      writer.uint32(24).uint64(message.wallMs);
+    }
+    if (message.timeoutMs !== 0) {
+      writer.uint32(32).uint32(message.timeoutMs);
+    }
+    if (message.isAttached !== false) {
+      writer.uint32(40).bool(message.isAttached);
+    }
+    if (message.terminal !== undefined) {
+      TerminalSize.encode(message.terminal, writer.uint32(50).fork()).join();
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): TaskOrigin {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseTaskOrigin() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.key = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.token = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.wallMs = longToNumber(reader.uint64());
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.timeoutMs = reader.uint32();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.isAttached = reader.bool();
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.terminal = TerminalSize.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseTerminalSize(): TerminalSize {
+  return { columns: 0, rows: 0, _unknownFields: {} };
+}
+
+export const TerminalSize: MessageFns<TerminalSize> = {
+  encode(message: TerminalSize, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.columns !== 0) {
+      writer.uint32(8).uint32(message.columns);
+    }
+    if (message.rows !== 0) {
+      writer.uint32(16).uint32(message.rows);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): TerminalSize {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseTerminalSize() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.columns = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.rows = reader.uint32();
             continue;
           }
         }

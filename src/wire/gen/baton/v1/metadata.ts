@@ -359,6 +359,39 @@ export interface PutProcesses {
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
+/** The fields of these are described in core/model/metadata.ts. */
+export interface ClaimTask {
+  readonly requestId: RequestId | undefined;
+  readonly name: string;
+  readonly digest: number;
+  readonly sandbox: string;
+  readonly worker: string;
+  readonly release?: ReleaseClaim | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface ReleaseClaim {
+  readonly follows: string;
+  readonly atMs: number;
+  readonly untilMs: number;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface EndRelease {
+  readonly requestId: RequestId | undefined;
+  readonly name: string;
+  readonly sandbox: string;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface OpenRelease {
+  readonly name: string;
+  readonly sandbox: string;
+  readonly worker: string;
+  readonly untilMs: number;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
 export interface EditHosts {
   readonly requestId: RequestId | undefined;
   readonly version: number;
@@ -420,6 +453,8 @@ export interface MetadataCommand {
     | { readonly $case: "putQuota"; readonly value: PutQuota }
     | { readonly $case: "deleteQuota"; readonly value: DeleteQuota }
     | { readonly $case: "putProcesses"; readonly value: PutProcesses }
+    | { readonly $case: "claimTask"; readonly value: ClaimTask }
+    | { readonly $case: "endRelease"; readonly value: EndRelease }
     | undefined;
   /** Every replica has announced this version. The state stores it, whatever the outcome of the command. */
   readonly clusterVersion?:
@@ -475,6 +510,12 @@ export interface OverQuotaOutcome {
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
+export interface ClaimedOutcome {
+  readonly sandbox: string;
+  readonly worker: string;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
 export interface Nothing {
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
@@ -491,6 +532,7 @@ export interface MetadataOutcome {
     | { readonly $case: "noRevision"; readonly value: NoRevisionOutcome }
     | { readonly $case: "tooManyTags"; readonly value: Nothing }
     | { readonly $case: "done"; readonly value: Nothing }
+    | { readonly $case: "claimed"; readonly value: ClaimedOutcome }
     | { readonly $case: "tokenExists"; readonly value: Nothing }
     | { readonly $case: "tooManyTokens"; readonly value: Nothing }
     | { readonly $case: "outOfOrder"; readonly value: Nothing }
@@ -550,6 +592,7 @@ export interface MetadataSnapshot {
   readonly quotas: readonly Quota[];
   /** In the order of their last change. */
   readonly processes: readonly KnownProcess[];
+  readonly releases: readonly OpenRelease[];
   /** The highest one that a command has recorded. */
   readonly clusterVersion?: number | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
@@ -4303,6 +4346,386 @@ export const PutProcesses: MessageFns<PutProcesses> = {
   },
 };
 
+function createBaseClaimTask(): ClaimTask {
+  return { requestId: undefined, name: "", digest: 0, sandbox: "", worker: "", release: undefined, _unknownFields: {} };
+}
+
+export const ClaimTask: MessageFns<ClaimTask> = {
+  encode(message: ClaimTask, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.requestId !== undefined) {
+      RequestId.encode(message.requestId, writer.uint32(10).fork()).join();
+    }
+    if (message.name !== "") {
+      writer.uint32(18).string(message.name);
+    }
+    if (message.digest !== 0) {
+      writer.uint32(24).uint32(message.digest);
+    }
+    if (message.sandbox !== "") {
+      writer.uint32(34).string(message.sandbox);
+    }
+    if (message.worker !== "") {
+      writer.uint32(42).string(message.worker);
+    }
+    if (message.release !== undefined) {
+      ReleaseClaim.encode(message.release, writer.uint32(50).fork()).join();
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ClaimTask {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseClaimTask() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.requestId = RequestId.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.digest = reader.uint32();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.sandbox = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.worker = reader.string();
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.release = ReleaseClaim.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseReleaseClaim(): ReleaseClaim {
+  return { follows: "", atMs: 0, untilMs: 0, _unknownFields: {} };
+}
+
+export const ReleaseClaim: MessageFns<ReleaseClaim> = {
+  encode(message: ReleaseClaim, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.follows !== "") {
+      writer.uint32(10).string(message.follows);
+    }
+    if (message.atMs !== 0) {
+      writer.uint32(16).uint64(message.atMs);
+    }
+    if (message.untilMs !== 0) {
+      writer.uint32(24).uint64(message.untilMs);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ReleaseClaim {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseReleaseClaim() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.follows = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.atMs = longToNumber(reader.uint64());
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.untilMs = longToNumber(reader.uint64());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseEndRelease(): EndRelease {
+  return { requestId: undefined, name: "", sandbox: "", _unknownFields: {} };
+}
+
+export const EndRelease: MessageFns<EndRelease> = {
+  encode(message: EndRelease, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.requestId !== undefined) {
+      RequestId.encode(message.requestId, writer.uint32(10).fork()).join();
+    }
+    if (message.name !== "") {
+      writer.uint32(18).string(message.name);
+    }
+    if (message.sandbox !== "") {
+      writer.uint32(26).string(message.sandbox);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): EndRelease {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseEndRelease() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.requestId = RequestId.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.sandbox = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseOpenRelease(): OpenRelease {
+  return { name: "", sandbox: "", worker: "", untilMs: 0, _unknownFields: {} };
+}
+
+export const OpenRelease: MessageFns<OpenRelease> = {
+  encode(message: OpenRelease, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.sandbox !== "") {
+      writer.uint32(18).string(message.sandbox);
+    }
+    if (message.worker !== "") {
+      writer.uint32(26).string(message.worker);
+    }
+    if (message.untilMs !== 0) {
+      writer.uint32(32).uint64(message.untilMs);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): OpenRelease {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseOpenRelease() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.sandbox = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.worker = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.untilMs = longToNumber(reader.uint64());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
 function createBaseEditHosts(): EditHosts {
   return { requestId: undefined, version: 0, edit: "", _unknownFields: {} };
 }
@@ -4751,6 +5174,12 @@ export const MetadataCommand: MessageFns<MetadataCommand> = {
       case "putProcesses":
         PutProcesses.encode(message.command.value, writer.uint32(5522).fork()).join();
         break;
+      case "claimTask":
+        ClaimTask.encode(message.command.value, writer.uint32(6242).fork()).join();
+        break;
+      case "endRelease":
+        EndRelease.encode(message.command.value, writer.uint32(6250).fork()).join();
+        break;
     }
     if (message.clusterVersion !== undefined) {
       writer.uint32(3200).uint32(message.clusterVersion);
@@ -4948,6 +5377,22 @@ export const MetadataCommand: MessageFns<MetadataCommand> = {
             }
 
             message.command = { $case: "putProcesses", value: PutProcesses.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 780: {
+            if (tag !== 6242) {
+              break;
+            }
+
+            message.command = { $case: "claimTask", value: ClaimTask.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 781: {
+            if (tag !== 6250) {
+              break;
+            }
+
+            message.command = { $case: "endRelease", value: EndRelease.decode(reader, reader.uint32()) };
             continue;
           }
           case 400: {
@@ -5531,6 +5976,79 @@ export const OverQuotaOutcome: MessageFns<OverQuotaOutcome> = {
   },
 };
 
+function createBaseClaimedOutcome(): ClaimedOutcome {
+  return { sandbox: "", worker: "", _unknownFields: {} };
+}
+
+export const ClaimedOutcome: MessageFns<ClaimedOutcome> = {
+  encode(message: ClaimedOutcome, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.sandbox !== "") {
+      writer.uint32(10).string(message.sandbox);
+    }
+    if (message.worker !== "") {
+      writer.uint32(18).string(message.worker);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ClaimedOutcome {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseClaimedOutcome() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.sandbox = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.worker = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
 function createBaseNothing(): Nothing {
   return { _unknownFields: {} };
 }
@@ -5618,6 +6136,9 @@ export const MetadataOutcome: MessageFns<MetadataOutcome> = {
         break;
       case "done":
         Nothing.encode(message.outcome.value, writer.uint32(82).fork()).join();
+        break;
+      case "claimed":
+        ClaimedOutcome.encode(message.outcome.value, writer.uint32(6242).fork()).join();
         break;
       case "tokenExists":
         Nothing.encode(message.outcome.value, writer.uint32(90).fork()).join();
@@ -5761,6 +6282,14 @@ export const MetadataOutcome: MessageFns<MetadataOutcome> = {
             }
 
             message.outcome = { $case: "done", value: Nothing.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 780: {
+            if (tag !== 6242) {
+              break;
+            }
+
+            message.outcome = { $case: "claimed", value: ClaimedOutcome.decode(reader, reader.uint32()) };
             continue;
           }
           case 11: {
@@ -6004,6 +6533,7 @@ function createBaseMetadataSnapshot(): MetadataSnapshot {
     https: [],
     quotas: [],
     processes: [],
+    releases: [],
     clusterVersion: undefined,
     _unknownFields: {},
   };
@@ -6067,6 +6597,9 @@ export const MetadataSnapshot: MessageFns<MetadataSnapshot> = {
     }
     for (const v of message.processes) {
       KnownProcess.encode(v!, writer.uint32(5522).fork()).join();
+    }
+    for (const v of message.releases) {
+      OpenRelease.encode(v!, writer.uint32(6242).fork()).join();
     }
     if (message.clusterVersion !== undefined) {
       writer.uint32(3200).uint32(message.clusterVersion);
@@ -6245,6 +6778,14 @@ export const MetadataSnapshot: MessageFns<MetadataSnapshot> = {
             }
 
             message.processes.push(KnownProcess.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 780: {
+            if (tag !== 6242) {
+              break;
+            }
+
+            message.releases.push(OpenRelease.decode(reader, reader.uint32()));
             continue;
           }
           case 400: {

@@ -195,7 +195,7 @@ export interface ClusterStatus {
 }
 
 export interface Problem {
-  /** disk, clock, connection, queue, issuer, host, port or certificate. */
+  /** disk, clock, connection, queue, issuer, host, port, certificate or process. */
   readonly kind: string;
   /** critical: calls or deployments fail, or data is at risk. Otherwise warning. */
   readonly severity: string;
@@ -330,6 +330,17 @@ export interface FunctionDocument {
   readonly interpreter?:
     | string
     | undefined;
+  /** A line for the shell. It runs once for each deployment of a new revision, before the trial. */
+  readonly release?: string | undefined;
+  readonly releaseTimeoutMs?:
+    | number
+    | undefined;
+  /** Background processes, by name. */
+  readonly processes: { [key: string]: ProcessDocument };
+  /** False: the function has only processes, and serves no requests. */
+  readonly web?:
+    | boolean
+    | undefined;
   /**
    * The keys that belong to the function and not to a revision, such as `routes`, with their values as in JSON. In JSON and YAML they are
    * keys of the document itself. Absent in a deployment: all stay as they are.
@@ -351,6 +362,12 @@ export interface FunctionDocument_EnvEntry {
 export interface FunctionDocument_SelectorEntry {
   readonly key: string;
   readonly value: string;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface FunctionDocument_ProcessesEntry {
+  readonly key: string;
+  readonly value: ProcessDocument | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -376,6 +393,10 @@ export interface PutFunctionRequest {
   /** The shortest duration of a step. Default: one minute. */
   readonly stepMs?:
     | number
+    | undefined;
+  /** A request id. Deployments of the same code with the same release_id share one run of the release command. Default: request_id. */
+  readonly releaseId?:
+    | string
     | undefined;
   /** A new revision stores these three, unless a replica runs a release before 0.4. */
   readonly commit?: string | undefined;
@@ -574,6 +595,39 @@ export interface GetFunctionRequest {
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
+export interface ProcessDocument {
+  /** A line for the shell. */
+  readonly command: string;
+  readonly count?:
+    | number
+    | undefined;
+  /** From SIGTERM to SIGKILL. */
+  readonly graceMs?: number | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+/** One background process of a function. */
+export interface ProcessState {
+  readonly function: string;
+  readonly name: string;
+  /** The number of the revision that it follows. */
+  readonly revision: number;
+  readonly count: number;
+  /** Instances that run with that revision and the present secrets. */
+  readonly running: number;
+  /** For how long the newest of those has run. */
+  readonly upMs: number;
+  /** Early exits in a row. */
+  readonly failures: number;
+  /** ok, starting, waiting (for room) or failing (a crash loop). */
+  readonly state: string;
+  /** Why it is not ok. */
+  readonly reason: string;
+  /** The last output of the instance that failed last. */
+  readonly log: string;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
 export interface FunctionMessage {
   readonly name: string;
   readonly uid: number;
@@ -631,6 +685,8 @@ export interface FunctionMessage {
   readonly canary?:
     | Canary
     | undefined;
+  /** By name. Empty in lists. */
+  readonly processes: readonly ProcessState[];
   /** In the order of the key `triggers`. Empty in lists. */
   readonly triggers: readonly TriggerState[];
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
@@ -1290,6 +1346,8 @@ export interface Sandbox {
   readonly generation: number;
   /** Number of its revision; 0 if the revision was deleted. */
   readonly revision: number;
+  /** Of a sandbox without a port: run, release, or the name of its process. */
+  readonly process?: string | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -2604,6 +2662,149 @@ export interface ChangeHostRequest {
   /** Skips the drain. */
   readonly force: boolean;
   readonly address?: string | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface StartReleaseReply {
+  /** Absent: the deployment has no release command to run, or it waits. */
+  readonly run?:
+    | Run
+    | undefined;
+  /** Not empty: another release command of the function is running. Repeat the call. */
+  readonly waitsFor: string;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface RestartFunctionRequest {
+  readonly name: string;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface RestartFunctionReply {
+  readonly name: string;
+  /** How many were replaced or stopped, with paused ones and the instances of processes. */
+  readonly sandboxes: number;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface TerminalSize {
+  readonly columns: number;
+  readonly rows: number;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface StartRunRequest {
+  readonly name: string;
+  readonly requestId: string;
+  /** Empty: a shell. */
+  readonly command: readonly string[];
+  /** Default: the revision with the most traffic. */
+  readonly revision?: number | undefined;
+  readonly timeoutMs?:
+    | number
+    | undefined;
+  /** The caller exchanges input and output by WriteRun and ReadRun. Otherwise the output goes to the logs. */
+  readonly attach: boolean;
+  /** With attach: the command gets a terminal. */
+  readonly terminal?:
+    | TerminalSize
+    | undefined;
+  /** With terminal: the variable TERM. */
+  readonly term?: string | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+/** A one-off command or a release command. */
+export interface Run {
+  /** The id of its sandbox. */
+  readonly id: string;
+  readonly function: string;
+  readonly worker: string;
+  /** run or release. */
+  readonly kind: string;
+  readonly revision: number;
+  /** Shortened. A view token gets only the first word. */
+  readonly command: string;
+  /** starting, running, stopping, ended, or unknown if its worker was lost. */
+  readonly state: string;
+  /** How it ended, such as "exit 0". */
+  readonly reason: string;
+  /** The name of the API token that started it. */
+  readonly token: string;
+  readonly createdMs: number;
+  readonly attached: boolean;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface ReadRunRequest {
+  /** The function, id and worker of the Run. */
+  readonly name: string;
+  readonly id: string;
+  readonly worker: string;
+  /** 0 at first, then `next` of the last reply. It confirms the receipt of the earlier output. */
+  readonly at: number;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface RunOutput {
+  readonly stderr: boolean;
+  readonly data: Uint8Array;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface RunEnd {
+  /** As a shell reports it. Absent: the command did not start. */
+  readonly exitStatus?: number | undefined;
+  readonly reason: string;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface ReadRunReply {
+  readonly output: readonly RunOutput[];
+  readonly next: number;
+  /** Lines of a release command that came before `output`, and are only in the logs now. */
+  readonly skipped: number;
+  /** With the last output. */
+  readonly end?: RunEnd | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface WriteRunRequest {
+  readonly name: string;
+  readonly id: string;
+  readonly worker: string;
+  /** Numbers the pieces of input from 1. 0: the request has none. */
+  readonly seq: number;
+  /** Up to 256 KiB. */
+  readonly data: Uint8Array;
+  /** The input ends after this piece. */
+  readonly last: boolean;
+  readonly size?: TerminalSize | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface WriteRunReply {
+  /** The last piece that was accepted. Send the next one, or the same one again. */
+  readonly seq: number;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface ListRunsRequest {
+  /** Empty: all functions. */
+  readonly function: string;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface ListRunsReply {
+  /** Those that are running, and the latest that have ended under this leader. Oldest first. */
+  readonly rows: readonly Run[];
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface StopRunRequest {
+  readonly id: string;
+  /** For a release command whose worker is lost: it is known to have ended, so the next one may start. */
+  readonly force: boolean;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -4391,6 +4592,10 @@ function createBaseFunctionDocument(): FunctionDocument {
     allowSharedRandomness: undefined,
     packaging: undefined,
     interpreter: undefined,
+    release: undefined,
+    releaseTimeoutMs: undefined,
+    processes: {},
+    web: undefined,
     settings: undefined,
     secrets: [],
     _unknownFields: {},
@@ -4546,6 +4751,18 @@ export const FunctionDocument: MessageFns<FunctionDocument> = {
     }
     if (message.interpreter !== undefined) {
       writer.uint32(6090).string(message.interpreter);
+    }
+    if (message.release !== undefined) {
+      writer.uint32(6242).string(message.release);
+    }
+    if (message.releaseTimeoutMs !== undefined) {
+      writer.uint32(6248).uint32(message.releaseTimeoutMs);
+    }
+    globalThis.Object.entries(message.processes).forEach(([key, value]: [string, ProcessDocument]) => {
+      FunctionDocument_ProcessesEntry.encode({ key: key as any, value }, writer.uint32(6258).fork()).join();
+    });
+    if (message.web !== undefined) {
+      writer.uint32(6264).bool(message.web);
     }
     if (message.settings !== undefined) {
       Struct.encode(Struct.wrap(message.settings), writer.uint32(802).fork()).join();
@@ -4977,6 +5194,41 @@ export const FunctionDocument: MessageFns<FunctionDocument> = {
             message.interpreter = reader.string();
             continue;
           }
+          case 780: {
+            if (tag !== 6242) {
+              break;
+            }
+
+            message.release = reader.string();
+            continue;
+          }
+          case 781: {
+            if (tag !== 6248) {
+              break;
+            }
+
+            message.releaseTimeoutMs = reader.uint32();
+            continue;
+          }
+          case 782: {
+            if (tag !== 6258) {
+              break;
+            }
+
+            const entry782 = FunctionDocument_ProcessesEntry.decode(reader, reader.uint32());
+            if (entry782.value !== undefined) {
+              message.processes[entry782.key] = entry782.value;
+            }
+            continue;
+          }
+          case 783: {
+            if (tag !== 6264) {
+              break;
+            }
+
+            message.web = reader.bool();
+            continue;
+          }
           case 100: {
             if (tag !== 802) {
               break;
@@ -5160,6 +5412,79 @@ export const FunctionDocument_SelectorEntry: MessageFns<FunctionDocument_Selecto
   },
 };
 
+function createBaseFunctionDocument_ProcessesEntry(): FunctionDocument_ProcessesEntry {
+  return { key: "", value: undefined, _unknownFields: {} };
+}
+
+export const FunctionDocument_ProcessesEntry: MessageFns<FunctionDocument_ProcessesEntry> = {
+  encode(message: FunctionDocument_ProcessesEntry, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.key !== "") {
+      writer.uint32(10).string(message.key);
+    }
+    if (message.value !== undefined) {
+      ProcessDocument.encode(message.value, writer.uint32(18).fork()).join();
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): FunctionDocument_ProcessesEntry {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseFunctionDocument_ProcessesEntry() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.key = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.value = ProcessDocument.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
 function createBasePutFunctionRequest(): PutFunctionRequest {
   return {
     function: undefined,
@@ -5169,6 +5494,7 @@ function createBasePutFunctionRequest(): PutFunctionRequest {
     origin: undefined,
     canary: undefined,
     stepMs: undefined,
+    releaseId: undefined,
     commit: undefined,
     dirty: undefined,
     message: undefined,
@@ -5198,6 +5524,9 @@ export const PutFunctionRequest: MessageFns<PutFunctionRequest> = {
     }
     if (message.stepMs !== undefined) {
       writer.uint32(1928).uint32(message.stepMs);
+    }
+    if (message.releaseId !== undefined) {
+      writer.uint32(6242).string(message.releaseId);
     }
     if (message.commit !== undefined) {
       writer.uint32(5370).string(message.commit);
@@ -5286,6 +5615,14 @@ export const PutFunctionRequest: MessageFns<PutFunctionRequest> = {
             }
 
             message.stepMs = reader.uint32();
+            continue;
+          }
+          case 780: {
+            if (tag !== 6242) {
+              break;
+            }
+
+            message.releaseId = reader.string();
             continue;
           }
           case 671: {
@@ -7026,6 +7363,263 @@ export const GetFunctionRequest: MessageFns<GetFunctionRequest> = {
   },
 };
 
+function createBaseProcessDocument(): ProcessDocument {
+  return { command: "", count: undefined, graceMs: undefined, _unknownFields: {} };
+}
+
+export const ProcessDocument: MessageFns<ProcessDocument> = {
+  encode(message: ProcessDocument, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.command !== "") {
+      writer.uint32(10).string(message.command);
+    }
+    if (message.count !== undefined) {
+      writer.uint32(16).uint32(message.count);
+    }
+    if (message.graceMs !== undefined) {
+      writer.uint32(24).uint32(message.graceMs);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ProcessDocument {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseProcessDocument() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.command = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.count = reader.uint32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.graceMs = reader.uint32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseProcessState(): ProcessState {
+  return {
+    function: "",
+    name: "",
+    revision: 0,
+    count: 0,
+    running: 0,
+    upMs: 0,
+    failures: 0,
+    state: "",
+    reason: "",
+    log: "",
+    _unknownFields: {},
+  };
+}
+
+export const ProcessState: MessageFns<ProcessState> = {
+  encode(message: ProcessState, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.function !== "") {
+      writer.uint32(10).string(message.function);
+    }
+    if (message.name !== "") {
+      writer.uint32(18).string(message.name);
+    }
+    if (message.revision !== 0) {
+      writer.uint32(24).uint32(message.revision);
+    }
+    if (message.count !== 0) {
+      writer.uint32(32).uint32(message.count);
+    }
+    if (message.running !== 0) {
+      writer.uint32(40).uint32(message.running);
+    }
+    if (message.upMs !== 0) {
+      writer.uint32(48).uint64(message.upMs);
+    }
+    if (message.failures !== 0) {
+      writer.uint32(56).uint32(message.failures);
+    }
+    if (message.state !== "") {
+      writer.uint32(66).string(message.state);
+    }
+    if (message.reason !== "") {
+      writer.uint32(74).string(message.reason);
+    }
+    if (message.log !== "") {
+      writer.uint32(82).string(message.log);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ProcessState {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseProcessState() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.function = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.revision = reader.uint32();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.count = reader.uint32();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.running = reader.uint32();
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.upMs = longToNumber(reader.uint64());
+            continue;
+          }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.failures = reader.uint32();
+            continue;
+          }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.state = reader.string();
+            continue;
+          }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.reason = reader.string();
+            continue;
+          }
+          case 10: {
+            if (tag !== 82) {
+              break;
+            }
+
+            message.log = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
 function createBaseFunctionMessage(): FunctionMessage {
   return {
     name: "",
@@ -7051,6 +7645,7 @@ function createBaseFunctionMessage(): FunctionMessage {
     origin: "",
     paused: undefined,
     canary: undefined,
+    processes: [],
     triggers: [],
     _unknownFields: {},
   };
@@ -7126,6 +7721,9 @@ export const FunctionMessage: MessageFns<FunctionMessage> = {
     }
     if (message.canary !== undefined) {
       Canary.encode(message.canary, writer.uint32(1922).fork()).join();
+    }
+    for (const v of message.processes) {
+      ProcessState.encode(v!, writer.uint32(6242).fork()).join();
     }
     for (const v of message.triggers) {
       TriggerState.encode(v!, writer.uint32(1442).fork()).join();
@@ -7342,6 +7940,14 @@ export const FunctionMessage: MessageFns<FunctionMessage> = {
             }
 
             message.canary = Canary.decode(reader, reader.uint32());
+            continue;
+          }
+          case 780: {
+            if (tag !== 6242) {
+              break;
+            }
+
+            message.processes.push(ProcessState.decode(reader, reader.uint32()));
             continue;
           }
           case 180: {
@@ -13108,6 +13714,7 @@ function createBaseSandbox(): Sandbox {
     address: "",
     generation: 0,
     revision: 0,
+    process: undefined,
     _unknownFields: {},
   };
 }
@@ -13137,6 +13744,9 @@ export const Sandbox: MessageFns<Sandbox> = {
     }
     if (message.revision !== 0) {
       writer.uint32(64).uint32(message.revision);
+    }
+    if (message.process !== undefined) {
+      writer.uint32(6242).string(message.process);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -13224,6 +13834,14 @@ export const Sandbox: MessageFns<Sandbox> = {
             }
 
             message.revision = reader.uint32();
+            continue;
+          }
+          case 780: {
+            if (tag !== 6242) {
+              break;
+            }
+
+            message.process = reader.string();
             continue;
           }
         }
@@ -25183,6 +25801,1353 @@ export const ChangeHostRequest: MessageFns<ChangeHostRequest> = {
   },
 };
 
+function createBaseStartReleaseReply(): StartReleaseReply {
+  return { run: undefined, waitsFor: "", _unknownFields: {} };
+}
+
+export const StartReleaseReply: MessageFns<StartReleaseReply> = {
+  encode(message: StartReleaseReply, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.run !== undefined) {
+      Run.encode(message.run, writer.uint32(10).fork()).join();
+    }
+    if (message.waitsFor !== "") {
+      writer.uint32(18).string(message.waitsFor);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): StartReleaseReply {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseStartReleaseReply() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.run = Run.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.waitsFor = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseRestartFunctionRequest(): RestartFunctionRequest {
+  return { name: "", _unknownFields: {} };
+}
+
+export const RestartFunctionRequest: MessageFns<RestartFunctionRequest> = {
+  encode(message: RestartFunctionRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RestartFunctionRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRestartFunctionRequest() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseRestartFunctionReply(): RestartFunctionReply {
+  return { name: "", sandboxes: 0, _unknownFields: {} };
+}
+
+export const RestartFunctionReply: MessageFns<RestartFunctionReply> = {
+  encode(message: RestartFunctionReply, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.sandboxes !== 0) {
+      writer.uint32(16).uint32(message.sandboxes);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RestartFunctionReply {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRestartFunctionReply() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.sandboxes = reader.uint32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseTerminalSize(): TerminalSize {
+  return { columns: 0, rows: 0, _unknownFields: {} };
+}
+
+export const TerminalSize: MessageFns<TerminalSize> = {
+  encode(message: TerminalSize, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.columns !== 0) {
+      writer.uint32(8).uint32(message.columns);
+    }
+    if (message.rows !== 0) {
+      writer.uint32(16).uint32(message.rows);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): TerminalSize {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseTerminalSize() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.columns = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.rows = reader.uint32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseStartRunRequest(): StartRunRequest {
+  return {
+    name: "",
+    requestId: "",
+    command: [],
+    revision: undefined,
+    timeoutMs: undefined,
+    attach: false,
+    terminal: undefined,
+    term: undefined,
+    _unknownFields: {},
+  };
+}
+
+export const StartRunRequest: MessageFns<StartRunRequest> = {
+  encode(message: StartRunRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.requestId !== "") {
+      writer.uint32(18).string(message.requestId);
+    }
+    for (const v of message.command) {
+      writer.uint32(26).string(v!);
+    }
+    if (message.revision !== undefined) {
+      writer.uint32(32).uint32(message.revision);
+    }
+    if (message.timeoutMs !== undefined) {
+      writer.uint32(40).uint32(message.timeoutMs);
+    }
+    if (message.attach !== false) {
+      writer.uint32(48).bool(message.attach);
+    }
+    if (message.terminal !== undefined) {
+      TerminalSize.encode(message.terminal, writer.uint32(58).fork()).join();
+    }
+    if (message.term !== undefined) {
+      writer.uint32(66).string(message.term);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): StartRunRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseStartRunRequest() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.requestId = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.command.push(reader.string());
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.revision = reader.uint32();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.timeoutMs = reader.uint32();
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.attach = reader.bool();
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.terminal = TerminalSize.decode(reader, reader.uint32());
+            continue;
+          }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.term = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseRun(): Run {
+  return {
+    id: "",
+    function: "",
+    worker: "",
+    kind: "",
+    revision: 0,
+    command: "",
+    state: "",
+    reason: "",
+    token: "",
+    createdMs: 0,
+    attached: false,
+    _unknownFields: {},
+  };
+}
+
+export const Run: MessageFns<Run> = {
+  encode(message: Run, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.id !== "") {
+      writer.uint32(10).string(message.id);
+    }
+    if (message.function !== "") {
+      writer.uint32(18).string(message.function);
+    }
+    if (message.worker !== "") {
+      writer.uint32(26).string(message.worker);
+    }
+    if (message.kind !== "") {
+      writer.uint32(34).string(message.kind);
+    }
+    if (message.revision !== 0) {
+      writer.uint32(40).uint32(message.revision);
+    }
+    if (message.command !== "") {
+      writer.uint32(50).string(message.command);
+    }
+    if (message.state !== "") {
+      writer.uint32(58).string(message.state);
+    }
+    if (message.reason !== "") {
+      writer.uint32(66).string(message.reason);
+    }
+    if (message.token !== "") {
+      writer.uint32(74).string(message.token);
+    }
+    if (message.createdMs !== 0) {
+      writer.uint32(80).uint64(message.createdMs);
+    }
+    if (message.attached !== false) {
+      writer.uint32(88).bool(message.attached);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Run {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRun() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.id = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.function = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.worker = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.kind = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.revision = reader.uint32();
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.command = reader.string();
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.state = reader.string();
+            continue;
+          }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.reason = reader.string();
+            continue;
+          }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.token = reader.string();
+            continue;
+          }
+          case 10: {
+            if (tag !== 80) {
+              break;
+            }
+
+            message.createdMs = longToNumber(reader.uint64());
+            continue;
+          }
+          case 11: {
+            if (tag !== 88) {
+              break;
+            }
+
+            message.attached = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseReadRunRequest(): ReadRunRequest {
+  return { name: "", id: "", worker: "", at: 0, _unknownFields: {} };
+}
+
+export const ReadRunRequest: MessageFns<ReadRunRequest> = {
+  encode(message: ReadRunRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.id !== "") {
+      writer.uint32(18).string(message.id);
+    }
+    if (message.worker !== "") {
+      writer.uint32(26).string(message.worker);
+    }
+    if (message.at !== 0) {
+      writer.uint32(32).uint64(message.at);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ReadRunRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseReadRunRequest() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.id = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.worker = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.at = longToNumber(reader.uint64());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseRunOutput(): RunOutput {
+  return { stderr: false, data: new Uint8Array(0), _unknownFields: {} };
+}
+
+export const RunOutput: MessageFns<RunOutput> = {
+  encode(message: RunOutput, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.stderr !== false) {
+      writer.uint32(8).bool(message.stderr);
+    }
+    if (message.data.length !== 0) {
+      writer.uint32(18).bytes(message.data);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RunOutput {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRunOutput() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.stderr = reader.bool();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.data = reader.bytes();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseRunEnd(): RunEnd {
+  return { exitStatus: undefined, reason: "", _unknownFields: {} };
+}
+
+export const RunEnd: MessageFns<RunEnd> = {
+  encode(message: RunEnd, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.exitStatus !== undefined) {
+      writer.uint32(8).uint32(message.exitStatus);
+    }
+    if (message.reason !== "") {
+      writer.uint32(18).string(message.reason);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RunEnd {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRunEnd() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.exitStatus = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.reason = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseReadRunReply(): ReadRunReply {
+  return { output: [], next: 0, skipped: 0, end: undefined, _unknownFields: {} };
+}
+
+export const ReadRunReply: MessageFns<ReadRunReply> = {
+  encode(message: ReadRunReply, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.output) {
+      RunOutput.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message.next !== 0) {
+      writer.uint32(16).uint64(message.next);
+    }
+    if (message.skipped !== 0) {
+      writer.uint32(24).uint64(message.skipped);
+    }
+    if (message.end !== undefined) {
+      RunEnd.encode(message.end, writer.uint32(34).fork()).join();
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ReadRunReply {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseReadRunReply() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.output.push(RunOutput.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.next = longToNumber(reader.uint64());
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.skipped = longToNumber(reader.uint64());
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.end = RunEnd.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseWriteRunRequest(): WriteRunRequest {
+  return {
+    name: "",
+    id: "",
+    worker: "",
+    seq: 0,
+    data: new Uint8Array(0),
+    last: false,
+    size: undefined,
+    _unknownFields: {},
+  };
+}
+
+export const WriteRunRequest: MessageFns<WriteRunRequest> = {
+  encode(message: WriteRunRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.id !== "") {
+      writer.uint32(18).string(message.id);
+    }
+    if (message.worker !== "") {
+      writer.uint32(26).string(message.worker);
+    }
+    if (message.seq !== 0) {
+      writer.uint32(32).uint64(message.seq);
+    }
+    if (message.data.length !== 0) {
+      writer.uint32(42).bytes(message.data);
+    }
+    if (message.last !== false) {
+      writer.uint32(48).bool(message.last);
+    }
+    if (message.size !== undefined) {
+      TerminalSize.encode(message.size, writer.uint32(58).fork()).join();
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): WriteRunRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseWriteRunRequest() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.id = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.worker = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.seq = longToNumber(reader.uint64());
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.data = reader.bytes();
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.last = reader.bool();
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.size = TerminalSize.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseWriteRunReply(): WriteRunReply {
+  return { seq: 0, _unknownFields: {} };
+}
+
+export const WriteRunReply: MessageFns<WriteRunReply> = {
+  encode(message: WriteRunReply, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.seq !== 0) {
+      writer.uint32(8).uint64(message.seq);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): WriteRunReply {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseWriteRunReply() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.seq = longToNumber(reader.uint64());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseListRunsRequest(): ListRunsRequest {
+  return { function: "", _unknownFields: {} };
+}
+
+export const ListRunsRequest: MessageFns<ListRunsRequest> = {
+  encode(message: ListRunsRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.function !== "") {
+      writer.uint32(10).string(message.function);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListRunsRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListRunsRequest() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.function = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseListRunsReply(): ListRunsReply {
+  return { rows: [], _unknownFields: {} };
+}
+
+export const ListRunsReply: MessageFns<ListRunsReply> = {
+  encode(message: ListRunsReply, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.rows) {
+      Run.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListRunsReply {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListRunsReply() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.rows.push(Run.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseStopRunRequest(): StopRunRequest {
+  return { id: "", force: false, _unknownFields: {} };
+}
+
+export const StopRunRequest: MessageFns<StopRunRequest> = {
+  encode(message: StopRunRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.id !== "") {
+      writer.uint32(10).string(message.id);
+    }
+    if (message.force !== false) {
+      writer.uint32(16).bool(message.force);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): StopRunRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseStopRunRequest() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.id = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.force = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
 export type BatonService = typeof BatonService;
 export const BatonService = {
   /** The leader's view of the cluster, and the state that each replica reports. */
@@ -25224,6 +27189,76 @@ export const BatonService = {
     requestDeserialize: (value: Buffer): PutFunctionRequest => PutFunctionRequest.decode(value),
     responseSerialize: (value: PutFunctionReply): Buffer => Buffer.from(PutFunctionReply.encode(value).finish()),
     responseDeserialize: (value: Buffer): PutFunctionReply => PutFunctionReply.decode(value),
+  },
+  /** Optional, before PutFunction: starts the release command of that deployment, so that ReadRun can follow its output. */
+  startRelease: {
+    path: "/baton.api.v1.Baton/StartRelease" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: PutFunctionRequest): Buffer => Buffer.from(PutFunctionRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): PutFunctionRequest => PutFunctionRequest.decode(value),
+    responseSerialize: (value: StartReleaseReply): Buffer => Buffer.from(StartReleaseReply.encode(value).finish()),
+    responseDeserialize: (value: Buffer): StartReleaseReply => StartReleaseReply.decode(value),
+  },
+  /** Replaces a function's sandboxes and processes, each sandbox after its replacement is ready. */
+  restartFunction: {
+    path: "/baton.api.v1.Baton/RestartFunction" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: RestartFunctionRequest): Buffer =>
+      Buffer.from(RestartFunctionRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): RestartFunctionRequest => RestartFunctionRequest.decode(value),
+    responseSerialize: (value: RestartFunctionReply): Buffer =>
+      Buffer.from(RestartFunctionReply.encode(value).finish()),
+    responseDeserialize: (value: Buffer): RestartFunctionReply => RestartFunctionReply.decode(value),
+  },
+  /** Starts a one-off command in a new sandbox: docs/functions/processes.md. */
+  startRun: {
+    path: "/baton.api.v1.Baton/StartRun" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: StartRunRequest): Buffer => Buffer.from(StartRunRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): StartRunRequest => StartRunRequest.decode(value),
+    responseSerialize: (value: Run): Buffer => Buffer.from(Run.encode(value).finish()),
+    responseDeserialize: (value: Buffer): Run => Run.decode(value),
+  },
+  /** Waits a few seconds for output of an attached run or a release command. An attached run ends a minute after its last ReadRun. */
+  readRun: {
+    path: "/baton.api.v1.Baton/ReadRun" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ReadRunRequest): Buffer => Buffer.from(ReadRunRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ReadRunRequest => ReadRunRequest.decode(value),
+    responseSerialize: (value: ReadRunReply): Buffer => Buffer.from(ReadRunReply.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ReadRunReply => ReadRunReply.decode(value),
+  },
+  /** Sends input, or the size of the terminal, to an attached run. */
+  writeRun: {
+    path: "/baton.api.v1.Baton/WriteRun" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: WriteRunRequest): Buffer => Buffer.from(WriteRunRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): WriteRunRequest => WriteRunRequest.decode(value),
+    responseSerialize: (value: WriteRunReply): Buffer => Buffer.from(WriteRunReply.encode(value).finish()),
+    responseDeserialize: (value: Buffer): WriteRunReply => WriteRunReply.decode(value),
+  },
+  listRuns: {
+    path: "/baton.api.v1.Baton/ListRuns" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ListRunsRequest): Buffer => Buffer.from(ListRunsRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ListRunsRequest => ListRunsRequest.decode(value),
+    responseSerialize: (value: ListRunsReply): Buffer => Buffer.from(ListRunsReply.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ListRunsReply => ListRunsReply.decode(value),
+  },
+  stopRun: {
+    path: "/baton.api.v1.Baton/StopRun" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: StopRunRequest): Buffer => Buffer.from(StopRunRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): StopRunRequest => StopRunRequest.decode(value),
+    responseSerialize: (value: Run): Buffer => Buffer.from(Run.encode(value).finish()),
+    responseDeserialize: (value: Buffer): Run => Run.decode(value),
   },
   /** Sets the traffic split and the tags of a function's revisions. */
   routeFunction: {
@@ -25987,6 +28022,18 @@ export interface BatonServer extends UntypedServiceImplementation {
   getCluster: handleUnaryCall<GetClusterRequest, Cluster>;
   /** Creates a function, or adds a revision to it. */
   putFunction: handleUnaryCall<PutFunctionRequest, PutFunctionReply>;
+  /** Optional, before PutFunction: starts the release command of that deployment, so that ReadRun can follow its output. */
+  startRelease: handleUnaryCall<PutFunctionRequest, StartReleaseReply>;
+  /** Replaces a function's sandboxes and processes, each sandbox after its replacement is ready. */
+  restartFunction: handleUnaryCall<RestartFunctionRequest, RestartFunctionReply>;
+  /** Starts a one-off command in a new sandbox: docs/functions/processes.md. */
+  startRun: handleUnaryCall<StartRunRequest, Run>;
+  /** Waits a few seconds for output of an attached run or a release command. An attached run ends a minute after its last ReadRun. */
+  readRun: handleUnaryCall<ReadRunRequest, ReadRunReply>;
+  /** Sends input, or the size of the terminal, to an attached run. */
+  writeRun: handleUnaryCall<WriteRunRequest, WriteRunReply>;
+  listRuns: handleUnaryCall<ListRunsRequest, ListRunsReply>;
+  stopRun: handleUnaryCall<StopRunRequest, Run>;
   /** Sets the traffic split and the tags of a function's revisions. */
   routeFunction: handleUnaryCall<RouteFunctionRequest, RouteFunctionReply>;
   /** Gives all traffic to an earlier revision. */
@@ -26179,6 +28226,110 @@ export interface BatonClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: PutFunctionReply) => void,
+  ): ClientUnaryCall;
+  /** Optional, before PutFunction: starts the release command of that deployment, so that ReadRun can follow its output. */
+  startRelease(
+    request: PutFunctionRequest,
+    callback: (error: ServiceError | null, response: StartReleaseReply) => void,
+  ): ClientUnaryCall;
+  startRelease(
+    request: PutFunctionRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: StartReleaseReply) => void,
+  ): ClientUnaryCall;
+  startRelease(
+    request: PutFunctionRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: StartReleaseReply) => void,
+  ): ClientUnaryCall;
+  /** Replaces a function's sandboxes and processes, each sandbox after its replacement is ready. */
+  restartFunction(
+    request: RestartFunctionRequest,
+    callback: (error: ServiceError | null, response: RestartFunctionReply) => void,
+  ): ClientUnaryCall;
+  restartFunction(
+    request: RestartFunctionRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: RestartFunctionReply) => void,
+  ): ClientUnaryCall;
+  restartFunction(
+    request: RestartFunctionRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: RestartFunctionReply) => void,
+  ): ClientUnaryCall;
+  /** Starts a one-off command in a new sandbox: docs/functions/processes.md. */
+  startRun(request: StartRunRequest, callback: (error: ServiceError | null, response: Run) => void): ClientUnaryCall;
+  startRun(
+    request: StartRunRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: Run) => void,
+  ): ClientUnaryCall;
+  startRun(
+    request: StartRunRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: Run) => void,
+  ): ClientUnaryCall;
+  /** Waits a few seconds for output of an attached run or a release command. An attached run ends a minute after its last ReadRun. */
+  readRun(
+    request: ReadRunRequest,
+    callback: (error: ServiceError | null, response: ReadRunReply) => void,
+  ): ClientUnaryCall;
+  readRun(
+    request: ReadRunRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: ReadRunReply) => void,
+  ): ClientUnaryCall;
+  readRun(
+    request: ReadRunRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: ReadRunReply) => void,
+  ): ClientUnaryCall;
+  /** Sends input, or the size of the terminal, to an attached run. */
+  writeRun(
+    request: WriteRunRequest,
+    callback: (error: ServiceError | null, response: WriteRunReply) => void,
+  ): ClientUnaryCall;
+  writeRun(
+    request: WriteRunRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: WriteRunReply) => void,
+  ): ClientUnaryCall;
+  writeRun(
+    request: WriteRunRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: WriteRunReply) => void,
+  ): ClientUnaryCall;
+  listRuns(
+    request: ListRunsRequest,
+    callback: (error: ServiceError | null, response: ListRunsReply) => void,
+  ): ClientUnaryCall;
+  listRuns(
+    request: ListRunsRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: ListRunsReply) => void,
+  ): ClientUnaryCall;
+  listRuns(
+    request: ListRunsRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: ListRunsReply) => void,
+  ): ClientUnaryCall;
+  stopRun(request: StopRunRequest, callback: (error: ServiceError | null, response: Run) => void): ClientUnaryCall;
+  stopRun(
+    request: StopRunRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: Run) => void,
+  ): ClientUnaryCall;
+  stopRun(
+    request: StopRunRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: Run) => void,
   ): ClientUnaryCall;
   /** Sets the traffic split and the tags of a function's revisions. */
   routeFunction(

@@ -1,0 +1,56 @@
+/** Parses the request of a deployment. */
+import { splitAddress } from '../../core/model/address.ts';
+import type { Digest, FunctionName } from '../../lib/ids.ts';
+import { limits } from '../../lib/limits.ts';
+import type * as api from '../../wire/gen/baton/api/v1/api.ts';
+import { parseAuthor } from '../resources/audit.ts';
+import { planOf } from '../resources/canary.ts';
+import { demandOnlySettings, documentFromWire } from '../resources/document.ts';
+import { invalidField } from '../resources/invalid.ts';
+import { parseRequestId } from '../resources/request-id.ts';
+import { forbidden, reachedName } from '../resources/rights.ts';
+import { parseFunctionDocument } from '../resources/spec.ts';
+import type { PutRequest } from '../server/backend.ts';
+import type { CallContext } from './call.ts';
+
+export function putRequestOf(request: api.PutFunctionRequest, context: CallContext): PutRequest {
+  const { by } = context;
+  if (request.function === undefined)
+    throw invalidField('function', 'missing', 'send a function document (docs/reference/function-keys.md)');
+  const { origin = '' } = request;
+  if (origin.length > limits.originChars)
+    throw invalidField('origin', `longer than ${limits.originChars} characters`, 'shorten it, or omit it');
+  demandOnlySettings(request.function);
+  const { name, spec, settings, traffic, tag } = parseFunctionDocument(
+    documentFromWire(request.function),
+    'function.',
+  );
+  const canary = planOf(request);
+  if (canary !== undefined && traffic !== 100)
+    throw invalidField('canary', 'cannot be combined with traffic', 'remove one of the two');
+  if (canary !== undefined && spec.routing.web === false)
+    throw invalidField('canary', 'needs requests to judge, and web is false', 'remove one of the two');
+  if (by.prefix !== '') demandOwn(context, name, spec.sandbox.artifact);
+  return {
+    requestId: parseRequestId(request.requestId, by),
+    ifGeneration: request.ifGeneration,
+    ...(request.releaseId !== undefined && { releaseId: parseRequestId(request.releaseId, by) }),
+    name,
+    spec,
+    origin,
+    author: parseAuthor(by.name, request),
+    percent: canary?.steps[0] ?? traffic,
+    ...(canary && { canary }),
+    tag,
+    trial: request.trial,
+    ...(request.function.settings && { settings }),
+  };
+}
+
+function demandOwn({ backend, by }: CallContext, name: FunctionName, artifact: Digest): void {
+  reachedName(by, name);
+  // The prefix shop-- reaches shop--next, which would get the requests for the tag next of shop.
+  reachedName(by, splitAddress(name)?.name ?? name);
+  if (backend.tokens.isOthersArtifact(by.prefix, artifact))
+    throw forbidden(by, `deploy an artifact of functions outside its prefix ${by.prefix}`, 'upload it first');
+}

@@ -1,0 +1,94 @@
+/** Reads and writes a run or a release command. Each call can be repeated, so both continue across failovers. */
+import { systemClock } from '../../adapters/system/clock.ts';
+import { isTransient } from '../../lib/errors.ts';
+import { limits } from '../../lib/limits.ts';
+import { Obstacle, until, type Attempt } from '../../lib/waiting.ts';
+import type * as api from '../../wire/gen/baton/api/v1/api.ts';
+import type { ApiClient } from './client.ts';
+
+const RETRY_MS = 100;
+const NO_DATA = new Uint8Array(0);
+
+type Target = Pick<api.Run, 'function' | 'id' | 'worker'>;
+
+const about = ({
+  function: name,
+  id,
+  worker,
+}: Target): Pick<api.ReadRunRequest, 'name' | 'id' | 'worker'> => ({ name, id, worker });
+
+/** A worker ends an attached run after the same time. */
+function persistently<Reply>(call: () => Promise<Reply>, signal: AbortSignal | undefined): Promise<Reply> {
+  const attempt = (): Promise<Attempt<Reply>> =>
+    call().catch((error: unknown) => {
+      if (!isTransient(error)) throw error;
+      return new Obstacle('', () => error);
+    });
+  return until(systemClock, attempt, { everyMs: RETRY_MS, timeoutMs: limits.runClientMs, signal });
+}
+
+/**
+ * Passes the output on, and asks for more only when `show` has taken it.
+ * @throws BatonError `not-found` if the outcome is unknown; a transient one after a minute without a leader
+ */
+export async function readToEnd(
+  client: ApiClient,
+  run: Target,
+  show: (reply: api.ReadRunReply) => void | Promise<void>,
+): Promise<api.RunEnd> {
+  for (let at = 0; ;) {
+    const request = { ...about(run), at };
+    const reply = await persistently(() => client.call('readRun', request), undefined);
+    await whileAlive(client, request, show(reply));
+    if (reply.end !== undefined) return reply.end;
+    at = reply.next;
+  }
+}
+
+/** A pager may take no output for minutes. The worker must not take that for the loss of its client. */
+async function whileAlive(
+  client: ApiClient,
+  request: api.ReadRunRequest,
+  shown: void | Promise<void>,
+): Promise<void> {
+  const timer = setInterval(
+    () => void client.call('readRun', request).catch(() => undefined),
+    limits.runClientMs / 6,
+  );
+  try {
+    await shown;
+  } finally {
+    clearInterval(timer);
+  }
+}
+
+/** Sends the input, and then its end. */
+export async function writeAll(
+  client: ApiClient,
+  run: Target,
+  input: AsyncIterable<Uint8Array>,
+  signal: AbortSignal,
+): Promise<void> {
+  let seq = 0;
+  const send = async (data: Uint8Array, last: boolean): Promise<void> => {
+    const request = { ...about(run), seq: ++seq, data, last };
+    for (let accepted = 0; accepted < request.seq;)
+      accepted = (await persistently(() => client.call('writeRun', request), signal)).seq;
+  };
+  for await (const chunk of input)
+    for (let at = 0; at < chunk.length; at += limits.runChunkBytes)
+      await send(chunk.subarray(at, at + limits.runChunkBytes), false);
+  await send(NO_DATA, true);
+}
+
+export async function resize(
+  client: ApiClient,
+  run: Target,
+  size: api.TerminalSize,
+  signal: AbortSignal,
+): Promise<void> {
+  await persistently(
+    () => client.call('writeRun', { ...about(run), seq: 0, data: NO_DATA, last: false, size }),
+    signal,
+  );
+}

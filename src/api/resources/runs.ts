@@ -1,0 +1,54 @@
+/** Converts runs and processes to API messages. */
+import type { ProcessRow, RunRow } from '../../core/leader/types.ts';
+import { hasRole, type ApiToken } from '../../core/model/token.ts';
+import type * as api from '../../wire/gen/baton/api/v1/api.ts';
+
+/** Arguments may hold passwords. */
+export function runView({ id, worker, task, request, state, reason }: RunRow, by: ApiToken): api.Run {
+  return {
+    id,
+    function: task.function,
+    worker,
+    kind: task.kind,
+    revision: task.number,
+    command: hasRole(by, 'deploy') ? task.command : programOf(task.command),
+    state: state === 'held' ? 'starting' : state,
+    reason,
+    token: request.token,
+    createdMs: request.wallMs,
+    attached: request.isAttached,
+  };
+}
+
+/** The first word that sets no variable. */
+export const programOf = (command: string): string => /^(?:\w+=\S*\s+)*([^\s=]*)/.exec(command)?.[1] ?? '';
+
+/** For a command of which this leader has no record. */
+export function unknownRun(known: Pick<api.Run, 'id' | 'function' | 'worker' | 'kind'>): api.Run {
+  return {
+    ...known,
+    revision: 0,
+    command: '',
+    state: 'unknown',
+    reason: '',
+    token: '',
+    createdMs: 0,
+    attached: false,
+  };
+}
+
+export function processProblem({
+  function: name,
+  name: process,
+  ...row
+}: ProcessRow): api.Problem | undefined {
+  const subject = `process ${process} of ${name}`;
+  const problem = { kind: 'process', severity: 'warning' };
+  if (row.state === 'failing') {
+    const message = `${subject} has exited ${row.failures} times in a row (${row.reason})`;
+    return { ...problem, message, hint: `baton logs ${name} shows its output` };
+  }
+  if (row.state !== 'waiting') return undefined;
+  const message = `${subject} has ${row.running} of ${row.count} instances: ${row.reason}`;
+  return { ...problem, message, hint: 'make room, or lower its count' };
+}

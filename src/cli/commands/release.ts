@@ -1,0 +1,108 @@
+/** Sends a deployment. Its release command runs first, with its output here, and its processes are waited for afterwards. */
+import { systemClock } from '../../adapters/system/clock.ts';
+import type { ApiClient, PutFunctionReply, PutOptions, ReadRunReply, Run } from '../../api/client/client.ts';
+import { readToEnd } from '../../api/client/run-streams.ts';
+import { BatonError, isBatonError } from '../../lib/errors.ts';
+import { limits } from '../../lib/limits.ts';
+import { Obstacle, until } from '../../lib/waiting.ts';
+import type { Context } from '../context.ts';
+import { onInterrupt } from '../interrupt.ts';
+import { counted } from '../quantities.ts';
+import { printable } from '../terminal.ts';
+import { demandRunningProcesses } from './processes.ts';
+import { withPulls } from './pulls.ts';
+
+const WAIT_EVERY_MS = 500;
+
+type Document = Readonly<Record<string, unknown>>;
+
+/** One for all attempts of a deployment, so that its release command runs once. */
+export interface Deployment {
+  releaseId?: string;
+  /** The release command whose output was printed. */
+  shown?: string;
+}
+
+export async function putDocument(
+  context: Context,
+  client: ApiClient,
+  document: Document,
+  given: PutOptions & { readonly waits: boolean },
+  deployment: Deployment = {},
+): Promise<PutFunctionReply> {
+  const { waits, ...rest } = given;
+  const hasRelease = document['release'] !== undefined;
+  if (hasRelease) deployment.releaseId ??= await client.newRequestId();
+  const options = { ...rest, releaseId: deployment.releaseId };
+  const reply = await withPulls(context, client, document, async () => {
+    if (hasRelease) await release(context, client, document, options, deployment);
+    return client.putFunction(document, options).catch((error: unknown) => {
+      if (!isBatonError(error) || error.fields['release'] !== (deployment.shown ?? '')) throw error;
+      const { log: _printed, ...fields } = error.fields;
+      throw new BatonError(error.code, error.message, {
+        fields,
+        ...(error.hint !== undefined && { hint: error.hint }),
+      });
+    });
+  });
+  if (waits && document['processes'] !== undefined) {
+    const processes = await demandRunningProcesses(context, client, reply.name, reply.revision);
+    for (const { name, running } of processes)
+      context.progress(`${reply.name}: process ${name}: ${counted(running, 'instance')} running`);
+  }
+  return reply;
+}
+
+/** The deployment then gets the outcome from the leader, whatever was seen here. */
+async function release(
+  context: Context,
+  client: ApiClient,
+  document: Document,
+  options: PutOptions,
+  deployment: Deployment,
+): Promise<void> {
+  const name = String(document['name']);
+  const start = async (): Promise<Obstacle | { readonly run?: Run | undefined }> => {
+    const reply = await client.startRelease(document, options);
+    return reply.waitsFor === '' ? reply : new Obstacle(`${name}: waiting for ${reply.waitsFor}`);
+  };
+  const { run } = await until(systemClock, start, { everyMs: WAIT_EVERY_MS, progress: context.progress });
+  if (run === undefined || run.id === deployment.shown) return;
+  deployment.shown = run.id;
+  context.progress(`${name}: release: ${printable(String(document['release']))}`);
+  context.terminal.ticker?.show(`${name}: release`);
+  let stopped: Promise<unknown> | undefined;
+  const removeListeners = onInterrupt(() => {
+    context.progress(`${name}: stopping the release command; Ctrl-C again leaves it`);
+    stopped = client.call('stopRun', { id: run.id, force: false }).catch(() => undefined);
+  });
+  // Replicas would delete the artifact after an hour without a use.
+  const keeping = setInterval(() => void start().catch(() => undefined), limits.unusedArtifactMs / 6);
+  try {
+    await readToEnd(client, run, (reply) => show(context, run, reply));
+  } catch (error) {
+    if (!isBatonError(error, 'not-found')) throw error;
+  } finally {
+    clearInterval(keeping);
+    await stopped;
+    removeListeners();
+  }
+  if (stopped !== undefined)
+    throw new BatonError('canceled', `the release command of ${name} was interrupted`, {
+      hint: 'the revision was not deployed',
+    });
+  context.terminal.ticker?.show(`${name}: starting`);
+}
+
+function show(context: Context, { id }: Run, { output, skipped }: ReadRunReply): void {
+  if (skipped > 0) context.progress(`  … ${counted(skipped, 'line')} more in baton logs --sandbox ${id}`);
+  const lines = output.map(
+    ({ data }) =>
+      `  ${printable(
+        Buffer.from(data)
+          .toString()
+          .replace(/\r?\n$/, ''),
+      )}`,
+  );
+  if (lines.length > 0) context.progress(lines.join('\n'));
+}

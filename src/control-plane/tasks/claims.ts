@@ -1,0 +1,132 @@
+/**
+ * Starts a run or a release command at most once for its request id (docs/internals/adr/0058-tasks.md):
+ *
+ *   1. a worker creates the sandbox and holds it;
+ *   2. the replicated state claims that sandbox for the request id. A retry gets the first claim;
+ *   3. the worker is told to begin the claimed sandbox. Any leader may repeat that.
+ */
+import type { StartedRun } from '../../api/server/runs-backend.ts';
+import type { TaskLack, TaskPlan } from '../../core/leader/tasks.ts';
+import type { ClaimTask, RequestId } from '../../core/model/metadata.ts';
+import type { ApiToken } from '../../core/model/token.ts';
+import { BatonError } from '../../lib/errors.ts';
+import type { FunctionName, SandboxId, WorkerId } from '../../lib/ids.ts';
+import { hashLane, hashText, lanesToHex } from '../../lib/lanes.ts';
+import { limits } from '../../lib/limits.ts';
+import { Obstacle, until, type Attempt } from '../../lib/waiting.ts';
+import type { Leadership } from '../leader/leadership.ts';
+import { isTooNew } from '../raft/proposal-errors.ts';
+import { refusal } from '../raft/refusals.ts';
+import type { Replica } from '../replica.ts';
+import { exchange } from './exchange.ts';
+
+const POLL_MS = 5;
+const PLACE_EVERY_MS = 100;
+/** For idle sandboxes to make room. */
+const ROOM_MS = 10_000;
+/** A repeated claim changes nothing, so the sandbox in it does not matter. */
+const NO_SANDBOX = { id: 'none' as SandboxId, worker: 'none' as WorkerId };
+
+export type Claimer = Pick<Replica, 'commit' | 'leading' | 'driver' | 'audit'>;
+
+export interface Wanted {
+  readonly requestId: RequestId;
+  readonly name: FunctionName;
+  /** Tells a retry from another request with the same id. */
+  readonly content: string;
+  /** @param key for the task's `request`. It is not called for a retry whose sandbox is claimed */
+  readonly plan: (key: string) => TaskPlan;
+  /** Called just before the claim. */
+  readonly release?: () => NonNullable<ClaimTask['release']>;
+}
+
+/** @throws BatonError `no-capacity` or `trial-failed` if the command cannot start; as a commit does */
+export async function startOnce(replica: Claimer, wanted: Wanted, by: ApiToken): Promise<StartedRun> {
+  const { requestId, name, content } = wanted;
+  const term = replica.leading();
+  const key = lanesToHex(hashText(`${requestId.base} ${requestId.nonce} ${content}`));
+  const held = term.raft.state.hasDecided(requestId)
+    ? undefined
+    : await hold(term, requestId, wanted.plan(key));
+  const { id: sandbox, worker } = held ?? NO_SANDBOX;
+  const drop = (): void => held && stopRun(term, held.id, 'its request was not confirmed');
+  const release = held && wanted.release?.();
+  const claim = { kind: 'claim-task', requestId, name, digest: hashLane(content), sandbox, worker } as const;
+  const outcome = await replica
+    .commit({ ...claim, ...(release && { release }) }, by)
+    .catch((error: unknown) => {
+      if (isTooNew(error)) drop();
+      throw error;
+    });
+  if (outcome.kind !== 'claimed' || outcome.sandbox !== sandbox) drop();
+  if (outcome.kind === 'out-of-order')
+    throw new BatonError('conflict', `another release command of ${name} has begun`, {
+      hint: 'deploy again',
+    });
+  if (outcome.kind !== 'claimed') throw refusal(outcome, name);
+  // If its worker is lost, the next request about it says so.
+  await exchange(term, outcome.worker, {
+    sandbox: outcome.sandbox,
+    function: name,
+    token: by.name,
+    begin: true,
+  });
+  return { id: outcome.sandbox, worker: outcome.worker };
+}
+
+function stopRun(term: Leadership, sandbox: SandboxId, why: string): void {
+  term.loop.bulk(() => term.leader.stopRun(sandbox, why, term.ports.clock.now()));
+}
+
+/** A new leader knows the running commands only then. @throws BatonError `not-leader`, `not-synced` */
+export async function untilReconciled(term: Leadership): Promise<void> {
+  const waiting = new Obstacle(
+    '',
+    () => new BatonError('not-synced', 'the workers have not reported to the leader yet'),
+  );
+  const attempt = (): Attempt<true> => {
+    term.demandLeading();
+    return term.leader.isReconciled || waiting;
+  };
+  await until(term.ports.clock, attempt, { everyMs: POLL_MS, timeoutMs: limits.lostRunMs });
+}
+
+/** Runs `work` in a turn of the replica, whose end sends the leader's commands. */
+export function inTurn<Result>(term: Leadership, work: (nowMs: number) => Result): Promise<Result> {
+  return new Promise((resolve, reject) => {
+    if (!term.loop.bulk(() => resolve(work(term.ports.clock.now()))))
+      reject(new BatonError('unavailable', 'the leader is overloaded'));
+  });
+}
+
+async function hold(term: Leadership, requestId: RequestId, plan: TaskPlan): Promise<StartedRun> {
+  const { clock } = term.ports;
+  const { function: name, kind } = plan.task;
+  const what = kind === 'release' ? `the release command of ${name}` : `the command for ${name}`;
+  const noRoom = ({ why }: TaskLack): BatonError =>
+    new BatonError('no-capacity', `${what} cannot start: ${why}`, {
+      hint: `nothing has run; baton runs ${name} lists its runs, and baton status the workers`,
+    });
+  await untilReconciled(term);
+  const place = async (): Promise<Attempt<SandboxId>> => {
+    term.demandLeading();
+    const placed = await inTurn(term, (nowMs) => term.leader.startRun(plan, nowMs));
+    if (typeof placed === 'string') return placed;
+    if (!placed.isEnding) throw noRoom(placed);
+    return new Obstacle('', () => noRoom(placed));
+  };
+  const sandbox = await until(clock, place, { everyMs: PLACE_EVERY_MS, timeoutMs: ROOM_MS });
+  const prepared = (): Attempt<StartedRun> => {
+    term.demandLeading();
+    const { state, worker, reason } = term.leader.run(sandbox) ?? { state: 'unknown', reason: 'it is gone' };
+    if (state === 'starting') return undefined;
+    // A parallel attempt of the same request may have begun it.
+    if (worker !== undefined && (state === 'held' || term.raft.state.hasDecided(requestId)))
+      return { id: sandbox, worker };
+    throw new BatonError('trial-failed', `${what} could not start: ${reason || 'it was stopped'}`, {
+      hint: 'nothing has run',
+    });
+  };
+  const everyMs = (waitedMs: number): number => (waitedMs < 1_000 ? POLL_MS : PLACE_EVERY_MS);
+  return until(clock, prepared, { everyMs, timeoutMs: limits.imageDeploymentMs, what: `preparing ${what}` });
+}

@@ -1,0 +1,56 @@
+/** Sends a sealed request to the worker of a run or a release command. The leader keeps nothing of it. */
+import type { TaskReply, TaskRequest } from '../../core/model/task.ts';
+import { isBatonError } from '../../lib/errors.ts';
+import type { WorkerId } from '../../lib/ids.ts';
+import { limits } from '../../lib/limits.ts';
+import { until, type Attempt } from '../../lib/waiting.ts';
+import { decodeTaskReply, encodeTaskRequest, SEALED } from '../../wire/task-codec.ts';
+import { encodeNotice } from '../../wire/worker-codec.ts';
+import type { Leadership } from '../leader/leadership.ts';
+import { cipherOf } from '../secrets/delivery.ts';
+
+/** A worker answers `begin` at once, and may take five seconds for the others. */
+const REPLY_MS = { begin: 1_000, other: 6_500 } as const;
+const RETRY_MS = 50;
+
+/**
+ * @returns why nothing is known about the command, if its worker is lost or does not have it
+ * @throws BatonError `not-leader`; `timeout` if the worker reports, and does not reply
+ */
+export function exchange(
+  term: Leadership,
+  worker: WorkerId,
+  request: TaskRequest,
+): Promise<TaskReply | string> {
+  const { bus, clock } = term.ports;
+  const forgotten = `worker ${worker} has restarted, or no longer knows it`;
+  const attempt = async (): Promise<Attempt<TaskReply | string>> => {
+    term.demandLeading();
+    const link = term.leader.workerLink(worker);
+    if (link.state !== 'up') return link.state === 'lost' && `worker ${worker} was lost`;
+    const { incarnation, sealingKey } = link;
+    if (sealingKey === undefined) return forgotten;
+    const cipher = cipherOf(term.ports);
+    const sealed = cipher.seal(sealingKey, SEALED.request, encodeTaskRequest(request));
+    const notice = encodeNotice({ fence: term.fence, incarnation, notice: { kind: 'exchange', sealed } });
+    const subject = term.subjects.notice(worker, term.config.replica);
+    try {
+      const { payload } = await bus.request(
+        subject,
+        notice,
+        request.begin ? REPLY_MS.begin : REPLY_MS.other,
+        worker,
+      );
+      const reply = decodeTaskReply(cipher.openReply(sealingKey, SEALED.reply(request.sandbox), payload));
+      return reply.isKnown ? reply : forgotten;
+    } catch (error) {
+      if (isBatonError(error)) return undefined;
+      throw error;
+    }
+  };
+  return until(clock, attempt, {
+    everyMs: RETRY_MS,
+    timeoutMs: 2 * limits.lostRunMs,
+    what: `waiting for worker ${worker}`,
+  });
+}

@@ -1,0 +1,177 @@
+/** Runs the release command of a deployment: once, and never beside another one of its function. */
+import type { ReleaseStart, StartedRun } from '../../api/server/runs-backend.ts';
+import type { TrialPlan } from '../../core/leader/nodes.ts';
+import type { TaskPlan } from '../../core/leader/tasks.ts';
+import { canonical } from '../../core/metadata/canonical.ts';
+import type { OpenRelease, RequestId } from '../../core/model/metadata.ts';
+import { inShell, type TaskEnd } from '../../core/model/task.ts';
+import type { ApiToken } from '../../core/model/token.ts';
+import { BatonError } from '../../lib/errors.ts';
+import type { FunctionName, SandboxId } from '../../lib/ids.ts';
+import { limits } from '../../lib/limits.ts';
+import { shortened } from '../../lib/text.ts';
+import { until } from '../../lib/waiting.ts';
+import type { Leadership } from '../leader/leadership.ts';
+import { startOnce, untilReconciled, type Claimer } from './claims.ts';
+import { exchange } from './exchange.ts';
+
+const WAIT_EVERY_MS = 250;
+/** Besides its timeout: the wait for `begin`, its grace period, and a margin for the clocks of two leaders. */
+const OVERRUN_MS = 2 * limits.runClientMs + limits.runGraceMs;
+
+export interface Release {
+  readonly releaseId: RequestId;
+  readonly command: string;
+  readonly plan: TrialPlan;
+}
+
+/** The client's nonces have no dot. */
+const idFor = ({ base, nonce }: RequestId, step: string): RequestId => ({ base, nonce: `${nonce}.${step}` });
+
+export class Releases {
+  readonly #replica: Claimer;
+  /** The functions with a release command between its check and its claim. Others wait, instead of being refused by the state machine. */
+  readonly #claiming = new Set<FunctionName>();
+
+  constructor(replica: Claimer) {
+    this.#replica = replica;
+  }
+
+  /** Call this after a linearizable read. @throws BatonError if it cannot start */
+  async start({ releaseId, command, plan }: Release, by: ApiToken): Promise<ReleaseStart> {
+    const { name, spec } = plan;
+    const term = this.#replica.leading();
+    const requestId = idFor(releaseId, 'release');
+    await untilReconciled(term);
+    const isNew = !term.raft.state.hasDecided(requestId);
+    const open = term.raft.state.tables.releases.of(name);
+    const waitsFor = isNew ? this.#obstacle(term, name, open) : '';
+    if (waitsFor !== '') return { waitsFor };
+    const timeoutMs = spec.scaling.releaseTimeoutMs ?? limits.releaseMs;
+    const release = (): { follows: string; atMs: number; untilMs: number } => {
+      const atMs = Math.floor(term.ports.clock.wall());
+      return { follows: open?.sandbox ?? '', atMs, untilMs: atMs + timeoutMs + OVERRUN_MS };
+    };
+    const wanted = {
+      requestId,
+      name,
+      content: canonical([command, spec.sandbox.artifact]),
+      plan: (key: string) =>
+        taskPlan(plan, command, {
+          key,
+          token: by.name,
+          wallMs: Math.floor(term.ports.clock.wall()),
+          timeoutMs,
+          isAttached: false,
+        }),
+      release,
+    };
+    const audited = this.#replica.audit.begin(requestId, {
+      token: by.name,
+      action: 'release',
+      object: name,
+      isFunction: true,
+      detail: '',
+    });
+    if (isNew) this.#claiming.add(name);
+    try {
+      return await startOnce(this.#replica, wanted, by);
+    } finally {
+      if (isNew) this.#claiming.delete(name);
+      audited.end();
+    }
+  }
+
+  /** Empty: a release command may start. @throws BatonError `conflict` if the last one is lost, and may still be running */
+  #obstacle(term: Leadership, name: FunctionName, open: OpenRelease | undefined): string {
+    const { leader } = term;
+    if (this.#claiming.has(name)) return 'the release command of another deployment';
+    const running = leader
+      .runs(name)
+      .find(
+        ({ id, task, state }) =>
+          task.kind === 'release' &&
+          (state === 'running' ||
+            state === 'stopping' ||
+            (id === open?.sandbox && (state === 'held' || state === 'starting'))),
+      );
+    if (running !== undefined) return `the release command ${running.id}`;
+    if (open === undefined || term.ports.clock.wall() > open.untilMs) return '';
+    const { sandbox, worker, untilMs } = open;
+    const { state } = leader.workerLink(worker);
+    if (state === 'up' || leader.run(sandbox)?.state === 'ended') return '';
+    if (state === 'unheard') return `worker ${worker}, which had the release command ${sandbox}`;
+    const end = `${new Date(untilMs).toISOString().slice(0, 16).replace('T', ' ')} UTC`;
+    throw new BatonError(
+      'conflict',
+      `the release command ${sandbox} may still be running on worker ${worker}, which is lost`,
+      {
+        hint: `it has timed out by ${end}; if that worker is off, run baton runs stop ${sandbox} --force`,
+      },
+    );
+  }
+
+  /**
+   * Starts it unless an earlier attempt has, and waits for its end.
+   * @param whileWaiting is called every few seconds
+   * @throws BatonError `trial-failed` if it has failed, or if its outcome is unknown
+   */
+  async run(release: Release, by: ApiToken, whileWaiting: () => Promise<void>): Promise<void> {
+    const { releaseId, plan } = release;
+    const { name } = plan;
+    const term = this.#replica.leading();
+    const start = async (): Promise<StartedRun | undefined> => {
+      await whileWaiting();
+      const started = await this.start(release, by);
+      return 'id' in started ? started : undefined;
+    };
+    const { id: sandbox, worker } = await until(term.ports.clock, start, { everyMs: WAIT_EVERY_MS });
+    const succeeded = idFor(releaseId, 'succeeded');
+    if (term.raft.state.hasDecided(succeeded)) return;
+    const ended = async (): Promise<TaskEnd | string | undefined> => {
+      await whileWaiting();
+      const reply = await exchange(term, worker, {
+        sandbox,
+        function: name,
+        token: by.name,
+        awaitsEnd: true,
+      });
+      return typeof reply === 'string' ? reply : reply.end;
+    };
+    const end = await until(term.ports.clock, ended, { everyMs: 0 });
+    const unchanged = plan.uid === 0 ? 'nothing was registered' : 'traffic still goes to the same revisions';
+    if (typeof end === 'string')
+      throw new BatonError(
+        'trial-failed',
+        `the outcome of the release command of ${name} is unknown: ${end}`,
+        {
+          fields: { release: sandbox, outcome: 'unknown' },
+          hint: `${unchanged}; it is not repeated, so check its effect before you deploy again`,
+        },
+      );
+    // One that was stopped has not done its work, whatever its exit status.
+    const hasSucceeded = end.reason === 'exit 0';
+    await this.end(hasSucceeded ? succeeded : idFor(releaseId, 'failed'), name, sandbox, by);
+    if (hasSucceeded) return;
+    const isLate = end.reason.startsWith('timed out');
+    throw new BatonError('trial-failed', `the release command of ${name} failed: ${end.reason}`, {
+      fields: { release: sandbox, outcome: 'failed', log: end.log },
+      hint: isLate ? `${unchanged}; if it needs longer, raise releaseTimeout` : unchanged,
+    });
+  }
+
+  /** The next release command of the function may start, even if the worker of this one is lost. */
+  async end(requestId: RequestId, name: FunctionName, sandbox: SandboxId, by: ApiToken): Promise<void> {
+    await this.#replica.commit({ kind: 'end-release', requestId, name, sandbox }, by);
+  }
+}
+
+function taskPlan(
+  { name, uid, number, generation, spec }: TrialPlan,
+  line: string,
+  request: NonNullable<TaskPlan['task']['request']>,
+): TaskPlan {
+  const command = shortened(line, limits.taskCommandChars);
+  const task = { kind: 'release', name: 'release', function: name, uid, number, command } as const;
+  return { task: { ...task, graceMs: limits.runGraceMs, request }, spec, generation, argv: inShell(line) };
+}

@@ -1,0 +1,134 @@
+/** One-off commands and restarts, as the API asks for them. */
+import { unknownFunction } from '../../api/errors.ts';
+import type { RunRequest, RunsBackend, StartedRun } from '../../api/server/runs-backend.ts';
+import type { TaskPlan } from '../../core/leader/tasks.ts';
+import type { RunRow } from '../../core/leader/types.ts';
+import { canonical } from '../../core/metadata/canonical.ts';
+import { mainRevision } from '../../core/model/function.ts';
+import { stampOf, withSecretsStamp } from '../../core/model/secret.ts';
+import { SHELL, type TaskReply, type TaskRequest } from '../../core/model/task.ts';
+import { reaches, type ApiToken } from '../../core/model/token.ts';
+import { BatonError } from '../../lib/errors.ts';
+import type { FunctionName, SandboxId, WorkerId } from '../../lib/ids.ts';
+import { limits } from '../../lib/limits.ts';
+import { shortened } from '../../lib/text.ts';
+import type { Leadership } from '../leader/leadership.ts';
+import { refusal } from '../raft/refusals.ts';
+import type { Replica } from '../replica.ts';
+import { remainingOutdated } from '../secrets/rollout.ts';
+import { inTurn, startOnce, untilReconciled } from './claims.ts';
+import { exchange } from './exchange.ts';
+import type { Releases } from './releases.ts';
+
+/** An interactive shell ignores SIGTERM. */
+const TERMINAL_GRACE_MS = 2_000;
+
+export class Runs implements RunsBackend {
+  readonly #replica: Replica;
+  readonly #releases: Releases;
+
+  constructor(replica: Replica, releases: Releases) {
+    this.#replica = replica;
+    this.#releases = releases;
+  }
+
+  async start(request: RunRequest, by: ApiToken): Promise<StartedRun> {
+    const { requestId, name, ...asked } = request;
+    const term = this.#replica.leading();
+    await term.raft.readIndex();
+    const plan = (key: string): TaskPlan => planOf(term, request, key, by);
+    return startOnce(this.#replica, { requestId, name, content: canonical(asked), plan }, by);
+  }
+
+  async exchange(worker: WorkerId, request: TaskRequest): Promise<TaskReply> {
+    const reply = await exchange(this.#replica.leading(), worker, request);
+    if (typeof reply !== 'string') return reply;
+    throw new BatonError('not-found', `the outcome of ${request.sandbox} is unknown: ${reply}`, {
+      fields: { outcome: 'unknown' },
+      hint: 'it is not repeated; check its effect before you run it again',
+    });
+  }
+
+  async list(name: FunctionName | undefined): Promise<readonly RunRow[]> {
+    const term = this.#replica.leading();
+    await untilReconciled(term);
+    return term.leader.runs(name);
+  }
+
+  async stop(id: SandboxId, isForced: boolean, by: ApiToken): Promise<RunRow | FunctionName> {
+    const term = this.#replica.leading();
+    await untilReconciled(term);
+    const found = term.leader.run(id);
+    const open = term.raft.state.tables.releases.list().find(({ sandbox }) => sandbox === id);
+    const name = found?.task.function ?? open?.name;
+    if (name === undefined || !reaches(by, name))
+      throw new BatonError('not-found', `no run ${id}`, { hint: 'run baton runs to list them' });
+    if (found !== undefined && found.state !== 'unknown') {
+      await inTurn(term, (nowMs) => term.leader.stopRun(id, `stopped by ${by.name}`, nowMs));
+      return term.leader.run(id) ?? found;
+    }
+    if (!isForced || open === undefined)
+      throw new BatonError('conflict', `${id} cannot be stopped: its worker has not reported it`, {
+        hint:
+          open === undefined ? 'it has ended, or ends at its timeout' : 'if that worker is off, pass --force',
+      });
+    await this.#releases.end({ base: term.raft.status().commit, nonce: `forced.${id}` }, name, id, by);
+    return found ?? name;
+  }
+
+  async restart(name: FunctionName, by: ApiToken): Promise<number> {
+    const term = this.#replica.leading();
+    await untilReconciled(term);
+    await term.raft.readIndex();
+    const record = term.raft.state.get(name);
+    if (record === undefined) throw unknownFunction(name);
+    const count = await inTurn(term, (nowMs) => term.leader.restart(record, nowMs, by.name));
+    term.demandLeading();
+    const left = await remainingOutdated(this.#replica, record, limits.secretsStallMs);
+    if (left === undefined) return count;
+    throw new BatonError('timeout', `${name}: the restart has not reached ${left}`, {
+      hint: `it continues; baton describe ${name} shows why sandboxes do not start`,
+    });
+  }
+}
+
+/** A line for the shell is shown as it was written. */
+function textOf(command: readonly string[]): string {
+  const [program, flag, ...line] = command;
+  return (program === '/bin/sh' && flag === '-c' ? line : command).join(' ') || 'sh';
+}
+
+function planOf(term: Leadership, request: RunRequest, key: string, by: ApiToken): TaskPlan {
+  const { name, command, timeoutMs, isAttached, terminal } = request;
+  const { state } = term.raft;
+  const record = state.get(name);
+  if (record === undefined) throw unknownFunction(name);
+  const wanted = request.revision;
+  const revision =
+    wanted === undefined ? mainRevision(record) : record.revisions.find(({ number }) => number === wanted);
+  if (revision === undefined) throw refusal({ kind: 'no-revision', number: wanted ?? 0 }, name);
+  const origin = {
+    key,
+    token: by.name,
+    wallMs: Math.floor(term.ports.clock.wall()),
+    timeoutMs,
+    isAttached,
+    terminal,
+  };
+  return {
+    task: {
+      kind: 'run',
+      name: 'run',
+      function: name,
+      uid: record.uid,
+      number: revision.number,
+      command: shortened(textOf(command), limits.taskCommandChars),
+      graceMs: terminal === undefined ? limits.runGraceMs : TERMINAL_GRACE_MS,
+      request: origin,
+    },
+    spec: withSecretsStamp(revision.spec, stampOf(state.tables.secrets.of(name).live)),
+    generation: revision.generation,
+    argv: command.length === 0 ? SHELL : command,
+    env: terminal === undefined ? [] : [{ name: 'TERM', value: request.term }],
+  };
+}

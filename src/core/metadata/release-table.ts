@@ -1,0 +1,67 @@
+/**
+ * Makes each run and each release command start at most once, and the release commands of a function run one at a time
+ * (docs/internals/adr/0058-tasks.md). The outcome of a claim names the one sandbox that may begin for its request id.
+ */
+import type { FunctionName } from '../../lib/ids.ts';
+import { addLanes, hashLane, hashText, type Lanes } from '../../lib/lanes.ts';
+import type { BackupEntry, ClaimTask, EndRelease, OpenRelease } from '../model/metadata.ts';
+import { canonical } from './canonical.ts';
+import type { Executed, ReplicatedTable } from './table.ts';
+
+type Command = ClaimTask | EndRelease;
+
+interface Snapshot {
+  readonly releases?: readonly OpenRelease[];
+}
+
+export class ReleaseTable implements ReplicatedTable<Command, Snapshot> {
+  readonly kinds = ['claim-task', 'end-release'] as const;
+  readonly #rows = new Map<FunctionName, OpenRelease>();
+
+  /** The function's last release command, unless a leader has seen its end. */
+  of(name: FunctionName): OpenRelease | undefined {
+    return this.#rows.get(name);
+  }
+
+  list(): readonly OpenRelease[] {
+    return [...this.#rows.values()];
+  }
+
+  apply(command: Command): Executed {
+    const { name, sandbox } = command;
+    if (command.kind === 'end-release') {
+      if (this.of(name)?.sandbox === sandbox) this.#rows.delete(name);
+      return { outcome: { kind: 'done' } };
+    }
+    const { worker, release } = command;
+    if (release !== undefined) {
+      const open = this.of(name);
+      if (open !== undefined && open.sandbox !== release.follows)
+        return { outcome: { kind: 'out-of-order' } };
+      for (const row of this.list()) if (row.untilMs < release.atMs) this.#rows.delete(row.name);
+      this.#rows.set(name, { name, sandbox, worker, untilMs: release.untilMs });
+    }
+    return { outcome: { kind: 'claimed', sandbox, worker } };
+  }
+
+  fingerprint(command: Command): number {
+    return hashLane(canonical([command.name, command.kind === 'claim-task' ? command.digest : 'end']));
+  }
+
+  snapshot(): Snapshot {
+    return this.#rows.size === 0 ? {} : { releases: this.list() };
+  }
+
+  restore({ releases = [] }: Snapshot): void {
+    for (const row of releases) this.#rows.set(row.name, row);
+  }
+
+  hash(): Lanes {
+    return this.list().reduce<Lanes>((sum, row) => addLanes(sum, hashText(canonical(row))), [0, 0, 0, 0]);
+  }
+
+  /** A restored cluster runs no release command. */
+  backup(): Iterable<BackupEntry> {
+    return [];
+  }
+}

@@ -1,0 +1,52 @@
+/** The output of one command, from the first chunk that its client may still need. Chunks are numbered from 0. */
+import { limits } from '../../lib/limits.ts';
+import type { OutputChunk } from '../model/task.ts';
+
+/** Of a chunk in memory and in a message, besides its data. */
+const OVERHEAD_BYTES = 64;
+
+const sizeOf = ({ data }: OutputChunk): number => data.length + OVERHEAD_BYTES;
+
+export class TaskOutput {
+  readonly #chunks: OutputChunk[] = [];
+  #first = 0;
+  #bytes = 0;
+
+  get isFull(): boolean {
+    return this.#bytes >= limits.runOutputBytes;
+  }
+
+  /** The number of the next chunk. */
+  get end(): number {
+    return this.#first + this.#chunks.length;
+  }
+
+  add(chunk: OutputChunk): void {
+    this.#chunks.push(chunk);
+    this.#bytes += sizeOf(chunk);
+  }
+
+  discardBefore(at: number): void {
+    const discarded = this.#chunks.splice(0, Math.max(0, at - this.#first));
+    this.#first += discarded.length;
+    for (const chunk of discarded) this.#bytes -= sizeOf(chunk);
+  }
+
+  /** A quarter at a time, so that a long output costs constant time per chunk. */
+  discardOldest(): void {
+    this.discardBefore(this.#first + Math.ceil(this.#chunks.length / 4));
+  }
+
+  /** As many chunks as fit one message. @returns a later `at` if the chunks in between are discarded */
+  read(wanted: number): { readonly at: number; readonly chunks: readonly OutputChunk[] } {
+    const at = Math.min(Math.max(wanted, this.#first), this.end);
+    const chunks: OutputChunk[] = [];
+    let bytes = 0;
+    for (const chunk of this.#chunks.slice(at - this.#first)) {
+      if (bytes >= limits.runChunkBytes) break;
+      chunks.push(chunk);
+      bytes += sizeOf(chunk);
+    }
+    return { at, chunks };
+  }
+}
