@@ -1,10 +1,13 @@
 /** Django leaves its static files to a web server: https://docs.djangoproject.com/en/stable/howto/static-files/deployment/ */
-import { existsSync, readFileSync, rmSync } from 'node:fs';
-import { join } from 'node:path';
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { basename, dirname, join } from 'node:path';
+import { ownFiles } from '../files/own-files.ts';
 import { GUNICORN } from '../python/gunicorn.ts';
 import type { CollectStaticStep, Step, Steps, WorkCopy } from './step.ts';
 
 const SERVER = 'baton_wsgi';
+/** https://docs.djangoproject.com/en/stable/ref/contrib/staticfiles/#manifeststaticfilesstorage */
+const MANIFEST = 'staticfiles.json';
 const HOSTS_FILE = 'hosts.json';
 
 /** The settings by which Django accepts the host and the origin of a request. */
@@ -59,8 +62,38 @@ export function collectStaticStep(secrets: readonly string[]): Step {
   return { action: 'collect-static', shown: 'python manage.py collectstatic', secrets };
 }
 
+/**
+ * A project may commit its collected files, and not the output of the bundler that they came from. collectstatic then writes a manifest
+ * without them, and each page that names one fails. So the manifest keeps the earlier entries whose files exist.
+ */
+export async function collectStatic(step: CollectStaticStep, copy: WorkCopy): Promise<void> {
+  const files = ownFiles(copy.directory).files.filter((file) => basename(file) === MANIFEST);
+  const earlier = files.map((file) => ({ file, paths: manifestIn(file).paths ?? {} }));
+  await collect(step, copy);
+  for (const { file, paths } of earlier) {
+    const manifest = manifestIn(file);
+    const lost = Object.entries(paths).filter(
+      ([name, hashed]) =>
+        manifest.paths?.[name] === undefined && existsSync(join(dirname(file), String(hashed))),
+    );
+    if (lost.length > 0 && manifest.paths !== undefined)
+      writeFileSync(
+        file,
+        JSON.stringify({ ...manifest, paths: { ...Object.fromEntries(lost), ...manifest.paths } }),
+      );
+  }
+}
+
+function manifestIn(file: string): { readonly paths?: Readonly<Record<string, unknown>> } {
+  try {
+    return Object(JSON.parse(readFileSync(file, 'utf8'))) as object;
+  } catch {
+    return {};
+  }
+}
+
 /** A build gets no secrets. Placeholders are only the second attempt, because settings may select a remote storage if a secret is set. */
-export async function collectStatic({ shown, secrets }: CollectStaticStep, copy: WorkCopy): Promise<void> {
+async function collect({ shown, secrets }: CollectStaticStep, copy: WorkCopy): Promise<void> {
   const command = [
     '.venv/bin/python',
     'manage.py',
