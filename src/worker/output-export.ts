@@ -72,8 +72,11 @@ export class OutputExport {
         batch.push(line);
         room -= sizeOfLine(line);
       }
-    if (batch.length > 0)
-      await this.#exporter.export(batch).catch((error: unknown) => this.#drop(batch.length, explain(error)));
+    if (batch.length === 0) return;
+    const rejection = await this.#exporter
+      .export(batch)
+      .catch((error: unknown) => ({ lines: batch.length, reason: explain(error) }));
+    if (rejection !== undefined) this.#drop(Math.min(rejection.lines, batch.length), rejection.reason);
   }
 
   #drop(lines: number, error: string): void {

@@ -2,6 +2,7 @@
  * The log exporter port on OpenTelemetry's OTLP exporters. The SDK's batch processor is not used: its one queue is bounded in lines, so
  * a noisy function would displace the lines of others. Import this module only when the export is on ({@link ./start-log-export.ts}).
  */
+import { diag, DiagLogLevel } from '@opentelemetry/api';
 import * as grpc from '@opentelemetry/exporter-logs-otlp-grpc';
 import * as json from '@opentelemetry/exporter-logs-otlp-http';
 import * as protobuf from '@opentelemetry/exporter-logs-otlp-proto';
@@ -13,7 +14,8 @@ import {
 } from '@opentelemetry/resources';
 import type { LogRecordExporter, ReadableLogRecord } from '@opentelemetry/sdk-logs';
 import { parseTraceparent } from '../../core/requests/trace-context.ts';
-import type { ExportedLine, LogExporter } from '../../ports/log-exporter.ts';
+import { shortened } from '../../lib/text.ts';
+import type { ExportedLine, LogExporter, Rejection } from '../../ports/log-exporter.ts';
 
 export interface OtlpTarget {
   readonly protocol: 'http/protobuf' | 'http/json' | 'grpc';
@@ -23,19 +25,41 @@ export interface OtlpTarget {
 
 const EXPORTERS = { 'http/protobuf': protobuf, 'http/json': json, grpc } as const;
 const SCOPE = { name: 'baton' } as const;
+const REASON_CHARS = 300;
+
+/** Of the response that an exporter is handling. */
+let rejection: Rejection | undefined;
+
+/**
+ * An exporter reports a partial success (https://opentelemetry.io/docs/specs/otlp/#partial-success) only to `diag`, in the same turn as it
+ * calls back with a success (otlp-export-delegate.js of @opentelemetry/otlp-exporter-base).
+ */
+function noteRejection(message: string, json: unknown): void {
+  if (!message.includes('Partial Success') || typeof json !== 'string') return;
+  const { rejectedLogRecords, errorMessage } = JSON.parse(json) as Record<string, unknown>;
+  // JSON has 64-bit integers as strings.
+  const lines = Number(rejectedLogRecords);
+  const cause = typeof errorMessage === 'string' && errorMessage !== '' ? errorMessage : 'it gave no reason';
+  if (lines > 0)
+    rejection = { lines, reason: `the collector rejected them: ${shortened(cause, REASON_CHARS)}` };
+}
+
+const ignore = (): void => undefined;
 
 export class OtelLogs implements LogExporter {
   readonly #exporter: LogRecordExporter;
   readonly #common: Resource;
 
   constructor({ protocol, url }: OtlpTarget, worker: string) {
+    const logger = { warn: noteRejection, error: ignore, info: ignore, debug: ignore, verbose: ignore };
+    diag.setLogger(logger, { logLevel: DiagLogLevel.WARN, suppressOverrideMessage: true });
     this.#exporter = new EXPORTERS[protocol].OTLPLogExporter(url === undefined ? {} : { url });
     this.#common = resourceFromAttributes({ 'baton.worker': worker }).merge(
       detectResources({ detectors: [envDetector] }),
     );
   }
 
-  export(lines: readonly ExportedLine[]): Promise<void> {
+  export(lines: readonly ExportedLine[]): Promise<Rejection | undefined> {
     const resources = new Map<string, Resource>();
     const records = lines.map((line) => {
       let resource = resources.get(line.function);
@@ -47,7 +71,11 @@ export class OtelLogs implements LogExporter {
       return recordOf(line, resource);
     });
     return new Promise((resolve, reject) =>
-      this.#exporter.export(records, ({ error }) => (error === undefined ? resolve() : reject(error))),
+      this.#exporter.export(records, ({ error }) => {
+        if (error === undefined) resolve(rejection);
+        else reject(error);
+        rejection = undefined;
+      }),
     );
   }
 }

@@ -1,7 +1,11 @@
 /** The output of sandboxes is written and exported beside their work. A disk or a collector that fails costs only output. */
+import { once } from 'node:events';
 import { rmSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
-import { expect, it, vi } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { OtelLogs } from '../../../src/adapters/otel/otel-logs.ts';
 import { OutputFiles } from '../../../src/adapters/output-file/output-file.ts';
 import { logExportOf } from '../../../src/config/logs.ts';
 import { LogBuffer } from '../../../src/core/worker/log-buffer.ts';
@@ -103,6 +107,33 @@ it('a collector that hangs costs bounded memory, and only lines of the noisy fun
   expect(received.length + keeper.figures().unexportedLines).toBe(2_004);
   expect(warn).toHaveBeenCalledOnce();
 });
+
+it.each([
+  ['http/json', '{"partialSuccess":{"rejectedLogRecords":"2","errorMessage":"old"}}'],
+  ['http/protobuf', Buffer.from('0a07080212036f6c64', 'hex')],
+] as const)(
+  'lines that a collector rejects in a successful response of %s count as dropped',
+  async (protocol, partial) => {
+    const bodies = [partial];
+    const server = createServer((request, response) =>
+      request.resume().on('end', () => response.end(bodies.pop())),
+    );
+    onTestFinished(() => void server.close());
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    const exporter = new OtelLogs(
+      { protocol, url: `http://127.0.0.1:${(server.address() as AddressInfo).port}` },
+      'w1',
+    );
+    const sendThree = async (): Promise<unknown[]> => {
+      const { keeper, say, warn } = await stage(undefined, exporter);
+      for (const text of ['a', 'b', 'c']) say(text);
+      await keeper.close();
+      return [keeper.figures().unexportedLines, ...warn.mock.calls.flat().slice(0, 1)];
+    };
+    expect(await sendThree()).toEqual([2, { dropped: 2, error: 'the collector rejected them: old' }]);
+    expect(await sendThree()).toEqual([0]);
+  },
+);
 
 it('the export is on only if a key or a variable asks for logs', () => {
   const endpoint = 'http://127.0.0.1:4318';
