@@ -1,13 +1,11 @@
 /** The checks of `init` and `join`. They change nothing. */
-import { randomUUID } from 'node:crypto';
 import { lookup } from 'node:dns/promises';
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
 import { get } from 'node:https';
-import { connect, createServer, isIPv6 } from 'node:net';
+import { isIPv6 } from 'node:net';
 import { join } from 'node:path';
-import { text } from 'node:stream/consumers';
 import { CLUSTER_FILE } from '../../src/config/cluster.ts';
 import { isLoopback } from '../../src/config/common.ts';
 import { BatonError } from '../../src/lib/errors.ts';
@@ -116,23 +114,6 @@ export async function warnOfPublicPorts(
 export async function isLocalAddress(address: string): Promise<boolean> {
   for (const one of await lookup(address, { all: true })) if (await isPortFree(one.address, 0)) return true;
   return false;
-}
-
-/** The address is one of this machine's, or a connection to it arrives here, as through NAT. */
-export async function demandOwnAddress(address: string, listenHost: string): Promise<void> {
-  if (await isLocalAddress(address)) return;
-  const nonce = randomUUID();
-  const server = createServer((socket) => socket.on('error', () => undefined).end(nonce));
-  await once(server.listen(PORTS.peer, listenHost), 'listening');
-  const socket = connect({ host: address, port: PORTS.peer, signal: AbortSignal.timeout(CONNECT_MS) });
-  const reply = await text(socket).catch(() => '');
-  server.close();
-  if (reply !== nonce)
-    throw refusal(
-      `--address: ${address} is not an address of this host, and its port ${PORTS.peer} does not lead here`,
-      'use a name or address at which all hosts, this one too, reach this host',
-      '--address',
-    );
 }
 
 /**

@@ -26,7 +26,8 @@ export async function newFounding(
     dataPlane: randomSecret(),
     worker: randomSecret(),
   });
-  const { address, secret: hostSecret } = record;
+  const { address, publicAddress, secret: hostSecret } = record;
+  const names = publicAddress === undefined ? [] : [publicAddress];
   const publicKeys = publicKeysOf(paths, record);
   return {
     authorityCert: authority.cert,
@@ -37,8 +38,8 @@ export async function newFounding(
     secretsKeys: [randomBytes(32).toString('hex')],
     certificateLifetimeMs,
     hosts: [{ address, number: 1, replica: true, publicKeys, passwords: secrets(), hostSecret }],
-    apiNames: [],
-    callerNames: [],
+    apiNames: names,
+    callerNames: names,
   };
 }
 

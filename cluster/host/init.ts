@@ -3,15 +3,17 @@ import { randomInt } from 'node:crypto';
 import type { ApiClient } from '../../src/api/client/client.ts';
 import { newSecret } from '../../src/api/client/credentials.ts';
 import { assert } from '../../src/lib/assert.ts';
+import { BatonError } from '../../src/lib/errors.ts';
 import { limits } from '../../src/lib/limits.ts';
 import { certifyHost } from '../../src/tls/host-certificates.ts';
 import { adoptingFirst } from './adopt.ts';
-import { demandOwnAddress, demandUnused } from './checks.ts';
+import { demandUnused } from './checks.ts';
 import type { Documents } from './documents.ts';
 import { remove } from './files.ts';
 import { foundingConfig, newFounding, rootClient } from './founding.ts';
 import { publicKeysOf } from './keys.ts';
 import { run, type Surroundings } from './machine.ts';
+import { ownAddress } from './own-address.ts';
 import { configFile, stateDirectory, type HostPaths } from './paths.ts';
 import {
   foundingFile,
@@ -44,14 +46,19 @@ export async function initHost(at: Surroundings, options: InitOptions): Promise<
     isolation,
     isAdopted: adopt !== undefined,
   } as const;
+  let refusal: BatonError | undefined;
   const founding: Enrolment = {
-    locate: (before) => {
+    locate: async (before) => {
       if (before === undefined) demandUnused(paths);
-      return Promise.resolve({ address, replicas: [address], authority: '' });
+      const own = await ownAddress(address);
+      if (own instanceof BatonError) refusal = own;
+      const place = own instanceof BatonError ? { address } : own;
+      return { replicas: [place.address], authority: '', ...place };
     },
-    check: async ({ listenHost }, demandPorts) => {
+    // A port that is in use also fails the test of the address, so it is reported first.
+    check: async (_record, demandPorts) => {
       await demandPorts();
-      await demandOwnAddress(address, listenHost);
+      if (refusal !== undefined) throw refusal;
     },
     enrol: (prepared, settings) => found(at, prepared, options, settings),
   };
@@ -60,7 +67,8 @@ export async function initHost(at: Surroundings, options: InitOptions): Promise<
     adopt === undefined
       ? founding
       : adoptingFirst(at, kind, { address, name, directory: adopt, ...lifetime });
-  const record = await setUp(at, kind, address, enrolment);
+  const isRepeated = recordFile.read(paths)?.publicAddress === address;
+  const record = await setUp(at, kind, isRepeated ? undefined : address, enrolment);
   const config = receivedFile.read(paths)?.config;
   if (name !== undefined && name !== config?.cluster)
     throw alreadySetUp(paths, `for the cluster ${config?.cluster}`);

@@ -26,6 +26,8 @@ export interface HostRecord {
   /** It serves ports 443 and 80 unless its settings differ. Absent: it was adopted, or set up without root or by release 0.3. */
   readonly isPublic?: boolean;
   readonly address: string;
+  /** The address that `init` was given, if NAT maps it to `address`. */
+  readonly publicAddress?: string;
   readonly listenHost: string;
   readonly secret: string;
   /** Until the first reply: the replica hosts, and the authority as PEM. */

@@ -27,7 +27,9 @@ export type HostKind = Pick<HostRecord, 'origin' | 'usesSystemd' | 'isolation' |
 /** The way in which a host becomes a member. */
 export interface Enrolment {
   /** Runs first. @param before of an interrupted attempt */
-  locate(before: HostRecord | undefined): Promise<Pick<HostRecord, 'address' | 'replicas' | 'authority'>>;
+  locate(
+    before: HostRecord | undefined,
+  ): Promise<Pick<HostRecord, 'address' | 'publicAddress' | 'replicas' | 'authority'>>;
   /** The first contents of settings.yaml. */
   settings?(record: HostRecord): Documents;
   /** Its own checks, after the address has resolved. @param demandPorts refuses ports that are in use */

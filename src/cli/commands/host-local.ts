@@ -243,7 +243,7 @@ async function init(at: Surroundings, context: Context, flags: InitFlags): Promi
     const summary = summaryOf(at);
     context.value(
       { ...summary, ...invitations },
-      () => servingText(summary) + invitationText(address, invitations),
+      () => servingText(summary) + invitationText(record, invitations),
     );
   };
   await runHost(at, record, { isPatient: false, onServing });
@@ -289,8 +289,15 @@ function printServing(at: Surroundings, context: Context): void {
   context.value(summary, () => servingText(summary));
 }
 
-function invitationText(address: string, tokens: Invitations): string {
-  return `
+function invitationText({ address, publicAddress }: HostRecord, tokens: Invitations): string {
+  const nat =
+    publicAddress === undefined
+      ? ''
+      : `
+NAT maps ${publicAddress} to this host. Point your domains at it; other hosts use ${address}.
+For baton login, open its port ${PORTS.grpc} to your machine.
+`;
+  return `${nat}
 To add a worker host, run there:
   baton host join ${address} --token ${tokens.workerToken}
 
@@ -300,6 +307,6 @@ To add a replica host (three survive the loss of one), run there:
 Each token admits ${limits.initTokenUses} hosts within an hour; baton host token prints a new one.
 
 To use the cluster from another machine, run there:
-  baton login ${address} --token ${tokens.operatorToken} --fingerprint ${tokens.fingerprint}
+  baton login ${publicAddress ?? address} --token ${tokens.operatorToken} --fingerprint ${tokens.fingerprint}
 `;
 }
