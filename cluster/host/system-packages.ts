@@ -23,7 +23,7 @@ interface Report {
   readonly findings: readonly {
     readonly name: string;
     readonly isOk: boolean;
-    readonly neededFor: 'isolation' | 'network' | 'images';
+    readonly neededFor: 'isolation' | 'stem cells' | 'network' | 'images';
     readonly detail: string;
     readonly remedy?: string;
   }[];

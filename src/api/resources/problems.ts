@@ -117,14 +117,21 @@ function clockProblems(all: readonly Reporter[], usualMs: number): api.Problem[]
 function faultProblems(all: readonly Reporter[], facts: ProblemFacts): api.Problem[] {
   const byId = new Map(all.map((one) => [one.id, one]));
   const reported = all.flatMap(({ id, host, faults }) => faults.map((fault) => ({ id, host, ...fault })));
-  const groups = groupsOf(reported, ({ id, kind, subject, place }) =>
-    kind.startsWith('disk') ? id : kind === 'port' ? `${id} ${place}` : `${kind} ${subject} ${place}`,
-  );
+  const groups = groupsOf(reported, ({ id, host, kind, subject, place }) => {
+    if (kind.startsWith('disk')) return id;
+    if (kind === 'jail-network') return `${kind} ${host}`;
+    return kind === 'port' ? `${id} ${place}` : `${kind} ${subject} ${place}`;
+  });
   return groups.flatMap((group): api.Problem[] => {
     const [fault] = group;
     const { kind, subject, place, detail } = fault;
     const from = `data plane${group.length === 1 ? '' : 's'} ${idsOf(group)}`;
     if (kind.startsWith('disk')) return [diskProblem(fault)];
+    if (kind === 'jail-network') {
+      const message = `on ${fault.host} (${idsOf(group)}), ${detail}`;
+      const hint = place || 'on that host, run baton doctor and the commands that it prints';
+      return [{ kind: 'connection', severity: 'critical', message, hint }];
+    }
     if (kind === 'port' && facts.ofHttps !== undefined) {
       const message = `port ${place} of ${from} on ${fault.host} ${detail}`;
       const hint =

@@ -17,8 +17,12 @@ function faultOf(place: string, { failure, freeBytes, totalBytes }: DiskState): 
   return { kind: 'disk-low', subject: '', place, detail: `${Math.floor(freeBytes / MIB)} MiB free` };
 }
 
-/** Tests the disk until the process exits. @param listener of a worker */
-export function watchCondition(directory: string, listener = ''): () => Condition {
+/** Tests the disk until the process exits. @param listener of a worker @param others its further faults */
+export function watchCondition(
+  directory: string,
+  listener = '',
+  others: () => readonly Fault[] = () => [],
+): () => Condition {
   const host = hostname();
   let fault: Fault | undefined;
   const test = async (): Promise<void> => {
@@ -31,5 +35,5 @@ export function watchCondition(directory: string, listener = ''): () => Conditio
     backgroundClock.after(TEST_MS, () => void test());
   };
   void test();
-  return () => ({ host, wallMs: Date.now(), listener, faults: fault === undefined ? [] : [fault] });
+  return () => ({ host, wallMs: Date.now(), listener, faults: [...(fault ? [fault] : []), ...others()] });
 }

@@ -5,6 +5,7 @@ import {
   examineNetwork,
   networkFault,
   notIsolated,
+  stemCellFault,
   type Finding,
   type HostOptions,
   type HostReport,
@@ -22,17 +23,17 @@ const COLUMNS: readonly Column<Finding>[] = [
   { title: 'DETAIL', value: ({ detail }) => detail },
 ];
 
-/** @throws BatonError if functions cannot be isolated, or if the network of jails does not work */
+/** @throws BatonError if functions cannot be isolated, or if jails lack their network or late mounts */
 export async function runDoctor(command: Command, options: HostOptions, terminal: Terminal): Promise<void> {
   const context = new Context(terminal, command);
   if (options.sandboxNetwork !== undefined && !isSandboxNetwork(options.sandboxNetwork))
     throw usage('--sandbox-network', 'not a /16 of IPv4 unicast addresses', SANDBOX_NETWORK_HINT);
   const host = await examineHost(options);
-  const network = host.canIsolate ? await examineNetwork(options, true) : [];
+  const network = host.canIsolate ? await examineNetwork(options) : [];
   const report = { ...host, findings: [...host.findings, ...network] };
   context.value(report, () => textOf(report));
   if (!report.canIsolate) throw notIsolated(report);
-  const fault = networkFault(network);
+  const fault = networkFault(network) ?? stemCellFault(host);
   if (fault !== undefined) throw fault;
 }
 

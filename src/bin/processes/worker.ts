@@ -39,7 +39,7 @@ import { watchCondition } from './condition.ts';
 import type { Machine } from '../../lib/machine.ts';
 import { thisMachine } from '../../os/machine.ts';
 import { processFacts } from './facts.ts';
-import { jailsFor } from './jails.ts';
+import { jailsFor, type Jails } from './jails.ts';
 import { beginProcess } from './lifecycle.ts';
 import { followServers } from './nats-servers.ts';
 import { identityOf } from './tls.ts';
@@ -63,15 +63,19 @@ export async function runWorker(path: string, labels: readonly string[]): Promis
     logger,
   );
   const loopback = file.fleet === undefined ? undefined : await LoopbackServer.listen();
+  const jails = await jailsFor(file, logger);
   const selves =
-    loopback === undefined ? [await aloneIn(file, identity, logger, reload)] : fleetOf(file, loopback);
+    loopback === undefined ? [await aloneIn(file, identity, logger, reload, jails)] : fleetOf(file, loopback);
   const own = loopback === undefined ? bus : sharedBus(bus, systemClock, isUrgent);
   const images = new ImageStore({ directory: join(file.stateDir, 'images'), source: artifacts, logger });
   const opener = secretOpener();
   let machine: Machine | undefined;
   void thisMachine().then((found) => (machine = found));
   const facts = {
-    ...processFacts({ identity, condition: watchCondition(file.stateDir, selves[0]?.listener) }),
+    ...processFacts({
+      identity,
+      condition: watchCondition(file.stateDir, selves[0]?.listener, jails.faults),
+    }),
     machine: () => machine,
   };
   const logExporter = await startLogExport(logExportOf(file.logs.export, process.env), file.worker, logger);
@@ -147,14 +151,15 @@ async function aloneIn(
   identity: Identity | undefined,
   logger: Logger,
   reload: WorkerReload,
+  jails: Jails,
 ): Promise<Self> {
   const { worker: id, stateDir: directory } = file;
   return {
     id,
     directory,
     ...(identity === undefined
-      ? await driverWithoutTls(file, logger, reload)
-      : await driverWithTls(file, identity, logger, reload)),
+      ? await driverWithoutTls(file, logger, reload, jails)
+      : await driverWithTls(file, identity, logger, reload, jails)),
     state: workerStateFile(join(directory, 'worker.state')),
     output: new OutputFiles(directory, file.logs),
   };
@@ -168,11 +173,12 @@ async function driverWithoutTls(
   file: WorkerFile,
   logger: Logger,
   reload: WorkerReload,
+  jails: Jails,
 ): Promise<Pick<Self, 'driver' | 'listener'>> {
   const { runtime, host, ports } = file;
   if (runtime !== 'process' || host === undefined || ports.from === ports.to)
-    return { driver: await driverOf(file, logger, reload) };
-  const driver = await driverOf({ ...file, ports: { ...ports, to: ports.to - 1 } }, logger, reload);
+    return { driver: await driverOf(file, logger, reload, jails) };
+  const driver = await driverOf({ ...file, ports: { ...ports, to: ports.to - 1 } }, logger, reload, jails);
   return { driver, listener: `tcp:${joinHostPort(host, ports.to)}` };
 }
 
@@ -204,14 +210,15 @@ async function driverWithTls(
   identity: Identity,
   logger: Logger,
   reload: WorkerReload,
+  jails: Jails,
 ): Promise<Pick<Self, 'driver' | 'listener'>> {
   const { host, listenHost, entryPort: port, tls } = file;
   const local = { ...file, host: undefined, listenHost: undefined };
   if (host === undefined || tls === undefined)
-    return { driver: await driverOf(local, logger, reload, identity) };
+    return { driver: await driverOf(local, logger, reload, jails, identity) };
   const entry = await ThreadedEntry.listen({ tls, host, listenHost, port }, logger);
   const hostPorts = withoutOwnPorts(file.hostPorts, [entry.port]);
-  const driver = behindEntry(await driverOf({ ...local, hostPorts }, logger, reload, identity), entry);
+  const driver = behindEntry(await driverOf({ ...local, hostPorts }, logger, reload, jails, identity), entry);
   return { driver, listener: `tls:${joinHostPort(host, entry.port)}` };
 }
 
@@ -219,6 +226,7 @@ async function driverOf(
   file: WorkerFile,
   logger: Logger,
   reload: WorkerReload,
+  jails: Jails,
   identity?: Identity,
 ): Promise<SandboxDriver> {
   switch (file.runtime) {
@@ -227,6 +235,7 @@ async function driverOf(
       const options = {
         directory: file.stateDir,
         stemCells: file.stemCells,
+        lacksLateMounts: jails.lacksLateMounts,
         startTimeoutMs: file.startTimeoutMs,
         ports: file.ports,
         host: file.host,
@@ -237,7 +246,7 @@ async function driverOf(
         logger,
       };
       const { hostPorts, hostNetworks, sandboxNetwork } = file;
-      const { runtime, isolation } = await jailsFor(file, logger);
+      const { runtime, isolation } = jails;
       return runtime === undefined
         ? processDriver({ ...options, isolation })
         : jailDriver({

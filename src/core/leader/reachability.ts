@@ -71,8 +71,8 @@ function judge(s: LeaderState, dataPlanes: readonly DataPlaneNode[]): void {
     reachability.failedFrom = failed;
     reachability.isUnreachable = isUnreachable;
     reachability.isExcluded = false;
-    const hasDiskFailed = view.info?.condition?.faults.some(({ kind }) => kind !== 'disk-low') === true;
-    if (failed.length > 0 || hasDiskFailed) s.impaired.add(node);
+    const hasFault = view.info?.condition?.faults.some(({ kind }) => kind !== 'disk-low') === true;
+    if (failed.length > 0 || hasFault) s.impaired.add(node);
     hasOther ||= !isUnreachable && node.availability === 'available';
   }
   for (const { reachability } of s.impaired) reachability.isExcluded = hasOther && reachability.isUnreachable;

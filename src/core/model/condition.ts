@@ -1,6 +1,6 @@
 /** The results of a process' own checks, from which `baton status` derives its problems. */
 
-/** `worker`, `peer`, `queue` and `issuer` are connections of a data plane, and `port` is one of its public listeners. */
+/** `worker`, `peer`, `queue` and `issuer` are connections of a data plane, and `port` is one of its public listeners. `jail-network` is a worker's. */
 export const FAULT_KINDS = [
   'disk-low',
   'disk-full',
@@ -10,13 +10,14 @@ export const FAULT_KINDS = [
   'queue',
   'issuer',
   'port',
+  'jail-network',
 ] as const;
 
 export interface Fault {
   readonly kind: (typeof FAULT_KINDS)[number];
   /** The id of the other process, or the name of a function. Empty: there is none. */
   readonly subject: string;
-  /** The directory, address or URL that was tried. */
+  /** The directory, address or URL that was tried; for `jail-network`, the repair. */
   readonly place: string;
   readonly detail: string;
 }

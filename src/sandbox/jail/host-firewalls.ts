@@ -3,35 +3,57 @@ import { textOf } from '../process/proc.ts';
 import { INTERFACE } from './network-addresses.ts';
 import { run } from './programs.ts';
 
-/** Empty: no firewall drops packets by default. @param range of the jails */
-export async function firewallCommands(range: string): Promise<readonly string[]> {
+const DROPPING = /chain (\S+) \{\s*type filter hook (input|forward) [^}]*policy drop/g;
+const LEGACY_DROPPING = /^-P (INPUT|FORWARD) DROP/gm;
+const FIREWALLD = 'inet firewalld';
+
+/** The output of `nft list chains`, and that of `iptables-legacy -S`. */
+async function listings(): Promise<{ readonly chains: string; readonly legacy: string }> {
   // Listing the legacy tables would load their modules.
   const hasLegacy = textOf('/proc/net/ip_tables_names').includes('filter');
   const [chains, legacy] = await Promise.all([
     run('nft', 'list', 'chains'),
     hasLegacy ? run('iptables-legacy', '-S') : undefined,
   ]);
-  return commandsFor(chains.output, legacy?.output ?? '', range);
+  return { chains: chains.output, legacy: legacy?.output ?? '' };
 }
 
-/** @param chains the output of `nft list chains` @param legacy that of `iptables-legacy -S` */
-function commandsFor(chains: string, legacy: string, range: string): readonly string[] {
-  if (chains.includes('table inet firewalld'))
+/** The tables that see IPv4 packets. */
+function tablesIn(chains: string): { readonly table: string; readonly listing: string }[] {
+  return chains.split(/^(?=table )/m).flatMap((listing) => {
+    const [, table] = /^table ((?:ip|inet) \S+)/.exec(listing) ?? [];
+    return table === undefined ? [] : [{ table, listing }];
+  });
+}
+
+/** The rules of the firewalls that drop packets by default, without their counters. Empty: there is none. */
+export async function droppingRules(): Promise<string> {
+  const { chains, legacy } = await listings();
+  const tables = tablesIn(chains).filter(
+    ({ table, listing }) => table === FIREWALLD || listing.search(DROPPING) !== -1,
+  );
+  const listed = await Promise.all(
+    tables.map(({ table }) => run('nft', '--stateless', '--terse', 'list', 'table', ...table.split(' '))),
+  );
+  return listed.map(({ output }) => output).join('') + (legacy.search(LEGACY_DROPPING) === -1 ? '' : legacy);
+}
+
+/** Empty: no firewall drops packets by default. @param range of the jails */
+export async function firewallCommands(range: string): Promise<readonly string[]> {
+  const { chains, legacy } = await listings();
+  if (chains.includes(`table ${FIREWALLD}`))
     return [`firewall-cmd --permanent --zone=trusted --add-source=${range}`, 'firewall-cmd --reload'];
-  const old = Array.from(legacy.matchAll(/^-P (INPUT|FORWARD) DROP/gm), ([, chain = '']) =>
+  const old = Array.from(legacy.matchAll(LEGACY_DROPPING), ([, chain = '']) =>
     ofIptables('iptables-legacy', chain, legacy, range),
   );
-  const current = chains.split(/^(?=table )/m).flatMap((listing) => {
-    const [, table] = /^table ((?:ip|inet) \S+)/.exec(listing) ?? [];
-    if (table === undefined) return [];
-    const dropping = listing.matchAll(/chain (\S+) \{\s*type filter hook (input|forward) [^}]*policy drop/g);
-    return Array.from(dropping, ([, chain = '', hook]) => {
+  const current = tablesIn(chains).flatMap(({ table, listing }) =>
+    Array.from(listing.matchAll(DROPPING), ([, chain = '', hook]) => {
       if (table === 'ip filter' && chain === chain.toUpperCase())
         return ofIptables('iptables', chain, listing, range);
       const sides = hook === 'input' ? ['iifname'] : ['iifname', 'oifname'];
       return sides.map((side) => `nft 'insert rule ${table} ${chain} ${side} "${INTERFACE}*" accept'`);
-    });
-  });
+    }),
+  );
   return [...old, ...current].flat();
 }
 

@@ -7,12 +7,12 @@ import { ROUTES } from './network-scripts.ts';
 import { NO_MODULES, tryNetwork } from './network-trial.ts';
 import { installing, isInconclusive, run, versionOf } from './programs.ts';
 import { remedyFor } from './remedies.ts';
-import { tryJails, type Tried } from './trial.ts';
+import { LATE_MOUNTS, tryJails, type Tried } from './trial.ts';
 
 export interface Finding {
   readonly name: string;
   readonly isOk: boolean;
-  readonly neededFor: 'isolation' | 'network' | 'images';
+  readonly neededFor: 'isolation' | 'stem cells' | 'network' | 'images';
   /** A version, or what is wrong. */
   readonly detail: string;
   readonly remedy?: string;
@@ -56,7 +56,9 @@ export async function examineHost({ runtime, sandboxNetwork }: HostOptions): Pro
   const trials = canTry
     ? [
         await examineAddresses(sandboxNetwork),
-        ...(await tryJails(runtime)).map((tried) => findingOf(tried, 'isolation', remedyFor)),
+        ...(await tryJails(runtime)).map((tried) =>
+          findingOf(tried, tried.name === LATE_MOUNTS ? 'stem cells' : 'isolation', remedyFor),
+        ),
       ]
     : [];
   const findings = [...programs, ...trials];
@@ -79,18 +81,11 @@ export async function examineHost({ runtime, sandboxNetwork }: HostOptions): Pro
   };
 }
 
-/**
- * Tries name resolution, forwarding and host ports, on a host that can isolate functions.
- * @param isThorough false: only if another firewall drops packets by default
- */
-export async function examineNetwork(
-  { sandboxNetwork }: HostOptions,
-  isThorough: boolean,
-): Promise<readonly Finding[]> {
+/** Tries name resolution, forwarding and host ports, on a host that can isolate functions. */
+export async function examineNetwork({ sandboxNetwork }: HostOptions): Promise<readonly Finding[]> {
   const addresses = await examineAddresses(sandboxNetwork);
   if (!addresses.isOk) return [];
   const commands = await firewallCommands(addresses.detail);
-  if (!isThorough && commands.length === 0) return [];
   const remedyOf = (_name: string, error: string): string => {
     if (error === NO_MODULES) return 'install the kernel’s extra modules';
     if (commands.length > 0)
@@ -107,6 +102,15 @@ export function networkFault(findings: readonly Finding[]): BatonError | undefin
   const names = faults.map(({ name }) => name).join(', ');
   return new BatonError('unavailable', `jails have no ${names}: ${faults[0]?.detail}`, {
     hint: faults[0]?.remedy ?? '',
+  });
+}
+
+/** Undefined: a jail can get its function's files after its start. */
+export function stemCellFault({ findings }: HostReport): BatonError | undefined {
+  const fault = findings.find(({ isOk, neededFor }) => !isOk && neededFor === 'stem cells');
+  if (fault === undefined) return undefined;
+  return new BatonError('unavailable', `handlers start slowly, without stem cells: ${fault.detail}`, {
+    hint: fault.remedy ?? '',
   });
 }
 

@@ -1,12 +1,30 @@
 /** The bundle of one jail: a directory of the keeper, with contents only in the jail's own mount namespace (kernel/mounts.ts). */
 import { close, closeSync, mkdirSync, rmdirSync } from 'node:fs';
-import { basename } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { MEMORY_LIMIT_MIB, type SandboxSpec } from '../../core/model/function.ts';
 import { assert } from '../../lib/assert.ts';
 import { limits } from '../../lib/limits.ts';
 import { pathOfDescriptor, type Keeper } from './keeper.ts';
-import type { JailMounts } from './kernel/mounts.ts';
+import { FILES, type JailMounts } from './kernel/mounts.ts';
+import type { OciRuntime } from './oci-runtime.ts';
+
+const APP = '/app';
+
+/** Where a function's files are, inside. gVisor keeps a shared directory open, so it sees only what is later mounted below one. */
+export function directoryInside({ isGvisor }: OciRuntime): string {
+  return isGvisor ? join(APP, basename(FILES)) : APP;
+}
+
+/** The directories of a bundle that a jail without an image gets, by their place inside. */
+export function sharedOf(folder: string, { isGvisor }: OciRuntime): Readonly<Record<string, string>> {
+  return {
+    '/dev/shm': join(folder, 'shm'),
+    '/tmp': join(folder, 'tmp'),
+    '/run': join(folder, 'run'),
+    [APP]: join(folder, isGvisor ? dirname(FILES) : FILES),
+  };
+}
 
 /** The size of all that a sandbox may write. */
 export function scratchMiBOf({ scratchMiB, memoryLimitMiB = MEMORY_LIMIT_MIB }: SandboxSpec): number {

@@ -1,7 +1,7 @@
 /** The jail of one sandbox, from its empty file system to its removal. */
 import { chmodSync, chownSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { constants as system } from 'node:os';
-import { basename, dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { assert } from '../../lib/assert.ts';
 import { BatonError } from '../../lib/errors.ts';
 import { MEMORY_LIMIT_MIB } from '../../core/model/function.ts';
@@ -19,7 +19,7 @@ import { bundleOf, type Surroundings } from './bundle.ts';
 import type { JailCgroups } from './cgroups.ts';
 import { JailCloneSite } from './clone-site.ts';
 import type { Freezer } from './freezer.ts';
-import { JailFolder, scratchMiBOf } from './jail-folder.ts';
+import { JailFolder, scratchMiBOf, sharedOf } from './jail-folder.ts';
 import type { Keeper } from './keeper.ts';
 import { FILES } from './kernel/mounts.ts';
 import { jailAccepts } from './kernel/probe.ts';
@@ -32,7 +32,6 @@ import { startRuntime } from './runtime-start.ts';
 import { writeJailSecrets } from './secret-files.ts';
 
 /** Where the function's files are, inside. */
-const APP = '/app';
 /** Where its secret files are, inside and in the bundle, whose `run` is a tmpfs. */
 export const SECRETS = '/run/secrets';
 /** Until a stem cell has its function. */
@@ -60,11 +59,6 @@ export interface JailSite {
   own(directory: string): Promise<void>;
   /** Adds the files of packages that the host has installed since the last start. */
   updateEtc(): void;
-}
-
-/** Where a function's files are, inside. gVisor keeps a shared directory open, so it sees only what is later mounted below one. */
-export function directoryInside({ isGvisor }: OciRuntime): string {
-  return isGvisor ? join(APP, basename(FILES)) : APP;
 }
 
 export class Jail implements Place {
@@ -228,13 +222,7 @@ export class Jail implements Place {
     };
     const memory = { '/dev/shm': join(this.#folder, 'shm') };
     if (image === undefined) {
-      const files = runtime.isGvisor ? dirname(this.#files) : this.#files;
-      const shared = {
-        ...memory,
-        '/tmp': join(this.#folder, 'tmp'),
-        '/run': join(this.#folder, 'run'),
-        [APP]: files,
-      };
+      const shared = sharedOf(this.#folder, runtime);
       // The sandbox's own directories would hide a Node that is installed below one of them.
       const isHidden = /^\/(?:tmp|run)\//.test(process.execPath);
       const node = isHidden && { [process.execPath]: join(root, process.execPath) };

@@ -17,6 +17,8 @@ export function remedyFor(name: string, error: string, read: (path: string) => s
     return 'run sysctl user.max_user_namespaces=15000';
   if (name === 'networks') return 'it needs Linux 5.12 with veth and nf_tables, and nftables 1.0';
   if (name === 'overlay mounts') return 'it needs the kernel module overlay';
+  if (name === 'late mounts')
+    return 'install another version, such as crun 1.27.1, or set the worker’s ociRuntime to runc';
   if (name === 'cgroups')
     return 'it needs writable cgroups: Delegate=yes under systemd, --privileged for a container';
   return 'see the worker requirements in docs/operate/isolation.md';

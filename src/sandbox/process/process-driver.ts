@@ -54,6 +54,8 @@ const LAST_WORD_MS = 1_000;
 
 export interface ProcessDriverOptions extends PlaceOptions {
   readonly stemCells: number;
+  /** A process sees only the files that its place had at its start, so there are no stem cells. */
+  readonly lacksLateMounts?: boolean | undefined;
   /** From the end of a start's time in the queue to the first accepted connection. */
   readonly startTimeoutMs?: number;
   /** Programs write stderr to the pipe of stdout: lines keep their order, and their stream is not known. */
@@ -105,7 +107,7 @@ export class ProcessDriver implements SandboxDriver {
     this.isolates = places.isolates;
     this.#gate = new StartGate(options.clock);
     this.#cells = new StemCells({
-      keep: options.stemCells,
+      keep: options.lacksLateMounts === true ? 0 : options.stemCells,
       clock: options.clock,
       env: { ...commonEnvironment(), ...tmpVariable(places), ...this.#places.mark },
       shim: this.#places.programAt(SHIM),
@@ -271,7 +273,7 @@ export class ProcessDriver implements SandboxDriver {
     const { clock, host } = this.#options;
     const { sandbox, spec } = request;
     const beganMs = clock.now();
-    const isFresh = needsFreshProcess(request);
+    const isFresh = this.#options.lacksLateMounts === true || needsFreshProcess(request);
     const furnish = (place: Place): Promise<void> => place.bring(request);
     const cell = isFresh
       ? await this.#cells.boot({ ...freshShimOf(request, this.#places), furnish })

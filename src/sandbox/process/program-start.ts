@@ -4,7 +4,7 @@ import { until } from '../../lib/waiting.ts';
 import type { StartRequest } from '../../ports/sandbox-driver.ts';
 import type { Clock } from '../../ports/system.ts';
 import { untilResponding, type ListeningProgram } from './first-response.ts';
-import { listenersOf } from './listeners.ts';
+import { listenersOf, type Listener } from './listeners.ts';
 import type { ListenerHosts, Place } from './place.ts';
 import type { PromptRevisions } from './prompt-revisions.ts';
 import { isReady, statusAt } from './readiness.ts';
@@ -22,6 +22,8 @@ const POLLING = {
 const READY_TIMEOUT_MS = 5_000;
 /** Each failure may write a stack to the log. */
 const AFTER_FAILURE_MS = 250;
+
+const ANY_HOST = ['0.0.0.0', '[::]'];
 
 export interface StartingProgram extends ListeningProgram {
   readonly promptRevisions: PromptRevisions;
@@ -95,6 +97,10 @@ export function progressOf(
   const places = listenersOf(lifecycle.id);
   const named = fixed === undefined ? undefined : `${listenHost}:${fixed}`;
   if (places.length === 0) return `did not listen on ${named ?? '$HOST:$PORT'}`;
+  const isExpected = (place: Listener): boolean =>
+    place.port === (fixed ?? port) && [listenHost, ...ANY_HOST].includes(place.host);
+  if (places.some(isExpected))
+    return `has only just begun to listen on ${named ?? '$HOST:$PORT'}, and did not respond`;
   const expected = places.some((place) => place.port === port)
     ? `$HOST:$PORT (${listenHost}:${port})`
     : `$PORT (${port})`;

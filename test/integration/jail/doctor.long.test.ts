@@ -5,6 +5,7 @@ import { batonProgram } from '../../../cluster/package-root.ts';
 import { isAllowed, Machine, shell } from './machine.ts';
 
 const JAILS = new URL('../../../dist/src/bin/processes/jails.js', import.meta.url).href;
+const WATCH = new URL('../../../dist/src/sandbox/jail/network-watch.js', import.meta.url).href;
 const canRun = isAllowed && spawnSync('crun', ['--version']).status === 0;
 let machine: Machine;
 
@@ -28,6 +29,26 @@ describe.runIf(canRun)('with root and crun', () => {
     expect(await doctor()).toMatch(/name resolution +yes.*\nforwarding +yes.*\nhost ports +yes[^]*exit 0\n$/);
     expect(await shell(machine.host, 'ip -o link; nft list tables')).not.toContain('baton');
   });
+
+  it.runIf(spawnSync('iptables', ['--version']).status === 0)(
+    'a running worker notices a firewall like Docker’s, and the rules that repair it',
+    async () => {
+      const script = `import("${WATCH}").then(async ({ NetworkWatch }) => {
+      const watch = new NetworkWatch({ runtime: "crun" }, { warn() {}, info() {} });
+      const after = async (commands) => {
+        child_process.execSync(commands);
+        await watch.check();
+        console.log(watch.fault?.message ?? "works");
+      };
+      await after("true");
+      await after("iptables -N DOCKER-USER; iptables -A FORWARD -j DOCKER-USER; iptables -P FORWARD DROP");
+      await after(watch.fault.hint.split("run: ")[1]);
+    })`;
+      expect(await shell(machine.host, `'${process.execPath}' -e '${script}'`)).toMatch(
+        /^works\njails have no forwarding: .*\nworks\n$/,
+      );
+    },
+  );
 
   it('baton doctor accepts the range of its own stand-in host', async () => {
     expect(await doctor('--sandbox-network 198.19.0.0/16')).toMatch(/forwarding +yes[^]*exit 0\n$/);

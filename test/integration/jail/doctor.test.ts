@@ -26,7 +26,7 @@ const leftBehind = (): readonly string[] => trialRemains().filter((name) => !ear
 
 it.runIf(canMount).each(runtimes)('a jail is started with %s, and nothing of it is left', async (runtime) => {
   const { canIsolate, findings } = await examineHost({ runtime });
-  expect(findings.filter(({ isOk, neededFor }) => !isOk && neededFor === 'isolation')).toEqual([]);
+  expect(findings.filter(({ isOk, neededFor }) => !isOk && neededFor !== 'images')).toEqual([]);
   expect(findings.at(-1)).toMatchObject({ name: 'a jail', detail: 'works' });
   expect([canIsolate, leftBehind()]).toEqual([true, []]);
 });
@@ -40,10 +40,32 @@ it.runIf(canMount)(
     writeFileSync(ociRuntime, '#!/bin/sh\n[ "$1" = --version ] || kill -KILL $$\n', { mode: 0o755 });
     const warn = vi.fn<Logger['warn']>();
     const file = { runtime: 'process', isolation: 'auto', ociRuntime } as WorkerFile;
-    expect(await jailsFor(file, { warn } as unknown as Logger)).toEqual({ runtime: ociRuntime });
+    expect(await jailsFor(file, { warn } as unknown as Logger)).toMatchObject({ runtime: ociRuntime });
     expect(warn.mock.calls).toEqual([
       [{ cause: 'the jail did not finish in 30 s, or was killed' }, expect.any(String)],
     ]);
+  },
+);
+
+it.runIf(canMount && runtimes.includes('crun'))(
+  'a runtime with private bind mounts is named, and keeps its jails without stem cells',
+  async () => {
+    const folder = mkdtempSync(join(tmpdir(), 'baton-private-'));
+    onTestFinished(() => rmSync(folder, { recursive: true }));
+    const ociRuntime = join(folder, 'crun');
+    const script = `#!/bin/sh
+bundle=$(echo "$*" | sed -n 's/.*--bundle \\([^ ]*\\).*/\\1/p')
+[ -z "$bundle" ] || sed -i 's/"rslave","nosuid"/"rprivate","nosuid"/g' "$bundle/config.json"
+exec crun "$@"
+`;
+    writeFileSync(ociRuntime, script, { mode: 0o755 });
+    const warn = vi.fn<Logger['warn']>();
+    const file = { runtime: 'process', isolation: 'auto', ociRuntime } as WorkerFile;
+    expect(await jailsFor(file, { warn } as unknown as Logger)).toMatchObject({
+      runtime: ociRuntime,
+      lacksLateMounts: true,
+    });
+    expect(warn.mock.calls[0]?.[1]).toContain(`${ociRuntime} hides mounts`);
   },
 );
 

@@ -57,6 +57,7 @@ it.each<[string, Record<string, Partial<Condition>>]>([
     'critical: data plane dp2 on a is unreachable at dp2:8081 for data plane dp1: why',
     { dp1: fault('peer', 'dp2', 'tcp:dp2:8081') },
   ],
+  ['critical: on a (w1, w2), why', { w1: fault('jail-network'), w2: fault('jail-network') }],
   ['critical: data plane dp1 cannot use the queue: why', { dp1: fault('queue') }],
   [
     'warning: data plane dp1 cannot fetch the keys of https://id, the JWT issuer of shop: why',
