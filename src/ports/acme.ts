@@ -1,4 +1,5 @@
 /** A client of a certificate authority (RFC 8555), and the check that precedes an order. */
+import type { CheckResult } from '../core/https/checks.ts';
 import type { AcmeFailure } from '../core/https/failures.ts';
 import type { AcmeOptions, Chain, RenewalAdvice } from '../core/model/https.ts';
 
@@ -55,6 +56,6 @@ export interface Acme {
   /** By the Public Suffix List. */
   readonly registeredDomain: (host: string) => string;
   open(login: AcmeLogin): AcmeSession;
-  /** Requests a challenge from each address of the host. It never rejects. @returns the problem and its fix; empty: the host leads here */
-  check(host: string, options: CheckOptions): Promise<string>;
+  /** Requests a challenge from each address of the host. It never rejects. */
+  check(host: string, options: CheckOptions): Promise<CheckResult>;
 }

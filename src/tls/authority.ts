@@ -4,7 +4,7 @@
  */
 // oxlint-disable-next-line import/no-unassigned-import -- @peculiar/x509 needs it to be loaded first
 import 'reflect-metadata';
-import { createPrivateKey, KeyObject, webcrypto } from 'node:crypto';
+import { createPrivateKey, createPublicKey, KeyObject, webcrypto } from 'node:crypto';
 import { isIP } from 'node:net';
 import * as x509 from '@peculiar/x509';
 
@@ -50,7 +50,7 @@ const pemOf = (certificate: x509.X509Certificate): string => `${certificate.toSt
 const privatePem = (key: webcrypto.CryptoKey): string =>
   KeyObject.from(key).export({ type: 'pkcs8', format: 'pem' }).toString();
 
-function signingKeyOf({ key }: Issued): Promise<webcrypto.CryptoKey> {
+function signingKeyOf({ key }: Pick<Issued, 'key'>): Promise<webcrypto.CryptoKey> {
   const der = createPrivateKey(key).export({ type: 'pkcs8', format: 'der' });
   return webcrypto.subtle.importKey('pkcs8', der, ALGORITHM, false, ['sign']);
 }
@@ -162,4 +162,18 @@ export async function issue(authority: Issued, holder: Holder, fromMs: number = 
   const publicKey = KeyObject.from(keys.publicKey).export({ type: 'spki', format: 'pem' }).toString();
   const cert = await certify(authority, holder, publicKey, { fromMs, lifetimeMs: HOLDER_MS });
   return { cert, key: privatePem(keys.privateKey) };
+}
+
+/** A request to another authority (RFC 2986), as DER. @param key P-256, as PEM */
+export async function requestFor(host: string, key: string): Promise<Buffer> {
+  const spki = createPublicKey(key).export({ type: 'spki', format: 'der' });
+  const request = await x509.Pkcs10CertificateRequestGenerator.create({
+    keys: {
+      privateKey: await signingKeyOf({ key }),
+      publicKey: await webcrypto.subtle.importKey('spki', spki, ALGORITHM, true, ['verify']),
+    },
+    signingAlgorithm: ALGORITHM,
+    extensions: [new x509.SubjectAlternativeNameExtension([{ type: 'dns', value: host }])],
+  });
+  return Buffer.from(request.rawData);
 }

@@ -367,7 +367,7 @@ describe('the responses of a cluster with real sandboxes', () => {
       env: { A: '1' },
       min: 1,
       tag: 'next',
-      routes: [`${role}.example.com`],
+      routes: [`${role}.example.com`, `www.${role}.example.com`],
       triggers: [{ cron: '@yearly' }],
     });
     await send('PUT /v1/functions/{name}/traffic', { traffic: { 1: 10, 2: 90 }, tags: { old: 1 } });
@@ -405,6 +405,9 @@ describe('the responses of a cluster with real sandboxes', () => {
     if (pebble !== undefined) {
       const { directory, resolver, caFile } = pebble;
       await send('PUT /v1/https', { directory, resolver, ca: readFileSync(caFile, 'utf8') });
+      values['{name}'] = `www.${role}.example.com`;
+      await send('POST /v1/certificates/{name}/renew');
+      values['{name}'] = role;
     }
     await send('POST /v1/tokens', { name: role, role: 'view' });
     values['{prefix}'] = role;
@@ -472,6 +475,8 @@ describe('the responses of a cluster with real sandboxes', () => {
     await send('DELETE /v1/replicas/{id}');
     await send('GET /v1/functions/{name}', undefined, 404);
     await send('PUT /v1/functions/{name}', { timeout: 3 }, 400);
-    expect(checker.routesWithoutSuccess()).toEqual(hasPebble ? [] : ['PUT /v1/https']);
+    expect(checker.routesWithoutSuccess()).toEqual(
+      hasPebble ? [] : ['PUT /v1/https', 'POST /v1/certificates/{name}/renew'],
+    );
   });
 });

@@ -96,6 +96,12 @@ describe.runIf(hasPebble)('certificates', { timeout: 180_000 }, () => {
     expect(site.gate.requests[refused]?.atMs).toBeGreaterThanOrEqual(site.gate.limitedUntilMs);
   });
 
+  it('are not parked by a Retry-After of a day on a successful poll', async () => {
+    site.gate.retryAfter = '86400';
+    onTestFinished(() => void (site.gate.retryAfter = undefined));
+    expect((await site.untilServed(await route('polled'))).body).toBe('hello');
+  });
+
   it('back off while the authority is down or rejects all nonces, and recover with a new account', async () => {
     await site.pebble.stop();
     const hosts = ['down-1.example.com', 'down-2.example.com'] as const;
@@ -133,7 +139,7 @@ describe.runIf(hasPebble)('certificates', { timeout: 180_000 }, () => {
     const stored = await until('the file', () => {
       const bytes = readFileSync(file);
       const { added } = decodeCertificatePage(bytes.subarray(bytes.indexOf('\n') + 1));
-      return added.length === 7 && added.map(({ pem }) => Buffer.from(pem).toString());
+      return added.length === 8 && added.map(({ pem }) => Buffer.from(pem).toString());
     });
     const secrets = stored.flatMap((pem) => {
       const { d = '' } = createPrivateKey(pem).export({ format: 'jwk' });
@@ -168,7 +174,7 @@ describe.runIf(hasPebble)('certificates', { timeout: 180_000 }, () => {
     copyFileSync(localKeyFile(cluster.dir), localKeyFile(restored.cluster.dir));
     const orders = site.pebble.orders;
     expect(await restored.cluster.json('restore', join(cluster.dir, 'backup'))).toMatchObject({
-      certificates: 7,
+      certificates: 8,
     });
     restored.roots.push(...site.roots);
     const rows = await site.rows();

@@ -8,7 +8,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { certify, newAuthority } from '../../src/tls/authority.ts';
 import { hasPebble } from '../https/pebble.ts';
 import { LOOPBACK, Site } from '../https/site.ts';
-import { http } from './harness.ts';
+import { http, until } from './harness.ts';
 
 const site = new Site();
 const plain = (host: string, path: string, method = 'GET') =>
@@ -64,6 +64,21 @@ describe.runIf(hasPebble)('HTTPS', () => {
     expect((await plain('plain.example.com', '/')).body).toBe('hello');
   });
 
+  it('renews on request without a gap', async () => {
+    const { serial } = await site.visit('shop.example.com');
+    const { stdout } = await site.cluster.baton('cert', 'renew', 'shop.example.com');
+    expect(stdout).toMatch(/^callers of shop\.example\.com get the ordered certificate /m);
+    const serials = new Set([serial]);
+    const failures: unknown[] = [];
+    const visit = (): Promise<unknown> =>
+      site.visit('shop.example.com').then(
+        (one) => serials.add(one.serial),
+        (error: unknown) => failures.push(error),
+      );
+    await until('a new certificate', () => visit().then(() => serials.size > 1), 40_000);
+    expect(failures).toEqual([]);
+  });
+
   it('serves an uploaded wildcard until it is deleted', async () => {
     const authority = await newAuthority('company');
     const { publicKey, privateKey } = generateKeyPairSync('rsa', { modulusLength: 2_048 });
@@ -76,9 +91,14 @@ describe.runIf(hasPebble)('HTTPS', () => {
       `${privateKey.export({ type: 'pkcs1', format: 'pem' }).toString()}${authority.cert}${cert}`,
     );
 
-    await site.cluster.json('cert', 'set', '--cert', file);
+    const { stdout } = await site.cluster.baton('cert', 'set', '--cert', file);
+    expect(stdout).toMatch(
+      /^callers of \*\.apps\.example\.com get the uploaded certificate \w+ from company/m,
+    );
     expect((await site.visit('a.apps.example.com', 0, [authority.cert])).body).toBe('hello');
-    await site.cluster.json('cert', 'delete', '*.apps.example.com');
+    expect((await site.cluster.baton('cert', 'delete', '*.apps.example.com')).stdout).toContain(
+      'callers of *.apps.example.com get no certificate',
+    );
     await expect(site.visit('a.apps.example.com', 0, [authority.cert])).rejects.toThrow('handshake failure');
   });
 });

@@ -13,6 +13,8 @@ export class Gate {
   limitedUntilMs = 0;
   /** The renewal window of every certificate. */
   window: { readonly start: Date; readonly end: Date } | undefined;
+  /** The header of every response from Pebble. */
+  retryAfter: string | undefined;
   /** Called before a request is passed on. */
   onRequest: (path: string) => void = () => undefined;
   readonly #pebble: Pebble;
@@ -67,6 +69,7 @@ export class Gate {
         ...(JSON.parse(content) as object),
         renewalInfo: new URL('/renewal-info', this.directory),
       });
+    if (this.retryAfter !== undefined) reply.headers['retry-after'] = this.retryAfter;
     response.writeHead(reply.statusCode ?? 502, reply.headers).end(content);
   }
 }

@@ -1,10 +1,10 @@
 /** Implements ports/acme.ts. Its libraries take long to load, so import this module only in a cluster that orders certificates. */
 import { createHash, generateKeyPairSync } from 'node:crypto';
-import acmeCrypto from 'acme-client/src/crypto/index.js';
 import { getDomain } from 'tldts';
 import type { Acme } from '../../ports/acme.ts';
 import { checkHost } from './host-check.ts';
 import { Session } from './session.ts';
+import { publicJwkOf } from './transport.ts';
 
 export const acme: Acme = {
   newKey: () =>
@@ -15,7 +15,7 @@ export const acme: Acme = {
     }).privateKey,
   thumbprintOf: (key) =>
     createHash('sha256')
-      .update(JSON.stringify(acmeCrypto.getJwk(key)))
+      .update(JSON.stringify(publicJwkOf(key)))
       .digest('base64url'),
   registeredDomain: (host) => getDomain(host, { allowPrivateDomains: true }) ?? host,
   open: (login) => new Session(login),

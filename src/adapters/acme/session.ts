@@ -1,12 +1,12 @@
 /** The requests of one account (RFC 8555, section 7), and its renewal information (RFC 9773). */
-import acmeCrypto from 'acme-client/src/crypto/index.js';
-import type { Response } from 'acme-client/src/http.js';
 import { z } from 'zod';
 import type { Chain } from '../../core/model/https.ts';
 import { explain } from '../../lib/errors.ts';
 import { AcmeError, type AcmeLogin, type AcmeSession } from '../../ports/acme.ts';
+import { requestFor } from '../../tls/authority.ts';
 import { readBundle } from '../../tls/bundle.ts';
-import { demandSuccess, detailOf, retryAfterOf, Transport, typeOf } from './transport.ts';
+import { demandSuccess, detailOf, parsed, retryAfterOf, typeOf, type Response } from './responses.ts';
+import { Transport } from './transport.ts';
 
 const url = z.string().max(2_048);
 const ORDER = z.object({
@@ -23,12 +23,6 @@ const AUTHORIZATION = z.object({
 const time = z.string().transform(Date.parse).pipe(z.number());
 const ADVICE = z.object({ suggestedWindow: z.object({ start: time, end: time }) });
 
-function parsed<T>(schema: z.ZodType<T>, value: unknown): T {
-  const result = schema.safeParse(value);
-  if (result.success) return result.data;
-  throw new AcmeError({ kind: 'outage', reason: 'the authority sent a response that is not ACME' });
-}
-
 const rejected = (reason: string): AcmeError => new AcmeError({ kind: 'rejected', reason });
 
 export class Session implements AcmeSession {
@@ -44,30 +38,22 @@ export class Session implements AcmeSession {
 
   async register(): ReturnType<AcmeSession['register']> {
     const { email, binding } = this.#login;
-    const endpoint = await this.#endpoint('newAccount');
-    if (binding === undefined && (await this.#transport.getMetaField('externalAccountRequired')) === true)
+    const { newAccount, meta } = await this.#transport.directory();
+    if (binding === undefined && meta.externalAccountRequired)
       throw rejected('the authority needs an external account binding');
     const contact = email === '' ? [] : [`mailto:${email}`];
-    const request = { termsOfServiceAgreed: true, contact };
-    const options = { includeExternalAccountBinding: true };
-    const response = demandSuccess(await this.#transport.signedRequest(endpoint, request, options));
+    const externalAccountBinding = binding && (await this.#transport.bind(binding, newAccount));
+    const request = { termsOfServiceAgreed: true, contact, externalAccountBinding };
+    const response = demandSuccess(await this.#transport.post(newAccount, request, ''));
     const account = parsed(url, response.headers['location']);
     // The account of a known key is returned unchanged.
-    if (response.status === 200)
-      demandSuccess(await this.#transport.signedRequest(account, { contact }, { kid: account }));
-    return {
-      url: account,
-      terms: z
-        .url()
-        .max(2_048)
-        .catch('')
-        .parse(await this.#transport.getMetaField('termsOfService')),
-    };
+    if (response.status === 200) demandSuccess(await this.#transport.post(account, { contact }, account));
+    return { url: account, terms: meta.termsOfService };
   }
 
   async place(host: string, replaces: string): Promise<string> {
     const identifiers = [{ type: 'dns', value: host }];
-    const response = await this.#post(await this.#endpoint('newOrder'), {
+    const response = await this.#post((await this.#transport.directory()).newOrder, {
       identifiers,
       ...(replaces !== '' && { replaces }),
     });
@@ -86,8 +72,8 @@ export class Session implements AcmeSession {
       case 'pending':
         return { retryAfterMs: retryAfterOf(await this.#authorize(orderUrl, order.authorizations[0] ?? '')) };
       case 'ready': {
-        const [, request] = await acmeCrypto.createCsr({ altNames: [host] }, key);
-        const finalized = await this.#post(order.finalize, { csr: acmeCrypto.getPemBodyAsB64u(request) });
+        const csr = (await requestFor(host, key)).toString('base64url');
+        const finalized = await this.#post(order.finalize, { csr });
         // The previous leader's request may have arrived meanwhile.
         if (typeOf(finalized.data) !== 'orderNotReady') demandSuccess(finalized);
         return { retryAfterMs: retryAfterOf(finalized) };
@@ -137,9 +123,9 @@ export class Session implements AcmeSession {
   }
 
   async askAdvice(renewalId: string): ReturnType<AcmeSession['askAdvice']> {
-    const { renewalInfo } = await this.#transport.getDirectory();
-    if (typeof renewalInfo !== 'string') return { retryAfterMs: undefined };
-    const response = await this.#transport.request(`${renewalInfo.replace(/\/$/, '')}/${renewalId}`, 'get');
+    const { renewalInfo } = await this.#transport.directory();
+    if (renewalInfo === undefined) return { retryAfterMs: undefined };
+    const response = await this.#transport.get(`${renewalInfo.replace(/\/$/, '')}/${renewalId}`);
     const { start, end } = parsed(ADVICE, response.data).suggestedWindow;
     return {
       window: start < end ? { startMs: start, endMs: end } : undefined,
@@ -147,12 +133,8 @@ export class Session implements AcmeSession {
     };
   }
 
-  async #endpoint(name: string): Promise<string> {
-    return parsed(url, (await this.#transport.getDirectory())[name]);
-  }
-
   /** @param payload null reads the resource */
   #post(target: string, payload: object | null): Promise<Response> {
-    return this.#transport.signedRequest(target, payload, { kid: this.#login.url });
+    return this.#transport.post(target, payload, this.#login.url);
   }
 }

@@ -1,98 +1,143 @@
-/** Signed requests to an authority. Every failure becomes an AcmeError, and the leader decides when to try again. */
-import { Agent } from 'node:https';
-import axios from 'acme-client/src/axios.js';
-import HttpClient, { type Response } from 'acme-client/src/http.js';
-import type { AcmeFailure } from '../../core/https/failures.ts';
-import { isMap } from '../../lib/objects.ts';
+/** Signed requests to an authority (RFC 8555, section 6). */
+import { createPrivateKey, createPublicKey, type KeyObject } from 'node:crypto';
+import { once } from 'node:events';
+import type { IncomingMessage } from 'node:http';
+import { Agent, request } from 'node:https';
+import { FlattenedSign, type FlattenedJWS, type JWK } from 'jose';
+import { z } from 'zod';
 import { AcmeError, type AcmeLogin } from '../../ports/acme.ts';
-
-// They repeat requests in timers of their own, and replace the error of a failed connection by a TypeError.
-axios.interceptors.request.clear();
-axios.interceptors.response.clear();
+import { demandSuccess, parsed, typeOf, type Response } from './responses.ts';
 
 const TIMEOUT_MS = 15_000;
 const MAX_RESPONSE_BYTES = 1_048_576;
 /** Authorities forget a nonce after a while. */
 const NONCE_MS = 30_000;
 const MAX_NONCES = 8;
+const NONCE_RETRIES = 5;
+const DIRECTORY_MS = 86_400_000;
 
-export class Transport extends HttpClient {
+/** RFC 8555, section 7.1.1, and RFC 9773, section 3. */
+const DIRECTORY = z.object({
+  newNonce: z.string(),
+  newAccount: z.string(),
+  newOrder: z.string(),
+  renewalInfo: z.string().optional().catch(undefined),
+  meta: z
+    .object({
+      termsOfService: z.url().max(2_048).catch(''),
+      externalAccountRequired: z.boolean().catch(false),
+    })
+    .catch({ termsOfService: '', externalAccountRequired: false }),
+});
+
+export interface Directory {
+  readonly newNonce: string;
+  readonly newAccount: string;
+  readonly newOrder: string;
+  readonly renewalInfo?: string | undefined;
+  readonly meta: { readonly termsOfService: string; readonly externalAccountRequired: boolean };
+}
+
+/** The members of a P-256 key, in the order that its thumbprint needs (RFC 7638, section 3.2). */
+export function publicJwkOf(key: string): JWK {
+  const { x = '', y = '' } = createPublicKey(key).export({ format: 'jwk' });
+  return { crv: 'P-256', kty: 'EC', x, y };
+}
+
+/** @param payload null is the empty payload of a POST-as-GET request */
+const signerOf = (payload: object | null): FlattenedSign =>
+  new FlattenedSign(Buffer.from(payload === null ? '' : JSON.stringify(payload)));
+
+export class Transport {
+  readonly #directoryUrl: string;
+  readonly #key: KeyObject;
+  readonly #jwk: JWK;
   readonly #agent: Agent;
+  #directory: { readonly directory: Directory; readonly atMs: number } | undefined;
   #nonces: { readonly nonce: string; readonly atMs: number }[] = [];
 
-  constructor({ directory, key, ca, binding }: AcmeLogin) {
-    super(directory, key, binding && { kid: binding.keyId, hmacKey: binding.hmacKey });
+  constructor({ directory, key, ca }: AcmeLogin) {
+    this.#directoryUrl = directory;
+    this.#key = createPrivateKey(key);
+    this.#jwk = publicJwkOf(key);
     this.#agent = new Agent({ keepAlive: true, timeout: TIMEOUT_MS, ...(ca !== '' && { ca }) });
   }
 
-  /** The caller judges the response to a POST, after the library has repeated it for a rejected nonce. */
-  override async request(url: string, method: string, options: object = {}): Promise<Response> {
-    if (!url.startsWith('https://') || !URL.canParse(url))
-      throw new AcmeError({ kind: 'outage', reason: 'the authority sent a URL that is not https' });
-    const own = {
-      httpsAgent: this.#agent,
-      proxy: false,
-      maxRedirects: 0,
-      maxContentLength: MAX_RESPONSE_BYTES,
-      signal: AbortSignal.timeout(TIMEOUT_MS),
-      headers: { 'User-Agent': 'baton acme-client' },
-    };
-    const response = await super.request(url, method, { ...options, ...own }).catch((error: unknown) => {
-      const { code, message } = error as NodeJS.ErrnoException;
-      const cause = code === 'ERR_CANCELED' ? `no response in ${TIMEOUT_MS / 1_000} s` : message || code;
-      throw new AcmeError({
-        kind: 'outage',
-        reason: `cannot reach the authority at ${new URL(url).host}: ${cause}`,
-      });
-    });
-    if (method !== 'post') return demandSuccess(response);
-    const nonce = response.headers['replay-nonce'];
-    if (nonce !== undefined && response.status < 400)
-      this.#nonces = [...this.#nonces, { nonce, atMs: performance.now() }].slice(-MAX_NONCES);
-    return response;
+  async directory(): Promise<Directory> {
+    const atMs = performance.now();
+    if (this.#directory === undefined || atMs - this.#directory.atMs > DIRECTORY_MS)
+      this.#directory = { directory: parsed(DIRECTORY, (await this.get(this.#directoryUrl)).data), atMs };
+    return this.#directory.directory;
+  }
+
+  async get(url: string): Promise<Response> {
+    return demandSuccess(await this.#send(url, 'GET'));
+  }
+
+  /**
+   * Repeats the request after a rejected nonce. The caller judges any other response.
+   * @param account its URL; empty: the request has the public key instead
+   */
+  async post(url: string, payload: object | null, account: string): Promise<Response> {
+    const signer = account === '' ? { jwk: this.#jwk } : { kid: account };
+    for (let retries = 0; ; retries++) {
+      const header = { alg: 'ES256', url, nonce: await this.#takeNonce(), ...signer };
+      const signed = await signerOf(payload).setProtectedHeader(header).sign(this.#key);
+      const response = await this.#send(url, 'POST', JSON.stringify(signed));
+      const nonce = response.headers['replay-nonce'];
+      if (typeof nonce === 'string')
+        this.#nonces = [...this.#nonces, { nonce, atMs: performance.now() }].slice(-MAX_NONCES);
+      if (typeOf(response.data) !== 'badNonce' || retries === NONCE_RETRIES) return response;
+    }
+  }
+
+  /** The field `externalAccountBinding` of a request to `url` (RFC 8555, section 7.3.4). */
+  bind({ keyId, hmacKey }: NonNullable<AcmeLogin['binding']>, url: string): Promise<FlattenedJWS> {
+    return signerOf(this.#jwk)
+      .setProtectedHeader({ alg: 'HS256', kid: keyId, url })
+      .sign(Buffer.from(hmacKey, 'base64url'));
   }
 
   /** Uses the nonces of earlier responses, which halves the requests (RFC 8555, section 7.2). */
-  override getNonce(): Promise<string> {
+  async #takeNonce(): Promise<string> {
     const last = this.#nonces.pop();
-    return last !== undefined && performance.now() - last.atMs < NONCE_MS
-      ? Promise.resolve(last.nonce)
-      : super.getNonce();
+    if (last !== undefined && performance.now() - last.atMs < NONCE_MS) return last.nonce;
+    const response = demandSuccess(await this.#send((await this.directory()).newNonce, 'HEAD'));
+    return parsed(z.string(), response.headers['replay-nonce']);
+  }
+
+  async #send(url: string, method: string, body?: string): Promise<Response> {
+    if (!url.startsWith('https://') || !URL.canParse(url))
+      throw new AcmeError({ kind: 'outage', reason: 'the authority sent a URL that is not https' });
+    const headers = {
+      'user-agent': 'baton',
+      ...(body !== undefined && { 'content-type': 'application/jose+json' }),
+    };
+    const signal = AbortSignal.timeout(TIMEOUT_MS);
+    try {
+      const sent = request(url, { method, headers, signal, agent: this.#agent });
+      // An error after the headers also ends the body.
+      sent.on('error', () => undefined).end(body);
+      const [response] = (await once(sent, 'response')) as [IncomingMessage];
+      return { status: response.statusCode ?? 0, headers: response.headers, data: await dataOf(response) };
+    } catch (error) {
+      const { code, message } = error as NodeJS.ErrnoException;
+      const cause = signal.aborted ? `no response in ${TIMEOUT_MS / 1_000} s` : message || code;
+      const reason = `cannot reach the authority at ${new URL(url).host}: ${cause}`;
+      throw new AcmeError({ kind: 'outage', reason });
+    }
   }
 }
 
-/** Seconds or a date (RFC 9110, section 10.2.3). */
-export function retryAfterOf({ headers }: Response): number | undefined {
-  const text = headers['retry-after'] ?? '';
-  const ms = /^\d+$/.test(text) ? Number(text) * 1_000 : Date.parse(text) - Date.now();
-  return Number.isNaN(ms) ? undefined : Math.max(0, ms);
-}
-
-/** The last part of the type of a problem document, such as `badNonce`. */
-export const typeOf = (problem: unknown): string =>
-  isMap(problem) && typeof problem['type'] === 'string' ? (problem['type'].split(':').at(-1) ?? '') : '';
-
-/** One line without control characters: it goes to terminals and logs. */
-export function detailOf(problem: unknown): string {
-  const detail = isMap(problem) && typeof problem['detail'] === 'string' ? problem['detail'] : '';
-  return [typeOf(problem), detail]
-    .filter(Boolean)
-    .join(': ')
-    .replaceAll(/[\p{Cc}\s]+/gu, ' ');
-}
-
-function kindOf({ status, data }: Response): AcmeFailure['kind'] {
-  const type = typeOf(data);
-  if (status === 429 || type === 'rateLimited') return 'rate-limit';
-  if (type === 'accountDoesNotExist') return 'no-account';
-  if (status === 404) return 'lost';
-  // Without a problem document, the response is from a proxy or another server.
-  return status >= 500 || ['', 'badNonce', 'userActionRequired'].includes(type) ? 'outage' : 'rejected';
-}
-
-/** @throws AcmeError */
-export function demandSuccess(response: Response): Response {
-  if (response.status < 300) return response;
-  const reason = `the authority responded with ${response.status} ${detailOf(response.data)}`.trim();
-  throw new AcmeError({ kind: kindOf(response), reason, retryAfterMs: retryAfterOf(response) });
+async function dataOf(response: IncomingMessage): Promise<unknown> {
+  let text = '';
+  for await (const chunk of response.setEncoding('utf8')) {
+    text += chunk as string;
+    if (text.length > MAX_RESPONSE_BYTES) throw new Error('its response is over 1 MiB');
+  }
+  try {
+    return JSON.parse(text) as unknown;
+  } catch {
+    return text;
+  }
 }

@@ -3,9 +3,17 @@ import { domainToASCII } from 'node:url';
 import { z } from 'zod';
 import type { CertificateRow } from '../../core/https/states.ts';
 import { firstNameIn, readBundle } from '../../tls/bundle.ts';
+import { chainWarnings } from '../../tls/chain-warnings.ts';
 import * as api from '../../wire/gen/baton/api/v1/api.ts';
 import { enableRequestOf } from '../resources/https-settings.ts';
-import { accountView, certificateRowView, listenerProblem, visibleRows } from '../resources/https-views.ts';
+import {
+  accountView,
+  certificateRowView,
+  listenerProblem,
+  servedView,
+  visibleRows,
+  withChainWarnings,
+} from '../resources/https-views.ts';
 import { invalidField } from '../resources/invalid.ts';
 import { bytesOf, pageOf } from '../resources/pages.ts';
 import { keysOfReplicas } from '../resources/replica-keys.ts';
@@ -60,7 +68,7 @@ export const enableHttps: Call<'enableHttps'> = {
       summary:
         'Registers an ACME account, agrees to the authority’s terms, and orders certificates from then on',
       body: withoutQuotes(
-        jsonBody('required', 'send {"email": "ops@example.com"}', () => ({
+        jsonBody('required', 'send {} for Let’s Encrypt', () => ({
           email: optionalText('the authority’s contact for this cluster'),
           directory: optionalText('the URL of an ACME directory; empty: Let’s Encrypt'),
           ca: optionalText('the root that verifies the directory, as PEM'),
@@ -112,14 +120,15 @@ export const listCertificates: Call<'listCertificates'> = {
     },
   ],
   async handle(request, { backend, by }) {
-    const { account } = (await backend.read()).tables.https;
+    const table = (await backend.read()).tables.https;
     const keyOf = ({ name, id }: api.Certificate): string => `${name} ${id}`;
     const isAsked = (row: CertificateRow): boolean =>
       request.function === '' || row.functions.includes(request.function);
     const rows = visibleRows(backend.https.rows(), by).filter(isAsked).map(certificateRowView);
     rows.sort((a, b) => (keyOf(a) < keyOf(b) ? -1 : 1));
     const page = pageOf(rows, request, keyOf, (row) => bytesOf(api.Certificate, row));
-    return { ...page, account: account && accountView(account) };
+    const account = table.account && accountView(table.account);
+    return { ...page, rows: withChainWarnings(page.rows, table), account };
   },
 };
 
@@ -152,7 +161,31 @@ export const setCertificate: Call<'setCertificate'> = {
     const { key, ...chain } = readBundle(request.cert, request.key, 'valid');
     const changed = await https.set(chain, key, changeOf(request, context));
     const { fingerprint: id, names, issuer, notAfterMs: expiresMs } = chain;
-    return { id, names, issuer, expiresMs, ...changedView(changed), warnings: warningsOf(context) };
+    const warnings = [...chainWarnings(chain.chain), ...warningsOf(context)];
+    const served = servedView(https.served(names));
+    return { id, names, issuer, expiresMs, ...changedView(changed), warnings, served };
+  },
+};
+
+/** Empty: it is no host name. */
+const hostOf = (name: string): string => domainToASCII(name).replace(/\.$/, '');
+
+export const renewCertificate: Call<'renewCertificate'> = {
+  role: 'deploy',
+  action: 'renew certificates',
+  mutates: true,
+  http: [
+    {
+      route: 'POST /v1/certificates/{name}/renew',
+      summary: 'Orders a new certificate for this host; the present one is served until it arrives',
+    },
+  ],
+  async handle(request, context) {
+    const { https } = context.backend;
+    const host = hostOf(request.name);
+    if (host === '') throw invalidField('name', 'not a host name', 'run baton cert list for the names');
+    await https.renew(host, changeOf(request, context));
+    return { served: servedView(https.served([host])) };
   },
 };
 
@@ -168,8 +201,7 @@ export const deleteCertificate: Call<'deleteCertificate'> = {
     },
   ],
   async handle(request, context) {
-    const name = domainToASCII(request.name).replace(/\.$/, '');
-    const given = /^[0-9a-f]+$/.test(request.name) ? request.name : name;
+    const given = /^[0-9a-f]+$/.test(request.name) ? request.name : hostOf(request.name);
     if (given === '')
       throw invalidField('name', 'not a host name or an id', 'run baton cert list for the names');
     const changed = await context.backend.https.delete(given, changeOf(request, context));
@@ -179,6 +211,7 @@ export const deleteCertificate: Call<'deleteCertificate'> = {
       issuer = '',
       notAfterMs: expiresMs = 0,
     } = changed.removed[0] ?? {};
-    return { id, names, issuer, expiresMs, ...changedView(changed), warnings: [] };
+    const served = servedView(context.backend.https.served(changed.removed[0]?.names ?? []));
+    return { id, names, issuer, expiresMs, ...changedView(changed), warnings: [], served };
   },
 };

@@ -1,6 +1,7 @@
 /** Parses the setting `hsts`, and the options of `baton https enable` (docs/operate/https.md). */
 import { isIP } from 'node:net';
 import { z } from 'zod';
+import { isPublicAuthority } from '../../core/https/public-authorities.ts';
 import type { Hsts } from '../../core/model/https.ts';
 import { hostAndPort, joinHostPort, withoutBrackets } from '../../lib/host-port.ts';
 import { limits } from '../../lib/limits.ts';
@@ -78,7 +79,13 @@ export function enableRequestOf(
       `pass the URL of an ACME directory, such as ${LETS_ENCRYPT}`,
     );
   if (email !== '' && !/^[^\p{Cc}\s@,?]{1,64}@[^\p{Cc}\s@,?]{1,253}$/u.test(email))
-    throw invalidField('email', 'not an email address', 'pass one address, such as ops@example.com');
+    throw invalidField('email', 'not an email address', 'pass one address, or omit it');
+  if (isPublicAuthority(url.href) && /@example\.(?:com|net|org)$/i.test(email))
+    throw invalidField(
+      'email',
+      'public authorities refuse the domains of examples',
+      'pass your own address, or omit it',
+    );
   const ca = certificatesIn(request.ca).join('');
   if ((request.ca !== '' && ca === '') || ca.length > limits.chainBytes)
     throw invalidField(

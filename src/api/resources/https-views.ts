@@ -3,13 +3,14 @@ import type { CertificateRow, CertificateState } from '../../core/https/states.t
 import type { DataPlaneRow } from '../../core/leader/types.ts';
 import type { ReadonlyTables } from '../../core/metadata/tables.ts';
 import { splitRoute, type HostRoute } from '../../core/model/host-route.ts';
-import type { AcmeAccount, PublicPorts } from '../../core/model/https.ts';
+import type { AcmeAccount, Certificate, PublicPorts } from '../../core/model/https.ts';
 import { reaches, type ApiToken } from '../../core/model/token.ts';
+import { LACKS_ISSUER, lacksIssuer } from '../../tls/chain-warnings.ts';
 import type * as api from '../../wire/gen/baton/api/v1/api.ts';
 import { routeUrl } from './function-views.ts';
 
-/** Of the functions in a row; a wildcard may serve thousands. */
-const MAX_FUNCTIONS = 20;
+/** Of the functions and hosts in a row, and of the rows in the reply to a change. A wildcard may serve thousands. */
+const MAX_LISTED = 20;
 
 type Table = ReadonlyTables['https'];
 
@@ -17,13 +18,18 @@ type Table = ReadonlyTables['https'];
 export function visibleRows(rows: readonly CertificateRow[], by: Pick<ApiToken, 'prefix'>): CertificateRow[] {
   return rows.flatMap((row) => {
     const functions = row.functions.filter((name) => reaches(by, name));
-    return functions.length > 0 || reaches(by, row.certificate?.prefix ?? '') ? [{ ...row, functions }] : [];
+    // The other hosts of a shared certificate may be another prefix's.
+    const hosts = functions.length === row.functions.length ? row.hosts : [];
+    return functions.length > 0 || reaches(by, row.certificate?.prefix ?? '')
+      ? [{ ...row, hosts, functions }]
+      : [];
   });
 }
 
 export function certificateRowView({
   names,
   certificate,
+  hosts,
   functions,
   state,
   reason,
@@ -39,8 +45,28 @@ export function certificateRowView({
     issuer: certificate?.issuer ?? '',
     expiresMs: certificate?.notAfterMs,
     nextAttemptMs: nextMs,
-    functions: functions.slice(0, MAX_FUNCTIONS),
+    functions: functions.slice(0, MAX_LISTED),
+    hosts: hosts.slice(0, MAX_LISTED),
   };
+}
+
+export const servedView = (rows: readonly CertificateRow[]): api.Certificate[] =>
+  rows.slice(0, MAX_LISTED).map(certificateRowView);
+
+/** Each chain is parsed once. Parsing all at once could block the leader for seconds, so later lists take the rest. */
+const lackingIssuer = new WeakMap<Certificate, boolean>();
+const CHAINS_AT_ONCE = 200;
+
+/** Adds the reason for which callers may reject a valid upload. */
+export function withChainWarnings(rows: readonly api.Certificate[], table: Table): api.Certificate[] {
+  let left = CHAINS_AT_ONCE;
+  return rows.map((row) => {
+    const certificate = table.certificates.get(row.id);
+    if (certificate?.isUploaded !== true || row.reason !== '') return row;
+    if (!lackingIssuer.has(certificate) && left-- > 0)
+      lackingIssuer.set(certificate, lacksIssuer(certificate.chain));
+    return lackingIssuer.get(certificate) === true ? { ...row, reason: LACKS_ISSUER } : row;
+  });
 }
 
 export function accountView({ directory, email, terms, isEnabled }: AcmeAccount): api.HttpsAccount {

@@ -31,12 +31,16 @@ export interface HttpsBackend {
   set(chain: Chain, key: string, change: HttpsChange): Promise<CertificatesChanged>;
   /** @param name one of its names, or its fingerprint */
   delete(name: string, change: HttpsChange): Promise<CertificatesChanged>;
+  /** Makes the host's next order due. Its present certificate is served until that succeeds. */
+  renew(host: string, change: HttpsChange): Promise<void>;
   /** Rows that the cluster has already are left as they are. @param read parses a certificate and its key, or throws */
   restore(entry: EditHttps, read: (chain: string, key: string) => Chain, by: ApiToken): Promise<void>;
   /** As applied on this replica. */
   table(): ReadonlyTables['https'];
   /** Empty while the cluster neither has nor orders certificates. */
   rows(): readonly CertificateRow[];
+  /** The certificates that callers of these hosts and wildcards get. */
+  served(names: readonly string[]): readonly CertificateRow[];
   /** Waits briefly for the first check of the function's new hosts. */
   rowsOf(uid: FunctionUid): Promise<readonly CertificateRow[]>;
   /** Why some private keys cannot be sent to data planes. Empty: all can. */

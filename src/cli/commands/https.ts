@@ -1,4 +1,4 @@
-/** `baton https enable|disable` and `baton cert list|set|delete` (docs/operate/https.md). */
+/** `baton https enable|disable` and `baton cert list|set|renew|delete` (docs/operate/https.md). */
 import type { ReplyOf } from '../../api/client/client.ts';
 import { decodeText } from '../../config/text.ts';
 import { BatonError } from '../../lib/errors.ts';
@@ -25,18 +25,21 @@ interface EnableFlags {
 
 const HTTPS_HELP = `
 Examples:
-  baton https enable --email ops@example.com
-  baton https enable --email ops@example.com --directory https://ca.internal/directory --ca root.crt
+  baton https enable
+  baton https enable --directory https://ca.internal/directory --ca root.crt
 `;
 const CERT_HELP = `
 Examples:
   baton cert list
   baton cert set --cert fullchain.pem --key privkey.pem
+  baton cert renew shop.example.com
   baton cert delete '*.example.com'
 `;
 /** Far above any chain with its key, and below the limit of an API message. */
 const MAX_FILE_BYTES = 1_048_576;
 const SHOWN_NAMES = 3;
+/** The API's bound on the rows in the reply to a change. */
+const SHOWN_ROWS = 20;
 
 const stateText = ({ state }: Certificate): string => state.replaceAll('-', ' ').replace('dns', 'DNS');
 const dateText = (ms: number): string => `${new Date(ms).toISOString().slice(0, 16).replace('T', ' ')} UTC`;
@@ -74,6 +77,28 @@ export function certificateLines(rows: readonly Certificate[]): string[] {
   });
 }
 
+function servedText(row: Certificate): string {
+  const { id, source, issuer, expiresMs, state, reason } = row;
+  if (expiresMs === undefined) return `no certificate: ${reason || 'it is being ordered'}`;
+  const certificate = `the ${source === 'acme' ? 'ordered' : source} certificate ${id} from ${issuer || 'an unnamed issuer'}`;
+  const until = `${state === 'expired' ? 'which expired on' : 'valid until'} ${dateText(expiresMs)}`;
+  return `${certificate}, ${until}${reason && `; ${reason}`}`;
+}
+
+/** The output of a change: its own lines, and then the certificate that the callers of each host get. */
+function changeText(lines: readonly string[], served: readonly Certificate[]): string {
+  const ofCallers = served
+    .filter(({ hosts }) => hosts.length > 0)
+    .map((row) => `callers of ${namesText(row.hosts)} get ${servedText(row)}`);
+  const more = served.length < SHOWN_ROWS ? [] : ['baton cert list shows all certificates'];
+  return [...lines, ...ofCallers, ...more].map((line) => `${printable(line)}\n`).join('');
+}
+
+async function firstRows(context: Context): Promise<readonly Certificate[]> {
+  const request = { function: '', pageSize: SHOWN_ROWS };
+  return (await context.withClient((client) => client.page('listCertificates', request))).rows;
+}
+
 export function addHttpsCommands(program: UserCommand): void {
   const https = program
     .command('https')
@@ -98,7 +123,10 @@ export function addHttpsCommands(program: UserCommand): void {
     .description('stop orders and renewals; certificates are served until they expire')
     .runs(async (context) => {
       await context.withClient((client) => client.mutate('disableHttps', {}));
-      context.value({ enabled: false }, () => 'certificates are no longer ordered or renewed\n');
+      const served = await firstRows(context);
+      context.value({ enabled: false }, () =>
+        changeText(['certificates are no longer ordered or renewed'], served),
+      );
     });
   addCertCommands(program);
 }
@@ -106,7 +134,7 @@ export function addHttpsCommands(program: UserCommand): void {
 function addCertCommands(program: UserCommand): void {
   const cert = program
     .command('cert')
-    .description('list, upload and delete the certificates that callers see')
+    .description('list, upload, renew and delete the certificates that callers see')
     .addHelpText('afterAll', CERT_HELP);
   cert
     .command('list')
@@ -129,12 +157,23 @@ function addCertCommands(program: UserCommand): void {
     .option('--key <file>', 'PEM file with the private key (default: the file of --cert)')
     .runs(set);
   cert
+    .command('renew')
+    .description('order a new certificate now; the present one is served until it arrives')
+    .argument('<host>', 'host of a route, a tag or a preview')
+    .runs(async (context, name: string) => {
+      const reply = await context.withClient((client) => client.mutate('renewCertificate', { name }));
+      const line = `new certificate for ${name} requested; baton cert list shows the progress`;
+      context.value(reply, () => changeText([line], reply.served));
+    });
+  cert
     .command('delete')
-    .description('delete a certificate; an ordered one is ordered again if a route needs it')
+    .description('stop serving a certificate; an ordered one is ordered again if a route needs it')
     .argument('<name>', 'one of its names, or its id')
     .runs(async (context, name: string) => {
       const reply = await context.withClient((client) => client.mutate('deleteCertificate', { name }));
-      context.value(reply, () => `certificate of ${namesText(reply.names)} deleted\n`);
+      context.value(reply, () =>
+        changeText([`certificate of ${namesText(reply.names)} deleted`], reply.served),
+      );
       demandConfirmed(reply.laggards);
     });
 }
@@ -161,7 +200,8 @@ async function enable(context: Context, flags: EnableFlags): Promise<void> {
       ? `this agrees to the authority’s terms: ${account.terms}`
       : 'the authority names no terms',
   ];
-  context.value({ ...account, warnings }, () => lines.map((line) => `${printable(line)}\n`).join(''));
+  const served = await firstRows(context);
+  context.value({ ...account, warnings }, () => changeText(lines, served));
   for (const warning of warnings) context.progress(`warning: ${warning}`);
 }
 
@@ -170,12 +210,13 @@ async function set(context: Context, flags: { cert: string; key?: string }): Pro
   const key = flags.key === undefined ? '' : await readPem('--key', flags.key);
   const reply = await context.withClient((client) => client.mutate('setCertificate', { cert, key }));
   const replaced = reply.removed.length === 0 ? '' : `; it replaces ${reply.removed.join(', ')}`;
-  context.value(
-    reply,
-    () =>
-      `certificate of ${namesText(reply.names)} stored, valid until ${dateText(reply.expiresMs)}${replaced}\n`,
-  );
-  for (const warning of reply.warnings) context.progress(`warning: ${warning}`);
+  const line = `certificate of ${namesText(reply.names)} stored as ${reply.id}, valid until ${dateText(reply.expiresMs)}${replaced}`;
+  context.value(reply, () => changeText([line], reply.served));
+  if (reply.served.length > 0 && reply.served.every(({ id }) => id !== reply.id))
+    context.progress(
+      'warning: no caller gets it yet, because another upload expires later; remove that with baton cert delete ID',
+    );
+  for (const warning of reply.warnings) context.progress(printable(`warning: ${warning}`));
   demandConfirmed(reply.laggards);
 }
 

@@ -14,7 +14,7 @@ import type { Feature } from '../../core/model/capabilities.ts';
 import type { AcmeAccount, Certificate, Chain, HttpsEdit } from '../../core/model/https.ts';
 import type { EditHttps } from '../../core/model/metadata.ts';
 import type { ApiToken } from '../../core/model/token.ts';
-import { BatonError, explain } from '../../lib/errors.ts';
+import { BatonError } from '../../lib/errors.ts';
 import type { FunctionUid } from '../../lib/ids.ts';
 import type { ControlPlanePorts } from '../config.ts';
 import { demandOfDataPlanes } from '../functions/setting-checks.ts';
@@ -23,6 +23,7 @@ import type { Replica } from '../replica.ts';
 import { CertificateFeed } from './feed.ts';
 import { PrivateKeys } from './keys.ts';
 import { CertificateOrders } from './orders.ts';
+import { register } from './registration.ts';
 
 const HTTPS: Feature = {
   name: 'certificates',
@@ -67,11 +68,8 @@ export class Https implements HttpsBackend {
     const { account: before, orders, budgets } = this.#state.tables.https;
     const isSame = before?.directory === options.directory;
     const known = isSame ? this.#keys.loginOf(before) : undefined;
-    const [key, binding] = [known?.key ?? acme.newKey(), given ?? known?.binding];
-    const session = acme.open({ ...options, key, binding, url: '' });
-    const registered = await session
-      .register()
-      .catch((error: unknown) => Promise.reject(registrationError(error)));
+    const binding = given ?? known?.binding;
+    const { key, ...registered } = await register(acme, { ...options, binding, url: '' }, known?.key);
     const account: AcmeAccount = {
       ...options,
       ...registered,
@@ -88,7 +86,7 @@ export class Https implements HttpsBackend {
     const isPauseKept = isSame && this.#state.tables.https.pause?.isRateLimit === true;
     const edit = {
       account,
-      closed: failed.slice(0, RESET_ORDERS).map(({ host }) => host),
+      orders: failed.slice(0, RESET_ORDERS).map(({ host, isRequested }) => ({ host, isRequested })),
       ...(!isPauseKept && { pause: null }),
       ...(!isSame && {
         budgets: Object.fromEntries([...budgets.keys()].slice(0, RESET_ORDERS).map((name) => [name, 0])),
@@ -159,6 +157,14 @@ export class Https implements HttpsBackend {
     return { removed: found, laggards };
   }
 
+  async renew(host: string, change: HttpsChange): Promise<void> {
+    await this.#replica.driver().readIndex();
+    if (this.#state.hasDecided(change.requestId)) return;
+    this.#demandOpen([host], change.by);
+    await this.#commit(this.#orders.renewalOf(host), change, host);
+    this.#event(host, 'renewal requested', change.by);
+  }
+
   async restore(
     { requestId, edit }: EditHttps,
     read: (chain: string, key: string) => Chain,
@@ -189,6 +195,10 @@ export class Https implements HttpsBackend {
 
   rows(): readonly CertificateRow[] {
     return this.#orders.rows();
+  }
+
+  served(names: readonly string[]): readonly CertificateRow[] {
+    return this.#orders.served(names);
   }
 
   async rowsOf(uid: FunctionUid): Promise<readonly CertificateRow[]> {
@@ -241,14 +251,3 @@ export class Https implements HttpsBackend {
 }
 
 const fingerprintsOf = (all: readonly Certificate[]): string[] => all.map(({ fingerprint }) => fingerprint);
-
-/** Not `unavailable`: the client would repeat the call at once. */
-function registrationError(error: unknown): BatonError {
-  const reason = explain(error);
-  const hint = /binding|externalAccount/i.test(reason)
-    ? 'pass the authority’s credentials with --eab-key-id and --eab-hmac-key'
-    : /certificate|issuer/i.test(reason)
-      ? 'for a private authority, pass its root with --ca FILE'
-      : 'check --directory and --email, and that the replicas can reach the authority';
-  return new BatonError('invalid-argument', `cannot register the account: ${reason}`, { hint });
-}

@@ -1,11 +1,13 @@
 /** The leader's loop for certificates: it plans with core/https/steps.ts after each change, and starts the steps that are due. */
-import { certificateRows, type CertificateRow } from '../../core/https/states.ts';
-import { Steps, type Action, type Facts, type HostCheck } from '../../core/https/steps.ts';
+import { afterCheck, type HostCheck } from '../../core/https/checks.ts';
+import { earlyRenewal } from '../../core/https/early-renewal.ts';
+import { certificateRows, servedRows, type CertificateRow } from '../../core/https/states.ts';
+import { Steps, type Action, type Facts } from '../../core/https/steps.ts';
 import { WantedHosts } from '../../core/https/wanted-hosts.ts';
 import type { Applied } from '../../core/metadata/metadata-state.ts';
 import type { ReadonlyTables } from '../../core/metadata/tables.ts';
 import type { FunctionRecord } from '../../core/model/function.ts';
-import type { AcmeAccount } from '../../core/model/https.ts';
+import type { AcmeAccount, HttpsEdit } from '../../core/model/https.ts';
 import { explain } from '../../lib/errors.ts';
 import { hostAndPort } from '../../lib/host-port.ts';
 import type { FunctionUid } from '../../lib/ids.ts';
@@ -72,6 +74,16 @@ export class CertificateOrders implements LeaderService {
     if (!this.#table.isInUse) return [];
     const facts = this.#facts();
     return certificateRows(facts, uid === undefined ? undefined : facts.wanted.of(uid));
+  }
+
+  /** The certificates that callers of these hosts and wildcards get. */
+  served(names: readonly string[]): CertificateRow[] {
+    return servedRows(this.#facts(), names);
+  }
+
+  /** @throws BatonError if the host is not ordered */
+  renewalOf(host: string): HttpsEdit {
+    return earlyRenewal(this.#facts(), host);
   }
 
   /** Whether a host of the function still awaits its first check. */
@@ -190,14 +202,9 @@ export class CertificateOrders implements LeaderService {
   }
 
   async #check(host: string, acme: Acme, { resolver, thumbprint }: AcmeAccount): Promise<void> {
-    const problem = await acme.check(host, { resolver, thumbprint, listeners: this.#listeners() });
-    const checkedMs = Math.floor(this.#term.ports.clock.wall());
-    const before = this.#checks.get(host);
-    this.#checks.set(host, {
-      problem,
-      checkedMs,
-      sinceMs: before?.problem === problem ? before.sinceMs : checkedMs,
-    });
+    const result = await acme.check(host, { resolver, thumbprint, listeners: this.#listeners() });
+    const wallMs = Math.floor(this.#term.ports.clock.wall());
+    this.#checks.set(host, afterCheck(this.#checks.get(host), result, wallMs));
   }
 
   #listeners(): CheckOptions['listeners'] {

@@ -1,6 +1,11 @@
 /** Carries out one step of core/https/steps.ts at the authority, and stores its result. */
 import { charged } from '../../core/https/budgets.ts';
-import { afterAdviceFailure, afterFailure, type AcmeFailure } from '../../core/https/failures.ts';
+import {
+  afterAdviceFailure,
+  afterFailure,
+  pollIntervalMs,
+  type AcmeFailure,
+} from '../../core/https/failures.ts';
 import { adviceOf } from '../../core/https/renewal.ts';
 import type { Action } from '../../core/https/steps.ts';
 import type { ReadonlyTables } from '../../core/metadata/tables.ts';
@@ -101,7 +106,8 @@ export class AuthorityRequests {
     if (failure.kind === 'outage') this.#opened = undefined;
     if (kind === 'ask-advice') return this.#commit(afterAdviceFailure(failed, failure, this.#wallMs));
     // A refused registration concerns all hosts.
-    const scoped = this.account.url === '' && failure.kind !== 'rate-limit' ? 'outage' : failure.kind;
+    const isOwnKind = this.account.url !== '' || ['rate-limit', 'deactivated'].includes(failure.kind);
+    const scoped = isOwnKind ? failure.kind : 'outage';
     await this.#commit(afterFailure(failed, { ...failure, kind: scoped }, this.#wallMs));
     this.#term.event('certificate-failed', host, failure.reason);
   }
@@ -133,12 +139,13 @@ export class AuthorityRequests {
     for (let pollMs = FIRST_POLL_MS; ; pollMs = Math.min(LAST_POLL_MS, 1.5 * pollMs)) {
       const result = await this.#session.advance(placed.url, host, key);
       if ('chain' in result) return this.#store(host, result, placed.key);
-      const waitMs = Math.max(pollMs, result.retryAfterMs ?? 0);
+      const retryAfterMs = pollIntervalMs(result.retryAfterMs);
+      const waitMs = Math.max(pollMs, retryAfterMs);
       if (clock.now() + waitMs > endMs)
         throw new AcmeError({
           kind: 'slow',
           reason: 'the authority has not completed the order yet',
-          ...result,
+          retryAfterMs,
         });
       await sleep(clock, waitMs, this.#signal);
       // A back-off began meanwhile. The order continues after it.

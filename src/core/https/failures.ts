@@ -7,9 +7,9 @@ import { domainBudget, emptyUntil } from './budgets.ts';
 export interface AcmeFailure {
   /**
    * `outage`: the authority is unreachable or broken. `no-account`: it does not know the account. `rejected`: it refuses this host.
-   * `lost`: it does not know the order. `slow`: the order is still open.
+   * `lost`: it does not know the order. `slow`: the order is still open. `deactivated`: it refuses the account's key for good.
    */
-  readonly kind: 'outage' | 'no-account' | 'rate-limit' | 'rejected' | 'lost' | 'slow';
+  readonly kind: 'outage' | 'no-account' | 'deactivated' | 'rate-limit' | 'rejected' | 'lost' | 'slow';
   readonly reason: string;
   /** From the header `Retry-After`. */
   readonly retryAfterMs?: number | undefined;
@@ -26,6 +26,14 @@ const FIRST_RATE_LIMIT_MS = MINUTE_MS;
 const LAST_RATE_LIMIT_MS = 60 * MINUTE_MS;
 /** Above the longest period of a rate limit. */
 const MAX_RETRY_AFTER_MS = 8 * 1_440 * MINUTE_MS;
+/** The longest `Retry-After` that counts as the interval between two polls, and the interval that replaces a longer one. */
+const MAX_POLL_MS = MINUTE_MS;
+const USUAL_POLL_MS = 10_000;
+
+/** ZeroSSL sends a day for a validation that ends within minutes (https://github.com/acmesh-official/acme.sh/issues/6221). */
+export function pollIntervalMs(retryAfterMs = 0): number {
+  return retryAfterMs > MAX_POLL_MS ? USUAL_POLL_MS : retryAfterMs;
+}
 
 /** A wait that began in the future was set by a wrong clock. */
 export function isWaiting(backoff: Backoff | undefined, wallMs: number): backoff is Backoff {
@@ -67,6 +75,10 @@ export function afterFailure(failed: Failed, failure: AcmeFailure, wallMs: numbe
   switch (failure.kind) {
     case 'outage':
       return paused;
+    case 'deactivated': {
+      const reason = `${failure.reason}; run baton https enable again, which creates a new account`;
+      return afterFailure(failed, { kind: 'outage', reason }, wallMs);
+    }
     case 'no-account':
       return { ...paused, account: { ...account, url: '' }, orders: [{ ...order, placed: undefined }] };
     case 'slow':

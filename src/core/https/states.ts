@@ -1,5 +1,7 @@
 /** The rows of `baton cert list`: each certificate, and each host that has none. */
+import { wildcardOf } from '../model/host-route.ts';
 import type { Certificate } from '../model/https.ts';
+import { troubleOf } from './checks.ts';
 import { renewalMsOf, warningMsOf } from './renewal.ts';
 import { Steps, type Facts, type Wait } from './steps.ts';
 import type { WantedHost } from './wanted-hosts.ts';
@@ -24,6 +26,8 @@ export interface CertificateRow {
   readonly names: readonly string[];
   /** Undefined: the host has none. */
   readonly certificate: Certificate | undefined;
+  /** Whose callers get it. */
+  readonly hosts: readonly string[];
   /** Those that it serves. */
   readonly functions: readonly string[];
   readonly state: CertificateState;
@@ -42,6 +46,7 @@ const STATE_OF: Readonly<Record<Wait['cause'], CertificateState>> = {
   failure: 'failed',
 };
 const UPLOAD_HINT = 'replace it with baton cert set';
+const UNROUTED: Progress = { state: 'needs-upload', reason: 'no route has this host', nextMs: undefined };
 
 /** @param hosts undefined: all, and the certificates that serve none */
 export function certificateRows(facts: Facts, hosts?: readonly WantedHost[]): CertificateRow[] {
@@ -54,9 +59,10 @@ export function certificateRows(facts: Facts, hosts?: readonly WantedHost[]): Ce
   for (const one of hosts ?? wanted.all()) {
     const { host, functions } = one;
     const certificate = table.certificates.find(host, wallMs);
-    if (certificate === undefined)
-      rows.push({ names: [host], certificate, functions, ...progressOf(facts, steps, one) });
-    else if (users.has(certificate)) users.get(certificate)?.push(one);
+    if (certificate === undefined) {
+      const progress = functions.length === 0 ? UNROUTED : progressOf(facts, steps, one);
+      rows.push({ names: [host], certificate, hosts: [host], functions, ...progress });
+    } else if (users.has(certificate)) users.get(certificate)?.push(one);
     else users.set(certificate, [one]);
   }
   for (const [certificate, served] of users) {
@@ -64,29 +70,51 @@ export function certificateRows(facts: Facts, hosts?: readonly WantedHost[]): Ce
     rows.push({
       names: certificate.names,
       certificate,
+      hosts: served.map(({ host }) => host),
       functions,
-      ...stateOf(facts, steps, certificate, served[0]),
+      ...stateOf(
+        facts,
+        steps,
+        certificate,
+        served.find((one) => one.functions.length > 0),
+      ),
     });
   }
   return rows;
 }
 
+/** The rows for these hosts and wildcards, and for the routed hosts under the wildcards. Hosts without a certificate come first. */
+export function servedRows(facts: Facts, names: readonly string[]): CertificateRow[] {
+  const asked = new Set(names);
+  const named = names.map((host) => facts.wanted.get(host) ?? { host, functions: [], isTag: false });
+  const covered = [...facts.wanted.all()].filter(
+    ({ host }) => !asked.has(host) && asked.has(wildcardOf(host) ?? ''),
+  );
+  return certificateRows(facts, [...named, ...covered]);
+}
+
 /** The last failure stays visible while the next attempt runs. */
 function progressOf({ table, checks }: Facts, steps: Steps, wanted: WantedHost): Progress {
   const step = steps.of(wanted);
+  const check = checks.get(wanted.host);
+  const explained = (failure: string): string => [failure, troubleOf(check)].filter(Boolean).join('; ');
   if (step.kind === 'wait')
     return {
       state: STATE_OF[step.cause],
-      reason: step.reason,
+      reason: step.cause === 'failure' ? explained(step.reason) : step.reason,
       nextMs: step.untilMs === Infinity ? undefined : step.untilMs,
     };
   const nextMs = undefined;
   if (step.kind === 'ask-advice') return { state: 'valid', reason: '', nextMs };
-  const problem = checks.get(wanted.host)?.problem ?? '';
+  const problem = check?.problem ?? '';
   if (problem !== '') return { state: 'waiting-for-dns', reason: problem, nextMs };
   const backoff = table.orders.get(wanted.host)?.backoff ?? table.pause;
   if (backoff === undefined) return { state: 'ordering', reason: '', nextMs };
-  return { state: backoff.isRateLimit ? 'rate-limited' : 'failed', reason: backoff.reason, nextMs };
+  return {
+    state: backoff.isRateLimit ? 'rate-limited' : 'failed',
+    reason: explained(backoff.reason),
+    nextMs,
+  };
 }
 
 function stateOf(
@@ -102,7 +130,13 @@ function stateOf(
     const state = hasExpired ? 'expired' : isLate ? 'expiring' : 'valid';
     return { state, reason: isLate ? reason : '', nextMs: undefined };
   };
-  if (certificate.isUploaded) return unrenewed(UPLOAD_HINT);
+  if (certificate.isUploaded) {
+    const progress = unrenewed(UPLOAD_HINT);
+    const chosen = certificate.names.map((name) => table.certificates.find(name, wallMs));
+    if (progress.state !== 'valid' || chosen.includes(certificate)) return progress;
+    const reason = `certificate ${chosen[0]?.fingerprint} is served instead, because it expires later`;
+    return { state: 'unused', reason, nextMs: undefined };
+  }
   if (user === undefined) {
     const reason = certificate.names.some((host) => facts.wanted.get(host) !== undefined)
       ? 'an uploaded certificate is served until it expires or is deleted'
@@ -114,6 +148,8 @@ function stateOf(
   if (hasExpired)
     return { ...progress, state: 'expired', reason: progress.reason || 'a new one is being ordered' };
   if (progress.reason !== '') return { ...progress, state: 'renewal-failing' };
+  if (progress.state === 'ordering')
+    return { ...progress, state: 'valid', reason: 'its successor is being ordered' };
   return {
     state: 'valid',
     reason: '',

@@ -8,20 +8,13 @@
  */
 import { limits } from '../../lib/limits.ts';
 import type { HttpsTable } from '../metadata/https-table.ts';
-import type { AcmeAccount, Certificate, HttpsEdit } from '../model/https.ts';
+import type { AcmeAccount, Backoff, Certificate, HostOrder, HttpsEdit } from '../model/https.ts';
 import { availableMs, domainBudget, hostBudget, ORDERS, TAGS, type Budget } from './budgets.ts';
+import { recheckMsOf, troubleOf, type HostCheck } from './checks.ts';
 import { isWaiting } from './failures.ts';
+import { refusalOf } from './public-authorities.ts';
 import { renewalMsOf, successorMsOf } from './renewal.ts';
 import type { WantedHost, WantedHosts } from './wanted-hosts.ts';
-
-/** The last test of whether a host leads to this cluster. It is soft state: a new leader tests again. */
-export interface HostCheck {
-  /** Empty: it does. */
-  readonly problem: string;
-  readonly checkedMs: number;
-  /** The first of the failures in a row. */
-  readonly sinceMs: number;
-}
 
 export interface Facts {
   readonly table: Pick<
@@ -46,11 +39,13 @@ export interface Wait {
   readonly cause: 'not-due' | 'upload' | 'dns' | 'rate-limit' | 'failure';
   readonly reason: string;
   readonly untilMs: number;
+  /** Of a check before then. */
+  readonly wakeMs?: number;
 }
 
-const FIRST_RECHECK_MS = 2_000;
-const LAST_RECHECK_MS = 300_000;
 const CHECK_VALID_MS = 60_000;
+/** An address that comes and goes causes no more than one order in this time. */
+const RETRY_AFTER_REPAIR_MS = 60_000;
 const CHECKS_AT_ONCE = 16;
 const REQUESTS_AT_ONCE = 4;
 /** Rows that one command removes. */
@@ -62,6 +57,11 @@ const wait = (cause: Wait['cause'], reason: string, untilMs = Infinity): Wait =>
   reason,
   untilMs,
 });
+
+/** The authority has refused an order of this host, and the wait is not for a rate limit. */
+function isRejected(order: HostOrder | undefined): order is HostOrder & { readonly backoff: Backoff } {
+  return order?.rejections !== undefined && order.backoff?.isRateLimit === false;
+}
 
 /** Plans for one moment. */
 export class Steps {
@@ -88,13 +88,36 @@ export class Steps {
     // A certificate of another authority, such as a staging one, is replaced at once.
     const renewed = held?.directory === account.directory ? held : undefined;
     const isPlaced = order?.placed?.account === account.url;
-    if (renewed !== undefined && !isPlaced && wallMs < renewalMsOf(renewed, order?.advice, wallMs))
+    const isOpen = isPlaced || order?.isRequested === true;
+    if (renewed !== undefined && !isOpen && wallMs < renewalMsOf(renewed, order?.advice, wallMs))
       return this.#untilRenewal(host, renewed);
-    const waits = [order?.backoff, table.pause].filter((one) => isWaiting(one, wallMs));
+    const waits = [this.#backoffOf(order), table.pause].filter((one) => isWaiting(one, wallMs));
     const [longest] = waits.sort((a, b) => b.untilMs - a.untilMs);
-    if (longest !== undefined)
-      return wait(longest.isRateLimit ? 'rate-limit' : 'failure', longest.reason, longest.untilMs);
-    return isPlaced ? { kind: 'complete' } : this.#towardsOrder(wanted, account, renewed);
+    if (longest === undefined)
+      return isPlaced ? { kind: 'complete' } : this.#towardsOrder(wanted, account, renewed);
+    if (longest.isRateLimit) return wait('rate-limit', longest.reason, longest.untilMs);
+    const failure = wait('failure', longest.reason, longest.untilMs);
+    return longest === table.pause || !isRejected(order) || account.skipsCheck
+      ? failure
+      : this.#watching(host, failure);
+  }
+
+  /** The repair of an address ends the wait after a rejection. */
+  #backoffOf(order: HostOrder | undefined): Backoff | undefined {
+    if (!isRejected(order)) return order?.backoff;
+    const { host, backoff } = order;
+    if ((this.#facts.checks.get(host)?.repairedMs ?? 0) <= backoff.sinceMs) return backoff;
+    return { ...backoff, untilMs: Math.min(backoff.untilMs, backoff.sinceMs + RETRY_AFTER_REPAIR_MS) };
+  }
+
+  /** Let's Encrypt tries only one IPv4 address (Boulder, va/http.go), so one that is down may have caused the rejection. */
+  #watching(host: string, failure: Wait): Action | Wait {
+    const { checks, wallMs } = this.#facts;
+    const check = checks.get(host);
+    if (check === undefined) return { kind: 'check' };
+    if (troubleOf(check) === '') return failure;
+    if (recheckMsOf(check) <= wallMs) return { kind: 'check' };
+    return { ...failure, wakeMs: Math.min(failure.untilMs, recheckMsOf(check)) };
   }
 
   /** Until then, uploaded certificates make an order for the host unnecessary. */
@@ -109,15 +132,21 @@ export class Steps {
 
   #obstacleTo({ host, isTag }: WantedHost): string | undefined {
     if (host.startsWith('*.')) return 'a wildcard cannot be ordered';
+    const refusal = this.#refusalOf(host);
+    if (refusal !== undefined) return refusal;
     if (!isTag || (this.#admittedTags ??= this.#admitTags()).has(host)) return undefined;
     return `over ${limits.tagCertificates} tags and previews need a certificate for *${host.slice(host.indexOf('.'))}`;
+  }
+
+  #refusalOf(host: string): string | undefined {
+    return refusalOf(this.#facts.table.account?.directory ?? '', host);
   }
 
   /** Those that have a certificate keep their place. */
   #admitTags(): ReadonlySet<string> {
     const { wanted, table } = this.#facts;
     const hosts = [...wanted.all()].flatMap(({ host, isTag }) =>
-      isTag && !this.#hasUpload(host) ? [host] : [],
+      isTag && !this.#hasUpload(host) && this.#refusalOf(host) === undefined ? [host] : [],
     );
     const isNew = (host: string): number => Number(table.orderedFor(host) === undefined);
     return new Set(hosts.sort((a, b) => isNew(a) - isNew(b)).slice(0, limits.tagCertificates));
@@ -144,11 +173,7 @@ export class Steps {
     const check = account.skipsCheck ? { problem: '', checkedMs: wallMs, sinceMs: wallMs } : checks.get(host);
     if (check === undefined || check.checkedMs > wallMs) return { kind: 'check' };
     if (check.problem !== '') {
-      const pauseMs = Math.min(
-        LAST_RECHECK_MS,
-        Math.max(FIRST_RECHECK_MS, (check.checkedMs - check.sinceMs) / 8),
-      );
-      const untilMs = Math.ceil(check.checkedMs + pauseMs);
+      const untilMs = recheckMsOf(check);
       return untilMs <= wallMs ? { kind: 'check' } : wait('dns', check.problem, untilMs);
     }
     const budgets = this.#budgetsOf(wanted, renewed !== undefined);
@@ -162,11 +187,12 @@ export class Steps {
     return { kind: 'place', charges: account.ignoresRateLimits ? [] : budgets, replaces };
   }
 
-  /** Let's Encrypt exempts renewals from its limits on orders and domains. */
+  /** Let's Encrypt exempts renewals from its limits on orders and domains. Early ones count against that of the host. */
   #budgetsOf({ host, isTag }: WantedHost, isRenewal: boolean): Budget[] {
     const { table, registeredDomain } = this.#facts;
-    if (isRenewal) return [];
-    if (table.orders.get(host)?.isCharged === true) return [ORDERS];
+    const { isCharged = false, isRequested = false } = table.orders.get(host) ?? {};
+    if (isRenewal) return isRequested && !isCharged ? [hostBudget(host)] : [];
+    if (isCharged) return [ORDERS];
     return [ORDERS, domainBudget(registeredDomain(host)), hostBudget(host), ...(isTag ? [TAGS] : [])];
   }
 
@@ -179,7 +205,7 @@ export class Steps {
       const { host } = one;
       if (running.has(host)) continue;
       const action = this.of(one);
-      if (action.kind === 'wait') nextMs = Math.min(nextMs, action.untilMs);
+      if (action.kind === 'wait') nextMs = Math.min(nextMs, action.wakeMs ?? action.untilMs);
       else {
         const failedMs =
           table.orders.get(host)?.backoff?.sinceMs ?? this.#facts.checks.get(host)?.checkedMs ?? 0;

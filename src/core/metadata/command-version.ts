@@ -65,7 +65,7 @@ function usedBy(command: ProposedCommand): Used {
     case 'end-release':
       return ['tasks'];
     case 'edit-https':
-      return ['https'];
+      return command.edit.orders?.some(({ isRequested }) => isRequested) ? ['earlyRenewal'] : ['https'];
     case 'edit-hosts':
       return ['hosts'];
     default:

@@ -50,6 +50,7 @@ export const CAPABILITIES = {
   interpreters: { release: '0.5', replica: 9, worker: 9, dataPlane: 9 }, // a handler runs with a Node of its own
   packagingKey: { release: '0.5', replica: 9, worker: 9, dataPlane: 9 }, // a revision stores the kind and the build keys of its deployment
   tasks: { release: '0.5', replica: 9, worker: 9, dataPlane: 9 }, // sandboxes without a port: runs, release commands and processes
+  earlyRenewal: { release: '0.5', replica: 9, worker: 9, dataPlane: 9 }, // a certificate is renewed on request
 } as const;
 
 export type CapabilityName = keyof typeof CAPABILITIES;

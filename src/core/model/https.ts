@@ -89,6 +89,8 @@ export interface RenewalAdvice {
 export interface HostOrder {
   readonly host: string;
   readonly advice?: RenewalAdvice | undefined;
+  /** `baton cert renew` has made the renewal due. */
+  readonly isRequested?: boolean | undefined;
   /** The next certificate has been charged to the budgets for certificates. */
   readonly isCharged?: boolean | undefined;
   /** An order at the authority, which any leader continues. */

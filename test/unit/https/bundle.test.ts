@@ -1,10 +1,15 @@
 /** Certificates and keys as people have them. */
 import { createPrivateKey, generateKeyPairSync, X509Certificate } from 'node:crypto';
+import { rootCertificates } from 'node:tls';
 import { describe, expect, it } from 'vitest';
 import { enableRequestOf, hsts } from '../../../src/api/resources/https-settings.ts';
+import { withChainWarnings } from '../../../src/api/resources/https-views.ts';
+import { HttpsTable } from '../../../src/core/metadata/https-table.ts';
 import { certify, issue, newAuthority } from '../../../src/tls/authority.ts';
 import { readBundle } from '../../../src/tls/bundle.ts';
-import { DAY_MS } from './fixtures.ts';
+import { chainWarnings, LACKS_ISSUER } from '../../../src/tls/chain-warnings.ts';
+import type { Certificate } from '../../../src/wire/gen/baton/api/v1/api.ts';
+import { certificateOf, DAY_MS } from './fixtures.ts';
 
 const holder = {
   id: 'shop',
@@ -67,6 +72,27 @@ describe('a bundle', () => {
     expect(() => readBundle(certText, keyText, 'valid')).toThrow(message);
   });
 
+  it('has a warning if it lacks its issuer, or if that has expired', () => {
+    const warnings = (text: string): string[] => chainWarnings(readBundle(text, key, 'valid').chain);
+    expect([cert, cert + unrelated.cert, cert + root.cert].map(warnings)).toEqual([
+      [LACKS_ISSUER],
+      [LACKS_ISSUER],
+      [],
+    ]);
+    expect([root.cert, rootCertificates[0] ?? ''].flatMap(chainWarnings)).toEqual([]);
+    expect(chainWarnings(cert + expired.cert)).toEqual([expect.stringContaining('expired on')]);
+  });
+
+  it('without its issuer has that warning in the list too', () => {
+    const table = new HttpsTable();
+    const certificates = [cert, cert + root.cert].map((chain, i) =>
+      certificateOf(`s${i}.example.com`, 0, { chain, isUploaded: true }),
+    );
+    table.restore({ https: [{ certificates }] });
+    const rows = certificates.map(({ fingerprint }) => ({ id: fingerprint, reason: '' }) as Certificate);
+    expect(withChainWarnings(rows, table).map(({ reason }) => reason)).toEqual([LACKS_ISSUER, '']);
+  });
+
   it('has the id of RFC 9773: the authority’s key identifier and the serial number', () => {
     const [authority, serial] = readBundle(cert, key, 'valid')
       .renewalId.split('.')
@@ -105,6 +131,9 @@ it('the default directory does not replace another one', () => {
     resolver: '',
   };
   const request = { ...texts, skipCheck: false, ignoreRateLimits: false };
+  const example = { ...request, email: 'ops@example.com' };
+  expect(() => enableRequestOf(example)).toThrow('email: public authorities refuse');
+  expect(enableRequestOf({ ...example, directory: 'https://ca.test/dir' }).email).toBe(example.email);
   const { directory } = enableRequestOf(request);
   expect(enableRequestOf(request, directory).directory).toBe(directory);
   expect(() => enableRequestOf(request, 'https://ca.test/dir')).toThrow('account is at https://ca.test/dir');

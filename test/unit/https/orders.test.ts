@@ -1,10 +1,12 @@
 /** Order scheduling: the decisions of src/core/https over the replicated table. */
 import { describe, expect, it } from 'vitest';
 import { charged } from '../../../src/core/https/budgets.ts';
-import { afterFailure, type AcmeFailure } from '../../../src/core/https/failures.ts';
+import { afterCheck, type HostCheck } from '../../../src/core/https/checks.ts';
+import { earlyRenewal } from '../../../src/core/https/early-renewal.ts';
+import { afterFailure, pollIntervalMs, type AcmeFailure } from '../../../src/core/https/failures.ts';
 import { renewalMsOf } from '../../../src/core/https/renewal.ts';
-import { certificateRows } from '../../../src/core/https/states.ts';
-import { Steps, type Action, type Facts, type HostCheck } from '../../../src/core/https/steps.ts';
+import { certificateRows, servedRows } from '../../../src/core/https/states.ts';
+import { Steps, type Action, type Facts } from '../../../src/core/https/steps.ts';
 import { closedName, replacedBy } from '../../../src/core/https/uploads.ts';
 import { WantedHosts } from '../../../src/core/https/wanted-hosts.ts';
 import { HttpsTable } from '../../../src/core/metadata/https-table.ts';
@@ -29,6 +31,8 @@ class World {
   readonly checks = new Map<string, HostCheck>();
   readonly placed: { host: string; atMs: number }[] = [];
   wallMs = START_MS;
+  /** Of every check. */
+  warning: string | undefined;
 
   constructor(routes: readonly HostRoute[], tags: readonly string[] = []) {
     this.edit({ account: ACCOUNT });
@@ -73,7 +77,10 @@ class World {
   #perform(host: string, action: Action, failure: AcmeFailure | undefined): void {
     const { table, wallMs } = this;
     if (action.kind !== 'place')
-      return void this.checks.set(host, { problem: '', checkedMs: wallMs, sinceMs: wallMs });
+      return void this.checks.set(
+        host,
+        afterCheck(this.checks.get(host), { problem: '', warning: this.warning }, wallMs),
+      );
     this.placed.push({ host, atMs: wallMs - START_MS });
     const order = { ...table.orders.get(host), host, isCharged: true };
     this.edit({ budgets: charged(table.budgets, action.charges, wallMs) });
@@ -138,6 +145,35 @@ describe('an order', () => {
     world.edit({ certificates: [certificateOf(SHOP, START_MS, { isUploaded: true }), wildcard] });
     world.run(100 * DAY_MS);
     expect(world.placed).toEqual([]);
+  });
+
+  it.each([
+    [
+      'https://acme-v02.api.letsencrypt.org/directory',
+      ['shop--ab.fn.example.net', 'xn--bcher-kva.example.com'],
+    ],
+    [
+      'https://ca.corp.example/acme',
+      [
+        'db.internal',
+        'nas.local',
+        'shop--ab.fn.example.net',
+        'ui--next.example.com',
+        'xn--bcher-kva.example.com',
+      ],
+    ],
+  ])('at %s is only for names that it may certify', (directory, ordered) => {
+    const world = new World(
+      ['db.internal', 'nas.local', 'ui--next.example.com', 'xn--bcher-kva.example.com'],
+      ['ab'],
+    );
+    world.edit({ account: { ...ACCOUNT, directory } });
+    expect(world.due().sort()).toEqual(ordered.map((host) => `check ${host}`));
+    expect(world.rows().filter((row) => row.endsWith('needs-upload'))).toHaveLength(5 - ordered.length);
+  });
+
+  it('is polled as the authority asks, unless that would park it', () => {
+    expect([undefined, 3_000, 60_000, DAY_MS].map(pollIntervalMs)).toEqual([0, 3_000, 60_000, 10_000]);
   });
 
   it('replaces the certificate of another authority at once', () => {
@@ -245,6 +281,28 @@ describe('after a failure', () => {
     expect(world.table.certificates.size).toBe(3);
   });
 
+  it('of a host with an address that is down, it names the address, and is repeated when that responds', () => {
+    const world = new World([SHOP]);
+    world.warning = '192.0.2.3 does not respond';
+    world.run(5 * HOUR_MS, () => ({ kind: 'rejected', reason: 'timeout' }));
+    world.failOver();
+    world.run(HOUR_MS);
+    expect(certificateRows(world.facts)).toMatchObject([
+      { state: 'failed', reason: 'timeout; 192.0.2.3 does not respond' },
+    ]);
+    world.warning = undefined;
+    world.run(300_000);
+    expect(world.rows()).toEqual([`${SHOP} valid`]);
+  });
+
+  it('because the account is deactivated, all hosts wait and name the repair', () => {
+    const world = new World(hosts);
+    world.run(1, () => ({ kind: 'deactivated', reason: 'closed' }));
+    expect(world.placed).toHaveLength(1);
+    for (const { reason } of certificateRows(world.facts))
+      expect(reason).toContain('run baton https enable again');
+  });
+
   it('a wait that was set by a clock far ahead does not count', () => {
     const world = new World([SHOP]);
     world.wallMs += 400 * DAY_MS;
@@ -279,6 +337,42 @@ describe('a renewal', () => {
     ]);
   });
 
+  it('on request keeps the certificate until its successor is there, also across a failover', () => {
+    const world = new World([SHOP]);
+    world.edit({ certificates: [certificate] });
+    world.edit(earlyRenewal(world.facts, SHOP));
+    expect(certificateRows(world.facts)).toMatchObject([
+      { certificate, state: 'valid', reason: 'its successor is being ordered' },
+    ]);
+    world.run(HOUR_MS, () => ({ kind: 'outage', reason: 'down' }));
+    expect(certificateRows(world.facts)).toMatchObject([{ certificate, state: 'renewal-failing' }]);
+    world.failOver();
+    world.placed.length = 0;
+    world.run(DAY_MS);
+    expect(world.placed).toHaveLength(1);
+    expect(world.table.orderedFor(SHOP)?.storedMs).toBeGreaterThan(START_MS);
+  });
+
+  it('on request counts against the limit of the host', () => {
+    const world = new World([SHOP]);
+    for (const _ of range(7)) {
+      world.edit(earlyRenewal(world.facts, SHOP));
+      world.run(1);
+    }
+    expect(world.placed).toHaveLength(5);
+    expect(certificateRows(world.facts)[0]?.reason).toContain('5 certificates a week');
+  });
+
+  it.each([
+    ['a.example.org', 'get an uploaded certificate'],
+    ['*.example.com', 'a wildcard cannot be ordered'],
+    ['other.example.net', 'no route needs'],
+  ])('on request is refused for %s', (host, message) => {
+    const world = new World(['a.example.org', '*.example.com']);
+    world.edit({ certificates: [certificateOf('*.example.org', START_MS, { isUploaded: true })] });
+    expect(() => earlyRenewal(world.facts, host)).toThrow(message);
+  });
+
   it('ends with the route, and the certificate is removed when it expires', () => {
     const world = new World([SHOP]);
     world.run(1);
@@ -300,6 +394,26 @@ describe('an upload', () => {
     const [one, wider] = [uploaded([SHOP]), uploaded([SHOP, 'b.example.com'])];
     tables.https.apply(editOf({ certificates: [one, wider, certificateOf(SHOP)] }));
     expect(replacedBy(tables, ['c.example.com', SHOP])).toEqual([one]);
+  });
+
+  it('is unused if another one outlasts it, and callers get the next best certificate without it', () => {
+    const world = new World([SHOP, 'b.example.com']);
+    const [short, wider] = [
+      uploaded([SHOP]),
+      { ...uploaded(['c.example.com', SHOP]), notAfterMs: START_MS + 99 * DAY_MS },
+    ];
+    const ordered = certificateOf(SHOP);
+    world.edit({ certificates: [short, wider, ordered] });
+    const served = (): unknown[] =>
+      servedRows(world.facts, ['*.example.com']).map(({ hosts, certificate }) => [hosts.join(), certificate]);
+    expect(certificateRows(world.facts).find((row) => row.certificate === short)?.state).toBe('unused');
+    expect(served()).toEqual([
+      ['*.example.com', undefined],
+      ['b.example.com', undefined],
+      [SHOP, wider],
+    ]);
+    world.edit({ removed: [short.fingerprint, wider.fingerprint] });
+    expect(served()).toContainEqual([SHOP, ordered]);
   });
 
   it('with a prefix cannot take the names of other functions, of other uploads, or of the cluster', () => {

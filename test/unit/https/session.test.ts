@@ -1,7 +1,9 @@
 /** The reasons that users see when the authority cannot be used. */
+import { createPublicKey } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
+import { calculateJwkThumbprint } from 'jose';
 import { expect, it, onTestFinished } from 'vitest';
 import { acme } from '../../../src/adapters/acme/acme.ts';
 import { issue, newAuthority } from '../../../src/tls/authority.ts';
@@ -27,4 +29,9 @@ it('a failed request has its cause, and is not repeated', async () => {
   expect(requests).toBe(1);
   await once(server.close(), 'close');
   await expect(register(authority.cert)).rejects.toThrow('ECONNREFUSED');
+});
+
+it('the thumbprint of a key is that of RFC 7638, as stored accounts have it', async () => {
+  const key = acme.newKey();
+  expect(acme.thumbprintOf(key)).toBe(await calculateJwkThumbprint(createPublicKey(key)));
 });

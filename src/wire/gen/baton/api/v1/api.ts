@@ -1033,6 +1033,8 @@ export interface Certificate {
     | undefined;
   /** Up to 20 functions that it serves. */
   readonly functions: readonly string[];
+  /** Up to 20 hosts and wildcards whose callers get it. */
+  readonly hosts: readonly string[];
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -1055,6 +1057,19 @@ export interface SetCertificateRequest {
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
+export interface RenewCertificateRequest {
+  readonly requestId: string;
+  /** The host of a route, a tag or a preview. */
+  readonly name: string;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface RenewCertificateReply {
+  /** The certificate that callers get until the order succeeds. */
+  readonly served: readonly Certificate[];
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
 export interface DeleteCertificateRequest {
   readonly requestId: string;
   /** One of its names, or its id. */
@@ -1073,6 +1088,8 @@ export interface ChangeCertificateReply {
   /** Live data planes that have not confirmed the change in time. */
   readonly laggards: readonly string[];
   readonly warnings: readonly string[];
+  /** Up to 20 certificates that callers of its names get from now on. Hosts that have none come first. */
+  readonly served: readonly Certificate[];
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -10993,6 +11010,7 @@ function createBaseCertificate(): Certificate {
     expiresMs: undefined,
     nextAttemptMs: undefined,
     functions: [],
+    hosts: [],
     _unknownFields: {},
   };
 }
@@ -11028,6 +11046,9 @@ export const Certificate: MessageFns<Certificate> = {
     }
     for (const v of message.functions) {
       writer.uint32(82).string(v!);
+    }
+    for (const v of message.hosts) {
+      writer.uint32(90).string(v!);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -11131,6 +11152,14 @@ export const Certificate: MessageFns<Certificate> = {
             }
 
             message.functions.push(reader.string());
+            continue;
+          }
+          case 11: {
+            if (tag !== 90) {
+              break;
+            }
+
+            message.hosts.push(reader.string());
             continue;
           }
         }
@@ -11322,6 +11351,141 @@ export const SetCertificateRequest: MessageFns<SetCertificateRequest> = {
   },
 };
 
+function createBaseRenewCertificateRequest(): RenewCertificateRequest {
+  return { requestId: "", name: "", _unknownFields: {} };
+}
+
+export const RenewCertificateRequest: MessageFns<RenewCertificateRequest> = {
+  encode(message: RenewCertificateRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.requestId !== "") {
+      writer.uint32(10).string(message.requestId);
+    }
+    if (message.name !== "") {
+      writer.uint32(18).string(message.name);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RenewCertificateRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRenewCertificateRequest() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.requestId = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseRenewCertificateReply(): RenewCertificateReply {
+  return { served: [], _unknownFields: {} };
+}
+
+export const RenewCertificateReply: MessageFns<RenewCertificateReply> = {
+  encode(message: RenewCertificateReply, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.served) {
+      Certificate.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RenewCertificateReply {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRenewCertificateReply() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.served.push(Certificate.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
 function createBaseDeleteCertificateRequest(): DeleteCertificateRequest {
   return { requestId: "", name: "", _unknownFields: {} };
 }
@@ -11396,7 +11560,17 @@ export const DeleteCertificateRequest: MessageFns<DeleteCertificateRequest> = {
 };
 
 function createBaseChangeCertificateReply(): ChangeCertificateReply {
-  return { id: "", names: [], issuer: "", expiresMs: 0, removed: [], laggards: [], warnings: [], _unknownFields: {} };
+  return {
+    id: "",
+    names: [],
+    issuer: "",
+    expiresMs: 0,
+    removed: [],
+    laggards: [],
+    warnings: [],
+    served: [],
+    _unknownFields: {},
+  };
 }
 
 export const ChangeCertificateReply: MessageFns<ChangeCertificateReply> = {
@@ -11421,6 +11595,9 @@ export const ChangeCertificateReply: MessageFns<ChangeCertificateReply> = {
     }
     for (const v of message.warnings) {
       writer.uint32(58).string(v!);
+    }
+    for (const v of message.served) {
+      Certificate.encode(v!, writer.uint32(66).fork()).join();
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -11500,6 +11677,14 @@ export const ChangeCertificateReply: MessageFns<ChangeCertificateReply> = {
             }
 
             message.warnings.push(reader.string());
+            continue;
+          }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.served.push(Certificate.decode(reader, reader.uint32()));
             continue;
           }
         }
@@ -27440,6 +27625,17 @@ export const BatonService = {
       Buffer.from(ChangeCertificateReply.encode(value).finish()),
     responseDeserialize: (value: Buffer): ChangeCertificateReply => ChangeCertificateReply.decode(value),
   },
+  renewCertificate: {
+    path: "/baton.api.v1.Baton/RenewCertificate" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: RenewCertificateRequest): Buffer =>
+      Buffer.from(RenewCertificateRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): RenewCertificateRequest => RenewCertificateRequest.decode(value),
+    responseSerialize: (value: RenewCertificateReply): Buffer =>
+      Buffer.from(RenewCertificateReply.encode(value).finish()),
+    responseDeserialize: (value: Buffer): RenewCertificateReply => RenewCertificateReply.decode(value),
+  },
   deleteCertificate: {
     path: "/baton.api.v1.Baton/DeleteCertificate" as const,
     requestStream: false as const,
@@ -28061,6 +28257,7 @@ export interface BatonServer extends UntypedServiceImplementation {
   disableHttps: handleUnaryCall<DisableHttpsRequest, DisableHttpsReply>;
   listCertificates: handleUnaryCall<ListCertificatesRequest, ListCertificatesReply>;
   setCertificate: handleUnaryCall<SetCertificateRequest, ChangeCertificateReply>;
+  renewCertificate: handleUnaryCall<RenewCertificateRequest, RenewCertificateReply>;
   deleteCertificate: handleUnaryCall<DeleteCertificateRequest, ChangeCertificateReply>;
   /** Enqueues the call of one of a function's schedules now. */
   fireTrigger: handleUnaryCall<FireTriggerRequest, FireTriggerReply>;
@@ -28609,6 +28806,21 @@ export interface BatonClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ChangeCertificateReply) => void,
+  ): ClientUnaryCall;
+  renewCertificate(
+    request: RenewCertificateRequest,
+    callback: (error: ServiceError | null, response: RenewCertificateReply) => void,
+  ): ClientUnaryCall;
+  renewCertificate(
+    request: RenewCertificateRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: RenewCertificateReply) => void,
+  ): ClientUnaryCall;
+  renewCertificate(
+    request: RenewCertificateRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: RenewCertificateReply) => void,
   ): ClientUnaryCall;
   deleteCertificate(
     request: DeleteCertificateRequest,

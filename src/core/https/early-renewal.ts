@@ -1,0 +1,29 @@
+/** `baton cert renew`: makes the next order of a host due, and leaves its certificate in service. */
+import { BatonError } from '../../lib/errors.ts';
+import type { HttpsEdit } from '../model/https.ts';
+import { Steps, type Facts } from './steps.ts';
+
+/** It ends the host's wait after a failure, but not one for a rate limit. @throws BatonError if the host is not ordered */
+export function earlyRenewal(facts: Facts, host: string): HttpsEdit {
+  const { table, wallMs } = facts;
+  const served = table.certificates.find(host, wallMs);
+  if (served?.isUploaded === true && served.notAfterMs > wallMs)
+    throw new BatonError(
+      'conflict',
+      `callers of ${host} get an uploaded certificate, which baton cannot renew`,
+      {
+        hint: 'replace it with baton cert set',
+      },
+    );
+  const wanted = facts.wanted.get(host);
+  if (wanted === undefined)
+    throw new BatonError('not-found', `no route needs a certificate for ${host}`, {
+      hint: 'run baton cert list for the names',
+    });
+  const step = new Steps(facts).of(wanted);
+  if (step.kind === 'wait' && step.cause === 'upload')
+    throw new BatonError('conflict', `cannot renew ${host}: ${step.reason}`);
+  const order = table.orders.get(host);
+  const backoff = order?.backoff?.isRateLimit === true ? order.backoff : undefined;
+  return { orders: [{ ...order, host, backoff, isRequested: true }] };
+}
