@@ -222,6 +222,55 @@ tests:
     input_series:
       - { series: 'baton_function_queued{function="shop",revision="2"}', values: '0x18 7 7' }
     alert_rule_test: [{ eval_time: 20m, alertname: BatonFunctionQueueing }]
+  - name: BatonProcessCrashLoop fires
+    interval: 1m
+    input_series:
+      - {
+          series: 'baton_process_failures{instance="r1",function="shop",process="jobs"}',
+          values: '2+2x17 stale',
+        }
+      - {
+          series: 'baton_process_failures{instance="r2",function="shop",process="jobs"}',
+          values: '_x18 0 5 7',
+        }
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: BatonProcessCrashLoop
+        exp_alerts:
+          - exp_labels: { severity: warning, function: shop, process: jobs }
+            exp_annotations:
+              summary: Process jobs of shop keeps exiting. Run baton logs shop.
+  - name: BatonProcessCrashLoop stays quiet
+    interval: 1m
+    input_series:
+      - { series: 'baton_process_failures{instance="r1",function="shop",process="jobs"}', values: '1x20' }
+      - {
+          series: 'baton_process_failures{instance="r1",function="shop",process="clock"}',
+          values: '0x17 3 0 0',
+        }
+    alert_rule_test: [{ eval_time: 20m, alertname: BatonProcessCrashLoop }]
+  - name: BatonProcessBelowCount fires
+    interval: 1m
+    input_series:
+      - { series: 'baton_process_wanted{instance="r1",function="shop",process="jobs"}', values: '3x20' }
+      - { series: 'baton_process_running{instance="r1",function="shop",process="jobs"}', values: '2x20' }
+      - { series: 'baton_process_failures{instance="r1",function="shop",process="jobs"}', values: '0x20' }
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: BatonProcessBelowCount
+        exp_alerts:
+          - exp_labels: { severity: warning, function: shop, process: jobs }
+            exp_annotations:
+              summary: Process jobs of shop lacks instances. Run baton describe shop.
+  - name: BatonProcessBelowCount stays quiet
+    interval: 1m
+    input_series:
+      - { series: 'baton_process_wanted{instance="r1",function="shop",process="jobs"}', values: '3x20' }
+      - { series: 'baton_process_running{instance="r1",function="shop",process="jobs"}', values: '3x10 2x9' }
+      - { series: 'baton_process_wanted{instance="r1",function="shop",process="clock"}', values: '1x20' }
+      - { series: 'baton_process_running{instance="r1",function="shop",process="clock"}', values: '0x20' }
+      - { series: 'baton_process_failures{instance="r1",function="shop",process="clock"}', values: '9x20' }
+    alert_rule_test: [{ eval_time: 20m, alertname: BatonProcessBelowCount }]
   - name: BatonCallsDelayed fires
     interval: 1m
     input_series:

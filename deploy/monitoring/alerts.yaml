@@ -80,6 +80,21 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: Requests to {{ $labels.function }} keep waiting for a sandbox.
+      # A new leader counts the exits from zero, hence the window.
+      - alert: BatonProcessCrashLoop
+        expr: max by (function, process) (max_over_time(baton_process_failures[2m])) >= 2
+        for: 3m
+        labels: { severity: warning }
+        annotations:
+          summary: Process {{ $labels.process }} of {{ $labels.function }} keeps exiting. Run baton logs {{ $labels.function }}.
+      - alert: BatonProcessBelowCount
+        expr: |
+          max by (function, process) (baton_process_wanted - baton_process_running) > 0
+          unless max by (function, process) (baton_process_failures) >= 2
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: Process {{ $labels.process }} of {{ $labels.function }} lacks instances. Run baton describe {{ $labels.function }}.
       - alert: BatonCallsDelayed
         expr: baton_calls_oldest_age_seconds > 900
         for: 5m
@@ -112,7 +127,7 @@ groups:
         annotations:
           summary: The queue fails, lacks a copy, or has lost calls. Run baton status for the cause.
       - alert: BatonProblem
-        expr: max by (kind) (baton_problems{kind!="queue"}) > 0
+        expr: max by (kind) (baton_problems{kind!~"queue|process"}) > 0
         for: 2m
         labels: { severity: warning }
         annotations:

@@ -11,7 +11,7 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, onTes
 import { batonProgram, packageRoot } from '../../cluster/package-root.ts';
 import { chromiumPath, launchBrowser } from '../dashboard/browser.ts';
 import { Folder } from '../unit/cli/folder.ts';
-import { http, TestCluster, until } from './harness.ts';
+import { baton, http, TestCluster, until } from './harness.ts';
 
 const run = promisify(execFile);
 const MARKUP = '<img src=x onerror="document.title=1"><b>bold</b>';
@@ -219,6 +219,19 @@ describe.skipIf(chromiumPath === undefined)('the dashboard', { timeout: 120_000 
       await page.waitForLoadState('networkidle');
     },
   );
+
+  it('shows a crash loop with its output as text, and the commands of the function', async () => {
+    await deploy('mailer', { web: false, processes: { jobs: { command: `echo '${MARKUP}'; exit 9` } } });
+    onTestFinished(async () => void (await cluster.run('delete', 'mailer')));
+    await baton('--dir', cluster.dir, 'run', 'mailer', '--detach', '--', 'sleep', '600');
+    await open('');
+    await shows(page.getByRole('row', { name: /^mailer failing/ }), /Process jobs has exited \d+ times/);
+    await link('mailer').click();
+    await shows(page.getByRole('alert'), 'in a row: exit 9');
+    await shows(card('Processes').locator('pre'), MARKUP);
+    await shows(card('Commands').getByRole('row', { name: /running/ }), 'sleep 600');
+    expect(await card('Processes').locator('img, b').count()).toBe(0);
+  });
 
   it('retries a dead letter, and shows its attempts and the next ticks', async () => {
     await deploy('job', { async: { attempts: 2, backoff: '50ms' } });

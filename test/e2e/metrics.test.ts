@@ -13,6 +13,8 @@ import { http, until, type Ran } from './harness.ts';
 import { sharedCluster } from './shared.ts';
 
 const NAME = 'metered';
+/** Only a cluster with processes exports their series. */
+const JOBS = 'measured-jobs';
 const SOURCE = `let calls = 0;
 export default (request, env) => new Response('', { status: ++calls % Number(env.FAIL_EVERY) === 0 ? 500 : 200 });`;
 /** Runs a command at a terminal, types Ctrl-C once it has drawn a table, and prints the result as JSON. */
@@ -59,9 +61,12 @@ beforeAll(async () => {
   // Without a sandbox, the first request is a cold start.
   expect(await deploy(0, '--no-trial', '--set', 'initial=0')).toMatchObject({ code: 0 });
   await http(`${urls()[0]}/function/${NAME}`);
+  const processes = { jobs: { command: 'true', count: 0 } };
+  folder.write({ 'jobs.yaml': JSON.stringify({ name: JOBS, path: 'f.js', web: false, processes }) });
+  await cluster.json('apply', '-f', folder.at('jobs.yaml'));
 });
 afterAll(async () => {
-  await cluster.baton('delete', NAME);
+  for (const name of [NAME, JOBS]) await cluster.run('delete', name);
   folder.remove();
 });
 

@@ -9,6 +9,7 @@ import { href, hrefWith, usePlace } from '../lib/router.ts';
 import { Sparkline } from '../parts/charts.tsx';
 import { Badge, Card, PageHead, Search, Stat, Table, type Tone } from '../parts/layout.tsx';
 import { Await, Empty, Notice } from '../parts/states.tsx';
+import { processesOf, processProblem } from './function/processes.tsx';
 
 const PAGE_SIZE = 50;
 const TONES: Readonly<Record<string, Tone>> = { failing: 'bad', waiting: 'warn', active: 'good' };
@@ -95,12 +96,24 @@ function Row({ row, reply }: { row: api.FunctionMetrics; reply: api.ListMetricsR
   const serving = row.revisions.filter(({ traffic }) => traffic > 0);
   const { recent, history, waiting, ready = 0, desired = 0, paused = 0 } = metrics ?? {};
   const abandoned = recent?.abandoned ?? 0;
+  const processes = processesOf(row);
+  const instances = processes.reduce((sum, { running }) => sum + running, 0);
   const figures = recent?.requests ? recent : undefined;
   return (
     <tr class="function">
       <th scope="row">
         <a href={href(['functions', name])}>{name}</a> <StateBadge state={state} />
         {waiting && <small class="warn">{waiting}</small>}
+        {processes.map((process) => {
+          const problem = processProblem(process);
+          return (
+            problem && (
+              <small key={process.name} class={process.state === 'failing' ? 'bad' : 'warn'}>
+                {problem}
+              </small>
+            )
+          );
+        })}
         {abandoned > 0 && (
           <small class={state === 'failing' ? 'bad' : ''}>{counted(abandoned, 'abandoned request')}</small>
         )}
@@ -125,13 +138,14 @@ function Row({ row, reply }: { row: api.FunctionMetrics; reply: api.ListMetricsR
         text={figures && percent(figures.errorRate)}
         values={trendOf(reply, history?.errors)}
         tone="bad"
-        isAlarming={state === 'failing'}
+        isAlarming={state === 'failing' && (recent?.errors ?? 0) + abandoned > 0}
       />
       <Trend text={figures && duration(figures.p99Ms)} values={trendOf(reply, history?.p99Ms)} tone="good" />
       <td class="wide number">
         {ready}
         {desired !== ready && ` of ${desired}`}
         {paused > 0 && <span class="muted"> + {paused} paused</span>}
+        {instances > 0 && <span class="muted"> + {instances} background</span>}
       </td>
     </tr>
   );

@@ -8,7 +8,7 @@ import { Await, Empty } from './states.tsx';
 
 const KEPT = 100;
 const TONES: readonly (readonly [kinds: RegExp, tone: Tone])[] = [
-  [/failed|gone|dead|no-capacity|refused/, 'bad'],
+  [/failed|gone|exited|dead|no-capacity|refused/, 'bad'],
   [/silent|stepped-down|skipped|draining|rolled-back/, 'warn'],
   [/leading|reconciled|transferred/, 'accent'],
 ];

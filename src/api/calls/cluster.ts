@@ -13,7 +13,7 @@ import { allScales, sumOf } from '../resources/function-views.ts';
 import { certificateProblems, listenerProblem, visibleRows } from '../resources/https-views.ts';
 import { bytesOf, pageOf } from '../resources/pages.ts';
 import { findProblems } from '../resources/problems.ts';
-import { processProblem } from '../resources/runs.ts';
+import { processProblem, withoutLogs } from '../resources/runs.ts';
 import type { MemberView } from '../server/backend.ts';
 import type { Call, CallContext } from './call.ts';
 import { flag, jsonBody } from './http-input.ts';
@@ -220,9 +220,11 @@ async function reportOf(member: MemberView, context: CallContext): Promise<api.R
 
 async function functionScales({ backend, by }: CallContext): Promise<api.FunctionScale[]> {
   const records = (await backend.read()).list().filter(({ name }) => reaches(by, name));
-  const scaleOf = allScales(backend.leading());
+  const leader = backend.leading();
+  const scaleOf = allScales(leader);
   return records.map((record) => {
     const { ready, desired, starting } = sumOf(record, scaleOf);
-    return { name: record.name, ready, desired, starting, generation: record.generation };
+    const processes = withoutLogs(leader.processes(record.name));
+    return { name: record.name, ready, desired, starting, generation: record.generation, processes };
   });
 }

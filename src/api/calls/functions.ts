@@ -33,7 +33,7 @@ import { parseWrittenJson } from '../resources/json.ts';
 import { bytesOf, pageOf } from '../resources/pages.ts';
 import { parseRequestId } from '../resources/request-id.ts';
 import { reachedName } from '../resources/rights.ts';
-import { runView, unknownRun } from '../resources/runs.ts';
+import { runView, unknownRun, withoutLogs } from '../resources/runs.ts';
 import { demandTag } from '../resources/tags.ts';
 import type { RouteRequest } from '../server/backend.ts';
 import type { Call, CallContext } from './call.ts';
@@ -62,8 +62,10 @@ export const listFunctions: Call<'listFunctions'> = {
     const records = (await backend.read()).list().filter(({ name }) => reaches(by, name));
     const scaleOf = allScales(backend.leading());
     const dataPlanes = backend.leading().dataPlanes();
-    const rowOf = (record: FunctionRecord): api.FunctionMessage =>
-      viewOf(record, scaleOf, dataPlanes, context);
+    const rowOf = (record: FunctionRecord): api.FunctionMessage => ({
+      ...viewOf(record, scaleOf, dataPlanes, context),
+      processes: withoutLogs(backend.leading().processes(record.name)),
+    });
     const page = pageOf(
       records,
       request,

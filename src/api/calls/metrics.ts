@@ -2,11 +2,12 @@
 import type { FunctionRecord } from '../../core/model/function.ts';
 import { reaches } from '../../core/model/token.ts';
 import { limits } from '../../lib/limits.ts';
-import type * as api from '../../wire/gen/baton/api/v1/api.ts';
+import * as api from '../../wire/gen/baton/api/v1/api.ts';
 import { unknownFunction } from '../errors.ts';
 import { FUNCTION_STATES, groupOf, ranked, tokenOf, type Activities } from '../resources/function-ranking.ts';
 import { invalidField } from '../resources/invalid.ts';
 import { functionMetrics } from '../resources/metric-views.ts';
+import { bytesOf } from '../resources/pages.ts';
 import { reachedName } from '../resources/rights.ts';
 import type { Call, CallContext } from './call.ts';
 import { flag, text } from './http-input.ts';
@@ -41,7 +42,11 @@ export const listMetrics: Call<'listMetrics'> = {
       );
     const records = await selected(request, context);
     const [leader, backlogs, nowMs] = [backend.leading(), backend.backlogs(), clock.now()];
-    const activities = { activity: leader.functionActivity(nowMs), backlogs };
+    const activities: Activities = {
+      activity: leader.functionActivity(nowMs),
+      backlogs,
+      processes: (name) => leader.processes(name),
+    };
     const options = { leader, nowMs, withHistory: request.history, isDetailed: request.function !== '' };
     const isPaged = pageSize !== undefined || pageToken !== undefined;
     const rows: api.FunctionMetrics[] = [];
@@ -60,7 +65,7 @@ export const listMetrics: Call<'listMetrics'> = {
         rows.length === pageSize || rows.length === limits.metricsRows || bytes > limits.pageBytes;
       if (isPaged && isFull && rows.length > 0) return { nextPageToken: last, ...reply };
       const { uid } = rank.record;
-      const state = FUNCTION_STATES[groupOf(uid, activities)] ?? 'idle';
+      const state = FUNCTION_STATES[groupOf(rank.record, activities)] ?? 'idle';
       const row = functionMetrics(
         rank.record,
         { state, backlog: backlogs.get(uid)?.byAge.size ?? 0 },
@@ -69,6 +74,7 @@ export const listMetrics: Call<'listMetrics'> = {
       rows.push({ deadLetters: deadLetters.get(rank.record.name) || undefined, ...row });
       for (const { metrics } of [row, ...row.revisions])
         bytes += METRICS_BYTES + (metrics?.waiting.length ?? 0) + (metrics?.history ? HISTORY_BYTES : 0);
+      for (const process of row.processes) bytes += bytesOf(api.ProcessState, process);
       last = tokenOf(rank);
     }
     return reply;
@@ -91,9 +97,9 @@ async function selected(
 function summaryOf(records: readonly FunctionRecord[], activities: Activities): api.MetricsSummary {
   const summary = { functions: records.length, failing: 0, waiting: 0, active: 0, idle: 0 };
   const sums = { rate: 0, requests: 0, errors: 0, abandoned: 0 };
-  for (const { uid } of records) {
-    summary[FUNCTION_STATES[groupOf(uid, activities)] ?? 'idle']++;
-    const activity = activities.activity.get(uid);
+  for (const record of records) {
+    summary[FUNCTION_STATES[groupOf(record, activities)] ?? 'idle']++;
+    const activity = activities.activity.get(record.uid);
     if (activity === undefined) continue;
     sums.rate += activity.rate;
     sums.requests += activity.requests;

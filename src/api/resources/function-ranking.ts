@@ -1,8 +1,9 @@
 /** The order of functions in a list of metrics. Only active functions are sorted: the others arrive in order of their names. */
 import type { FunctionActivity } from '../../core/leader/activity.ts';
+import type { ProcessRow } from '../../core/leader/types.ts';
 import type { FunctionRecord } from '../../core/model/function.ts';
 import { isFailing, type CallerOutcomes } from '../../core/model/request-counts.ts';
-import type { FunctionUid } from '../../lib/ids.ts';
+import type { FunctionName, FunctionUid } from '../../lib/ids.ts';
 import { invalidField } from './invalid.ts';
 
 export const FUNCTION_STATES = ['failing', 'waiting', 'active', 'idle'] as const;
@@ -22,14 +23,19 @@ export interface Ranked extends Rank {
 export interface Activities {
   readonly activity: ReadonlyMap<FunctionUid, FunctionActivity>;
   readonly backlogs: { has(uid: FunctionUid): boolean };
+  readonly processes: (name: FunctionName) => readonly ProcessRow[];
 }
 
 /** @returns an index of {@link FUNCTION_STATES} */
-export function groupOf(uid: FunctionUid, { activity, backlogs }: Activities): number {
+export function groupOf(
+  { uid, name }: FunctionRecord,
+  { activity, backlogs, processes }: Activities,
+): number {
   const found = activity.get(uid);
-  if (found !== undefined && isFailing(found)) return 0;
-  if (found?.isWaiting === true) return 1;
-  return found !== undefined || backlogs.has(uid) ? 2 : IDLE;
+  const own = processes(name);
+  if ((found !== undefined && isFailing(found)) || own.some(({ state }) => state === 'failing')) return 0;
+  if (found?.isWaiting === true || own.some(({ state }) => state === 'waiting')) return 1;
+  return found !== undefined || backlogs.has(uid) || own.some(({ count }) => count > 0) ? 2 : IDLE;
 }
 
 /**
@@ -47,7 +53,7 @@ export function* ranked(
   const active: Ranked[] = [];
   const idle: FunctionRecord[] = [];
   for (const record of records) {
-    const group = activities === undefined ? IDLE : groupOf(record.uid, activities);
+    const group = activities === undefined ? IDLE : groupOf(record, activities);
     if (group === IDLE) idle.push(record);
     else {
       const found = activities?.activity.get(record.uid);
@@ -63,7 +69,7 @@ export function* ranked(
 }
 
 const unservedShareOf = ({ requests, errors, abandoned }: CallerOutcomes): number =>
-  (errors + abandoned) / requests;
+  requests === 0 ? 0 : (errors + abandoned) / requests;
 
 function compare(a: Rank, b: Rank): number {
   return a.group - b.group || b.score - a.score || (a.name < b.name ? -1 : Number(a.name > b.name));

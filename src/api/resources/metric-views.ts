@@ -6,6 +6,7 @@ import { errorRateOf } from '../../core/model/request-counts.ts';
 import type * as api from '../../wire/gen/baton/api/v1/api.ts';
 import type { LeaderState } from '../server/backend.ts';
 import { canaryView } from './canary.ts';
+import { withoutLogs } from './runs.ts';
 
 export interface ViewOptions {
   readonly leader: LeaderState;
@@ -34,6 +35,7 @@ export function functionMetrics(
     state,
     revision: mainRevision(record).number,
     backlog,
+    processes: withoutLogs(leader.processes(record.name)),
     ...canaryView(record, leader),
     metrics: metricsOf(activities, nowMs, withHistory),
     revisions: all.filter(isShown).map(({ revision, traffic, activities: own }) => ({

@@ -37,6 +37,10 @@ export function unknownRun(known: Pick<api.Run, 'id' | 'function' | 'worker' | '
   };
 }
 
+/** For lists, which would grow by the output of every failed process. */
+export const withoutLogs = (rows: readonly ProcessRow[]): api.ProcessState[] =>
+  rows.map((row) => ({ ...row, log: '' }));
+
 export function processProblem({
   function: name,
   name: process,

@@ -17,6 +17,7 @@ const KINDS = [
   'replica',
   'port',
   'certificate',
+  'process',
 ];
 
 /** The status reads every worker. A large cluster reuses it, so that frequent scrapes do not take the leader's time. */

@@ -65,6 +65,12 @@ async function namesOf(context: Context, kind: NameKind): Promise<readonly strin
       return ids((await ask('listWorkers')).rows);
     case 'sandboxes':
       return ids((await ask('listSandboxes')).rows);
+    case 'runs': {
+      const { rows } = await context.withClient((client) =>
+        client.call('listRuns', { function: '' }, ASK_TIMEOUT_MS),
+      );
+      return ids(rows.filter(({ state }) => state !== 'ended'));
+    }
     case 'data-planes':
       return ids((await ask('listDataPlanes')).rows);
     default:

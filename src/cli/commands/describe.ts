@@ -2,8 +2,10 @@
 import type {
   ApiClient,
   Event,
+  FunctionMessage,
   RequestTimes,
   Revision,
+  Run,
   Sandbox,
   ScaleReport,
   TriggerState,
@@ -18,7 +20,13 @@ import { backlogText } from '../summary/backlog.ts';
 import { functionSummary } from '../summary/function.ts';
 import type { Recent } from '../summary/health.ts';
 import type { Layout } from '../summary/layout.ts';
-import { dataPlaneSummary, replicaSummary, sandboxSummary, workerSummary } from '../summary/objects.ts';
+import {
+  dataPlaneSummary,
+  replicaSummary,
+  runSummary,
+  sandboxSummary,
+  workerSummary,
+} from '../summary/objects.ts';
 import { functionRow, only, type FunctionRow, type Kind } from './kinds.ts';
 import { showRoutes } from './routes.ts';
 
@@ -48,6 +56,11 @@ export async function describe(context: Context, client: ApiClient, kind: Kind, 
       const recent = await recentEvents(client, row.function, name);
       return show(row, recent, (layout) => sandboxSummary(layout, row, recent));
     }
+    case 'runs': {
+      const row = one((await client.call('listRuns', { function: '' })).rows);
+      const recent = await recentEvents(client, row.function, name);
+      return show(row, recent, (layout) => runSummary(layout, row, recent));
+    }
     case 'data-planes': {
       const row = one((await client.call('listDataPlanes', {})).rows);
       const recent = await recentEvents(client, '', name);
@@ -68,9 +81,11 @@ async function describeFunction(context: Context, client: ApiClient, name: strin
   const { scale, times, calls } = message;
   const fn = functionRow(message);
   const sandboxes = await sandboxesOf(client, 'function', name);
+  const runs = await openRuns(client, message, sandboxes);
   const recent = await recentEvents(client, name);
   const others = {
     ...(message.triggers.length > 0 && { triggers: message.triggers.map(shownTrigger) }),
+    ...(runs.length > 0 && { runs }),
     revisions: message.revisions.map(shownRevision),
     sandboxes: sandboxes.map((sandbox) => shownSandbox(sandbox, 'worker')),
     events: recent.events.map(shownEvent),
@@ -85,7 +100,7 @@ async function describeFunction(context: Context, client: ApiClient, name: strin
         calls: calls && backlogText(calls),
         ...others,
       }),
-    (layout) => functionSummary(layout, message, sandboxes, recent),
+    (layout) => functionSummary(layout, message, sandboxes, runs, recent),
   );
   for (const warning of storedSettingWarnings(message.spec))
     context.progress(`warning: ${printable(warning)}`);
@@ -98,6 +113,17 @@ async function sandboxesOf(
 ): Promise<readonly Sandbox[]> {
   const { rows } = await client.call('listSandboxes', {});
   return rows.filter((row) => row[key] === name);
+}
+
+/** A release command whose worker is lost has no sandbox. A cluster of an earlier release, which lacks the call, is never asked. */
+async function openRuns(
+  client: ApiClient,
+  { name, spec }: FunctionMessage,
+  sandboxes: readonly Sandbox[],
+): Promise<readonly Run[]> {
+  if (spec?.release === undefined && sandboxes.every(({ process }) => process === undefined)) return [];
+  const { rows } = await client.call('listRuns', { function: name });
+  return rows.filter(({ state }) => state !== 'ended');
 }
 
 /** The latest events about a function or another subject. */
@@ -114,8 +140,8 @@ async function recentEvents(client: ApiClient, name: string, subject?: string): 
 }
 
 function shownSandbox(sandbox: Sandbox, other: 'function' | 'worker'): object {
-  const { id, state, generation, revision, pid } = sandbox;
-  return { id, [other]: sandbox[other], state, generation, revision, pid };
+  const { id, state, generation, revision, pid, process } = sandbox;
+  return { id, [other]: sandbox[other], process, state, generation, revision, pid };
 }
 
 function shownRevision({ createdMs, _unknownFields: _newer, ...revision }: Revision): object {

@@ -14,12 +14,13 @@ import { addRequestsCommand } from './requests.ts';
 import { showRoutes } from './routes.ts';
 import { addTopCommand } from './top.ts';
 import { workerState, type Column } from '../output.ts';
+import { processColumns, roleColumns, RUN_COLUMNS } from '../summary/processes.ts';
 
 export function addInspectCommands(program: UserCommand): void {
   program
     .command('get')
     .aliases(['list', 'ls'])
-    .description('list functions, routes, workers, sandboxes, data-planes or replicas')
+    .description('list functions, routes, workers, sandboxes, runs, data-planes or replicas')
     .argument('[kind]', `${KIND_WORDS.join(', ')} (default: functions)`)
     .argument('[name]', 'show only this object')
     .addHelpText(
@@ -33,7 +34,7 @@ export function addInspectCommands(program: UserCommand): void {
 
   program
     .command('describe')
-    .description('show the details of a function, worker, sandbox, data plane or replica')
+    .description('show the details of a function, worker, sandbox, run, data plane or replica')
     .argument('<kind-or-name>', 'a kind, or the name of a function')
     .argument('[name]', 'name or ID of the object, after a kind')
     .addHelpText(
@@ -68,7 +69,7 @@ async function get(context: Context, client: ApiClient, kind: Kind, name: string
           : [await client.call('getFunction', { name: functionName(name) })];
       return context.rows(
         rows.map(functionRow),
-        functionColumns,
+        functionColumns(rows),
         'no functions; deploy one: baton deploy examples/hello.ts',
       );
     }
@@ -80,7 +81,11 @@ async function get(context: Context, client: ApiClient, kind: Kind, name: string
     }
     case 'sandboxes': {
       const { rows } = await client.call('listSandboxes', {});
-      return context.rows(only(rows, name, kind), sandboxColumns, 'no sandboxes');
+      return context.rows(only(rows, name, kind), sandboxColumns(rows), 'no sandboxes');
+    }
+    case 'runs': {
+      const { rows } = await client.call('listRuns', { function: '' });
+      return context.rows(only(rows, name, kind), RUN_COLUMNS, 'no runs');
     }
     case 'data-planes': {
       const { rows } = await client.call('listDataPlanes', {});
@@ -95,19 +100,25 @@ async function get(context: Context, client: ApiClient, kind: Kind, name: string
   }
 }
 
-const functionColumns: readonly Column<FunctionRow>[] = [
+const functionColumns = (rows: readonly api.FunctionMessage[]): readonly Column<FunctionRow>[] => [
   { title: 'NAME', value: ({ name }) => name },
   { title: 'GENERATION', value: ({ generation }) => generation },
   { title: 'REVISION', value: revisionText },
   {
     title: 'READY',
-    value: ({ ready, desired, paused }) => `${ready}/${desired}${paused ? ` (${paused} paused)` : ''}`,
+    value: ({ spec, ready, desired, paused }) =>
+      spec['web'] === false ? undefined : `${ready}/${desired}${paused ? ` (${paused} paused)` : ''}`,
   },
+  ...processColumns(rows),
   { title: 'RUNTIME', value: ({ spec }) => String(spec['runtime']) },
   { title: 'IN FLIGHT', value: ({ concurrency }) => concurrency },
   { title: 'UID', value: ({ uid }) => uid, wide: true },
   { title: 'WHY', value: ({ reason }) => reason, wide: true },
-  { title: 'URL', value: ({ applicationUrl, urls }) => applicationUrl ?? urls[0] ?? '-' },
+  {
+    title: 'URL',
+    value: ({ spec, applicationUrl, urls }) =>
+      spec['web'] === false ? undefined : (applicationUrl ?? urls[0]),
+  },
 ];
 
 /** The revision, or the shares if several have traffic. */
@@ -134,9 +145,10 @@ function labelText(labels: Readonly<Record<string, string>>): string {
   return texts.length === 0 ? '-' : texts.sort().join(',');
 }
 
-const sandboxColumns: readonly Column<api.Sandbox>[] = [
+const sandboxColumns = (rows: readonly api.Sandbox[]): readonly Column<api.Sandbox>[] => [
   { title: 'ID', value: ({ id }) => id },
   { title: 'FUNCTION', value: ({ function: fn }) => fn },
+  ...roleColumns(rows),
   { title: 'REVISION', value: ({ revision }) => revision || undefined },
   { title: 'GENERATION', value: ({ generation }) => generation, wide: true },
   { title: 'STATE', value: ({ state }) => state },

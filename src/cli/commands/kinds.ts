@@ -4,7 +4,15 @@ import type * as api from '../../api/client/client.ts';
 import { BatonError } from '../../lib/errors.ts';
 import { usage } from '../flags.ts';
 
-export const KIND_WORDS = ['functions', 'routes', 'workers', 'sandboxes', 'data-planes', 'replicas'] as const;
+export const KIND_WORDS = [
+  'functions',
+  'routes',
+  'workers',
+  'sandboxes',
+  'runs',
+  'data-planes',
+  'replicas',
+] as const;
 export type Kind = (typeof KIND_WORDS)[number];
 
 export const KIND_ALIASES: Readonly<Record<string, Kind>> = {
@@ -17,6 +25,8 @@ export const KIND_ALIASES: Readonly<Record<string, Kind>> = {
   workers: 'workers',
   sandbox: 'sandboxes',
   sandboxes: 'sandboxes',
+  run: 'runs',
+  runs: 'runs',
   'data-plane': 'data-planes',
   'data-planes': 'data-planes',
   replica: 'replicas',

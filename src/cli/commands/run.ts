@@ -14,9 +14,9 @@ import type { Context } from '../context.ts';
 import { ExitStatus } from '../exit-status.ts';
 import { duration, usage, wholeNumber } from '../flags.ts';
 import { onInterrupt } from '../interrupt.ts';
-import { ageText, type Column } from '../output.ts';
 import { working } from '../progress.ts';
 import { counted } from '../quantities.ts';
+import { RUN_COLUMNS } from '../summary/processes.ts';
 import { printable } from '../terminal.ts';
 import type { UserCommand } from '../user-command.ts';
 import { demandRunningProcesses } from './processes.ts';
@@ -74,7 +74,7 @@ Examples:
     .argument('[name]', 'function name (default: all)')
     .runs(async (context, name: string = '') => {
       const { rows } = await context.call('listRuns', { function: name && functionName(name) });
-      context.rows(rows, COLUMNS, 'no runs', { rows });
+      context.rows(rows, RUN_COLUMNS, 'no runs', { rows });
     });
   runs
     .command('stop')
@@ -88,17 +88,6 @@ Examples:
     .argument('<name>', 'function name')
     .runs(restart);
 }
-
-const COLUMNS: readonly Column<Run>[] = [
-  { title: 'ID', value: ({ id }) => id },
-  { title: 'FUNCTION', value: (row) => row.function },
-  { title: 'REVISION', value: ({ revision }) => revision },
-  { title: 'STATE', value: ({ state, reason }) => (state === 'ended' ? reason : state) },
-  { title: 'AGE', value: ({ createdMs }) => ageText(Date.now() - createdMs) },
-  { title: 'TOKEN', value: ({ token }) => token },
-  { title: 'WORKER', value: ({ worker }) => worker, wide: true },
-  { title: 'COMMAND', value: ({ command }) => command },
-];
 
 async function run(context: Context, name: string, words: readonly string[], flags: RunFlags): Promise<void> {
   const { revision, timeout: timeoutMs, detach = false } = flags;
@@ -143,7 +132,7 @@ async function run(context: Context, name: string, words: readonly string[], fla
 }
 
 interface Stopping {
-  stop(): void;
+  readonly stop: () => void;
   /** This client has asked for the end. */
   isAsked(): boolean;
   /** The signal that this process got. */

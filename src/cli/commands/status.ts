@@ -4,6 +4,7 @@ import type {
   ApiClient,
   CertificateExpiry,
   ClusterStatus,
+  ProcessState,
   Reconstruction,
   Replica,
 } from '../../api/client/client.ts';
@@ -78,7 +79,14 @@ export interface StatusView {
     draining: boolean;
     version: string;
   }[];
-  readonly functions: readonly { name: string; ready: number; desired: number; generation: number }[];
+  readonly functions: readonly {
+    name: string;
+    ready: number;
+    desired: number;
+    generation: number;
+    /** Absent if it has none. */
+    processes?: readonly ProcessState[];
+  }[];
   /** Absent if there are none. */
   readonly failingTriggers?: readonly { function: string; trigger: string; problem: string }[];
   /** Absent without TLS. */
@@ -129,7 +137,10 @@ function statusView(status: ClusterStatus, local: ClusterView | undefined, recen
       draining: workers.get(id)?.draining ?? false,
       version: workers.get(id)?.version ?? '',
     })),
-    functions: status.functions.map((fn) => pick(fn, ['name', 'ready', 'desired', 'generation'])),
+    functions: status.functions.map((fn) => ({
+      ...pick(fn, ['name', 'ready', 'desired', 'generation']),
+      ...(fn.processes.length > 0 && { processes: fn.processes }),
+    })),
     ...(failingTriggers.length > 0 && { failingTriggers }),
     ...(status.earliestCertificate && { earliestCertificate: shownCertificate(status.earliestCertificate) }),
     queue: status.queue,
@@ -269,6 +280,16 @@ function renderStatus(view: StatusView, status: ClusterStatus, isLocal: boolean)
       ['GENERATION', ({ generation }) => generation],
       ['READY', ({ ready, desired }) => `${ready}/${desired}`],
     ]),
+    table(
+      'PROCESSES',
+      status.functions.flatMap(({ processes }) => processes),
+      [
+        ['FUNCTION', (row) => row.function],
+        ['NAME', ({ name }) => name],
+        ['RUNNING', ({ running, count }) => `${running}/${count}`],
+        ['STATE', ({ state }) => state],
+      ],
+    ),
     table('FAILING TRIGGERS', view.failingTriggers ?? [], [
       ['FUNCTION', (row) => row.function],
       ['TRIGGER', ({ trigger }) => printable(trigger)],

@@ -10,6 +10,7 @@ import { follow, NO_LEADER, polled, streamed, untilStopped } from '../follow.ts'
 import type { LiveScreen } from '../live-screen.ts';
 import { escaping, renderTable, type Column } from '../output.ts';
 import { counted } from '../quantities.ts';
+import { processColumns } from '../summary/processes.ts';
 import type { UserCommand } from '../user-command.ts';
 
 const DEFAULT_INTERVAL_MS = 1_000;
@@ -77,7 +78,7 @@ async function top(context: Context, client: ApiClient, search: string, flags: T
       screen.close();
     }
   }
-  if (flags.follow !== true) return context.rows(first.rows, columns, 'no functions');
+  if (flags.follow !== true) return context.rows(first.rows, columnsFor(first.rows), 'no functions');
   const stopping = untilStopped();
   const show = ({ rows }: ListMetricsReply): void =>
     terminal.out(isTable ? `${tableOf(rows, isWide)}\n` : streamed(context, rows, String));
@@ -135,9 +136,9 @@ function frameOf(
 }
 
 const tableOf = (rows: readonly FunctionMetrics[], isWide: boolean): string =>
-  renderTable(rows, columns.map(escaping), isWide);
+  renderTable(rows, columnsFor(rows).map(escaping), isWide);
 
-const columns: readonly Column<FunctionMetrics>[] = [
+const columnsFor = (rows: readonly FunctionMetrics[]): readonly Column<FunctionMetrics>[] => [
   { title: 'NAME', value: ({ name }) => name },
   { title: 'RATE', value: ({ metrics }) => `${rateText(metrics?.rate ?? 0)}/s` },
   { title: 'ERRORS', value: ({ metrics }) => errorRateText(metrics?.recent) },
@@ -148,6 +149,7 @@ const columns: readonly Column<FunctionMetrics>[] = [
   { title: 'IN FLIGHT', value: ({ metrics }) => metrics?.inFlight, wide: true },
   { title: 'QUEUED', value: ({ metrics }) => metrics?.queued },
   { title: 'SANDBOXES', value: ({ metrics }) => metrics && `${metrics.ready}/${metrics.desired}` },
+  ...processColumns(rows),
   { title: 'MEMORY', value: ({ metrics }) => (metrics?.memoryMib ? `${metrics.memoryMib} MiB` : undefined) },
   { title: 'BACKLOG', value: ({ backlog }) => backlog },
   { title: 'WAITING', value: ({ metrics }) => metrics?.waiting || undefined, wide: true },

@@ -4,7 +4,9 @@ import {
   documentFromWire,
   isSettingName,
   type FunctionMessage,
+  type ProcessState,
   type RequestTimes,
+  type Run,
   type Sandbox,
   type ScaleReport,
 } from '../../api/client/client.ts';
@@ -20,6 +22,7 @@ import { backlogText } from './backlog.ts';
 import { isShort, type Recent } from './health.ts';
 import { blocks, type Layout, type Tone } from './layout.ts';
 import { ago, eventTable, sandboxTable } from './objects.ts';
+import { instancesText, RUN_COLUMNS, worstProcess } from './processes.ts';
 
 /** Keys that describe the code or have a field of their own. */
 const NOT_SETTINGS = new Set([
@@ -33,6 +36,8 @@ const NOT_SETTINGS = new Set([
   'image',
   'env',
   'triggers',
+  'release',
+  'processes',
 ]);
 /** Shorter values, such as `1` or `on`, would match unrelated text. */
 const MIN_MASKED_LENGTH = 4;
@@ -41,24 +46,21 @@ export function functionSummary(
   layout: Layout,
   fn: FunctionMessage,
   sandboxes: readonly Sandbox[],
+  runs: readonly Run[],
   recent: Recent,
 ): string {
-  const { spec, scale, urls } = fn;
+  const { spec, scale } = fn;
   const env = spec?.env ?? {};
   const settings = spec === undefined ? [] : nonDefaultSettings(documentFromWire(spec));
-  const [url] = urls;
-  const tagUrls = url === undefined ? [] : Object.keys(fn.tags).map((tag) => `${url}--${tag}`);
+  const isWeb = spec?.web !== false;
   return blocks(
     layout.headline(`Function ${fn.name}`, ...stateOf(fn, recent)),
     layout.fields([
       ['Waiting', (scale?.waitingFor ?? []).map((line) => masked(line, env))],
-      [
-        'URLs',
-        url === undefined
-          ? ['none: no data plane is live']
-          : inPrintedOrder(fn, [...urls, fn.hostUrl ?? hostUrl(url), ...tagUrls]),
-      ],
+      ['Problem', fn.processes.flatMap(problemLines).map((line) => masked(line, env))],
+      ['URLs', isWeb ? urlLines(fn) : []],
       ['Runtime', [[spec?.runtime, spec?.image, spec?.command.join(' ')].filter(Boolean).join(', ')]],
+      ['Release', [spec?.release]],
       ['Source', [fn.origin]],
       ['Deployed', deployedLines(fn)],
       ['Generation', [`${fn.generation}`]],
@@ -66,18 +68,49 @@ export function functionSummary(
       ['Settings', [settings.join(' ') || 'all defaults']],
       ['Variables', [Object.keys(env).toSorted().join(', ')]],
       ['Triggers', triggerLines(fn.triggers)],
-      ['Scaling', scalingLines(scale)],
+      ['Scaling', isWeb ? scalingLines(scale) : []],
       ['Not cloned', notClonedLines(fn).map((line) => masked(line, env))],
       ['Calls', [fn.calls && backlogText(fn.calls)]],
       ['Latency', latencyLines(fn.times)],
     ]),
+    processTable(layout, fn),
+    layout.table(
+      runs,
+      RUN_COLUMNS.filter(({ title }) => title !== 'FUNCTION'),
+    ),
     revisionTable(layout, fn, recent.nowMs),
     sandboxTable(layout, sandboxes, 'worker'),
     eventTable(layout, recent),
   );
 }
 
-function stateOf(fn: FunctionMessage, recent: Recent): [tone: Tone, state: string, detail: string] {
+function urlLines(fn: FunctionMessage): readonly string[] {
+  const [url] = fn.urls;
+  if (url === undefined) return ['none: no data plane is live'];
+  const tagUrls = Object.keys(fn.tags).map((tag) => `${url}--${tag}`);
+  return inPrintedOrder(fn, [...fn.urls, fn.hostUrl ?? hostUrl(url), ...tagUrls]);
+}
+
+type State = [tone: Tone, state: string, detail: string];
+
+/** The worse of the states of its sandboxes and its processes. */
+function stateOf(fn: FunctionMessage, recent: Recent): State {
+  const [tone, state, ofWeb] = webStateOf(fn, recent);
+  const instances = instancesText(fn.processes);
+  if (instances === undefined) return [tone, state, ofWeb];
+  const ofProcesses = `processes ${instances}`;
+  const isWeb = fn.spec?.web !== false;
+  const detail = isWeb ? `${ofProcesses}; ${state === 'idle' ? 'web scaled to zero' : ofWeb}` : ofProcesses;
+  const worst = worstProcess(fn.processes)?.state;
+  if (worst === 'failing' || tone === 'bad') return ['bad', 'failing', detail];
+  if (worst === 'waiting' || state === 'degraded') return ['warning', 'degraded', detail];
+  if (worst === 'starting') return ['warning', 'starting', detail];
+  if (state !== 'idle') return [tone, state, detail];
+  if (fn.processes.some(({ count }) => count > 0)) return ['good', 'running', detail];
+  return isWeb ? [tone, state, ofWeb] : ['warning', 'stopped', 'all its processes have the count 0'];
+}
+
+function webStateOf(fn: FunctionMessage, recent: Recent): State {
   const { ready, starting, desired, concurrency, paused = 0 } = fn;
   const next = paused === 0 ? 'starts a sandbox' : 'resumes a paused sandbox';
   if (ready + starting + desired === 0) return ['good', 'idle', `scaled to zero; the next request ${next}`];
@@ -91,6 +124,25 @@ function stateOf(fn: FunctionMessage, recent: Recent): [tone: Tone, state: strin
   ].join(', ');
   if (isShort(fn, recent)) return ready === 0 ? ['bad', 'failing', detail] : ['warning', 'degraded', detail];
   return ready === 0 ? ['warning', 'starting', detail] : ['good', 'ready', detail];
+}
+
+/** Without the output of the process, which may contain variables. */
+function problemLines({ function: fn, name, state, failures, reason }: ProcessState): readonly string[] {
+  if (state === 'failing')
+    return [
+      `process ${name} has exited ${failures} times in a row (${reason}); baton logs ${fn} shows its output`,
+    ];
+  return state === 'waiting' ? [`process ${name} is waiting: ${reason}`] : [];
+}
+
+function processTable(layout: Layout, { processes, spec }: FunctionMessage): string {
+  return layout.table(processes, [
+    { title: 'PROCESS', value: ({ name }) => name },
+    { title: 'RUNNING', value: ({ running, count }) => `${running}/${count}` },
+    { title: 'STATE', value: ({ state }) => state },
+    { title: 'UP', value: ({ running, upMs }) => (running === 0 ? undefined : ageText(upMs)) },
+    { title: 'COMMAND', value: ({ name }) => spec?.processes[name]?.command },
+  ]);
 }
 
 function deployedLines({ revisions, revision }: FunctionMessage): readonly (string | undefined)[] {

@@ -1,9 +1,10 @@
 /** `baton describe` at a terminal, for workers, sandboxes, data planes and replicas. */
-import type { DataPlane, Event, Replica, Sandbox, Worker } from '../../api/client/client.ts';
+import type { DataPlane, Event, Replica, Run, Sandbox, Worker } from '../../api/client/client.ts';
 import { ageText, workerState } from '../output.ts';
 import { counted, millis } from '../quantities.ts';
 import { FAILURE_KINDS, isUp, type Recent } from './health.ts';
 import { blocks, type Layout } from './layout.ts';
+import { roleColumns } from './processes.ts';
 
 export function workerSummary(
   layout: Layout,
@@ -52,9 +53,27 @@ export function sandboxSummary(layout: Layout, sandbox: Sandbox, recent: Recent)
     ),
     layout.fields([
       ['Function', [revision === 0 ? sandbox.function : `${sandbox.function}, revision ${revision}`]],
+      ['Process', [sandbox.process]],
       ['Worker', [sandbox.worker]],
       ['PID', pid === 0 ? [] : [`${pid}`]],
       ['Address', [sandbox.address]],
+    ]),
+    eventTable(layout, recent),
+  );
+}
+
+export function runSummary(layout: Layout, run: Run, recent: Recent): string {
+  const { id, kind, state, reason, revision, createdMs } = run;
+  const hasFailed = state === 'ended' && reason !== 'exit 0';
+  const tone = hasFailed ? 'bad' : state === 'unknown' ? 'warning' : 'good';
+  return blocks(
+    layout.headline(`${kind === 'release' ? 'Release command' : 'Run'} ${id}`, tone, state, reason),
+    layout.fields([
+      ['Command', [run.command]],
+      ['Function', [revision === 0 ? run.function : `${run.function}, revision ${revision}`]],
+      ['Worker', [run.worker]],
+      ['Started', createdMs === 0 ? [] : [`${ago(recent.nowMs - createdMs)}, by ${run.token}`]],
+      ['Output', [run.attached ? 'only at its client' : `baton logs --sandbox ${id}`]],
     ]),
     eventTable(layout, recent),
   );
@@ -104,6 +123,7 @@ export function sandboxTable(
   return layout.table(sandboxes, [
     { title: 'SANDBOX', value: ({ id }) => id },
     { title: other.toUpperCase(), value: (row) => row[other] },
+    ...roleColumns(sandboxes),
     { title: 'REVISION', value: ({ revision }) => revision || undefined },
     { title: 'STATE', value: ({ state }) => state },
     { title: 'PID', value: ({ pid }) => pid || undefined },

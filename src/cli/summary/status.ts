@@ -12,6 +12,7 @@ import {
   type Recent,
 } from './health.ts';
 import { blocks, type Layout } from './layout.ts';
+import { processColumns, worstProcess } from './processes.ts';
 import { expiryText, queueNotice, storedVersionText } from './upkeep.ts';
 
 const CAUSES: Readonly<Record<string, string>> = {
@@ -77,11 +78,12 @@ export function statusSummary(
     layout.table(
       sorted(
         status.functions.map((fn) => ({ ...fn, id: fn.name })),
-        (fn) => isShort(fn, recent),
+        (fn) => isShort(fn, recent) || worstProcess(fn.processes) !== undefined,
       ),
       [
         { title: 'FUNCTION', value: ({ name }) => name },
         { title: 'READY', value: ({ ready, desired }) => `${ready}/${desired}` },
+        ...processColumns(status.functions),
         { title: 'GENERATION', value: ({ generation }) => generation },
       ],
     ),

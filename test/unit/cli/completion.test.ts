@@ -102,7 +102,7 @@ describe('what is completed', () => {
     expect(
       blind,
       'an address, the command of a program, shares of traffic, the path below a function',
-    ).toEqual(['deploy 1', 'invoke 1', 'traffic 1', 'login 0']);
+    ).toEqual(['deploy 1', 'invoke 1', 'traffic 1', 'run 1', 'login 0']);
   });
 });
 

@@ -142,6 +142,76 @@ describe('the summary of a function', () => {
   });
 });
 
+describe('a function with processes', () => {
+  const processes = { jobs: { command: 'celery worker', count: 2 } };
+  const jobs = (fields: Partial<api.ProcessState> = {}): api.ProcessState[] => [
+    message(api.ProcessState, {
+      function: 'hello',
+      name: 'jobs',
+      count: 2,
+      running: 2,
+      state: 'ok',
+      ...fields,
+    }),
+  ];
+  const LOOP = { state: 'failing', running: 0, failures: 4, reason: 'exit 9', log: SECRET };
+  const ZERO = { ready: 0, desired: 0 };
+  const ONLY = { ...ZERO, spec: specOf({ processes, web: false }) };
+
+  it.each([
+    ['ready: processes 2/2; 1/1 sandboxes ready', {}, {}],
+    ['running: processes 2/2; web scaled to zero', ZERO, {}],
+    ['failing: processes 0/2 (failing); 1/1 sandboxes ready', {}, LOOP],
+    ['failing: processes 0/2 (failing); web scaled to zero', ZERO, LOOP],
+    ['failing: processes 2/2; 0/1 sandboxes ready', { ready: 0 }, {}],
+    ['degraded: processes 1/2 (waiting); 1/1 sandboxes ready', {}, { state: 'waiting', running: 1 }],
+    ['running: processes 2/2', ONLY, {}],
+    ['starting: processes 0/2 (starting)', ONLY, { state: 'starting', running: 0 }],
+    ['stopped: all its processes have the count 0', ONLY, { count: 0, running: 0 }],
+  ])('is %s', async (state, changes, fields) => {
+    const text = await summary({ ...changes, processes: jobs(fields) });
+    expect(text.split('\n')[0]).toBe(`Function hello is ${state}`);
+  });
+
+  it('has its crash loop, commands and open runs in the summary, but no output and no URL without web', async () => {
+    const run = {
+      id: 'hello-run-7',
+      state: 'running',
+      revision: 2,
+      token: 'ci',
+      command: 'sh',
+      createdMs: NOW_MS,
+    };
+    const replies = {
+      ...repliesWith({
+        ...ZERO,
+        spec: specOf({ processes, web: false, release: 'migrate' }),
+        processes: jobs(LOOP),
+      }),
+      listRuns: {
+        rows: [run, { ...run, id: 'hello-run-6', state: 'ended' }].map((row) => message(api.Run, row)),
+      },
+    };
+    const text = await outputOf(replies, SCREEN, 'describe', 'hello');
+    expect(text).toMatch(/^Problem +process jobs has exited 4 times in a row \(exit 9\)/m);
+    expect(text).toMatch(/^Release +migrate$/m);
+    expect(text).toMatch(/^jobs +0\/2 +failing +- +celery worker$/m);
+    expect(text).toMatch(/^hello-run-7 +2 +running +0s +ci +sh$/m);
+    expect(text).not.toMatch(/hunter2|http:|hello-run-6|object/);
+    expect(parse(await outputOf(replies, undefined, 'describe', 'hello'))).toMatchObject({
+      processes: [{ name: 'jobs', state: 'failing' }],
+      runs: [{ id: 'hello-run-7' }],
+    });
+  });
+
+  it('has their state in the list of functions, and without web neither sandboxes nor a URL', async () => {
+    const replies = { listFunctions: { rows: [{ ...HELLO, ...ONLY, processes: jobs(LOOP) }] } };
+    expect(await outputOf(replies, SCREEN, 'get', 'functions')).toMatch(
+      /^hello +3 +2 +- +0\/2 \(failing\) +javascript +0 +-$/m,
+    );
+  });
+});
+
 it.each([
   ['worker', 'w1', 'Worker w1 is alive, cordoned: 1 sandbox'],
   ['sandbox', 's1', 'Sandbox s1 is ready'],

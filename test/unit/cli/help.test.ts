@@ -46,6 +46,7 @@ describe('--help', () => {
     expect(titlesIn(help)).toEqual([
       'Deploy',
       'Inspect',
+      'Run',
       'Queued calls',
       'Configure',
       'Local cluster',
@@ -128,7 +129,7 @@ describe('a command from another product', () => {
     ['ps -a', 'baton get sandboxes'],
     ['env set A=1', 'baton deploy --env KEY=VALUE'],
     ['scale web --replicas=3', 'baton deploy --min N --max N'],
-    ['exec -it web -- sh', 'baton invoke NAME'],
+    ['exec -it web -- sh', 'baton run NAME'],
     ['rm web', 'baton delete NAME'],
     ['list secrets', 'baton secret list'],
   ])('names the right one: %s', async (words, hint) => {

@@ -7,6 +7,7 @@ import type { TabProps } from './tab.ts';
 /** A key belongs to the first group that matches. */
 const GROUPS: readonly (readonly [title: string, keys: RegExp])[] = [
   ['Code', /^(runtime|artifact.*|entry|command|args|image|user|port|ready)$/],
+  ['Commands', /^(release.*|processes|web)$/],
   ['Variables', /^(env|secrets)$/],
   ['Requests', /^(timeout|queue|concurrency|loadBalancing|affinity|buffer|maxBody|restorePrefix)/],
   ['Access and calls', /^(access|jwt|cors|rateLimit|callers|async|triggers|preview)/],

@@ -8,6 +8,7 @@ import { Await, Empty, Notice } from '../../parts/states.tsx';
 import { StateBadge } from '../functions.tsx';
 import { Logs } from './logs.tsx';
 import { Overview } from './overview.tsx';
+import { ProcessNotices } from './processes.tsx';
 import { Requests } from './requests.tsx';
 import { Revisions } from './revisions.tsx';
 import { routesOf, Settings } from './settings.tsx';
@@ -46,6 +47,7 @@ export function FunctionPage({ name }: { name: string }): VNode {
         ])}
       />
       {waiting && <Notice tone="warn">Waiting: {waiting}</Notice>}
+      {loaded.data && <ProcessNotices fn={loaded.data} />}
       <Await of={loaded}>
         {(fn) => (Tab ? <Tab fn={fn} metrics={metrics} /> : <Empty icon="search" title="No such page" />)}
       </Await>
@@ -55,6 +57,7 @@ export function FunctionPage({ name }: { name: string }): VNode {
 
 /** The URL of a site or a program. For a handler: its own domain if it has one, otherwise its URL at a data plane. */
 function addressOf(fn: api.FunctionMessage): string | undefined {
+  if (fn.spec?.web === false) return undefined;
   if (fn.applicationUrl !== undefined) return fn.applicationUrl;
   const [first, ...others] = routesOf(fn);
   if (first === undefined) return fn.urls[0];

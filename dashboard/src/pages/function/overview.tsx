@@ -17,6 +17,7 @@ import { Card, Facts, Stat } from '../../parts/layout.tsx';
 import { Await } from '../../parts/states.tsx';
 import { Author } from './author.tsx';
 import { History } from './history.tsx';
+import { Processes, Runs } from './processes.tsx';
 import type { TabProps } from './tab.ts';
 import { TrafficSplit } from './traffic.tsx';
 
@@ -24,17 +25,20 @@ export function Overview({ fn, metrics }: TabProps): VNode {
   const { calls, name } = fn;
   const main = fn.revisions.find(({ number }) => number === fn.revision);
   const deadLetters = metrics.data?.rows[0]?.deadLetters;
+  const isWeb = fn.spec?.web !== false;
   return (
     <>
-      <Await of={metrics}>{(reply) => <Figures reply={reply} />}</Await>
-      <History fn={fn} metrics={metrics} />
+      {isWeb && <Await of={metrics}>{(reply) => <Figures reply={reply} />}</Await>}
+      <Processes fn={fn} />
+      {isWeb && <History fn={fn} metrics={metrics} />}
+      <Runs name={name} />
       <div class="columns narrow-first">
         <Card title="Traffic" tools={<a href={href(['functions', name, 'revisions'])}>All revisions</a>}>
           <TrafficSplit fn={fn} metrics={metrics} />
           <Facts
             of={{
               Deployed: main?.token && <Author of={main} />,
-              Scale: sentence(fn.reason),
+              Scale: isWeb && sentence(fn.reason),
               'Last cold start': fn.times?.lastColdStart && duration(fn.times.lastColdStart.totalMs),
               'Asynchronous calls': (
                 <a href={href(['calls'], { function: name })}>
@@ -84,7 +88,7 @@ function Figures({ reply }: { reply: api.ListMetricsReply }): VNode {
       <Stat
         label="Error rate"
         value={percent(errorRate)}
-        tone={reply.rows[0]?.state === 'failing' ? 'bad' : 'plain'}
+        tone={reply.rows[0]?.state === 'failing' && errors + abandoned > 0 ? 'bad' : 'plain'}
         note={`${failures(errors, abandoned)} ${inTheLast(reply.windowMs)}`}
       />
       <Stat

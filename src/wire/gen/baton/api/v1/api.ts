@@ -130,6 +130,8 @@ export interface FunctionScale {
   readonly desired: number;
   readonly starting: number;
   readonly generation: number;
+  /** As in Function, without `log`. */
+  readonly processes: readonly ProcessState[];
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -685,7 +687,7 @@ export interface FunctionMessage {
   readonly canary?:
     | Canary
     | undefined;
-  /** By name. Empty in lists. */
+  /** By name. Lists omit their `log`. */
   readonly processes: readonly ProcessState[];
   /** In the order of the key `triggers`. Empty in lists. */
   readonly triggers: readonly TriggerState[];
@@ -1151,8 +1153,8 @@ export interface MetricsSummary {
 export interface FunctionMetrics {
   readonly name: string;
   /**
-   * failing: within the window, over 5 % of its requests were errors, or over half (and at least five) were abandoned;
-   * waiting: for sandboxes; active: it has requests, sandboxes or a backlog; idle.
+   * failing: within the window, over 5 % of its requests were errors, or over half (and at least five) were abandoned, or a process is in a
+   * crash loop; waiting: for sandboxes; active: it has requests, sandboxes, processes or a backlog; idle.
    */
   readonly state: string;
   /** Number of the revision with the most traffic. */
@@ -1170,7 +1172,11 @@ export interface FunctionMetrics {
     | Canary
     | undefined;
   /** Its dead letters in the queue. Absent if it has none. */
-  readonly deadLetters?: number | undefined;
+  readonly deadLetters?:
+    | number
+    | undefined;
+  /** As in Function, without `log`. */
+  readonly processes: readonly ProcessState[];
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -3700,7 +3706,7 @@ export const ReplicaChange: MessageFns<ReplicaChange> = {
 };
 
 function createBaseFunctionScale(): FunctionScale {
-  return { name: "", ready: 0, desired: 0, starting: 0, generation: 0, _unknownFields: {} };
+  return { name: "", ready: 0, desired: 0, starting: 0, generation: 0, processes: [], _unknownFields: {} };
 }
 
 export const FunctionScale: MessageFns<FunctionScale> = {
@@ -3719,6 +3725,9 @@ export const FunctionScale: MessageFns<FunctionScale> = {
     }
     if (message.generation !== 0) {
       writer.uint32(40).uint64(message.generation);
+    }
+    for (const v of message.processes) {
+      ProcessState.encode(v!, writer.uint32(6242).fork()).join();
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -3782,6 +3791,14 @@ export const FunctionScale: MessageFns<FunctionScale> = {
             }
 
             message.generation = longToNumber(reader.uint64());
+            continue;
+          }
+          case 780: {
+            if (tag !== 6242) {
+              break;
+            }
+
+            message.processes.push(ProcessState.decode(reader, reader.uint32()));
             continue;
           }
         }
@@ -12141,6 +12158,7 @@ function createBaseFunctionMetrics(): FunctionMetrics {
     revisions: [],
     canary: undefined,
     deadLetters: undefined,
+    processes: [],
     _unknownFields: {},
   };
 }
@@ -12170,6 +12188,9 @@ export const FunctionMetrics: MessageFns<FunctionMetrics> = {
     }
     if (message.deadLetters !== undefined) {
       writer.uint32(5360).uint32(message.deadLetters);
+    }
+    for (const v of message.processes) {
+      ProcessState.encode(v!, writer.uint32(6242).fork()).join();
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -12257,6 +12278,14 @@ export const FunctionMetrics: MessageFns<FunctionMetrics> = {
             }
 
             message.deadLetters = reader.uint32();
+            continue;
+          }
+          case 780: {
+            if (tag !== 6242) {
+              break;
+            }
+
+            message.processes.push(ProcessState.decode(reader, reader.uint32()));
             continue;
           }
         }
