@@ -41,6 +41,7 @@ export function addProcessCommands(
       sources('--source'),
     );
   addSettingOptions(addBuildOptions(dev))
+    .option('--with-release', 'run the release command before each start')
     .addHelpText(
       'after',
       `

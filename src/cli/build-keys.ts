@@ -1,4 +1,4 @@
-/** The keys `kind`, `build` and `dockerfile` of a project file, and the flags that override them. */
+/** The keys `kind`, `build`, `dockerfile` and `procfile` of a project file, and the flags that override them. */
 import type { Command } from 'commander';
 import { truthOf } from '../lib/truth.ts';
 import { isKindName, KINDS } from '../packaging/kinds/names.ts';
@@ -19,6 +19,7 @@ export interface BuildFlags {
   readonly build?: boolean;
   readonly buildCommand?: string;
   readonly dockerfile?: boolean;
+  readonly procfile?: boolean;
 }
 
 export function addBuildOptions(command: Command): Command {
@@ -34,7 +35,7 @@ export function addBuildOptions(command: Command): Command {
 }
 
 /** Only the keys that a flag sets. @throws BatonError `invalid-argument` */
-export function buildKeysOf({ kind, build, buildCommand, dockerfile }: BuildFlags): GivenBuildKeys {
+export function buildKeysOf({ kind, build, buildCommand, dockerfile, procfile }: BuildFlags): GivenBuildKeys {
   if (build === false && buildCommand !== undefined)
     throw usage('--build-command', 'cannot be combined with --no-build', 'remove one of them');
   const chosen = buildCommand ?? build;
@@ -42,6 +43,7 @@ export function buildKeysOf({ kind, build, buildCommand, dockerfile }: BuildFlag
     ...(kind !== undefined && kindKeys(kind, '--kind')),
     ...(chosen !== undefined && { build: chosen }),
     ...(dockerfile === true && { dockerfile }),
+    ...(procfile !== undefined && { procfile }),
   };
 }
 
@@ -54,7 +56,10 @@ export function kindKeys(kind: unknown, place: string): GivenBuildKeys {
 }
 
 /** @throws BatonError `invalid-argument` that names the key */
-export function writtenBuildKeys(build: unknown, dockerfile: unknown, where: string): BuildKeys {
+export function writtenBuildKeys(
+  { build, dockerfile, procfile }: Readonly<Record<string, unknown>>,
+  where: string,
+): BuildKeys {
   const valueOf = (key: string, value: unknown, example: string): string | boolean | undefined => {
     const truth = truthOf(value);
     if (truth === undefined || typeof truth === 'boolean') return truth;
@@ -63,7 +68,11 @@ export function writtenBuildKeys(build: unknown, dockerfile: unknown, where: str
     if (typeof value === 'string' && value !== '') return value;
     throw usage(`${where}: ${key}`, 'not a text, true or false', `write ${key}: ${example}`);
   };
+  const followsProcfile = truthOf(procfile);
+  if (followsProcfile !== undefined && typeof followsProcfile !== 'boolean')
+    throw usage(`${where}: procfile`, 'neither true nor false', 'write true or false, or omit the key');
   return {
+    procfile: followsProcfile,
     build: valueOf('build', build, 'npm run build'),
     dockerfile: valueOf('dockerfile', dockerfile, 'Dockerfile'),
   };

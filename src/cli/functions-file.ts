@@ -9,6 +9,7 @@ import { readTextFile } from '../config/text.ts';
 import { isMap } from '../lib/objects.ts';
 import type { Deployed } from '../packaging/kinds/project.ts';
 import { foreignFileError } from '../packaging/formats/foreign-files.ts';
+import type { TaskRequest } from '../packaging/tasks/commands.ts';
 import { kindKeys, writtenBuildKeys, type GivenBuildKeys } from './build-keys.ts';
 import { defaultName, imageFunctionName } from './default-name.ts';
 import { parseVariables } from './env-file.ts';
@@ -32,6 +33,8 @@ export interface Described {
   /** All files that it was read from. They are not packaged unasked. */
   readonly settingFiles?: readonly string[];
   readonly buildKeys?: GivenBuildKeys;
+  /** Its own commands and `web` are those of the document, unless this has them. */
+  readonly tasks?: TaskRequest;
   /** Undefined: the cluster was not asked. */
   readonly earlier?: Earlier;
   /** Prefix that names the place in errors. */
@@ -130,19 +133,22 @@ function describe(content: unknown, where: string, base: string, ownPath: string
     path: given,
     build,
     dockerfile,
+    procfile,
     ...document
   } = canonicalDocument(withFormatMaps(written), `${where}: `, [
     'path',
     'envFile',
     'build',
     'dockerfile',
+    'procfile',
     ...FORMAT_KEYS,
   ]) as Record<string, unknown>;
   const { image } = document;
-  const hasBuildKeys = (build ?? dockerfile) !== undefined;
-  if (hasBuildKeys && given === undefined && (image ?? document['artifact']) !== undefined)
+  const buildKeys = { build, dockerfile, procfile };
+  const [buildKey] = Object.entries(buildKeys).find(([, value]) => value !== undefined) ?? [];
+  if (buildKey !== undefined && given === undefined && (image ?? document['artifact']) !== undefined)
     throw usage(
-      `${where}: ${build === undefined ? 'dockerfile' : 'build'}`,
+      `${where}: ${buildKey}`,
       'needs a directory to build',
       'remove it, or set path instead of image or artifact',
     );
@@ -168,9 +174,9 @@ function describe(content: unknown, where: string, base: string, ownPath: string
     path,
     base,
     where: `${where}: `,
-    ...((hasBuildKeys || kind !== undefined) && {
+    ...((buildKey !== undefined || kind !== undefined) && {
       buildKeys: {
-        ...writtenBuildKeys(build, dockerfile, where),
+        ...writtenBuildKeys(buildKeys, where),
         ...(kind !== undefined && kindKeys(kind, `${where}: kind`)),
       },
     }),

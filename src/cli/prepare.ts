@@ -10,6 +10,7 @@ import { locate } from '../packaging/files/source.ts';
 import { wsgiDefaults, type WsgiDefaults } from '../packaging/python/wsgi.ts';
 import type { Context } from './context.ts';
 import { formatKeysOf, withImplied, withoutFormatKeys } from './format-keys.ts';
+import { commandsOf, withTasks } from './process-keys.ts';
 import { byteProgress, workProgress } from './progress.ts';
 import { packagingOf } from './remembered.ts';
 import type { Change } from './settings.ts';
@@ -35,7 +36,7 @@ export async function prepare(
   options: PrepareOptions = {},
 ): Promise<Prepared> {
   const packaged = await packagedOf(described, platform, options);
-  const written = withoutFormatKeys(described.document);
+  const written = withTasks(withoutFormatKeys(described.document), packaged?.tasks, described.where);
   const document = withImplied(written, packaged?.implied, (key) => written[key] !== undefined);
   const defaults = packaged === undefined ? {} : wsgiDefaults(document, packaged, described.path);
   // An uploaded artifact keeps the key that its document has.
@@ -75,6 +76,7 @@ export function pathRequest(described: Described, path: string, options: Prepare
     ...{ surroundings: () => localSurroundings(document), onLine: () => undefined },
     ...{ ...options, ...buildKeys, path, settingFiles, formatKeys: formatKeysOf(document, where, base) },
     command: commandOf(described),
+    tasks: { own: commandsOf(document), web: document['web'] as boolean | undefined, ...described.tasks },
     env: document['env'],
     origin: originOf(path),
     deployed: described.earlier?.deployed,

@@ -9,6 +9,7 @@ import type { GivenBuildKeys } from './build-keys.ts';
 import { usage } from './flags.ts';
 import { functionsIn, projectFileIn, YAML_EXTENSIONS, type Described } from './functions-file.ts';
 import { originOf } from './origin.ts';
+import { removedCommands } from './process-keys.ts';
 import { changedSettings, type Change } from './settings.ts';
 
 /** What the command line says. */
@@ -88,6 +89,7 @@ export function overridden(
   return {
     ...described,
     document: changed,
+    tasks: { omitted: removedCommands(changes) },
     ...(buildKeys && { buildKeys: { ...described.buildKeys, ...buildKeys } }),
   };
 }

@@ -1,7 +1,7 @@
 /** The revision key `packaging`: the kind and the build keys of a deployment, which the next one starts from. */
 import { dirname, relative, resolve } from 'node:path';
 import { z } from 'zod';
-import { obstacleTo, type FunctionMessage } from '../api/client/client.ts';
+import { documentFromWire, obstacleTo, type FunctionMessage } from '../api/client/client.ts';
 import { isBatonError } from '../lib/errors.ts';
 import { ADAPTER_DIRECTORY, INTERPRETER_DIRECTORY } from '../lib/formats.ts';
 import { limits } from '../lib/limits.ts';
@@ -14,6 +14,7 @@ import { approve, demandApproval } from './approvals.ts';
 import { currentFunction } from './commands/current.ts';
 import type { Context } from './context.ts';
 import type { Described } from './functions-file.ts';
+import { recallTasks, storedTasks, tasksToStore } from './remembered-tasks.ts';
 import type { Change } from './settings.ts';
 import { printable } from './terminal.ts';
 
@@ -25,6 +26,7 @@ const schema = z.object({
   kind,
   isFile: z.boolean().optional(),
   passedWish: z.string().optional(),
+  ...storedTasks.shape,
   keys: z
     .object({
       kind,
@@ -46,6 +48,8 @@ export interface RecallOptions {
   readonly replica?: string | undefined;
   /** Nothing will be built or stored. */
   readonly isPlan?: boolean;
+  /** The document has all settings, even without a project file. */
+  readonly isComplete?: boolean;
 }
 
 /** Adds the facts about the deployed function. Without a project file, also adds the keys that no flag replaces. */
@@ -70,12 +74,16 @@ export async function recall(context: Context, given: Described, options: Recall
         `${name}: warning: the build flags are not stored because ${obstacle}; repeat them next time`,
       );
   }
+  // Without a web process, there is no kind of server to keep.
+  const isOpen = spec === undefined || spec.web === false || buildKeys?.isAuto === true;
   const earlier = {
-    deployed: spec === undefined || buildKeys?.isAuto === true ? undefined : deployedOf(spec, stored),
+    deployed: isOpen ? undefined : deployedOf(spec, stored),
     plainArtifact: spec?.packaging === undefined ? spec?.artifact : undefined,
     isStorable: obstacle === undefined,
   };
-  return { ...withKeys(given, kept), earlier };
+  const described = { ...withKeys(given, kept), earlier };
+  const changes = base === undefined && options.isComplete !== true ? options.changes : undefined;
+  return recallTasks(described, spec && documentFromWire(spec), stored ?? {}, changes);
 }
 
 /** The value of the key `packaging`. Undefined: there is nothing to store, or it cannot be stored. */
@@ -84,12 +92,19 @@ export function packagingOf(described: Described, packaged: Packaged | undefined
   if (earlier?.isStorable !== true || packaged === undefined) return undefined;
   const keys = keysOf(described);
   const hasKeys = flagsOf(keys).length > 0;
+  const tasks = tasksToStore(described, packaged.tasks);
   // The key alone is no reason for a new revision of unchanged code.
-  if (!hasKeys && (packaged.kind === undefined || earlier.plainArtifact === packaged.keys.artifact))
+  if (
+    !hasKeys &&
+    Object.keys(tasks).length === 0 &&
+    (packaged.kind === undefined || earlier.plainArtifact === packaged.keys.artifact)
+  )
     return undefined;
   const facts =
-    packaged.kind === undefined ? { isFile: true } : { kind: packaged.kind, passedWish: packaged.passedWish };
-  const text = JSON.stringify({ ...facts, ...(hasKeys && { keys }) });
+    packaged.kind === undefined
+      ? { isFile: true }
+      : { kind: packaged.kind, passedWish: packaged.passedWish, procfile: tasks.procfile };
+  const text = JSON.stringify({ ...facts, ...tasks, ...(hasKeys && { keys }) });
   return text.length <= limits.commandWordChars ? text : JSON.stringify(facts);
 }
 
@@ -199,6 +214,7 @@ function withKeys(described: Described, { command, assets, lambda, ...kept }: Ke
       kind: buildKeys.kind ?? kept.kind,
       build: buildKeys.build ?? kept.build,
       dockerfile: buildKeys.dockerfile ?? kept.dockerfile,
+      procfile: buildKeys.procfile,
     },
   };
 }

@@ -18,6 +18,10 @@ export interface SettingFlags {
   readonly set?: readonly string[];
   readonly traffic?: number;
   readonly tag?: string;
+  readonly release?: string | false;
+  readonly process?: readonly string[];
+  readonly scale?: readonly string[];
+  readonly web?: boolean;
 }
 
 export function addSettingOptions<Own extends Command>(command: Own): Own {
@@ -62,5 +66,17 @@ export function addSettingOptions<Own extends Command>(command: Own): Own {
       wholeNumber('--target'),
     )
     .option('--min <n>', 'minimum number of sandboxes (default: 0)', wholeNumber('--min'))
-    .option('--max <n>', 'maximum number of sandboxes, 0 for no limit (default: 0)', wholeNumber('--max'));
+    .option('--max <n>', 'maximum number of sandboxes, 0 for no limit (default: 0)', wholeNumber('--max'))
+    .optionsGroup('Processes:')
+    .option('--release <command>', 'run this command before each new revision, such as a migration')
+    .option('--no-release', 'remove the release command')
+    .option(
+      '--process <name=command>',
+      'keep a background process running; NAME- removes it; repeatable',
+      collect,
+    )
+    .option('--scale <name=count>', 'number of instances of a process (default: 1); repeatable', collect)
+    .option('--no-web', 'run only the processes, and serve no requests; --set web- undoes it')
+    .option('--procfile', 'run the Procfile’s release command and processes (default for a new function)')
+    .option('--no-procfile', 'use only the Procfile’s web process');
 }

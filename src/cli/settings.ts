@@ -9,10 +9,12 @@ import {
 } from '../api/client/client.ts';
 import { defaultTarget, functionDocumentSchema } from '../api/resources/spec.ts';
 import { readTextFile } from '../config/text.ts';
+import { isProcessName } from '../lib/ids.ts';
 import { isMap } from '../lib/objects.ts';
 import { parseVariables } from './env-file.ts';
 import { usage } from './flags.ts';
 import { FORMAT_KEYS, SHORT_FORMS } from './format-keys.ts';
+import { processChange } from './process-keys.ts';
 import type { SettingFlags } from './setting-flags.ts';
 import { yamlDocuments } from './yaml.ts';
 
@@ -38,6 +40,7 @@ const DERIVED: Readonly<Record<string, string>> = {
   envFile: 'use --env-file',
   build: 'use --build-command, --build or --no-build',
   dockerfile: 'use --dockerfile',
+  procfile: 'use --procfile or --no-procfile',
   kind: 'use --kind',
   packaging: 'use --kind and the build flags; --kind auto drops them',
   runtime: 'omit it: it is derived from the path',
@@ -65,6 +68,7 @@ export function changesOf(flags: SettingFlags): readonly Change[] {
     ...(flags.set ?? []).flatMap(settingOf),
     ...(flags.scratch === undefined ? [] : settingOf(`scratch=${flags.scratch}`)),
     ...(flags.access === undefined ? [] : settingOf(`access=${flags.access}`)),
+    ...processFlagChanges(flags),
     ...files.flatMap(variableChanges),
     ...(flags.env ?? []).map((text): Change => {
       const [inner, value] = pairOf('--env', text);
@@ -73,6 +77,26 @@ export function changesOf(flags: SettingFlags): readonly Change[] {
     ...Object.entries(direct).flatMap(([key, value]): Change[] =>
       value === undefined ? [] : [{ key, inner: undefined, value }],
     ),
+  ];
+}
+
+function processFlagChanges({ release, process = [], scale = [], web }: SettingFlags): readonly Change[] {
+  const ofProcess =
+    (flag: string, key: string) =>
+    (text: string): Change => {
+      const [name, value] = pairOf(flag, text);
+      if (isProcessName(name)) return processChange(name + key, value);
+      const hint =
+        name === 'web'
+          ? 'the web process is the function itself, and scales between --min and --max'
+          : 'write NAME=VALUE, with a name such as jobs';
+      throw usage(flag, `${JSON.stringify(name.slice(0, 80))} is no name for a background process`, hint);
+    };
+  return [
+    ...(release === undefined ? [] : settingOf(release === false ? 'release-' : `release=${release}`)),
+    ...process.map(ofProcess('--process', '')),
+    ...scale.map(ofProcess('--scale', '.count')),
+    ...(web === false ? settingOf('web=false') : []),
   ];
 }
 
@@ -100,6 +124,7 @@ function settingOf(text: string): readonly Change[] {
     const removed = others.map(([key]): Change => ({ key, inner: undefined, value: undefined }));
     return [...removed, functionSetting(path, '', value)];
   }
+  if (outer === 'processes' && inner !== '') return [processChange(inner, value)];
   if (isSettingName(outer)) return [functionSetting(outer, inner, value)];
   if (value === undefined) {
     // Also `resources.memory`, but not a variable of that name.
@@ -160,10 +185,10 @@ export function changedSettings(
       settings[key] = value;
       continue;
     }
-    settings[key] =
-      key === 'jwt' && inner.startsWith(CLAIMS)
-        ? withClaim(settings[key], inner.slice(CLAIMS.length), value)
-        : withKey(settings[key], inner, value);
+    const isNested = key === 'jwt' ? inner.startsWith('claims.') : key === 'processes' && inner.includes('.');
+    settings[key] = isNested
+      ? withNestedKey(settings[key], inner, value)
+      : withKey(settings[key], inner, value);
   }
   return settings;
 }
@@ -171,11 +196,10 @@ export function changedSettings(
 /** The settings that belong to one mode of access. */
 const ACCESS_RULES = { jwt: 'jwt', callers: 'internal' } as const;
 
-const CLAIMS = 'claims.';
-
-function withClaim(jwt: unknown, name: string, value: unknown): Record<string, unknown> {
-  const claims = withKey(isMap(jwt) ? jwt['claims'] : undefined, name, value);
-  return withKey(jwt, 'claims', Object.keys(claims).length === 0 ? undefined : claims);
+function withNestedKey(map: unknown, path: string, value: unknown): Record<string, unknown> {
+  const [outer = '', name = ''] = path.split(/\.(.*)/s);
+  const inner = withKey(isMap(map) ? map[outer] : undefined, name, value);
+  return withKey(map, outer, Object.keys(inner).length === 0 ? undefined : inner);
 }
 
 function withKey(map: unknown, key: string, value: unknown): Record<string, unknown> {

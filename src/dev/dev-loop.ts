@@ -16,6 +16,7 @@ import { followLogs } from './dev-output.ts';
 import type { DevPlan } from './dev-plan.ts';
 import { localRouteUrl, releaseRoutes } from './dev-routes.ts';
 import { stageSecrets, type DevFunction } from './dev-secrets.ts';
+import { devTasks } from './dev-tasks.ts';
 import { ErrorNews } from './error-news.ts';
 import { ProgramFiles } from './in-place.ts';
 import { SourceWatch } from './source-watch.ts';
@@ -33,6 +34,7 @@ interface Watched {
   secrets?: string;
   readonly news: ErrorNews;
   readonly files: ProgramFiles;
+  hasWeb?: boolean;
   /** Of a site or a program. */
   applicationUrl?: string | undefined;
   /** The URLs of its routes, and those that were printed. */
@@ -50,11 +52,19 @@ export function prepareInPlace(described: Described, terminal: Terminal): Promis
   return working(terminal, () => prepare(described, undefined, { isInPlace: true, onLine, onWork }));
 }
 
+/** The processes of a handler run in its directory. An edit there changes no bundle, but must make a new revision. */
+function withFileState(document: Described['document'], { files, sources }: Watched): Described['document'] {
+  if (document['processes'] === undefined) return document;
+  files.hasChanged(sources, false);
+  return { ...document, packaging: files.note('').digest };
+}
+
 export class DevLoop {
   readonly #plan: DevPlan;
   readonly #cluster: DevCluster;
   readonly #terminal: Terminal;
   readonly #signal: AbortSignal;
+  readonly #withRelease: boolean;
   readonly #keys: DevKeys;
   readonly #watch = new SourceWatch();
   /** By name of the function; that of the plan is empty. */
@@ -62,11 +72,18 @@ export class DevLoop {
   /** Lines that are true now, and were printed. */
   #told: readonly string[] = [];
 
-  constructor(plan: DevPlan, cluster: DevCluster, terminal: Terminal, signal: AbortSignal) {
+  constructor(
+    plan: DevPlan,
+    cluster: DevCluster,
+    terminal: Terminal,
+    signal: AbortSignal,
+    withRelease: boolean,
+  ) {
     this.#plan = plan;
     this.#cluster = cluster;
     this.#terminal = terminal;
     this.#signal = signal;
+    this.#withRelease = withRelease;
     this.#keys = new DevKeys(cluster.client, terminal);
   }
 
@@ -97,7 +114,10 @@ export class DevLoop {
       if (this.#signal.aborted) return;
       const name = String(described.document.name);
       const isDone = await this.#attempt(name, changed, async (watched) => {
-        const { document, packaged } = await prepareInPlace(described, this.#terminal);
+        const prepared = await prepareInPlace(described, this.#terminal);
+        const { packaged } = prepared;
+        const { document, notes: ofTasks } = devTasks(prepared, this.#withRelease);
+        notes.push(...ofTasks.map((note) => `${name}: ${printable(note)}`));
         if (packaged?.sources !== undefined) {
           watched.sources = packaged.sources;
           this.#follow(isBroken);
@@ -109,7 +129,7 @@ export class DevLoop {
         await stageSecrets(this.#cluster.client, described);
         const secrets = JSON.stringify(described.secrets);
         const generation = await (packaged?.directory === undefined
-          ? this.#put(document, packaged?.content)
+          ? this.#put(withFileState(document, watched), packaged?.content)
           : this.#putInPlace(watched, document, packaged.directory, secrets));
         if (generation === watched.generation && secrets !== watched.secrets)
           this.#terminal.err(`${name}: restarted with the new secrets\n`);
@@ -137,6 +157,7 @@ export class DevLoop {
     );
     if (document['access'] === 'key') await this.#keys.provide(reply.name);
     const watched = this.#watchedOf(reply.name);
+    watched.hasWeb = document['web'] !== false;
     watched.routeUrls = reply.routeUrls.map(localRouteUrl);
     // Only at its route do the application's links reach the other functions of the project.
     const rootRoute = watched.routeUrls.find((url) => /^\w+:\/\/[^*/]+$/.test(url));
@@ -248,6 +269,8 @@ export class DevLoop {
     watched.generation = generation;
     const url = `${this.#cluster.url}/function/${name}`;
     const of = changed.length === 0 ? '' : ` (${changed.join(', ')})`;
+    if (watched.hasWeb === false)
+      return this.#terminal.err(`${name}: ${before === 0 ? 'starting' : 'restarting'} its processes${of}\n`);
     const { applicationUrl: first = url, routeUrls = [], printedUrls = [] } = watched;
     this.#terminal.err(before === 0 ? `serving ${first}\n` : `generation ${generation} at ${first}${of}\n`);
     const own = before === 0 ? [first, url, hostUrl(url) ?? url] : [];

@@ -8,6 +8,7 @@ const LOG_EVERY_MS = 150;
 /** By kind of event (docs/reference/events.md). */
 const ENDS: Readonly<Record<string, string>> = {
   'sandbox-gone': 'process exited unexpectedly',
+  'process-exited': 'background process exited',
   'start-failed': 'process failed to start',
   'trigger-failed': 'trigger failed',
   'tick-skipped': 'tick skipped',
@@ -18,8 +19,14 @@ export function followLogs(client: ApiClient, name: string, terminal: Terminal, 
   void repeat(signal, async () => {
     const request = { function: name, sandbox: '', cursors: [], limit: 0, containsAny: [] };
     for await (const page of client.followLogs(request, signal))
-      for (const { text } of page.rows) terminal.err(`${name} | ${text}\n`);
+      for (const { text, sandbox } of page.rows) terminal.err(`${labelOf(name, sandbox)} | ${text}\n`);
   });
+}
+
+/** The ID of a sandbox has the name of its process between that of its function and three numbers. */
+function labelOf(name: string, sandbox: string): string {
+  const [, process] = /^-(.+)(?:-\d+){3}$/.exec(sandbox.slice(name.length)) ?? [];
+  return process === undefined ? name : `${name} ${process}`;
 }
 
 export function followEnds(client: ApiClient, terminal: Terminal, signal: AbortSignal): void {

@@ -23,6 +23,7 @@ export interface DevFlags extends SettingFlags, BuildFlags {
   /** Their word about the caller counts. */
   readonly trustedProxy?: readonly string[];
   readonly source?: Sources;
+  readonly withRelease?: boolean;
 }
 
 export async function runDev(
@@ -47,7 +48,7 @@ export async function runDev(
   const cluster = await startDevCluster({ directory, port, trustedProxies, sources, logger, onFatal });
   terminal.err(`dashboard: ${cluster.dashboardUrl}\n`);
   followEnds(cluster.client, terminal, signal);
-  await new DevLoop(plan, cluster, terminal, signal).run();
+  await new DevLoop(plan, cluster, terminal, signal, flags.withRelease === true).run();
   cluster.client.close();
   await cluster.stop();
   process.exit(0);

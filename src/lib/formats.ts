@@ -4,6 +4,10 @@
 export const ADAPTER_DIRECTORY = '.baton-adapter';
 /** The directory of a downloaded Node or Python in an artifact. */
 export const INTERPRETER_DIRECTORY = '.baton-interpreter';
+/** The project's directory in an artifact that would otherwise be only a bundle, a site or the output of a build. */
+export const TASK_DIRECTORY = '.baton-project';
+/** Shell commands in an artifact, which prepare the directory and the variables of a run, a release command or a process. */
+export const TASK_SETUP_FILE = '.baton-setup.sh';
 /** The directory of a site's files, inside the adapter's. */
 export const SITE_DIRECTORY = 'site';
 /** The path of the schedules that come from wrangler's file. */

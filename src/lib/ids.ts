@@ -84,3 +84,8 @@ export function digest(text: string, path = 'digest'): Digest {
   }
   return text as Digest;
 }
+
+/** The name of a background process. */
+export function isProcessName(text: string): boolean {
+  return /^[A-Za-z][\w-]{0,31}$/.test(text) && !['web', 'release', 'run'].includes(text);
+}

@@ -18,6 +18,7 @@ import { pythonStart } from './python/python.ts';
 import { pythonSources } from './python/sources.ts';
 import { fileCommand, isModuleFile } from './programs/start-command.ts';
 import { invalidPath, locate, statOf } from './files/source.ts';
+import { setupEntries, withProject } from './tasks/files.ts';
 import { findFiles, type VariableFile } from './files/variable-files.ts';
 
 export interface PackagedFunction extends Archive, Omit<Plan, 'entries'> {}
@@ -35,6 +36,9 @@ export interface PackageOptions {
     /** Packaged instead of the path. */
     readonly directory: string | undefined;
     readonly interpreter?: Interpreter | undefined;
+    readonly taskLines?: readonly string[];
+    /** The directory that commands need, if the start has only a part of it. */
+    readonly project?: Pick<Code, 'path' | 'isLeftOut'> | undefined;
   };
 }
 
@@ -73,7 +77,12 @@ export async function packageFunction(
     isLeftOut: chosen?.isLeftOut,
     isBuilt: chosen?.isBuilt,
   };
-  const planned = await planStart(path, start, code, { ...formatKeys, isInPlace });
+  const { project, taskLines = [] } = chosen ?? {};
+  const options = { ...formatKeys, isInPlace };
+  const ofStart = await planStart(path, start, project ? code : { ...code, taskLines }, options);
+  const planned = project
+    ? withProject(path, ofStart, { ...code, ...project, taskLines }, isInPlace)
+    : ofStart;
   const { entries, sources, notices, ...plan } =
     chosen?.interpreter === undefined
       ? planned
@@ -83,7 +92,7 @@ export async function packageFunction(
     ...plan,
     sources: { ...sources, files },
     notices: [...(start.kind === 'program' ? start.notices : []), ...notices, ...beside.notices],
-    ...(await archive(entries, onProgress)),
+    ...(await archive([...entries, ...(isInPlace ? [] : setupEntries(plan))], onProgress)),
   };
 }
 

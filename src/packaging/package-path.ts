@@ -1,6 +1,6 @@
 /** Turns a file or directory into deployable code: makes a directory's plan, runs its steps, and packages the result. */
 import { existsSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { demandFewFiles, skippedOfProgram } from './artifact/file-count.ts';
 import { build, type OnWork } from './builds/build.ts';
 import { developmentFiles } from './builds/development-packages.ts';
@@ -14,7 +14,7 @@ import { localImage } from './images/local-image.ts';
 import { platformOf } from './images/platform.ts';
 import { describeDownload, planWithInterpreters, type Planned } from './interpreters/choice.ts';
 import { fetchInterpreters, type Fetched } from './interpreters/fetch.ts';
-import type { Output } from './kinds/kind.ts';
+import type { Output, ProjectPlan, Start } from './kinds/kind.ts';
 import type { KindName } from './kinds/names.ts';
 import { uninstalledManifest } from './kinds/other-languages.ts';
 import { resultOf } from './kinds/outputs.ts';
@@ -23,9 +23,12 @@ import { isNotable, unusedBy, unusedLines, type Unused } from './kinds/unused.ts
 import { projectWarnings } from './kinds/warnings.ts';
 import { fileStart, packageFunction, type PackageOptions } from './package-function.ts';
 import { packagedCode, type Packaged } from './packaged.ts';
-import { sourcesOf } from './artifact/plan.ts';
+import { sourcesOf, type Code } from './artifact/plan.ts';
 import { invalidPath, locate } from './files/source.ts';
 import { stateWarnings } from './files/state-in-files.ts';
+import { pythonEnvironment } from './python/python.ts';
+import { taskLabel, type Commands } from './tasks/commands.ts';
+import { missingProgramWarnings, runnableCommands } from './tasks/lines.ts';
 import { variableFiles, variableValues } from './files/variable-files.ts';
 
 /** The outputs for which all files of the directory are packaged. */
@@ -36,6 +39,7 @@ const WHOLE_DIRECTORY: ReadonlySet<Output['type']> = new Set([
   'start-script',
   'python',
   'functions-framework',
+  'processes',
 ]);
 
 export interface PathRequest extends ProjectRequest, Omit<PackageOptions, 'variables' | 'chosen'> {
@@ -64,6 +68,8 @@ export interface ShownPlan {
   readonly build: readonly string[];
   readonly output: string;
   readonly start: string;
+  /** The release command and the processes, by name. */
+  readonly commands?: Commands;
   readonly unused: readonly Unused[];
 }
 
@@ -71,13 +77,20 @@ export interface ShownPlan {
 export async function packagePath(request: PathRequest): Promise<Packaged> {
   const { path, isInPlace = false } = request;
   const project = projectAt(request);
-  const packaged = await (project === undefined
-    ? packageCode(request, {})
-    : packageProject(project, request));
+  const packaged = await (project === undefined ? packageFile(request) : packageProject(project, request));
   const warnings = isInPlace
     ? []
     : await stateWarnings(project?.directory ?? path, () => surroundingsIfUniform(project ?? request));
   return { ...packaged, notices: [...packaged.notices, ...warnings] };
+}
+
+async function packageFile(request: PathRequest): Promise<Packaged> {
+  const { own: commands = {}, web } = request.tasks ?? {};
+  const packaged = { ...(await packageCode(request, {})), tasks: { commands, fromProcfile: [], web } };
+  const labels = Object.keys(commands).map(taskLabel);
+  if (labels.length === 0) return packaged;
+  const warning = `warning: ${labels.join(' and ')} will find only the files of ${basename(request.path)}${packaged.keys.runtime === 'javascript' ? ', as a bundle' : ''}; for others, deploy its directory`;
+  return { ...packaged, notices: [...packaged.notices, warning] };
 }
 
 async function packageProject(original: Project, request: PathRequest): Promise<Packaged> {
@@ -111,18 +124,9 @@ async function packageProject(original: Project, request: PathRequest): Promise<
       project.mayBuild && ['package.json', ...PYTHON_MANIFESTS].some((name) => project.has(name));
     packaged = { ...(await packageResult(planned, undefined, request)), isBuildable };
   }
-  const processes = plan.uses?.includes('process web') ? processWarnings(unusedBy(project, plan)) : [];
-  const notices = [...processes, ...planned.notices, ...packaged.notices];
+  const notices = [...planned.notices, ...packaged.notices];
   if (!isInPlace) notices.push(...projectWarnings(project, plan, packaged.kind));
   return { ...packaged, notices, passedWish: planned.passedWish };
-}
-
-/** An application whose migration or worker does not run is broken, although it starts. */
-function processWarnings(unused: readonly Unused[]): readonly string[] {
-  const names = unused
-    .filter(({ type, name }) => type === 'process' && name !== 'web')
-    .map(({ name }) => name);
-  return names.length === 0 ? [] : [`warning: only the Procfile’s web process runs, not ${names.join(', ')}`];
 }
 
 /** Changes nothing. @throws BatonError `invalid-argument` */
@@ -140,10 +144,15 @@ export async function planOf(request: PathRequest): Promise<ShownPlan> {
     install: [],
     build: [],
     unused: [],
+    ...shownCommands(request.tasks?.own ?? {}),
     output:
       start.kind === 'module' ? 'the file, bundled with its imports' : 'the file and those that it names',
     start: start.kind === 'program' ? commandText(start.command) : 'the handler or server in it',
   };
+}
+
+function shownCommands(commands: Commands): Pick<ShownPlan, 'commands'> {
+  return Object.keys(commands).length === 0 ? {} : { commands };
 }
 
 export function planLines({
@@ -155,6 +164,7 @@ export function planLines({
   build: steps,
   output,
   start,
+  commands = {},
   unused,
 }: ShownPlan): string[] {
   const rows = [
@@ -164,6 +174,9 @@ export function planLines({
     ...steps.map((step) => ['build', step]),
     ['output', output],
     ['start', start],
+    ...Object.entries(commands).map(([name, line]) =>
+      name === 'release' ? [name, line] : ['process', `${name}: ${line}`],
+    ),
     ...unusedLines(unused).map((line) => ['unused', line]),
   ];
   return [
@@ -181,6 +194,8 @@ function projectAt(request: PathRequest): Project | undefined {
       `${request.path}: only a directory has a kind`,
       'remove the kind, or give the directory of this file',
     );
+  if (request.procfile === true)
+    throw invalidPath(`${request.path}: only a directory has a Procfile`, 'give the directory of this file');
   if (!request.build && !request.dockerfile) return undefined;
   throw invalidPath(`${request.path}: only a directory can be built`, 'give the directory of this file');
 }
@@ -204,8 +219,16 @@ async function shownPlan({ project, plan, downloads }: Planned): Promise<ShownPl
     build: steps.build.map(({ shown }) => shown),
     output: files,
     unused: unusedBy(project, plan),
+    ...shownCommands(commandsOf(project, plan)),
     start: result?.kind === 'program' && start.startsWith('python ') ? commandText(result.command) : start,
   };
+}
+
+/** An image has its own tools, so its commands stay as they are written. */
+function commandsOf(project: Project, { kind, steps }: ProjectPlan): Commands {
+  if (kind === 'dockerfile') return project.tasks.commands;
+  const installsPython = steps.install.some(({ action }) => action === 'python-packages');
+  return runnableCommands(project, installsPython || pythonEnvironment(project.directory) !== undefined);
 }
 
 async function packageResult(
@@ -216,25 +239,53 @@ async function packageResult(
   const { path, command, origin } = request;
   const built = copy === undefined ? project : project.builtIn(copy.directory);
   const { kind, start } = await resultOf(plan, built, copy);
+  const hasWeb = start.kind !== 'program' || start.command.length > 0;
+  const commands = commandsOf(project, plan);
+  const tasks = { ...project.tasks, commands, web: hasWeb && request.tasks?.web };
   if (start.kind === 'image') {
     demandNoFormatKeys(request.formatKeys);
     const { platform } = (await project.surroundings()).workers;
     const wanted = platformOf(platform.replace(/^\w+/, 'linux'));
-    return { ...(await localImage(`docker-archive:${start.archive}`, command, wanted, '.')), origin, kind };
+    return {
+      ...(await localImage(`docker-archive:${start.archive}`, command, wanted, '.')),
+      origin,
+      kind,
+      tasks,
+    };
   }
   if (start.kind === 'site' && request.kind !== 'site') demandNoPlatformFunctions(path, project.directory);
   const directory = (start.kind === 'program' ? start.directory : undefined) ?? copy?.directory;
   const hasPackages = copy !== undefined && existsSync(join(copy.root, 'node_modules'));
   if (hasPackages && start.kind !== 'site')
     demandLoadableAddons(path, copy.directory, await project.surroundings());
-  const isPruned = hasPackages && start.kind === 'program' && start.directory === undefined;
-  const isLeftOut = isPruned
-    ? developmentFiles(copy.directory, start.command, start.isBundled === true)
-    : undefined;
   // Only the build shows that some projects are static files.
   const interpreter = start.kind === 'site' ? undefined : shipped;
-  const chosen = { start, directory, isLeftOut, interpreter, isBuilt: copy !== undefined };
-  return { ...(await packageCode(request, { chosen })), kind };
+  const files = chosenFiles(built.directory, start, Object.values(commands), hasPackages);
+  const chosen = { start, directory, ...files, interpreter, isBuilt: copy !== undefined };
+  const packaged = await packageCode(request, { chosen });
+  const notices = [...packaged.notices, ...missingProgramWarnings(built, commands)];
+  return { ...packaged, notices, kind, tasks };
+}
+
+/** @param hasPackages a build has installed packages, including those for development */
+function chosenFiles(
+  directory: string,
+  start: Start,
+  taskLines: readonly string[],
+  hasPackages: boolean,
+): Pick<NonNullable<PackageOptions['chosen']>, 'isLeftOut' | 'project' | 'taskLines'> {
+  const unneeded = (command: readonly string[], isBundled: boolean): Code['isLeftOut'] =>
+    hasPackages ? developmentFiles(directory, [...command, ...taskLines], isBundled) : undefined;
+  if (start.kind === 'program' && start.directory === undefined)
+    return {
+      taskLines,
+      isLeftOut: unneeded(start.command, start.isBundled === true && taskLines.length === 0),
+    };
+  if (taskLines.length === 0) return {};
+  const isUnneeded = unneeded([], false);
+  const output = start.kind === 'program' ? start.directory : undefined;
+  const isLeftOut = (path: string): boolean => path === output || isUnneeded?.(path) === true;
+  return { taskLines, project: { path: directory, isLeftOut } };
 }
 
 async function packageCode(request: PathRequest, own: PackageOptions): Promise<Packaged> {

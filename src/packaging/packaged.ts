@@ -5,6 +5,7 @@ import type { HostSettings } from './builds/django.ts';
 import type { Implied } from './formats/keys.ts';
 import type { KindName } from './kinds/names.ts';
 import type { PackagedFunction } from './package-function.ts';
+import type { PackagedTasks } from './tasks/commands.ts';
 import type { Sources } from './artifact/plan.ts';
 
 export interface Packaged {
@@ -34,6 +35,10 @@ export interface Packaged {
   readonly isBuildable?: boolean;
   /** Keys that follow from its format, unless the user sets them. */
   readonly implied?: Implied | undefined;
+  /** Undefined: it is an image that was not built here. */
+  readonly tasks?: PackagedTasks;
+  /** Shell commands that must precede a command that runs in place. */
+  readonly taskSetup?: readonly string[] | undefined;
   /** Of a Django project that was built. */
   readonly hostSettings?: HostSettings | undefined;
   /** Undefined: it is not an image. */
@@ -47,7 +52,8 @@ export interface Packaged {
 }
 
 export function packagedCode(packaged: PackagedFunction, origin: string): Packaged {
-  const { runtime, entry, command, digest, artifact, sources, notices, directory, implied } = packaged;
+  const { runtime, entry, command, digest, artifact, sources, notices, directory, implied, taskSetup } =
+    packaged;
   const keys = {
     runtime,
     entry,
@@ -57,5 +63,5 @@ export function packagedCode(packaged: PackagedFunction, origin: string): Packag
     image: undefined,
     ...(packaged.interpreter !== undefined && { interpreter: packaged.interpreter }),
   };
-  return { keys, content: artifact, sources, origin, notices, directory, implied };
+  return { keys, content: artifact, sources, origin, notices, directory, implied, taskSetup };
 }

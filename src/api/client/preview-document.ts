@@ -67,7 +67,7 @@ function previewRoute(route: HostRoute, preview: string): HostRoute {
 }
 
 /** The keys whose texts may name a host. `cors` has a rule of its own. */
-const WITH_HOSTS = ['env', 'command', 'args', 'build', 'jwt'] as const;
+const WITH_HOSTS = ['env', 'command', 'args', 'build', 'jwt', 'release', 'processes'] as const;
 
 export interface MovedDocument {
   readonly document: Document;

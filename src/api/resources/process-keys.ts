@@ -2,9 +2,8 @@
 import { z } from 'zod';
 import type { FunctionSpec } from '../../core/model/function.ts';
 import type { FunctionSettings } from '../../core/model/settings.ts';
+import { isProcessName } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
-
-const RESERVED = ['web', 'release', 'run'];
 
 export const commandLine: z.ZodString = z
   .string()
@@ -15,7 +14,7 @@ export const processes = z.record(
   z
     .string()
     .regex(/^[A-Za-z][\w-]{0,31}$/, 'name a process with up to 32 letters, digits, "_" and "-"')
-    .refine((name) => !RESERVED.includes(name), 'web, release and run are no names for a background process'),
+    .refine(isProcessName, 'web, release and run are no names for a background process'),
   z.strictObject({
     command: commandLine,
     count: z.int().min(0).max(limits.processCount).default(1),

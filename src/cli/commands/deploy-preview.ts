@@ -9,11 +9,13 @@ import {
 } from '../../api/client/preview-document.ts';
 import { functionName } from '../../lib/ids.ts';
 import type { BuildKeys } from '../../packaging/kinds/project.ts';
+import { taskLabel } from '../../packaging/tasks/commands.ts';
 import type { Context } from '../context.ts';
 import { defaultName, imageFunctionName } from '../default-name.ts';
 import { collect, duration, usage } from '../flags.ts';
 import { functionsIn, type Described } from '../functions-file.ts';
 import type { Prepared } from '../prepare.ts';
+import { processesOf } from '../process-keys.ts';
 import { overridden, projectFunctions, targetOf, type Overrides } from '../project.ts';
 import type { Change } from '../settings.ts';
 import type { UserCommand } from '../user-command.ts';
@@ -33,6 +35,8 @@ export interface PreviewFlags {
   readonly inheritSecret?: readonly string[];
   readonly allowCall?: readonly string[];
   readonly keepHost?: readonly string[];
+  readonly withRelease?: boolean;
+  readonly withProcesses?: boolean;
 }
 
 interface Flags extends PreviewFlags, PutFlags {
@@ -63,7 +67,9 @@ export function addPreviewOptions(command: UserCommand): void {
       '--keep-host <host>',
       'leave this host of production in the settings of the preview; repeatable',
       collect,
-    );
+    )
+    .option('--with-release', 'run the release command in the preview, which may share production’s database')
+    .option('--with-processes', 'start the background processes in the preview');
 }
 
 function lifetime(text: string): number {
@@ -80,6 +86,8 @@ export function demandPreviewFlags(flags: PreviewFlags): void {
     '--inherit-secret': inheritSecret,
     '--allow-call': allowCall,
     '--keep-host': keepHost,
+    '--with-release': flags.withRelease,
+    '--with-processes': flags.withProcesses,
   });
   const [flag] = given.find(([, value]) => value !== undefined) ?? [];
   if (preview === undefined && flag !== undefined) throw usage(flag, 'needs --preview', 'add --preview NAME');
@@ -119,6 +127,7 @@ export async function deployPreview(
   const prepared = await prepareAll(context, moved, flags.platform, {
     changes: overrides.changes,
     replica: flags.replica,
+    isComplete: true,
   });
   return context.withClient(async (client) => {
     const preview: Preview = {
@@ -127,7 +136,10 @@ export async function deployPreview(
       ...(flags.allowCall && { allowCalls: flags.allowCall }),
     };
     const members: Member[] = [];
-    for (const one of prepared) members.push(await memberOf(context, client, one, preview, move));
+    for (const one of prepared) {
+      const member = await memberOf(context, client, one, preview, move);
+      members.push({ ...member, document: withAskedCommands(context, member.document, flags) });
+    }
     const secrets = { values, inherited: flags.inheritSecret ?? [] };
     const deployed = await withSecrets(context, client, members, secrets, () =>
       putFunctions(context, client, members, flags, overrides.changes),
@@ -137,6 +149,32 @@ export async function deployPreview(
     );
     return deployed;
   }, flags.replica);
+}
+
+/** A preview may share production's database and queues. */
+function withAskedCommands(
+  context: Context,
+  given: Described['document'],
+  { withRelease = false, withProcesses = false }: PreviewFlags,
+): Described['document'] {
+  const document: Record<string, unknown> = { ...given };
+  const processes = withProcesses ? [] : Object.entries(processesOf(given));
+  const left = processes.map(([name]) => taskLabel(name));
+  const flags = processes.length > 0 ? ['--with-processes'] : [];
+  // A function without a web process must have another one.
+  const stopped = given['web'] === false ? processes.map(([name, one]) => [name, { ...one, count: 0 }]) : [];
+  if (processes.length > 0)
+    document['processes'] = stopped.length > 0 ? Object.fromEntries(stopped) : undefined;
+  if (!withRelease && given['release'] !== undefined) {
+    delete document['release'];
+    left.unshift('the release command');
+    flags.unshift('--with-release');
+  }
+  if (left.length > 0)
+    context.progress(
+      `${given.name}: left out of the preview: ${left.join(', ')}; to run them, add ${flags.join(' ')}`,
+    );
+  return document;
 }
 
 const keyOf = ({ key, inner }: Change): string => (inner === undefined ? key : `${key}.${inner}`);

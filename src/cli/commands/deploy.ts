@@ -128,6 +128,7 @@ Examples:
   baton deploy examples/hello.ts --set routes=hello.example.com,example.com/hello
   baton deploy examples/hello.ts --traffic 0 --tag next
   baton deploy examples/hello.ts --canary 10,50 --step 1m
+  baton deploy . --release 'npm run migrate' --process 'jobs=node jobs.js' --scale jobs=2
   baton deploy examples/shop --preview pr-12 --expires 7d --env DB_PASSWORD=test
   baton deploy ./server --name api --env MODE=fast -- ./serve --quiet
   baton deploy --image registry.example/shop:2.1
@@ -167,7 +168,9 @@ async function deploy(
   for (const [file, names] of untakenVariables(deployed.map(({ described }) => described)))
     context.progress(`variables in ${file} are not set: ${keysText(names)}; --env-file ${file} sets them`);
   const answers = deployed.map(answerOf);
-  const text = deployed.map((one) => textOf(one.reply, answerOf(one))).join('');
+  const text = deployed
+    .map((one) => textOf(one.reply, answerOf(one), one.described.document['web'] !== false))
+    .join('');
   if (flags.wait === false || answers.every(({ canary }) => canary === undefined))
     return context.value(answers.length === 1 ? answers[0] : answers, () => text);
   if (!context.isStructured) context.terminal.out(text);
@@ -214,6 +217,8 @@ async function deployTarget(
   if (image !== undefined) {
     if (flags.dockerfile === true || overrides.buildKeys?.build)
       throw usage('--image', 'an image is not built', 'remove --build, --build-command and --dockerfile');
+    if (flags.procfile === true)
+      throw usage('--procfile', 'an image has no Procfile', 'give its commands with --release and --process');
     if (path !== undefined)
       throw usage(
         '--image',
@@ -384,12 +389,12 @@ function answerOf({ reply, described }: Deployed): Answer {
   };
 }
 
-function textOf(reply: PutFunctionReply, { urls, tagUrls, hostUrls }: Answer): string {
+function textOf(reply: PutFunctionReply, { urls, tagUrls, hostUrls }: Answer, hasWeb: boolean): string {
   // The tag is the end of its URL by path, and of the first label of its host name.
   const tagHostUrl = tagUrls[0] && reply.hostUrl?.replace(`//${reply.name}.`, `//${basename(tagUrls[0])}.`);
   const where =
     urls.length === 0
-      ? ['no data plane is live yet']
+      ? [hasWeb ? 'no data plane is live yet' : 'no URL, because it has no web process']
       : inPrintedOrder(reply, [
           tagHostUrl,
           ...urls,

@@ -13,7 +13,7 @@ const HINTS: readonly (readonly [words: readonly string[], hint: string])[] = [
   ],
   [
     ['scale', 'autoscale'],
-    'functions scale with their load; set the bounds with baton deploy --min N --max N',
+    'functions scale with their load; set the bounds with baton deploy --min N --max N, and the count of a process with baton deploy --scale NAME=N',
   ],
   [
     ['exec', 'ssh', 'shell', 'console'],

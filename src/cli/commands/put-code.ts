@@ -21,6 +21,7 @@ import { confirmReplacement } from '../origin.ts';
 import type { Packaged } from '../../packaging/packaged.ts';
 import { namesApp, variableFiles, variableValues } from '../../packaging/files/variable-files.ts';
 import { hasWsgiDefault, wsgiDefaults } from '../../packaging/python/wsgi.ts';
+import { withTasks } from '../process-keys.ts';
 import { deploying } from '../progress.ts';
 import { changedSettings, type Change } from '../settings.ts';
 import { confirmStagedSecrets } from '../staged-secrets.ts';
@@ -136,7 +137,7 @@ function documentOf(
   if (inForce !== undefined && hasWsgiDefault(inForce, packaged.keys.runtime))
     delete inForce['bufferBodyMiB'];
   if (inForce?.['packaging'] === undefined) demandRepeatedKeys(inForce, packaged.keys, changes);
-  const changed = withoutFormatKeys(changedSettings(inForce, changes));
+  const changed = withTasks(withoutFormatKeys(changedSettings(inForce, changes)), packaged.tasks);
   const document: Record<string, unknown> = {
     ...withImplied(changed, packaged.implied, (key) => isGiven(changes, key)),
     name,

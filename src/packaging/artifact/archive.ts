@@ -24,7 +24,7 @@ const WEB_FILE =
 export type Content =
   | { readonly kind: 'directory' }
   | { readonly kind: 'link'; readonly target: string }
-  | { readonly kind: 'text'; readonly text: Buffer }
+  | { readonly kind: 'text'; readonly text: Buffer; readonly isExecutable?: boolean }
   | {
       readonly kind: 'file';
       readonly source: string;
@@ -119,7 +119,7 @@ function* headerOf(entry: Entry): Generator<Buffer> {
     ...(kind === 'directory' ? { path: `${entry.path}/` } : { path: entry.path, mtime: timeOf(entry) }),
     ...(kind === 'link' && { linkpath: entry.target }),
   };
-  const isPlain = kind === 'text' || (kind === 'file' && !entry.isExecutable);
+  const isPlain = (kind === 'text' || kind === 'file') && entry.isExecutable !== true;
   const type = kind === 'directory' ? 'Directory' : kind === 'link' ? 'SymbolicLink' : 'File';
   const block = Buffer.alloc(BLOCK_BYTES);
   const needsPax = new Header({ ...fields, type, mode: isPlain ? 0o644 : 0o755 }).encode(block);

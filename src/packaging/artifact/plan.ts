@@ -15,6 +15,8 @@ export interface Code extends Source {
   readonly variables: readonly string[];
   /** Texts that are added to a program's directory, by their paths in it. */
   readonly generated?: Readonly<Record<string, string>>;
+  /** The lines of its release command and its processes. */
+  readonly taskLines?: readonly string[];
   /** It is the result of a build. */
   readonly isBuilt?: boolean | undefined;
   /** Paths in a program's directory that only its build needed. */
@@ -42,6 +44,8 @@ export interface Plan {
   readonly notices: readonly string[];
   readonly entries: readonly Entry[];
   readonly implied?: Implied;
+  /** Shell commands that precede a run, a release command or a process. The last one sets the PATH. */
+  readonly taskSetup?: readonly string[];
   /** Set instead of entries for a program that runs in place. */
   readonly directory?: string;
 }

@@ -86,9 +86,13 @@ export class Tree {
   }
 
   /** Replaces what is at that place. */
-  write(place: string, text: string): void {
+  write(place: string, text: string, isExecutable = false): void {
     this.#reach(place);
-    this.#contents.set(place, { kind: 'text', text: Buffer.from(text) });
+    this.#contents.set(place, {
+      kind: 'text',
+      text: Buffer.from(text),
+      ...(isExecutable && { isExecutable }),
+    });
   }
 
   addLink(place: string, target: string): void {

@@ -9,7 +9,7 @@ import { lacksImportedPackage, packagesMismatch } from './node-installed.ts';
 import { hasNodePackages, nodeSteps } from './node-steps.ts';
 import { pythonSteps, pythonToolSteps } from './python-steps.ts';
 import { staleOutput } from './stale-output.ts';
-import { commandStep, hasSteps, NO_STEPS, withReason, type Steps } from './step.ts';
+import { commandStep, hasSteps, joinedSteps, NO_STEPS, withReason, type Steps } from './step.ts';
 
 const RUNS_FILE = /^(?:\w+=\S* +)*node +(?:--\S+ +)*([\w./-]+)(?: [^;&|]*)?$/;
 const NAMES_OUTPUT = /^[^;&|]* (?:\.\/)?(dist|build|out|\.output)(?:[/ ][^;&|]*)?$/;
@@ -87,19 +87,7 @@ export async function stepsForBuildCommand(
   const needsPython = !hasPython && (isOpen || RUNS_PYTHON.test(line));
   const node = needsNode ? await nodeSteps(project, { isStatic: true }) : NO_STEPS;
   const python = needsPython ? await pythonToolSteps(project) : NO_STEPS;
-  const all = [own, node, python];
-  const [root] = all.flatMap((one) => one.root ?? []).toSorted((one, other) => one.length - other.length);
-  return {
-    ...own,
-    ...(root !== undefined && { root }),
-    manager: own.manager ?? node.manager,
-    install: all.flatMap((one) => one.install),
-    inputs: all.flatMap((one) => one.inputs),
-    outside: all.flatMap((one) => one.outside ?? []),
-    withheld: all.flatMap((one) => one.withheld ?? []),
-    notes: all.flatMap((one) => one.notes ?? []),
-    build: [commandStep(['sh', '-c', line])],
-  };
+  return { ...joinedSteps([own, node, python]), build: [commandStep(['sh', '-c', line])] };
 }
 
 /** The imports of a module that the bundler does not find. */

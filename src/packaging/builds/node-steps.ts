@@ -61,7 +61,10 @@ export async function nodeSteps(project: Project, build: NodeBuild = {}): Promis
   const needed = root === directory ? [] : neededMembers(directory, root, members);
   const install = [program, ...words];
   if (program === 'npm') {
-    install.push(needsTools(directory, [root, ...needed], build) ? '--include=dev' : '--omit=dev');
+    const hasTasks = Object.keys(project.tasks.commands).length > 0;
+    install.push(
+      hasTasks || needsTools(directory, [root, ...needed], build) ? '--include=dev' : '--omit=dev',
+    );
     if (needed.length > 0)
       install.push('--include-workspace-root', ...needed.map((at) => `--workspace=${relative(root, at)}`));
   }

@@ -9,7 +9,7 @@ import { headOf } from '../files/source.ts';
 
 const OF_MACHINE = /^(?:(?:de)?activate(?:\.\w+|_this\.py)?|pydoc\.bat|python[\d.]*|\u{1D70B}thon)$/iu;
 /** pip writes the second form where the interpreter's path is long. */
-const FIRST_LINE = /^#!(?:.*python.*|\/bin\/sh\n'''exec'.*\n' ''')/;
+export const FIRST_LINE: RegExp = /^#!(?:.*python.*|\/bin\/sh\n'''exec'.*\n' ''')/;
 
 const WITHOUT_OTHER_SITES =
   'import sys\nsys.path[:] = [at for at in sys.path if not at.endswith("-packages")]\n';

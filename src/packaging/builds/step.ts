@@ -140,6 +140,21 @@ export function hasSteps({ install, build }: Steps): boolean {
   return install.length + build.length > 0;
 }
 
+export function joinedSteps(all: readonly Steps[]): Steps {
+  const [root] = all.flatMap((one) => one.root ?? []).toSorted((one, other) => one.length - other.length);
+  return {
+    ...all[0],
+    ...(root !== undefined && { root }),
+    manager: all.find((one) => one.manager !== undefined)?.manager,
+    install: all.flatMap((one) => one.install),
+    inputs: all.flatMap((one) => one.inputs),
+    build: all.flatMap((one) => one.build),
+    outside: all.flatMap((one) => one.outside ?? []),
+    withheld: all.flatMap((one) => one.withheld ?? []),
+    notes: all.flatMap((one) => one.notes ?? []),
+  };
+}
+
 /** @param reason why the project's own installation or output does not count; undefined: it has none */
 export function withReason(reason: string | undefined, steps: Steps): Steps {
   return reason === undefined

@@ -176,7 +176,8 @@ function installs({ steps }: ProjectPlan, language: Language): boolean {
 
 /** Undefined: the function needs neither interpreter, or none of the project's code runs in Node. */
 function languageOf({ project, plan }: Planned): Language | undefined {
-  const { output, start, kind } = plan;
+  const { output, kind } = plan;
+  const start = output.type === 'processes' ? Object.values(project.tasks.commands).join(' ') : plan.start;
   if (kind === 'site' || kind === 'worker' || kind === 'go' || kind === 'dockerfile') return undefined;
   if (installs(plan, 'Python') || output.type === 'python' || output.type === 'functions-framework')
     return 'Python';

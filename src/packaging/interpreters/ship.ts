@@ -40,10 +40,13 @@ export function withInterpreter(
     ...plan.notices,
   ];
   const bin = join(isInPlace ? home : INTERPRETER_DIRECTORY, 'bin');
-  if (plan.runtime === 'javascript') return { ...plan, entries, notices, interpreter: join(bin, 'node') };
   const path = isInPlace ? shellWord(bin) : `"$PWD/${bin}"`;
+  // A worker puts the interpreter of an artifact on the PATH by itself.
+  const taskSetup = [...(isInPlace ? [`export PATH=${path}:"$PATH"`] : []), ...(plan.taskSetup ?? [])];
+  const shipped = { ...plan, entries, notices, taskSetup };
+  if (plan.runtime === 'javascript') return { ...shipped, interpreter: join(bin, 'node') };
   const command = ['sh', '-c', `PATH=${path}:"$PATH"; export PATH; exec "$@"`, 'sh', ...plan.command];
-  return { ...plan, entries, notices, command };
+  return { ...shipped, command };
 }
 
 function entriesOf({ wish, home }: Interpreter): readonly Entry[] {

@@ -1,7 +1,7 @@
 /** Projects whose start command is given: on the command line, or in a Procfile. */
 import { stepsForCommand, stepsForLine } from '../builds/needed-steps.ts';
 import { commandText, hasSteps } from '../builds/step.ts';
-import { procfileLine } from '../programs/start-command.ts';
+import { procfileLine, withoutPythonManager } from '../programs/start-command.ts';
 import { pythonEnvironment } from '../python/python.ts';
 import type { Finding, Recipe, Row } from './kind.ts';
 import { otherLanguageSteps } from './other-languages.ts';
@@ -44,11 +44,4 @@ export async function procfileRecipe(project: Project, written: string): Promise
   const line = (hasSteps(steps) ? script : undefined) ?? (hasEnvironment ? command : written);
   const uses = ['process web', `script ${name}`];
   return { name: 'program', steps, output: { type: 'shell', line }, start: line, uses };
-}
-
-/** The programs of a packaged environment are on the PATH, and workers have none of these tools. */
-function withoutPythonManager(line: string): string {
-  return line
-    .replaceAll(/\buv run (?=\S+\.py\b)/g, 'python ')
-    .replaceAll(/\b(?:uv|poetry|pipenv) run (?:--(?:frozen|locked|no-sync|no-dev) )*(?!-)/g, '');
 }

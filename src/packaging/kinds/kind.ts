@@ -37,6 +37,7 @@ export type Output =
   | { readonly type: 'python'; readonly isDjango: boolean }
   | { readonly type: 'functions-framework' }
   | { readonly type: 'image' }
+  | { readonly type: 'processes' }
   /** After these two, the built directory is detected again. */
   | { readonly type: 'built-package' }
   | { readonly type: 'custom-build' };

@@ -96,6 +96,8 @@ function startOf(
     }
     case 'functions-framework':
       return pythonFrameworkStart(directory);
+    case 'processes':
+      return program([]);
     case 'image':
       return { kind: 'image', archive: imageArchive(copy?.scratch ?? '') };
     default:

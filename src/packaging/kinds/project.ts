@@ -8,15 +8,18 @@ import type { Interpreter } from '../interpreters/wishes.ts';
 import { manifestOf } from '../node/installed-packages.ts';
 import { readManifest, type ProjectManifest } from '../node/manifest.ts';
 import { pythonSources, type PythonSources } from '../python/sources.ts';
+import { tasksOf, type TaskRequest, type Tasks } from '../tasks/commands.ts';
 import type { KindName } from './names.ts';
 
-/** The keys `kind`, `build` and `dockerfile`, or their flags. */
+/** The keys `kind`, `build`, `dockerfile` and `procfile`, or their flags. */
 export interface BuildKeys {
   readonly kind?: KindName | undefined;
   /** A shell command instead of the project's build; true: build even a prepared directory; false: never. */
   readonly build?: string | boolean | undefined;
   /** A path from the function's directory; true: its usual name. */
   readonly dockerfile?: string | boolean | undefined;
+  /** Whether the Procfile's lines besides `web` apply. */
+  readonly procfile?: boolean | undefined;
 }
 
 export interface Surroundings {
@@ -50,6 +53,7 @@ export interface ProjectRequest extends BuildKeys {
   /** argv from the command line or the key `command`; empty: none. */
   readonly command: readonly string[];
   readonly formatKeys?: FormatKeys | undefined;
+  readonly tasks?: TaskRequest | undefined;
   /** Called at most once, and only for a build or a wish for an interpreter, since it may ask the cluster. */
   readonly surroundings: () => Promise<Surroundings>;
 }
@@ -62,6 +66,7 @@ export class Project {
   readonly request: ProjectRequest;
   #manifest: ProjectManifest | undefined;
   #python: PythonSources | undefined;
+  #tasks: Tasks | undefined;
   #surroundings: Promise<Surroundings> | undefined;
 
   constructor(shown: string, directory: string, request: ProjectRequest) {
@@ -103,6 +108,10 @@ export class Project {
 
   get python(): PythonSources {
     return (this.#python ??= pythonSources(this.directory));
+  }
+
+  get tasks(): Tasks {
+    return (this.#tasks ??= tasksOf(this.directory, this.request.procfile, this.request.tasks));
   }
 
   /** Whether the kind that is asked for, if any, agrees with it. */

@@ -4,6 +4,7 @@ import { NO_STEPS } from '../builds/step.ts';
 import { invalidPath } from '../files/source.ts';
 import { foreignProjectError, openFaasHandlerError } from '../formats/foreign-files.ts';
 import { platformFunctions } from '../formats/platform-functions.ts';
+import { withTaskSteps } from '../tasks/steps.ts';
 import { demandSameKind } from './change.ts';
 import { givenCommand, procfile } from './commands.ts';
 import { executable, goModule } from './compiled.ts';
@@ -23,6 +24,7 @@ import {
   workspaceHint,
 } from './node.ts';
 import { otherLanguageHint } from './other-languages.ts';
+import { keepsFinding, processesOnly } from './processes-only.ts';
 import type { Project } from './project.ts';
 import { bareApplication, pythonApplication } from './python-application.ts';
 import { bundledSite, pageWithScript, staticSite } from './site.ts';
@@ -79,8 +81,9 @@ export async function projectPlan(project: Project): Promise<ProjectPlan> {
   if (choice === undefined) throw nothingToRun(project);
   const { row, found } = choice;
   const { kind, reason, isDeclared = false } = found;
-  if (!GIVEN.includes(row)) demandSameKind(project, found);
-  const plan = { ...(await row.plan(project, found)), kind, reason, isDeclared };
+  if (!GIVEN.includes(row) && row !== processesOnly) demandSameKind(project, found);
+  const recipe = await withTaskSteps(project, (one) => row.plan(one, found));
+  const plan = { ...recipe, kind, reason, isDeclared };
   const { build } = project.request;
   if (build === false) return { ...plan, steps: NO_STEPS };
   if (typeof build !== 'string') return plan;
@@ -102,6 +105,14 @@ async function choose(project: Project): Promise<Choice | undefined> {
       'remove one of them',
     );
   if (given !== undefined) return given;
+  const detected = await detect(project);
+  const withoutWeb = await firstOf([processesOnly], project);
+  if (withoutWeb === undefined) return detected;
+  return detected !== undefined && (await keepsFinding(project, detected.found)) ? detected : withoutWeb;
+}
+
+async function detect(project: Project): Promise<Choice | undefined> {
+  const { kind } = project.request;
   const openFaas = kind === undefined ? await openFaasHandlerError(project.shown) : undefined;
   if (openFaas !== undefined) throw openFaas;
   const rows = DETECTED.filter(({ kinds }) => kind === undefined || kinds.includes(kind));

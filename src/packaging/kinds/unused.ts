@@ -2,11 +2,12 @@
 import { join } from 'node:path';
 import { parse as parseToml } from 'smol-toml';
 import { readSourceText } from '../../config/text.ts';
+import { isProcessName } from '../../lib/ids.ts';
 import { isMap } from '../../lib/objects.ts';
 import { commandsOf, serverlessFunctionsIn } from '../formats/foreign-files.ts';
 import { platformFunctions } from '../formats/platform-functions.ts';
 import { pythonWish } from '../interpreters/wishes.ts';
-import { procfileProcesses } from '../programs/start-command.ts';
+import { procfileLines } from '../programs/start-command.ts';
 import type { ProjectPlan } from './kind.ts';
 import { uninstalledManifest } from './other-languages.ts';
 import type { Project } from './project.ts';
@@ -108,14 +109,16 @@ export function isNotable({ type, name, file }: Unused): boolean {
 
 function processes(project: Project): readonly Unused[] {
   if (!project.has('Procfile')) return [];
-  const names = procfileProcesses(project.directory);
+  const names = [...procfileLines(project.directory).keys()];
   if (names.length === 0)
     return [{ type: 'file', name: 'Procfile', file: 'Procfile', hint: 'write its line as "web: COMMAND"' }];
   const hintOf = (name: string): string => {
     if (name === 'web') return '--kind procfile runs it';
-    return name === 'release' ? 'run its command before you deploy' : 'only a web process can run';
+    return name === 'release' || isProcessName(name) ? '--procfile runs it' : 'give it another name';
   };
-  return names.map((name) => ({ type: 'process', name, file: 'Procfile', hint: hintOf(name) }));
+  return names
+    .filter((name) => !Object.hasOwn(project.tasks.commands, name))
+    .map((name) => ({ type: 'process', name, file: 'Procfile', hint: hintOf(name) }));
 }
 
 function nodeScripts(project: Project, plan: ProjectPlan): readonly Unused[] {
@@ -128,7 +131,12 @@ function nodeScripts(project: Project, plan: ProjectPlan): readonly Unused[] {
     for (const name of names.filter((one) => words.has(one) || words.has(`npm:${one}`)))
       for (const hook of ['pre', '', 'post']) used.add(hook + name);
   };
-  for (const line of [start, ...steps.build.map(({ shown }) => shown)]) addRunBy(line);
+  for (const line of [
+    start,
+    ...Object.values(project.tasks.commands),
+    ...steps.build.map(({ shown }) => shown),
+  ])
+    addRunBy(line);
   for (const name of names) if (uses.includes(`script ${name}`)) used.add(name);
   for (const name of used) addRunBy(project.script(name) ?? '');
   const hintOf = (name: string): string | undefined => {
@@ -146,10 +154,11 @@ function nodeScripts(project: Project, plan: ProjectPlan): readonly Unused[] {
 }
 
 function pythonScripts(project: Project, { start }: ProjectPlan): readonly Unused[] {
+  const words = [start, ...Object.values(project.tasks.commands)].join(' ').split(/[\s/]+/);
   return PYTHON_SCRIPTS.filter(([file]) => project.has(file)).flatMap(([file, ...path]) => {
     const table = path.reduce((at: unknown, key) => (isMap(at) ? at[key] : undefined), tomlOf(project, file));
     return Object.keys(isMap(table) ? table : {})
-      .filter((name) => !start.split(/[\s/]+/).includes(name))
+      .filter((name) => !words.includes(name))
       .map((name): Unused => ({ type: 'script', name, file }));
   });
 }

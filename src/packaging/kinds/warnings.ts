@@ -1,4 +1,7 @@
 /** Warns of a deployment that passes its trial, although a part of the project does not run. */
+import { isProcessName } from '../../lib/ids.ts';
+import { procfileLine } from '../programs/start-command.ts';
+import { withScripts } from '../tasks/lines.ts';
 import type { ProjectPlan } from './kind.ts';
 import type { KindName } from './names.ts';
 import { workspaceHint } from './node.ts';
@@ -17,7 +20,42 @@ export function projectWarnings(
   plan: ProjectPlan,
   kind: KindName | undefined,
 ): readonly string[] {
-  return kind === 'site' ? workspaceWarnings(project, plan) : migrationWarnings(project, plan);
+  return [
+    ...procfileWarnings(project, plan),
+    ...doubleWarnings(project, plan),
+    ...(kind === 'site' ? workspaceWarnings(project, plan) : migrationWarnings(project, plan)),
+  ];
+}
+
+/** An application whose migration or worker does not run is broken, although it starts. */
+function procfileWarnings(project: Project, plan: ProjectPlan): readonly string[] {
+  const { procfile, tasks } = project.request;
+  if (procfile !== undefined || tasks?.isProcfileOptIn !== true) return [];
+  const names = unusedBy(project, plan)
+    .filter(({ type, name }) => type === 'process' && (name === 'release' || isProcessName(name)))
+    .map(({ name }) => name);
+  if (names.length === 0) return [];
+  return [
+    `warning: the Procfile’s ${names.join(', ')} will not run; turn that on with --procfile, or confirm it with --no-procfile`,
+  ];
+}
+
+/** Without a web process in the Procfile, the program that may serve requests is often its worker. */
+function doubleWarnings(project: Project, { output, start }: ProjectPlan): readonly string[] {
+  if (procfileLine(project.directory) !== undefined || project.request.tasks?.web !== undefined) return [];
+  const file = output.type === 'module' ? output.file : (start.split(' ').at(-1) ?? '');
+  const { commands, fromProcfile } = project.tasks;
+  const name = fromProcfile.find(
+    (one) =>
+      one !== 'release' &&
+      withScripts(project, commands[one] ?? '')
+        .split(' ')
+        .includes(file),
+  );
+  if (name === undefined || !project.has(file)) return [];
+  return [
+    `warning: ${file} runs as the process ${name} and as the web server; if it serves no requests, add --no-web`,
+  ];
 }
 
 /** The build of a workspace may leave the pages of any member, such as its documentation. */
@@ -29,10 +67,13 @@ function workspaceWarnings(project: Project, { output }: ProjectPlan): readonly 
 
 /** Only for a new function. A Procfile's author has chosen the commands that run. */
 function migrationWarnings(project: Project, plan: ProjectPlan): readonly string[] {
-  if (project.request.deployed !== undefined || project.has('Procfile')) return [];
+  const hasRelease = project.tasks.commands['release'] !== undefined;
+  if (project.request.deployed !== undefined || project.has('Procfile') || hasRelease) return [];
   const command = migrationCommand(project, plan);
   if (command === undefined) return [];
-  return [`warning: baton does not migrate the database; if it lacks its tables, run: ${command}`];
+  return [
+    `warning: nothing migrates the database; to do that at each deployment, add --release '${command}'`,
+  ];
 }
 
 function migrationCommand(project: Project, plan: ProjectPlan): string | undefined {

@@ -12,7 +12,7 @@ import { pythonEnvironment } from '../python/python.ts';
 import { isPython } from '../files/references.ts';
 import { sizeNotices } from '../artifact/sizes.ts';
 import { invalidPath, shellWord, statOf } from '../files/source.ts';
-import { demandInterpreter } from './start-command.ts';
+import { demandInterpreter, searchPath } from './start-command.ts';
 import { Tree } from '../artifact/tree.ts';
 import { namesApp } from '../files/variable-files.ts';
 import { packagesOutside } from '../node/workspace.ts';
@@ -38,15 +38,16 @@ export function planProgram(
 ): Plan {
   const { home, needs, named } = source.stat.isFile()
     ? fileProgram(shown, source)
-    : directoryProgram(shown, source, command);
+    : directoryProgram(shown, source, [...command, ...(source.taskLines ?? [])]);
   const setup = needs.flatMap((need) => need.setup);
   const plan = {
     runtime: 'program',
     entry: '',
     sources: sourcesOf([...needs.flatMap(({ sources }) => sources), ...named.paths]),
   } as const;
+  const taskSetup = [...setup, `{ ${searchPath(home)}; }`];
   if (isInPlace)
-    return { ...plan, command: after(setup, command), notices: [], entries: [], directory: home };
+    return { ...plan, command: after(setup, command), taskSetup, notices: [], entries: [], directory: home };
   const tree = new Tree(shown, home);
   const choice = new FileChoice(tree, source.settingFiles);
   const notices = needs.flatMap((need) => need.addTo(tree, choice));
@@ -69,6 +70,7 @@ export function planProgram(
   return {
     ...plan,
     command: after([...enter, ...setup], command),
+    taskSetup: [...enter, ...taskSetup],
     notices: [...notices, ...choice.notices, ...sizeNotices(home, tree.contents, isOptional)],
     entries,
   };

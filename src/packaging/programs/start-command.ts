@@ -10,21 +10,38 @@ import { headOf, invalidPath } from '../files/source.ts';
 
 /** Programs that workers have. */
 const SYSTEM = new Set(['node', 'npm', 'npx', 'sh', 'bash', 'env', 'python', 'python3']);
-/** The first word of each command in a line of the shell, after its variables. */
-const PROGRAM = /(?<=(?:^|&&|;)\s*(?:exec\s+|\w+=\S*\s+)*)[\w./-]+(?=\s|$)/g;
+/** A pattern for the start of each command in a line of the shell, after its variables. */
+export const COMMAND_START: string = String.raw`(?<=(?:^|&&|;)\s*(?:exec\s+|\w+=\S*\s+)*)`;
+const PROGRAM = new RegExp(String.raw`${COMMAND_START}[\w./-]+(?=\s|$)`, 'g');
 const SINGLE_COMMAND = /^(?!exec\s|\w+=)[\w./](?:'[^']*'|[^;&|\n'])*$/;
 /** pip writes the second form where the path is long or has a space. */
 const PYTHON_SCRIPT = /^#!(?:.*python|\/bin\/sh\n'''exec')/;
 const BYTE_ORDER_MARK = '\u00EF\u00BB\u00BF';
 
 /** Heroku's format: https://devcenter.heroku.com/articles/procfile#procfile-format */
-export function procfileLine(directory: string): string | undefined {
+export function procfileLines(directory: string): ReadonlyMap<string, string> {
   const file = join(directory, 'Procfile');
-  return existsSync(file) ? /^[ \t]*web[ \t]*:[ \t]*(.*\S)/m.exec(readTextFile(file))?.[1] : undefined;
+  const text = existsSync(file) ? readTextFile(file) : '';
+  const lines = new Map<string, string>();
+  for (const [, name = '', line = ''] of text.matchAll(/^[ \t]*([\w-]+)[ \t]*:[ \t]*(.*\S)/gm))
+    if (!lines.has(name)) lines.set(name, line);
+  return lines;
 }
 
-export function procfileProcesses(directory: string): readonly string[] {
-  return readTextFile(join(directory, 'Procfile')).match(/(?<=^[ \t]*)[\w-]+(?=[ \t]*:)/gm) ?? [];
+export function procfileLine(directory: string): string | undefined {
+  return procfileLines(directory).get('web');
+}
+
+/** The first word of each command in a line. */
+export function programsOf(line: string): readonly string[] {
+  return line.match(PROGRAM) ?? [];
+}
+
+/** The programs of a packaged environment are on the PATH, and workers have none of these tools. */
+export function withoutPythonManager(line: string): string {
+  return line
+    .replaceAll(/\buv run (?=\S+\.py\b)/g, 'python ')
+    .replaceAll(/\b(?:uv|poetry|pipenv) run (?:--(?:frozen|locked|no-sync|no-dev) )*(?!-)/g, '');
 }
 
 /** False if the line's program is neither on workers nor in the directory, as in a build without development tools. */
@@ -48,7 +65,7 @@ export function fileCommand(path: string): readonly string[] {
 }
 
 /** Finds installed programs as npm does, and as an activated Python environment does. */
-function searchPath(directory: string): string {
+export function searchPath(directory: string): string {
   const scripts = `${pythonEnvironment(directory) ?? '.venv'}/bin`;
   return `PATH="$PWD/node_modules/.bin:$PWD/${scripts}:$PATH"; export PATH`;
 }

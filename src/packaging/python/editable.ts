@@ -5,10 +5,12 @@
  */
 import { existsSync, readFileSync, realpathSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve } from 'node:path';
+import { FIRST_LINE } from '../builds/python-environment.ts';
 import { contains } from '../files/left-out.ts';
 import { entriesOf, isDependencies } from '../files/own-files.ts';
 import type { Needs } from '../artifact/plan.ts';
 import { projectRoot } from '../files/project-root.ts';
+import { headOf } from '../files/source.ts';
 import { pythonEnvironment } from './python.ts';
 import type { Filter } from '../artifact/tree.ts';
 
@@ -49,6 +51,8 @@ export function pythonNeeds(home: string): Needs | undefined {
       // .batonignore excludes it.
       if (!tree.has(environment)) return [];
       for (const [file, text] of texts) if (tree.has(file)) tree.write(file, text);
+      for (const [file, text] of relocatedScripts(environment))
+        if (tree.has(file)) tree.write(file, text, true);
       for (const target of targets) choice.addNamed(target, importable(target, home));
       const lost = [...missing].map(
         ([path, file]) =>
@@ -57,6 +61,23 @@ export function pythonNeeds(home: string): Needs | undefined {
       return [...lost, ...interpreterNotices(environment, name)];
     },
   };
+}
+
+/** The first line of a script names the environment's Python by its absolute path. The new lines are valid both in the shell and in Python. */
+function relocatedScripts(environment: string): readonly (readonly [file: string, text: string])[] {
+  const bin = join(environment, 'bin');
+  return entriesOf(bin)
+    .filter((entry) => entry.isFile())
+    .map(({ name }) => join(bin, name))
+    .filter((file) => FIRST_LINE.exec(headOf(file, 1_024))?.[0].includes('/bin/python') === true)
+    .map((file) => {
+      const text = readFileSync(file, 'utf8');
+      // Such an import may follow only one string, and the script may have a docstring.
+      const first = text.includes('__future__')
+        ? '#!/usr/bin/env python'
+        : `#!/bin/sh\n'''exec' "\${0%/*}/python" "$0" "$@"\n' '''`;
+      return [file, text.replace(FIRST_LINE, () => first)];
+    });
 }
 
 /** The finder of setuptools names a single module without its suffix. Empty if there is no such module. */

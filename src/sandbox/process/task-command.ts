@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { delimiter, dirname, join, resolve } from 'node:path';
 import type { Task } from '../../core/model/task.ts';
 import { BatonError } from '../../lib/errors.ts';
-import { INTERPRETER_DIRECTORY } from '../../lib/formats.ts';
+import { INTERPRETER_DIRECTORY, TASK_SETUP_FILE } from '../../lib/formats.ts';
 import type { StartRequest } from '../../ports/sandbox-driver.ts';
 import { hasImageFile } from '../images/image-files.ts';
 import { ROOTFS } from '../images/image-program.ts';
@@ -38,13 +38,19 @@ export function taskCommand(
 function inArtifact(request: StartRequest, places: Places, port: number, mergesOutput: boolean): Command {
   const { artifactDir, spec } = request;
   const cwd = places.directoryOf(artifactDir);
-  const env = environmentOf(request, places, { PYTHONUNBUFFERED: '1', HOST: places.listenHost });
+  const env = environmentOf(request, places, {
+    PYTHONUNBUFFERED: '1',
+    HOST: places.listenHost,
+    npm_config_update_notifier: 'false',
+  });
   const own = PROGRAM_DIRECTORIES.filter((directory) => existsSync(join(artifactDir, directory)));
   const node =
     spec.runtime === 'javascript' ? [dirname(resolve(cwd, spec.interpreter ?? process.execPath))] : [];
-  const path = [...own.map((directory) => join(cwd, directory)), ...node, env['PATH']].filter(Boolean);
+  // A Go module has its programs in bin.
+  const path = [...own.map((at) => join(cwd, at)), ...node, env['PATH'], join(cwd, 'bin')].filter(Boolean);
+  const setup = existsSync(join(artifactDir, TASK_SETUP_FILE)) ? `. ./${TASK_SETUP_FILE} && ` : '';
   // Through a shell, a missing program has the usual message and the exit status 127.
-  const argv = ['/bin/sh', '-c', mergesOutput ? 'exec "$@" 2>&1' : 'exec "$@"', 'baton', ...spec.command];
+  const argv = ['/bin/sh', '-c', `${setup}exec "$@"${mergesOutput ? ' 2>&1' : ''}`, 'baton', ...spec.command];
   return { argv, env: { ...env, PATH: path.join(delimiter), PORT: String(port) }, cwd, hasChannel: false };
 }
 

@@ -1,0 +1,91 @@
+/** The part of the revision key `packaging` that records where the release command and the processes come from. */
+import { z } from 'zod';
+import { procfileLines } from '../packaging/programs/start-command.ts';
+import type { PackagedTasks } from '../packaging/tasks/commands.ts';
+import { usage } from './flags.ts';
+import type { Described } from './functions-file.ts';
+import { commandsOf, removedCommands, withCommands } from './process-keys.ts';
+import { changedSettings, type Change } from './settings.ts';
+
+type Document = Described['document'];
+
+export interface StoredTasks {
+  /** The names of the commands that follow the Procfile, and `web` if it is false because of that file. Undefined: the user has not decided. */
+  readonly procfile?: false | readonly string[] | undefined;
+  /** The lines of the Procfile that a flag has removed. */
+  readonly omitted?: readonly string[] | undefined;
+  /** The user's own commands, by the lines that packaging has made of them. */
+  readonly written?: Readonly<Record<string, string>> | undefined;
+}
+
+export const storedTasks: z.ZodObject<{
+  [Key in keyof StoredTasks]-?: z.ZodOptional<z.ZodType<StoredTasks[Key]>>;
+}> = z.object({
+  procfile: z.union([z.literal(false), z.array(z.string())]).optional(),
+  omitted: z.array(z.string()).optional(),
+  written: z.record(z.string(), z.string()).optional(),
+});
+
+/**
+ * @param inForce undefined: the function is new
+ * @param changes flags that change the settings in force; undefined: the document has all settings
+ * @throws BatonError `invalid-argument` if a Procfile is asked for, and there is none
+ */
+export function recallTasks(
+  described: Described,
+  inForce: Document | undefined,
+  stored: StoredTasks,
+  changes: readonly Change[] | undefined,
+): Described {
+  const { buildKeys, path = '', where, earlier } = described;
+  const asked = buildKeys?.procfile;
+  const hasProcfile = procfileLines(path).size > 0;
+  if (asked === true && !hasProcfile)
+    throw usage(
+      `${where}procfile`,
+      `${path} has no Procfile with a command`,
+      'add one, or remove this flag or key',
+    );
+  const procfile =
+    asked ?? (stored.procfile === undefined || !hasProcfile ? undefined : stored.procfile !== false);
+  // A new default must not fail in a cluster that cannot store the keys yet.
+  const isProcfileOptIn = inForce !== undefined || earlier?.isStorable === false;
+  const recalled = { ...described, buildKeys: { ...buildKeys, procfile } };
+  const tasks = { ...described.tasks, isProcfileOptIn };
+  if (changes === undefined) return { ...recalled, tasks };
+  const settings = changedSettings(inForce && ownKeys(inForce, stored), changes);
+  const omitted = new Set([...((asked === undefined && stored.omitted) || []), ...removedCommands(changes)]);
+  const web = settings['web'] as boolean | undefined;
+  return { ...recalled, tasks: { ...tasks, own: commandsOf(settings), web, omitted: [...omitted] } };
+}
+
+/** The keys in force as the user wrote them, without those of the Procfile. */
+function ownKeys(inForce: Document, { procfile, written = {} }: StoredTasks): Document {
+  const followed = procfile || [];
+  const own = Object.entries(commandsOf(inForce))
+    .filter(([name]) => !followed.includes(name))
+    .map(([name, line]) => [name, (Object.hasOwn(written, line) && written[line]) || line] as const);
+  return {
+    ...withCommands({}, Object.fromEntries(own)),
+    web: followed.includes('web') ? undefined : inForce['web'],
+  };
+}
+
+export function tasksToStore(
+  { buildKeys, tasks: request, document, path = '' }: Described,
+  tasks: PackagedTasks | undefined,
+): StoredTasks {
+  if (tasks === undefined) return {};
+  const { own = commandsOf(document), omitted = [], web = document['web'] } = request ?? {};
+  const written = Object.entries(own)
+    .map(([name, line]) => [tasks.commands[name] ?? line, line] as const)
+    .filter(([packaged, line]) => packaged !== line);
+  const hasLines = [...procfileLines(path).keys()].some((name) => name !== 'web');
+  const follows = buildKeys?.procfile ?? (request?.isProcfileOptIn !== true && hasLines ? true : undefined);
+  const followed = [...tasks.fromProcfile, ...(tasks.web === web ? [] : ['web'])];
+  return {
+    ...(follows !== undefined && { procfile: follows && followed }),
+    ...(follows === true && omitted.length > 0 && { omitted }),
+    ...(written.length > 0 && { written: Object.fromEntries(written) }),
+  };
+}

@@ -1,0 +1,35 @@
+/** The release command and the background processes of a function under `baton dev`. */
+import type { Prepared } from '../cli/prepare.ts';
+import { commandsOf, processesOf, withCommands } from '../cli/process-keys.ts';
+import { limits } from '../lib/limits.ts';
+
+type Document = Prepared['document'];
+
+/** A reload waits for the previous instances. */
+const MAX_GRACE_MS = 2_000;
+
+/** @param withRelease a migration after each edit must be asked for */
+export function devTasks(
+  { document, packaged }: Prepared,
+  withRelease: boolean,
+): { readonly document: Document; readonly notes: readonly string[] } {
+  const { release, ...others } = commandsOf(document);
+  const isSkipped = release !== undefined && !withRelease;
+  const setup = packaged?.taskSetup?.join(' && ');
+  const commands = Object.entries(isSkipped ? others : commandsOf(document)).map(
+    ([name, line]) => [name, setup ? `${setup} || exit; ${line}` : line] as const,
+  );
+  const processes = Object.entries(processesOf(document)).map(([name, process]) => {
+    const graceMs = Math.min(Number(process['graceMs'] ?? limits.processGraceMs), MAX_GRACE_MS);
+    return [name, { ...process, graceMs }] as const;
+  });
+  return {
+    document: withCommands(
+      { ...document, processes: Object.fromEntries(processes) },
+      Object.fromEntries(commands),
+    ),
+    notes: isSkipped
+      ? [`the release command is not run: ${release}; --with-release runs it before each start`]
+      : [],
+  };
+}

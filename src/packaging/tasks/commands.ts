@@ -1,0 +1,54 @@
+/** The release command and the background processes of a function: its own keys, and the lines of its Procfile. */
+import { isProcessName } from '../../lib/ids.ts';
+import { procfileLines } from '../programs/start-command.ts';
+
+/** Lines for the shell: that of `release`, and those of the processes by their names. */
+export type Commands = Readonly<Record<string, string>>;
+
+/** Among the omitted names, it stands for every process. */
+export const ALL_PROCESSES = '*';
+
+export interface TaskRequest {
+  /** From keys and flags. They outrank the Procfile. */
+  readonly own?: Commands;
+  /** The key `web`. */
+  readonly web?: boolean | undefined;
+  /** The lines of the Procfile that a flag has removed. */
+  readonly omitted?: readonly string[];
+  /** The Procfile applies only if the key `procfile` is true. */
+  readonly isProcfileOptIn?: boolean;
+}
+
+export interface Tasks {
+  readonly commands: Commands;
+  /** The names of the commands that come from the Procfile. */
+  readonly fromProcfile: readonly string[];
+}
+
+export interface PackagedTasks extends Tasks {
+  /** The key `web`: as requested, or false if nothing serves requests. */
+  readonly web: boolean | undefined;
+}
+
+export function tasksOf(
+  directory: string,
+  procfile: boolean | undefined,
+  { own = {}, omitted = [], isProcfileOptIn = false }: TaskRequest = {},
+): Tasks {
+  const isWanted = (name: string): boolean =>
+    !Object.hasOwn(own, name) &&
+    !omitted.includes(name) &&
+    (name === 'release' || (isProcessName(name) && !omitted.includes(ALL_PROCESSES)));
+  const lines = (procfile ?? !isProcfileOptIn) ? [...procfileLines(directory)] : [];
+  const taken = lines.filter(([name]) => isWanted(name));
+  return { commands: { ...Object.fromEntries(taken), ...own }, fromProcfile: taken.map(([name]) => name) };
+}
+
+export function processLines(commands: Commands): readonly string[] {
+  return Object.entries(commands).flatMap(([name, line]) => (name === 'release' ? [] : [line]));
+}
+
+/** For people: `release`, or `process jobs`. */
+export function taskLabel(name: string): string {
+  return name === 'release' ? name : `process ${name}`;
+}

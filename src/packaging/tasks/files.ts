@@ -1,0 +1,34 @@
+/** Gives commands the files of their project, and the directory and the PATH in which they run. */
+import { join } from 'node:path';
+import { TASK_DIRECTORY, TASK_SETUP_FILE } from '../../lib/formats.ts';
+import { bytesOf, type Entry } from '../artifact/archive.ts';
+import type { Code, Plan } from '../artifact/plan.ts';
+import { demandWithinLimits } from '../artifact/sizes.ts';
+import { shellWord } from '../files/source.ts';
+import { planProgram } from '../programs/package-program.ts';
+
+const MIB = 1_048_576;
+
+/** For a function whose own artifact is only a bundle, a site or the output of a build. */
+export function withProject(shown: string, plan: Plan, project: Code, isInPlace: boolean): Plan {
+  const own = planProgram(shown, project, [], isInPlace);
+  const sources = {
+    files: [...plan.sources.files, ...own.sources.files],
+    trees: [...new Set([...plan.sources.trees, ...own.sources.trees])],
+  };
+  const taskSetup = [`cd ${shellWord(own.directory ?? `./${TASK_DIRECTORY}`)}`, ...(own.taskSetup ?? [])];
+  if (isInPlace) return { ...plan, sources, taskSetup };
+  const added = own.entries.map((entry) => ({ ...entry, path: join(TASK_DIRECTORY, entry.path) }));
+  const entries: readonly Entry[] = [...plan.entries, { kind: 'directory', path: TASK_DIRECTORY }, ...added];
+  demandWithinLimits(shown, '/', new Map(entries.map((entry) => [join('/', entry.path), entry])));
+  const mebibytes = Math.round(added.reduce((sum, entry) => sum + bytesOf(entry), 0) / MIB);
+  const size = `the project is also packaged for its release command and processes, which adds ${mebibytes} MiB to the artifact`;
+  const notices = new Set([...plan.notices, ...own.notices, ...(mebibytes === 0 ? [] : [size])]);
+  return { ...plan, sources, taskSetup, entries, notices: [...notices] };
+}
+
+/** The entry that a worker reads before a command. There is none if the worker's own PATH, at the artifact's root, is enough. */
+export function setupEntries({ taskSetup = [] }: Pick<Plan, 'taskSetup'>): readonly Entry[] {
+  if (taskSetup.length <= 1) return [];
+  return [{ kind: 'text', path: TASK_SETUP_FILE, text: Buffer.from(`${taskSetup.join(' && ')}\n`) }];
+}

@@ -1,0 +1,50 @@
+/** Finds the programs of a Go module that a line runs. Workers have no compiler, so `go run` becomes the compiled program. */
+import { basename, dirname, join } from 'node:path';
+import { linesOf } from '../files/source.ts';
+import type { Project } from '../kinds/project.ts';
+import { COMMAND_START } from '../programs/start-command.ts';
+
+const PROGRAM = new RegExp(
+  String.raw`${COMMAND_START}(?:go run +([\w.][\w./-]*)(?! +\S+\.go\b)|((?:\./)?(?:bin/)?[\w-]+))(?=[\s;&|]|$)`,
+  'g',
+);
+
+export interface GoProgram {
+  /** Its main package or file. */
+  readonly source: string;
+  /** Its path in the artifact. */
+  readonly file: string;
+}
+
+export function withGoPrograms(
+  project: Project,
+  written: string,
+): { readonly line: string; readonly programs: readonly GoProgram[] } {
+  const programs: GoProgram[] = [];
+  if (!project.has('go.mod') || !project.mayBuild) return { line: written, programs };
+  const line = written.replaceAll(PROGRAM, (text, run: string | undefined, named: string) => {
+    const program = run === undefined ? namedProgram(project, named) : runProgram(run);
+    if (program !== undefined) programs.push(program);
+    return program?.file ?? text;
+  });
+  return { line, programs };
+}
+
+function runProgram(source: string): GoProgram {
+  const name = basename(basename(source) === 'main.go' ? dirname(source) : source, '.go');
+  return { source, file: `bin/${name === '.' ? 'main' : name}` };
+}
+
+/** `go install ./...` names a program after its directory, and that of the root after the module. */
+function namedProgram(project: Project, named: string): GoProgram | undefined {
+  const name = basename(named);
+  const file = named.includes('/') ? named : `bin/${name}`;
+  const directory = [`cmd/${name}`, name].find(
+    (at) => project.has(`${at}/main.go`) || (at !== name && project.has(at)),
+  );
+  if (directory !== undefined) return { source: `./${directory}`, file };
+  const module = linesOf(join(project.directory, 'go.mod')).find((line) => line.startsWith('module '));
+  const isOfRoot =
+    name === basename(module?.slice('module '.length) ?? '') || (named === file && !project.has(file));
+  return isOfRoot && project.has('main.go') ? { source: '.', file } : undefined;
+}

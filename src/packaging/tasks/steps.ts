@@ -1,0 +1,59 @@
+/** Adds the steps that only the release command or a process needs: their packages, and their Go programs. */
+import { goStep } from '../builds/go-step.ts';
+import { stepsForCommand } from '../builds/needed-steps.ts';
+import { isOlderThanGoSources } from '../builds/stale-output.ts';
+import { hasSteps, joinedSteps, NO_STEPS, type Step, type Steps } from '../builds/step.ts';
+import type { Recipe } from '../kinds/kind.ts';
+import { otherLanguageSteps } from '../kinds/other-languages.ts';
+import type { Project } from '../kinds/project.ts';
+import { withoutPythonManager } from '../programs/start-command.ts';
+import { withGoPrograms, type GoProgram } from './go-programs.ts';
+import { withScripts } from './lines.ts';
+
+/** A work copy lacks the packages that are installed in the project. So if one command needs a step, all get those of a fresh clone. */
+export async function withTaskSteps(
+  project: Project,
+  plan: (project: Project) => Recipe | Promise<Recipe>,
+): Promise<Recipe> {
+  const recipe = await plan(project);
+  // An image's build installs the programs of all its commands.
+  if (recipe.output.type === 'image' || !project.mayBuild) return recipe;
+  if (!hasSteps(recipe.steps) && !hasSteps(await addSteps(project, NO_STEPS))) return recipe;
+  const built = project.with({ build: project.request.build ?? true });
+  const complete = hasSteps(recipe.steps) ? recipe : await plan(built);
+  return { ...complete, steps: await addSteps(built, complete.steps) };
+}
+
+async function addSteps(project: Project, ofWeb: Steps): Promise<Steps> {
+  let steps = ofWeb;
+  for (const written of Object.values(project.tasks.commands)) {
+    const { programs } = withGoPrograms(project, written);
+    const own = await (programs.length > 0 ? goSteps(project, programs) : packageSteps(project, written));
+    const known = [...steps.install, ...steps.build];
+    const isNew = (step: Step): boolean => !known.some((other) => isSameWork(step, other));
+    const added = { ...own, build: own.build.filter(isNew) };
+    if (hasSteps(added) && own.install.every(isNew)) steps = joinedSteps([steps, added]);
+  }
+  return steps;
+}
+
+function isSameWork(step: Step, other: Step): boolean {
+  if (step.action === 'go' && other.action === 'go')
+    return step.file.replace('./', '') === other.file.replace('./', '');
+  return step.shown === other.shown;
+}
+
+async function goSteps(project: Project, programs: readonly GoProgram[]): Promise<Steps> {
+  const { directory, isBuildAsked } = project;
+  const needed = programs.filter(
+    ({ file }) => isBuildAsked || !project.has(file) || isOlderThanGoSources(directory, file),
+  );
+  if (needed.length === 0) return NO_STEPS;
+  const { platform } = (await project.surroundings()).workers;
+  return { ...NO_STEPS, build: needed.map(({ source, file }) => goStep(directory, source, file, platform)) };
+}
+
+async function packageSteps(project: Project, written: string): Promise<Steps> {
+  const line = withScripts(project, withoutPythonManager(written));
+  return otherLanguageSteps(project, written) ?? stepsForCommand(project, line);
+}

@@ -1,0 +1,97 @@
+/** The release command and the processes over several deployments without a project file. */
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { beforeEach, expect, it } from 'vitest';
+import type { Described } from '../../../src/cli/functions-file.ts';
+import { pathRequest } from '../../../src/cli/prepare.ts';
+import { withTasks } from '../../../src/cli/process-keys.ts';
+import { recallTasks, tasksToStore, type StoredTasks } from '../../../src/cli/remembered-tasks.ts';
+import type { SettingFlags } from '../../../src/cli/setting-flags.ts';
+import { changedSettings, changesOf } from '../../../src/cli/settings.ts';
+import { packagePath } from '../../../src/packaging/package-path.ts';
+
+const WEB = 'web: node server.js\n';
+const ALL = `${WEB}release: node migrate.js\njobs: node jobs.js\n`;
+
+let path: string;
+let inForce: Described['document'] | undefined;
+let stored: StoredTasks;
+let notices: string;
+
+beforeEach(() => {
+  path = mkdtempSync(join(tmpdir(), 'baton-procfile-'));
+  inForce = undefined;
+  stored = {};
+  return () => rmSync(path, { recursive: true });
+});
+
+async function deploy(procfile: string, flags: SettingFlags & { procfile?: boolean } = {}): Promise<object> {
+  writeFileSync(join(path, 'Procfile'), procfile);
+  const changes = changesOf(flags);
+  const given = { document: {}, path, base: undefined, where: '', buildKeys: { procfile: flags.procfile } };
+  const described = recallTasks(given, inForce, stored, changes);
+  const packaged = await packagePath(pathRequest(described, path, {}));
+  inForce = withTasks(changedSettings(inForce, changes), packaged.tasks);
+  stored = tasksToStore(described, packaged.tasks);
+  notices = packaged.notices.join('\n');
+  return inForce;
+}
+
+it('follows the edits of a Procfile, and keeps a count and a grace period', async () => {
+  expect(await deploy(ALL, { scale: ['jobs=3'], set: ['processes.jobs.grace=2m'] })).toEqual({
+    release: 'node migrate.js',
+    processes: { jobs: { command: 'node jobs.js', count: 3, graceMs: 120_000 } },
+  });
+  expect(await deploy(`${WEB}jobs: node other.js\nconsole: node`)).toEqual({
+    processes: {
+      jobs: { command: 'node other.js', count: 3, graceMs: 120_000 },
+      console: { command: 'node', count: 0 },
+    },
+  });
+  expect(await deploy(WEB)).toEqual({});
+  expect(await deploy(ALL)).toHaveProperty('release');
+});
+
+it('starts nothing unasked for a function that was deployed without commands', async () => {
+  await deploy(WEB);
+  expect(await deploy(ALL)).toEqual({});
+  expect(notices).toContain('release, jobs will not run; turn that on with --procfile');
+  await deploy(ALL, { procfile: true });
+  expect(await deploy(ALL)).toHaveProperty('processes.jobs');
+  await deploy(ALL, { procfile: false });
+  expect(await deploy(ALL)).toEqual({});
+  expect(notices).toBe('');
+});
+
+it('keeps the commands and the removals of flags before the lines of the Procfile', async () => {
+  await deploy(ALL, { release: false, process: ['jobs=node mine.js'] });
+  expect(await deploy(ALL)).toEqual({ processes: { jobs: { command: 'node mine.js' } } });
+  expect(await deploy(ALL, { process: ['jobs-'] })).toEqual({});
+  expect(await deploy(ALL, { procfile: true })).toHaveProperty('processes.jobs.command', 'node jobs.js');
+});
+
+it('rewrites the command of a flag anew in each deployment', async () => {
+  const scripts = (migrate: string): void =>
+    writeFileSync(join(path, 'package.json'), JSON.stringify({ scripts: { migrate, up: 'node up.js' } }));
+  scripts('yarn up');
+  expect(await deploy(WEB, { release: 'yarn migrate' })).toEqual({ release: 'npm run up' });
+  scripts('node migrate.js');
+  expect(await deploy(WEB)).toEqual({ release: 'npm run migrate' });
+});
+
+it('has no web process until the Procfile gets one', async () => {
+  expect(await deploy('jobs: node jobs.js')).toHaveProperty('web', false);
+  expect(await deploy(ALL)).toHaveProperty('web', undefined);
+  await deploy(ALL, { web: false });
+  expect(await deploy(ALL)).toHaveProperty('web', false);
+});
+
+it.each([
+  [{ scale: ['absent=2'] }, 'processes.absent: has no command'],
+  [{ scale: ['web=2'] }, '--scale: "web" is no name for a background process'],
+  [{ scale: ['jobs=many'] }, 'processes.jobs.count: "many" is not a number'],
+  [{ set: ['processes.jobs.size=2'] }, 'processes.jobs.size: no such key'],
+])('refuses %j', async (flags, message) => {
+  await expect(deploy(ALL, flags)).rejects.toThrow(message);
+});
