@@ -99,11 +99,11 @@ export const limits = {
   smallArtifactBytes: 67_108_864,
   /** Replicas delete an artifact that no revision has used for this long. */
   unusedArtifactMs: 3_600_000,
+  /** The leader looks this often for code on workers that no revision uses. */
+  codeSweepMs: 1_800_000,
   imageNameChars: 255,
   /** An archive of a container image, which replicas keep as they do artifacts. */
   imageBytes: 1_073_741_824,
-  /** Unpacked images on one worker: those used last stay. */
-  unpackedImagesBytes: 34_359_738_368,
   /** What images leave free on a worker's disk. */
   diskReserveBytes: 536_870_912,
   /** A deployment may take this long, if a worker has to pull its image first. */

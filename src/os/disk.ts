@@ -1,5 +1,5 @@
 /** Tests a directory's file system by writing to it. */
-import { constants } from 'node:fs';
+import { constants, statfsSync } from 'node:fs';
 import { open, statfs } from 'node:fs/promises';
 
 /** O_TMPFILE of open(2): the file has no name, so nobody sees it and no crash leaves it behind. */
@@ -14,6 +14,11 @@ export interface DiskState {
   readonly totalBytes: number;
   /** `full`, or the code of the error. Undefined: it can be written. */
   readonly failure: string | undefined;
+}
+
+export function diskSpace(directory: string): Omit<DiskState, 'failure'> {
+  const { bavail, blocks, bsize } = statfsSync(directory);
+  return { freeBytes: bavail * bsize, totalBytes: blocks * bsize };
 }
 
 /** Syncs nothing. Never rejects. @returns undefined if the directory does not exist */

@@ -4,8 +4,6 @@ import type { Digest } from '../lib/ids.ts';
 export interface FetchListener {
   /** Receives one line, again and again while the work goes on. */
   readonly onProgress: (text: string) => void;
-  /** Another image or artifact was removed, to make room. */
-  readonly onRemoved: (digest: Digest) => void;
 }
 
 export interface WantedArtifact extends FetchListener {
@@ -18,6 +16,9 @@ export interface WantedImage extends FetchListener {
   /** REPOSITORY@sha256:DIGEST in a registry; undefined: replicas have an archive of it. */
   readonly name: string | undefined;
 }
+
+/** Removes other code, so that this many bytes fit on the disk. */
+export type MakeRoom = (bytes: number) => Promise<void>;
 
 /** `template`: a sandbox has left a template, which uses the directory too until it is `gone`. */
 export type SandboxEvent = 'started' | 'failed' | 'template' | 'gone';
@@ -36,5 +37,8 @@ export interface UnpackedArtifacts {
    * write to their directory: if one fails after others have started, the next one gets a fresh directory, and running ones keep theirs.
    */
   onSandbox(directory: string, became: SandboxEvent): void;
+  /** Does nothing while a sandbox uses it. */
   forget(digest: Digest): Promise<void>;
+  /** From now on, unused code is removed whenever the disk is short or the cache is over its budget. */
+  watchDisk?(onRemoved: (digest: Digest) => void): void;
 }

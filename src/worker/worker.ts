@@ -135,6 +135,11 @@ export class Worker {
         if (this.#stopping && this.#running().isEmpty) this.#onEmpty();
       },
     });
+    if (driver.needsArtifacts)
+      this.#ports.artifacts.watchDisk?.((digest) => {
+        this.#core?.onArtifactRemoved(digest);
+        this.#flushSoon();
+      });
     driver.onExit(({ sandbox, reason, log, exitStatus }) =>
       this.#runner?.gone(sandbox, reason, log, exitStatus),
     );

@@ -11,7 +11,8 @@ import { LoopbackServer } from '../../sandbox/simulated/loopback-server.ts';
 import { SimulatedDriver, type SimulatedServer } from '../../sandbox/simulated/simulated.ts';
 import { behindEntry } from '../../sandbox/tls-listener/behind-entry.ts';
 import { ThreadedEntry } from '../../sandbox/tls-listener/threaded-entry.ts';
-import { artifactsAndImages } from '../../sandbox/images/artifacts-and-images.ts';
+import { diskSpace } from '../../os/disk.ts';
+import { CodeCache } from '../../sandbox/code-cache.ts';
 import { ImageStore } from '../../sandbox/images/image-store.ts';
 import { startLogExport } from '../../adapters/otel/start-log-export.ts';
 import { OutputFiles } from '../../adapters/output-file/output-file.ts';
@@ -95,14 +96,17 @@ export async function runWorker(path: string, labels: readonly string[]): Promis
           random: systemRandom(),
           bus: own,
           driver,
-          artifacts: artifactsAndImages(
-            new ArtifactCache(
+          artifacts: new CodeCache({
+            artifacts: new ArtifactCache(
               join(directory, 'unpacked'),
               new FileArtifactStore(join(directory, 'artifacts')),
               artifacts,
             ),
             images,
-          ),
+            space: () => diskSpace(directory),
+            clock: systemClock,
+            logger,
+          }),
           state,
           ...(output && { output }),
           logExporter,

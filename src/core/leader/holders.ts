@@ -18,6 +18,10 @@ export class Holders<Worker extends Holder> {
     return this.#byDigest.get(digest)?.list ?? NOBODY;
   }
 
+  digests(): Iterable<Digest> {
+    return this.#byDigest.keys();
+  }
+
   /** To be called when a worker's view may have changed; costs nothing where its artifacts have not. */
   update(worker: Worker): void {
     const now = worker.view.artifacts;

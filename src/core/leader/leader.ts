@@ -64,6 +64,7 @@ import type {
   WorkerLink,
   WorkerRow,
 } from './types.ts';
+import { sweepUnusedCode } from './unused-code.ts';
 import { checkWorkers, onWorkerProbed, onWorkerReport } from './workers.ts';
 import { forget } from './forgetting.ts';
 import { storedSeq } from './stored-seq.ts';
@@ -215,6 +216,7 @@ export class Leader {
       trimQuotas(s);
       tellDraining(s);
       judgeCanaries(s);
+      sweepUnusedCode(s);
     }
     s.startsLeft = limits.startsPerTick;
     superviseTasks(s);

@@ -38,6 +38,10 @@ export class Revisions<Node extends { readonly revision: Revision }> {
     return this.#functions.get(uid);
   }
 
+  functions(): Iterable<FunctionRecord> {
+    return this.#functions.values();
+  }
+
   /** The function's revisions that have a record. */
   touchedOf(record: FunctionRecord): readonly Node[] {
     return record.revisions.flatMap(({ id }) => this.#nodes.get(id) ?? []);

@@ -4,6 +4,7 @@
  */
 import type {
   DataPlaneId,
+  Digest,
   FunctionName,
   FunctionUid,
   RevisionId,
@@ -70,6 +71,8 @@ export class LeaderState {
   readonly impaired: Set<WorkerNode> = new Set();
   readonly claims: Claims<WorkerNode> = new Claims();
   readonly holders: Holders<WorkerNode> = new Holders();
+  /** What workers held at the last sweep, and no revision used (unused-code.ts). */
+  readonly unusedCode: { sweptMs?: number; digests: ReadonlySet<Digest> } = { digests: new Set() };
   readonly placer: Placer;
   /** The same workers in order of arrival, for round-robin placement. */
   readonly #roster: WorkerNode[] = [];

@@ -37,6 +37,8 @@ export interface LeaderOptions {
   readonly followTimeoutMs: number;
   /** Base URLs of replicas that hold artifacts. */
   readonly artifactSources: readonly string[];
+  /** Instead of `limits.codeSweepMs`. */
+  readonly codeSweepMs?: number;
   /** For functions that choose none. */
   readonly placement: PlacementStrategy;
   /** The stamp of a function's live secrets; 0: it has none. Undefined: no function has any. */

@@ -2,15 +2,21 @@
  * A worker's artifacts: fetched from any replica, verified by digest, unpacked beside, renamed when complete. It is a cache: lost artifacts
  * are fetched again, and one that sandboxes may have damaged is unpacked again into a fresh directory.
  */
-import { existsSync, mkdirSync, readdirSync, renameSync, statfsSync, statSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, renameSync, statSync } from 'node:fs';
 import { access, chmod, mkdtemp, readdir, rename, rm } from 'node:fs/promises';
 import { basename, join } from 'node:path';
+import type { CachedCode } from '../../core/worker/cache-policy.ts';
 import { BatonError } from '../../lib/errors.ts';
 import { isDigest, type Digest } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
 import type { ArtifactSource } from '../../ports/artifact-peers.ts';
 import type { ArtifactStore } from '../../ports/artifact-store.ts';
-import type { SandboxEvent, UnpackedArtifacts, WantedArtifact } from '../../ports/unpacked-artifacts.ts';
+import type {
+  MakeRoom,
+  SandboxEvent,
+  UnpackedArtifacts,
+  WantedArtifact,
+} from '../../ports/unpacked-artifacts.ts';
 import { extract, type UnpackedLimits } from './extract.ts';
 import { FetchProgress } from './fetch-progress.ts';
 
@@ -47,6 +53,8 @@ export class ArtifactCache implements UnpackedArtifacts {
   readonly #places = new Map<string, Place>();
   /** Fresh directories of artifacts whose first directory may be damaged. */
   readonly #renewed = new Map<Digest, string>();
+  /** Of each artifact on the disk. After a restart, its size is an estimate. */
+  readonly #usage = new Map<Digest, { readonly bytes: number; usedMs: number }>();
 
   constructor(
     directory: string,
@@ -60,9 +68,13 @@ export class ArtifactCache implements UnpackedArtifacts {
     this.#limits = unpackedLimits;
     mkdirSync(directory, { recursive: true });
     this.#settle();
-    for (const name of readdirSync(directory))
+    for (const name of readdirSync(directory)) {
+      const path = join(directory, name);
       // A directory that cannot be removed only takes space; the next start tries again.
-      if (name.startsWith(UNPACKING)) removeTree(join(directory, name)).catch(() => undefined);
+      if (name.startsWith(UNPACKING)) removeTree(path).catch(() => undefined);
+      else if (isDigest(name))
+        this.#usage.set(name, { bytes: DISK_FACTOR * store.bytesOf(name), usedMs: statSync(path).mtimeMs });
+    }
   }
 
   /** At the start, before any sandbox runs: the latest directory of each artifact replaces the earlier ones. */
@@ -77,16 +89,27 @@ export class ArtifactCache implements UnpackedArtifacts {
   }
 
   held(): readonly Digest[] {
-    return readdirSync(this.#directory)
-      .filter(isDigest)
-      .map((digest) => ({ digest, unpackedMs: statSync(join(this.#directory, digest)).mtimeMs }))
-      .sort((a, b) => a.unpackedMs - b.unpackedMs)
+    return this.cached()
+      .toSorted((a, b) => a.usedMs - b.usedMs)
       .map(({ digest }) => digest);
   }
 
-  async ensure(digest: Digest, sources: readonly string[], wanted?: WantedArtifact): Promise<string> {
+  cached(): readonly CachedCode[] {
+    return [...this.#usage].map(([digest, usage]) => ({ digest, isInUse: this.#isInUse(digest), ...usage }));
+  }
+
+  #isInUse(digest: Digest): boolean {
+    return this.#inFlight.has(digest) || (this.#places.get(this.#directoryOf(digest))?.sandboxes ?? 0) > 0;
+  }
+
+  async ensure(
+    digest: Digest,
+    sources: readonly string[],
+    wanted?: WantedArtifact,
+    makeRoom?: MakeRoom,
+  ): Promise<string> {
     for (;;) {
-      const directory = await this.#share(digest, sources, wanted);
+      const directory = await this.#share(digest, sources, wanted, makeRoom);
       // Otherwise the directory was given up meanwhile.
       if (directory !== this.#directoryOf(digest)) continue;
       this.#placeOf(digest).sandboxes++;
@@ -98,6 +121,8 @@ export class ArtifactCache implements UnpackedArtifacts {
     const place = this.#places.get(directory);
     if (place === undefined) return;
     const { digest } = place;
+    const usage = this.#usage.get(digest);
+    if (usage !== undefined) usage.usedMs = Date.now();
     if (became === 'gone') place.sandboxes--;
     else if (became === 'template') place.sandboxes++;
     else if (became === 'started') place.suspectFromMs = 0;
@@ -126,19 +151,25 @@ export class ArtifactCache implements UnpackedArtifacts {
     return place;
   }
 
-  #share(digest: Digest, sources: readonly string[], wanted: WantedArtifact | undefined): Promise<string> {
+  #share(
+    digest: Digest,
+    sources: readonly string[],
+    wanted?: WantedArtifact,
+    makeRoom?: MakeRoom,
+  ): Promise<string> {
     const running = this.#inFlight.get(digest);
     const progress = running?.progress ?? new FetchProgress();
     if (wanted !== undefined) progress.add(wanted);
     if (running !== undefined) return running.work;
-    const work = this.#ensure(digest, sources, progress).finally(() => this.#inFlight.delete(digest));
+    const work = this.#ensure(digest, sources, progress, makeRoom).finally(() =>
+      this.#inFlight.delete(digest),
+    );
     this.#inFlight.set(digest, { work, progress });
     return work;
   }
 
   async forget(digest: Digest): Promise<void> {
-    // It was requested again.
-    if (this.#inFlight.has(digest)) return;
+    if (this.#isInUse(digest)) return;
     const leaving = this.#leaving.get(digest);
     if (leaving !== undefined) return leaving;
     const work = this.#remove(digest).finally(() => this.#leaving.delete(digest));
@@ -147,9 +178,11 @@ export class ArtifactCache implements UnpackedArtifacts {
   }
 
   async #remove(digest: Digest): Promise<void> {
+    this.#usage.delete(digest);
+    // First, because on a full disk it makes room for the directory that the removal needs.
     await this.#store.remove(digest);
     const directory = this.#directoryOf(digest);
-    if (this.#places.get(directory)?.sandboxes === 0) this.#places.delete(directory);
+    this.#places.delete(directory);
     await this.#discard(directory);
   }
 
@@ -160,33 +193,20 @@ export class ArtifactCache implements UnpackedArtifacts {
     await removeTree(beside);
   }
 
-  async #ensure(digest: Digest, sources: readonly string[], progress: FetchProgress): Promise<string> {
+  async #ensure(
+    digest: Digest,
+    sources: readonly string[],
+    progress: FetchProgress,
+    makeRoom?: MakeRoom,
+  ): Promise<string> {
     await this.#leaving.get(digest)?.catch(() => undefined);
     const directory = this.#directoryOf(digest);
     if (await isThere(directory)) return directory;
-    await this.#makeRoom(progress);
+    await makeRoom?.(DISK_FACTOR * progress.bytes);
     if (!this.#store.has(digest)) await this.#fetch(digest, sources, progress);
     await this.#unpack(digest, directory, progress);
     this.#placeOf(digest).suspectFromMs = performance.now() + PROBATION_MS;
     return directory;
-  }
-
-  /** Removes artifacts that no sandbox uses, the oldest first, while the disk is nearly full. */
-  async #makeRoom(progress: FetchProgress): Promise<void> {
-    const isEnough = (): boolean => {
-      const { bavail, bsize } = statfsSync(this.#directory);
-      return bavail * bsize >= limits.diskReserveBytes + DISK_FACTOR * progress.bytes;
-    };
-    if (isEnough()) return;
-    for (const digest of this.held()) {
-      const isUsed = [...this.#places.values()].some(
-        (place) => place.digest === digest && place.sandboxes > 0,
-      );
-      if (isUsed || this.#inFlight.has(digest)) continue;
-      progress.onRemoved(digest);
-      await this.forget(digest);
-      if (isEnough()) return;
-    }
   }
 
   async #fetch(digest: Digest, sources: readonly string[], progress: FetchProgress): Promise<void> {
@@ -211,11 +231,14 @@ export class ArtifactCache implements UnpackedArtifacts {
   async #unpack(digest: Digest, directory: string, progress: FetchProgress): Promise<void> {
     const beside = await mkdtemp(join(this.#directory, UNPACKING));
     try {
-      await extract(progress.of('unpacking', this.#store.read(digest)), beside, this.#limits);
+      const bytes = await extract(progress.of('unpacking', this.#store.read(digest)), beside, this.#limits);
       await rename(beside, directory);
+      this.#usage.set(digest, { bytes: bytes + this.#store.bytesOf(digest), usedMs: Date.now() });
     } catch (cause) {
       await this.#discard(beside);
       if (await isThere(directory)) return;
+      // Nothing else would remove the archive of an artifact that was never unpacked.
+      if (!this.#usage.has(digest)) await this.#store.remove(digest);
       if (cause instanceof BatonError && cause.code === 'too-large') throw cause;
       if (isDiskFull(cause))
         throw new BatonError('io', 'the artifact cannot be unpacked: the worker’s disk is full');

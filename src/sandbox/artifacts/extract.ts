@@ -12,6 +12,8 @@ import { FileWriter } from './file-writer.ts';
 const MAX_RATIO = 1_100;
 /** tar decompresses each piece at once, so this bounds its memory. */
 const PIECE_BYTES = 32_768;
+/** A file leaves half of its last block unused, on average. */
+const BLOCK_BYTES = 4_096;
 /** As in tar's `Unpack`. */
 const MAX_DEPTH = 1_024;
 const FILE_TYPES = new Set(['File', 'OldFile', 'ContiguousFile']);
@@ -28,13 +30,14 @@ export interface UnpackedLimits {
 /**
  * No file is still being written when it ends.
  * @param directory empty, and used by nothing else meanwhile
+ * @returns about how much of the disk the files take
  * @throws BatonError `too-large`, `damaged`; the errors of tar and of the file system
  */
 export async function extract(
   content: AsyncIterable<Uint8Array>,
   directory: string,
   limits: UnpackedLimits,
-): Promise<void> {
+): Promise<number> {
   const root = resolve(directory);
   const writer = new FileWriter(root);
   const links: Links = { hard: new Map(), symbolic: new Map() };
@@ -71,6 +74,7 @@ export async function extract(
     await writer.close();
   }
   await makeLinks(links);
+  return bytes + (files * BLOCK_BYTES) / 2;
 }
 
 /** @param afterPiece the next piece is parsed when it has finished */

@@ -1,5 +1,4 @@
 /** Reports the progress of one artifact to all starts that wait for it. Each report extends the deadline of a trial. */
-import type { Digest } from '../../lib/ids.ts';
 import type { WantedArtifact } from '../../ports/unpacked-artifacts.ts';
 
 const EVERY_MS = 2_000;
@@ -16,10 +15,6 @@ export class FetchProgress {
   /** The artifact's size; 0: unknown. */
   get bytes(): number {
     return this.#listeners[0]?.bytes ?? 0;
-  }
-
-  onRemoved(digest: Digest): void {
-    this.#listeners[0]?.onRemoved(digest);
   }
 
   /** Passes the content on, and counts it. */

@@ -1,21 +1,22 @@
 /**
- * A worker's unpacked images: pulled once however many starts ask, and removed by last use when there are too many bytes of them.
+ * A worker's unpacked images: pulled once however many starts ask.
  *
  *   IM1  a directory under a digest is complete, on the disk, and never changes once a sandbox has it: sandboxes write elsewhere;
  *   IM2  an image that a sandbox runs in, or waits for, is not removed.
  */
-import { mkdirSync, readdirSync, readFileSync, renameSync, statSync, utimesSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, statSync, utimesSync } from 'node:fs';
 import { mkdtemp, rename, rm, writeFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
+import type { CachedCode } from '../../core/worker/cache-policy.ts';
 import { BatonError } from '../../lib/errors.ts';
 import { isDigest, type Digest } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
+import { diskSpace } from '../../os/disk.ts';
 import type { ArtifactSource } from '../../ports/artifact-peers.ts';
 import type { Logger } from '../../ports/system.ts';
-import type { SandboxEvent, WantedImage } from '../../ports/unpacked-artifacts.ts';
+import type { MakeRoom, SandboxEvent, WantedImage } from '../../ports/unpacked-artifacts.ts';
 import {
   fetchImage,
-  freeBytes,
   ownImpliedDirectories,
   ownsImpliedDirectories,
   pulledBytes,
@@ -44,7 +45,6 @@ export interface ImageStoreOptions {
   /** Where archives of images come from. */
   readonly source: ArtifactSource;
   readonly logger: Logger;
-  readonly maxBytes?: number;
   readonly stallMs?: number;
 }
 
@@ -69,18 +69,34 @@ export class ImageStore {
   }
 
   held(): readonly Digest[] {
-    const { directory } = this.#options;
-    return readdirSync(directory)
-      .filter(isDigest)
-      .map((digest) => ({ digest, usedMs: statSync(join(directory, digest)).mtimeMs }))
-      .sort((a, b) => a.usedMs - b.usedMs)
+    return this.cached()
+      .toSorted((a, b) => a.usedMs - b.usedMs)
       .map(({ digest }) => digest);
   }
 
-  async ensure(digest: Digest, sources: readonly string[], image: WantedImage): Promise<string> {
+  cached(): readonly CachedCode[] {
+    const { directory } = this.#options;
+    return readdirSync(directory)
+      .filter(isDigest)
+      .map((digest) => ({
+        digest,
+        bytes: sizeOf(join(directory, digest)),
+        usedMs: statSync(join(directory, digest)).mtimeMs,
+        isInUse: this.#users.has(digest),
+      }));
+  }
+
+  async ensure(
+    digest: Digest,
+    sources: readonly string[],
+    image: WantedImage,
+    makeRoom?: MakeRoom,
+  ): Promise<string> {
     const directory = join(this.#options.directory, digest);
     this.#count(digest, 1);
     try {
+      // Its size is unknown, so the periodic trim makes further room during the pull.
+      if (!this.#has(digest) && !this.#pulls.has(digest)) await makeRoom?.(0);
       if (!this.#has(digest)) await this.#pull(digest, sources, image);
       if (!ownsImpliedDirectories(directory)) await this.#repair(directory);
       const now = new Date();
@@ -162,7 +178,6 @@ export class ImageStore {
     const name = listeners[0]?.name;
     const shown = name?.split('@')[0] ?? digest.slice(0, 12);
     const beganMs = performance.now();
-    await this.#makeRoom(listeners);
     const cwd = await mkdtemp(join(directory, UNFINISHED));
     const watch = this.#watch(cwd, shown, listeners);
     const tool = { cwd, signal: watch.signal };
@@ -183,7 +198,6 @@ export class ImageStore {
     } finally {
       watch.end();
     }
-    await this.#makeRoom(listeners);
   }
 
   /** Tells how far a pull is, and ends it when the disk gets full. */
@@ -196,7 +210,7 @@ export class ImageStore {
     let [waitMs, tellMs] = [FIRST_TOLD_MS, performance.now() + FIRST_TOLD_MS];
     const timer = setInterval(() => {
       // Not `cwd`: this may run once more after that is renamed or removed.
-      if (freeBytes(this.#options.directory) < limits.diskReserveBytes)
+      if (diskSpace(this.#options.directory).freeBytes < limits.diskReserveBytes)
         full.abort(new BatonError('io', `the worker has too little disk space for image ${shown}`));
       if (performance.now() < tellMs) return;
       waitMs = Math.min(2 * waitMs, MAX_TOLD_MS);
@@ -209,23 +223,6 @@ export class ImageStore {
       signal: AbortSignal.any([full.signal, this.#closing.signal]),
       end: () => clearInterval(timer),
     };
-  }
-
-  /** IM2. The least recently used go first. */
-  async #makeRoom(listeners: readonly WantedImage[]): Promise<void> {
-    const { directory, logger, maxBytes = limits.unpackedImagesBytes } = this.#options;
-    const held = this.held().map((digest) => ({ digest, bytes: sizeOf(join(directory, digest)) }));
-    let bytes = held.reduce((sum, image) => sum + image.bytes, 0);
-    for (const { digest, bytes: own } of held) {
-      if (bytes <= maxBytes && freeBytes(directory) >= 2 * limits.diskReserveBytes) return;
-      if (this.#users.has(digest)) continue;
-      bytes -= own;
-      // Another pull may have removed it meanwhile.
-      if (!this.#has(digest)) continue;
-      for (const { onRemoved } of listeners) onRemoved(digest);
-      await this.#remove(digest);
-      logger.info({ digest }, 'image removed to free disk space');
-    }
   }
 }
 
@@ -244,6 +241,8 @@ async function settle(tool: ToolOptions): Promise<number> {
   return bytes;
 }
 
+/** 0 if its note is lost. */
 function sizeOf(directory: string): number {
-  return Number(readFileSync(join(directory, SIZE), 'utf8'));
+  const note = join(directory, SIZE);
+  return existsSync(note) ? Number(readFileSync(note, 'utf8')) : 0;
 }

@@ -1,6 +1,6 @@
 /** Gets an image as an OCI layout: from its registry, or as an archive from a replica. Then unpacks it. */
 import { createHash } from 'node:crypto';
-import { existsSync, readdirSync, statfsSync, statSync } from 'node:fs';
+import { existsSync, readdirSync, statSync } from 'node:fs';
 import { mkdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
@@ -154,10 +154,4 @@ export function pulledBytes(directory: string): number {
     }
   }
   return bytes;
-}
-
-/** Left for others on the disk. */
-export function freeBytes(directory: string): number {
-  const { bavail, bsize } = statfsSync(directory);
-  return bavail * bsize;
 }

@@ -47,7 +47,6 @@ describe.skipIf(missing !== '')(`a worker's images${missing && `: ${missing}`}`,
   let registry: Registry;
   let directory: string;
   let store: ImageStore;
-  const removed: Digest[] = [];
   /** What a replica sends. */
   let archive: () => Iterable<Uint8Array> = () => [];
 
@@ -58,7 +57,6 @@ describe.skipIf(missing !== '')(`a worker's images${missing && `: ${missing}`}`,
   beforeEach(() => {
     directory = mkdtempSync(join(tmpdir(), 'baton-images-'));
     store = open();
-    removed.length = 0;
   });
   afterEach(() => {
     vi.unstubAllEnvs();
@@ -66,7 +64,7 @@ describe.skipIf(missing !== '')(`a worker's images${missing && `: ${missing}`}`,
     rmSync(directory, { recursive: true });
   });
 
-  const open = (maxBytes?: number, stallMs = 60_000): ImageStore =>
+  const open = (stallMs = 60_000): ImageStore =>
     new ImageStore({
       directory,
       source: {
@@ -76,12 +74,10 @@ describe.skipIf(missing !== '')(`a worker's images${missing && `: ${missing}`}`,
       },
       logger: quiet,
       stallMs,
-      ...(maxBytes === undefined ? {} : { maxBytes }),
     });
   const wanted = (image: Digest, name = 'app'): WantedImage => ({
     name: pinnedImage(`${registry.address}/${name}`, image),
     onProgress: () => undefined,
-    onRemoved: (gone) => removed.push(gone),
   });
   const push = async (name: string, options: ImageOptions): Promise<Digest> =>
     digest(await registry.push(name, options));
@@ -159,23 +155,14 @@ describe.skipIf(missing !== '')(`a worker's images${missing && `: ${missing}`}`,
     expect(await store.ensure(image, [], wanted(image))).toBe(join(directory, image));
   });
 
-  it('go by last use when there are too many bytes, but not while a sandbox runs in one', async () => {
-    const [one, two, three] = [
-      await push('app:1', { says: 'one' }),
-      await push('app:2', { says: 'two' }),
-      await push('app:3', { says: 'three' }),
-    ];
-    store = open(1);
+  it('are not removed while a sandbox runs in them', async () => {
+    const [one, two] = [await push('app:1', { says: 'one' }), await push('app:2', { says: 'two' })];
     const first = await store.ensure(one, [], wanted(one));
-    const second = await store.ensure(two, [], wanted(two));
-    store.onSandbox(second, 'gone');
-    await store.ensure(three, [], wanted(three));
-    expect(store.held()).toEqual([one, three]);
-    expect(removed).toEqual([two]);
+    await store.ensure(two, [], wanted(two));
     store.onSandbox(first, 'gone');
     await store.forget(one);
-    await store.forget(three);
-    expect(readdirSync(directory)).toEqual([three]);
+    await store.forget(two);
+    expect(readdirSync(directory)).toEqual([two]);
   });
 
   it('that were not finished are removed at the next start, and pulled again', async () => {
@@ -239,18 +226,6 @@ describe.skipIf(missing !== '')(`a worker's images${missing && `: ${missing}`}`,
     ]);
   });
 
-  it('are removed once when two pulls make room at the same time', async () => {
-    const old = ['a', 'b', 'c'].map((letter) => digest(letter.repeat(64)));
-    for (const image of old) {
-      mkdirSync(join(directory, image));
-      writeFileSync(join(directory, image, 'bytes'), '100');
-    }
-    const images = [await push('app:1', { says: 'one' }), await push('app:2', { says: 'two' })];
-    store = open(1);
-    await Promise.all(images.map((image) => store.ensure(image, [], wanted(image))));
-    expect(removed.toSorted()).toEqual(old);
-  });
-
   it.each(['du', 'sync'])('are not kept if %s fails', async (program) => {
     const image = await push('app:1', {});
     writeFileSync(join(directory, program), '#!/bin/sh\nexit 1\n', { mode: 0o755 });
@@ -262,7 +237,7 @@ describe.skipIf(missing !== '')(`a worker's images${missing && `: ${missing}`}`,
   it('are given up when their registry has stopped sending', async () => {
     const { address } = await silentRegistry();
     const image = digest('a'.repeat(64));
-    store = open(undefined, 500);
+    store = open(500);
     const name = pinnedImage(`${address}/app`, image);
     await expect(store.ensure(image, [], { ...wanted(image), name })).rejects.toThrow(
       'the registry has sent nothing for 0.5 s',

@@ -70,6 +70,11 @@ export const LIMIT_ENTRIES: Readonly<Record<keyof typeof limits, LimitEntry>> = 
     'Retention of an artifact that no revision uses',
     'It is deleted; upload it again.',
   ],
+  codeSweepMs: [
+    FUNCTIONS,
+    'Time between two searches for code on workers that no revision uses',
+    'Code that two in a row find is removed.',
+  ],
   envVars: [FUNCTIONS, 'Environment variables per function', INVALID],
   envBytes: [FUNCTIONS, 'Size of all variables; each character of a value counts as 3 bytes', INVALID],
   secrets: [FUNCTIONS, 'Secrets per function', TOO_LARGE],
@@ -431,15 +436,10 @@ export const LIMIT_ENTRIES: Readonly<Record<keyof typeof limits, LimitEntry>> = 
   ],
   imageStallMs: [IMAGES, 'Time without progress during a pull', 'The pull and the start fail.'],
   imagePulls: [IMAGES, 'Concurrent pulls per worker', 'Further pulls wait.'],
-  unpackedImagesBytes: [
-    IMAGES,
-    'Unpacked images per worker',
-    'Unused images are removed, least recently used first.',
-  ],
   diskReserveBytes: [
     IMAGES,
     "Free space that pulls leave on a worker's disk",
-    'The pull fails. Unused images are removed once less than twice this is free.',
+    'The pull fails. Cached code is removed once less than twice this is free.',
   ],
 
   revisionSeries: [

@@ -83,23 +83,6 @@ describe('unpacked artifacts', () => {
     expect(readdirSync(unpacked)).toEqual([]);
   });
 
-  it('that no sandbox uses make room for one that would fill the disk', async () => {
-    const { cache, artifact: used } = await packed((source) => writeFileSync(join(source, 'a'), ''));
-    await cache.ensure(used, []);
-    const unused = digest('b'.repeat(64));
-    mkdirSync(join(directory, 'unpacked', unused));
-    const removed: Digest[] = [];
-    const wanted = {
-      bytes: 2 ** 50,
-      onProgress: () => undefined,
-      onRemoved: (one: Digest) => void removed.push(one),
-    };
-    await expect(cache.ensure(digest('c'.repeat(64)), [], wanted)).rejects.toMatchObject({
-      code: 'not-found',
-    });
-    expect([removed, cache.held()]).toEqual([[unused], [used]]);
-  });
-
   it('may hold links to anywhere, and nothing is written through them', async () => {
     const { cache, artifact } = await packed((source) => {
       mkdirSync(join(source, 'bin'));
@@ -169,7 +152,9 @@ describe('unpacked artifacts', () => {
 
   it('go also where a function left directories that may not be written to', async () => {
     const { cache, artifact, unpacked } = await packed((source) => writeFileSync(join(source, 'a'), ''));
-    const modules = join(await cache.ensure(artifact, []), 'go/pkg');
+    const at = await cache.ensure(artifact, []);
+    cache.onSandbox(at, 'gone');
+    const modules = join(at, 'go/pkg');
     const leftover = join(unpacked, 'unpacking-x/pkg');
     for (const readOnly of [modules, leftover]) {
       mkdirSync(readOnly, { recursive: true });

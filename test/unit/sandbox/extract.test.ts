@@ -28,7 +28,7 @@ function tarOf(entries: readonly Entry[]): Buffer {
   return Buffer.concat([...blocks, Buffer.alloc(1_024)]);
 }
 
-const unpack = (archive: Buffer): Promise<void> =>
+const unpack = (archive: Buffer): Promise<number> =>
   extract(Readable.from([archive]), folder.at('in'), { bytes: 1_000_000, files: 100 });
 
 it('keeps contents, times, executable bits and hard links, and the later of two files', async () => {

@@ -1,0 +1,86 @@
+/** What sandboxes run from: unpacked artifacts and unpacked images, which share one budget on the worker's disk. */
+import { nextEviction, type DiskSpace } from '../core/worker/cache-policy.ts';
+import { explain } from '../lib/errors.ts';
+import type { Digest } from '../lib/ids.ts';
+import type { Clock, Logger } from '../ports/system.ts';
+import type {
+  SandboxEvent,
+  UnpackedArtifacts,
+  WantedArtifact,
+  WantedImage,
+} from '../ports/unpacked-artifacts.ts';
+import type { ArtifactCache } from './artifacts/artifact-cache.ts';
+import type { ImageStore } from './images/image-store.ts';
+
+/** Other programs fill the disk too, so it is watched between fetches. */
+const TRIM_EVERY_MS = 2_000;
+
+export interface CodeCacheParts {
+  readonly artifacts: ArtifactCache;
+  readonly images: ImageStore;
+  readonly space: () => DiskSpace;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+export class CodeCache implements UnpackedArtifacts {
+  readonly #parts: CodeCacheParts;
+  #onRemoved: (digest: Digest) => void = () => undefined;
+  /** One trim at a time: the space of a removal is free only when that has ended. */
+  #trimming: Promise<void> = Promise.resolve();
+
+  constructor(parts: CodeCacheParts) {
+    this.#parts = parts;
+  }
+
+  held(): readonly Digest[] {
+    return [...this.#parts.artifacts.held(), ...this.#parts.images.held()];
+  }
+
+  ensure(digest: Digest, sources: readonly string[], wanted?: WantedArtifact | WantedImage): Promise<string> {
+    const makeRoom = (bytes: number): Promise<void> => this.#trim(bytes);
+    return wanted !== undefined && 'name' in wanted
+      ? this.#parts.images.ensure(digest, sources, wanted, makeRoom)
+      : this.#parts.artifacts.ensure(digest, sources, wanted, makeRoom);
+  }
+
+  /** Each store knows its own directories and digests. */
+  onSandbox(directory: string, became: SandboxEvent): void {
+    this.#parts.artifacts.onSandbox(directory, became);
+    this.#parts.images.onSandbox(directory, became);
+  }
+
+  async forget(digest: Digest): Promise<void> {
+    await Promise.all([this.#parts.artifacts.forget(digest), this.#parts.images.forget(digest)]);
+  }
+
+  watchDisk(onRemoved: (digest: Digest) => void): void {
+    this.#onRemoved = onRemoved;
+    const later = (): void =>
+      void this.#parts.clock.after(TRIM_EVERY_MS, () => void this.#trim(0).then(later));
+    later();
+  }
+
+  /** Never rejects: a fetch may still fit. */
+  #trim(wantedBytes: number): Promise<void> {
+    return (this.#trimming = this.#trimming
+      .then(() => this.#evict(wantedBytes))
+      .catch((error: unknown) =>
+        this.#parts.logger.debug({ error: explain(error) }, 'cannot remove cached code'),
+      ));
+  }
+
+  async #evict(wantedBytes: number): Promise<void> {
+    const { artifacts, images, space, logger } = this.#parts;
+    const tried = new Set<Digest>();
+    for (;;) {
+      const cached = [...artifacts.cached(), ...images.cached()].filter(({ digest }) => !tried.has(digest));
+      const digest = nextEviction(cached, space(), wantedBytes);
+      if (digest === undefined) return;
+      tried.add(digest);
+      this.#onRemoved(digest);
+      await this.forget(digest);
+      logger.info({ digest }, 'cached code removed to free disk space');
+    }
+  }
+}
