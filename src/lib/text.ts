@@ -10,3 +10,6 @@ export function endOf(text: string, maxChars: number): string {
   if (text.length <= maxChars) return text;
   return `…${text.slice(1 - maxChars).replace(/^[\udc00-\udfff]/, '')}`;
 }
+
+/** The arguments that run a command line. */
+export const inShell = (line: string): readonly string[] => ['/bin/sh', '-c', line];

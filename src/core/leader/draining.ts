@@ -17,7 +17,7 @@ import type { RevisionNode, Placed, WorkerNode } from './nodes.ts';
 import { processRows } from './processes.ts';
 import type { LeaderState } from './state.ts';
 import type { DrainRow } from './types.ts';
-import { withdraw } from './withdrawal.ts';
+import { isToMove, withdraw } from './withdrawal.ts';
 
 const NONE: readonly Placed[] = [];
 
@@ -26,9 +26,6 @@ const FAILING = 'its requests fail while those of other sandboxes succeed';
 const isFailing = (s: LeaderState, placed: Placed): boolean => s.refusing.get(placed)?.isFailing === true;
 
 const isStarting = ({ state }: Placed): boolean => state === 'pending' || state === 'starting';
-
-export const isToMove = (s: LeaderState, placed: Placed): boolean =>
-  placed.worker.view.draining || s.refusing.has(placed) || s.outdated.has(placed);
 
 export const hasMoves = (s: LeaderState): boolean => s.draining.size + s.refusing.size + s.outdated.size > 0;
 

@@ -11,7 +11,6 @@
  *   PR6  a backlog also gives way where no request waits: to a revision's minimum, and to the first sandbox of a deployment.
  */
 import type { FitRequest } from '../placement/filter.ts';
-import { isToMove } from './draining.ts';
 import { isRoomToCome } from './handover.ts';
 import {
   fitRequestOf,
@@ -28,7 +27,7 @@ import { take, type Room } from './room.ts';
 import { scaleOf } from './scale.ts';
 import { claimOf, compareGivers, holdingOf, shareOf, yieldOf, type Holding } from './shares.ts';
 import type { LeaderState } from './state.ts';
-import { withdraw } from './withdrawal.ts';
+import { isToMove, withdraw } from './withdrawal.ts';
 
 /** PR5. Longer than the patience of idle.ts, and than the interval of reports. */
 const PATIENCE_MS = 500;

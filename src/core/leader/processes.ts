@@ -9,10 +9,9 @@
  *   BP5  early exits are restarted with a growing pause, on another worker if possible. Exits that come together count as one.
  */
 import { limits } from '../../lib/limits.ts';
-import { shortened } from '../../lib/text.ts';
+import { inShell, shortened } from '../../lib/text.ts';
 import { mainRevision, type FunctionRecord, type ProcessSpec } from '../model/function.ts';
 import type { SandboxStatus } from '../model/sandbox.ts';
-import { inShell } from '../model/task.ts';
 import type { Placed, RevisionNode } from './nodes.ts';
 import type { LeaderState } from './state.ts';
 import type { ProcessRecord, TaskNode } from './task-node.ts';

@@ -14,7 +14,6 @@ import type { FunctionName } from '../../lib/ids.ts';
 import { amountText, RESOURCE_NAMES, type Quota, type ReachedQuota } from '../model/quota.ts';
 import type { ResourceSpec } from '../model/resources.ts';
 import { reaches } from '../model/token.ts';
-import { isToMove } from './draining.ts';
 import type { Lack, Placed, QuotaNode, RevisionNode } from './nodes.ts';
 import { QuotaPool } from './quota-pool.ts';
 import { take } from './room.ts';
@@ -22,7 +21,7 @@ import { scaleOf } from './scale.ts';
 import { holdingOf } from './shares.ts';
 import type { LeaderState } from './state.ts';
 import type { QuotaRow } from './types.ts';
-import { withdraw } from './withdrawal.ts';
+import { isToMove, withdraw } from './withdrawal.ts';
 
 const isEnding = ({ state }: Placed): boolean => state === 'withdrawing' || state === 'draining';
 

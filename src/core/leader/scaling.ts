@@ -12,7 +12,7 @@
 import { assert } from '../../lib/assert.ts';
 import type { FunctionName, RevisionId } from '../../lib/ids.ts';
 import { blockedBy, mayExceed, workerToExceed } from './chains.ts';
-import { withdrawUseless, isToMove, leavingOf, movesLeft, release, withoutMoves } from './draining.ts';
+import { withdrawUseless, leavingOf, movesLeft, release, withoutMoves } from './draining.ts';
 import { withdrawOutdated } from './outdated.ts';
 import { ensureOwner, foreign, isOrphaned, ownerOfNew } from './ownership.ts';
 import { clonersOf, workerToResume } from './pausing.ts';
@@ -25,7 +25,7 @@ import type { LeaderState } from './state.ts';
 import { isGivingRoom, isRoomToCome, makeRoom, publishReady } from './handover.ts';
 import { evictIdle } from './idle.ts';
 import { scaleOf } from './scale.ts';
-import { withdraw } from './withdrawal.ts';
+import { isToMove, withdraw } from './withdrawal.ts';
 
 export function evaluate(s: LeaderState, node: RevisionNode): void {
   if (isOrphaned(s, node)) ensureOwner(s, node);

@@ -9,6 +9,10 @@ import type { LeaderState } from './state.ts';
 
 const MIN_GRACE_MS = 1_000;
 
+/** It is withdrawn once its replacement is ready (draining.ts). */
+export const isToMove = (s: LeaderState, placed: Placed): boolean =>
+  placed.worker.view.draining || s.refusing.has(placed) || s.outdated.has(placed);
+
 /** @param end `pause`: it is only surplus, and is paused if its function has `keepPausedMs`. A later `stop` overrides that */
 export function withdraw(
   s: LeaderState,

@@ -14,8 +14,6 @@ export const HELD = 'waiting for the leader';
 /** Runs the shell that the sandbox has. */
 export const SHELL: readonly string[] = ['/bin/sh', '-c', 'command -v bash >/dev/null && exec bash; exec sh'];
 
-export const inShell = (line: string): readonly string[] => ['/bin/sh', '-c', line];
-
 export interface TerminalSize {
   readonly columns: number;
   readonly rows: number;

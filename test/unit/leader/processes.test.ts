@@ -213,7 +213,7 @@ describe('a restart', () => {
     const stage = staged();
     const { uid } = stage.put('shop', 2, jobs(1));
     stage.run(5_000);
-    const before = stage.leader.sandboxes().map(({ id }) => id);
+    const before = new Set(stage.leader.sandboxes().map(({ id }) => id));
     const worker = stage.workers.get(workerId('w1'))!;
     worker.starts = 'never';
     expect(stage.leader.restart(stage.record('shop'), stage.nowMs, 'ci')).toBe(3);
@@ -221,7 +221,7 @@ describe('a restart', () => {
     expect(stage.leader.outdatedSandboxes(uid)).toBe(2);
     stage.catchUp(worker);
     stage.run(2_000);
-    expect(stage.leader.sandboxes().map(({ id }) => before.includes(id))).toEqual([false, false, false]);
+    expect(stage.leader.sandboxes().map(({ id }) => before.has(id))).toEqual([false, false, false]);
   });
 
   it('discards the template, so that clones load the function again', () => {
