@@ -12,6 +12,7 @@ import { commandText, type ImageStep, type WorkCopy } from './step.ts';
 
 const BUILDERS = ['docker', 'podman', 'buildah'];
 const PROBE_MS = 5_000;
+const TAG_MS = 60_000;
 const SNAP_HINT =
   'fix the cause in its output below; Docker from a snap cannot read hidden directories, so it needs BATON_BUILD_CACHE=~/baton-builds';
 
@@ -40,9 +41,20 @@ export async function imageStep(project: Project, file: string): Promise<ImageSt
 export async function buildImage({ command }: ImageStep, copy: WorkCopy): Promise<void> {
   const [builder = ''] = command;
   const tag = `localhost/baton-build:${basename(dirname(copy.scratch)).slice(-16)}`;
+  rmSync(imageArchive(copy.scratch), { force: true });
+  // The build takes the tag from the previous image. Removing a second tag then deletes that image, unless the user has tagged it too.
+  const previous = `${tag}-previous`;
+  spawnSync(builder, ['tag', tag, previous], { timeout: TAG_MS });
+  try {
+    await (builder === 'docker' ? buildWithDocker : buildWithoutDaemon)(command, tag, copy);
+  } finally {
+    spawnSync(builder, ['rmi', previous], { timeout: TAG_MS });
+  }
+}
+
+async function buildWithoutDaemon(command: readonly string[], tag: string, copy: WorkCopy): Promise<void> {
+  const [builder = ''] = command;
   const archive = imageArchive(copy.scratch);
-  rmSync(archive, { force: true });
-  if (builder === 'docker') return buildWithDocker(command, tag, copy);
   await copy.run([...command, '-t', tag, '.'], { env: defaultRegistry(copy.scratch) });
   const save =
     builder === 'buildah' ? ['push', tag, `docker-archive:${archive}`] : ['save', '-o', archive, tag];

@@ -1,4 +1,5 @@
 /** Dockerfile builds. Docker needs a daemon, so a script with the behaviour of its builders stands in for it. */
+import { execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { isOnPath } from '../../../src/os/machine.ts';
@@ -86,6 +87,17 @@ it.runIf(isOnPath('buildah')).for([
   await expect(built('FROM no-alias:1', ['buildah', ...storage, 'build'])).rejects.toMatchObject({
     fields: { log: expect.stringMatching(new RegExp(`${name}.*blocked`, 's')) },
   });
+});
+
+it.runIf(isOnPath('buildah') && process.getuid?.() === 0)('leaves no dangling image', async () => {
+  folder.write({
+    'storage.conf': `[storage]\ndriver = "vfs"\ngraphroot = "${folder.at('root')}"\nrunroot = "${folder.at('run')}"`,
+  });
+  vi.stubEnv('CONTAINERS_STORAGE_CONF', folder.at('storage.conf'));
+  const command = ['buildah', 'build', '--layers', '--isolation', 'chroot'];
+  for (const word of ['first', 'second']) await built(`# ${word}\nFROM scratch\nCOPY Dockerfile /`, command);
+  const images = execFileSync('buildah', ['images', '--all', '--format', '{{.Name}}'], { encoding: 'utf8' });
+  expect(images).toBe('localhost/baton-build\n');
 });
 
 it('tells a Mac to install skopeo with Homebrew', () => {
