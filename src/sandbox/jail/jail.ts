@@ -159,8 +159,11 @@ export class Jail implements Place {
     this.#demandOpen();
     const { argv, env, cwd, hasChannel, image, input } = command;
     const terminal = typeof input === 'object' ? input : undefined;
-    terminal?.makeRaw();
     const { runtime, keeper, cgroups, mark } = this.#site;
+    // gVisor creates no terminal inside: its processes use this one.
+    if (terminal !== undefined && runtime.isGvisor)
+      terminal.onSignalKey = (signal) => this.#signalForeground(signal);
+    else terminal?.makeRaw();
     this.#ports = command.ports;
     this.#stopSignal = signalNamed(image?.stopSignal);
     const options = ['--pid-file', join(this.#folder, 'pid'), '--bundle', this.#folder, this.#id];
@@ -192,11 +195,18 @@ export class Jail implements Place {
     return this.#runtime;
   }
 
-  /** At SIGWINCH the other runtimes copy the size to the terminal inside. crun 1.8 only passes the signal on. */
+  /** At SIGWINCH runc copies the size to the terminal inside. crun 1.8 only passes the signal on. */
   onResize(size: TerminalSize): void {
     if (this.#isOver || this.#runtime?.exitCode !== null || this.#first === undefined) return;
     if (this.#site.runtime.inheritsCgroup) resizeInputOf(this.#first, size);
+    else if (this.#site.runtime.isGvisor) this.#signalForeground('SIGWINCH');
     else send(this.#runtime.pid, 'SIGWINCH');
+  }
+
+  /** With a terminal, gVisor's kernel passes its own signals to the foreground process group (runsc/boot/loader.go). */
+  #signalForeground(signal: NodeJS.Signals): void {
+    if (!this.#isOver && this.#runtime?.exitCode === null && this.#first !== undefined)
+      send(this.#first, signal);
   }
 
   /** crun keeps a copy of the bundle's file, and reads it again when it deletes the jail. */

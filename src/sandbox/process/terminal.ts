@@ -13,6 +13,14 @@ const { O_RDONLY, O_RDWR, O_NOCTTY, O_NONBLOCK } = constants;
 const [TIOCSPTLCK, TIOCGPTN, TIOCSWINSZ] = [0x4004_5431, 0x8004_5430, 0x5414];
 /** More than `struct termios` needs. */
 const TERMIOS_BYTES = 256;
+/** Offsets in `struct termios`: `c_lflag`, and the entries of `c_cc` for Ctrl-C and Ctrl-\. */
+const C_LFLAG = 12;
+const SIGNAL_KEYS = [
+  [17, 'SIGINT'],
+  [18, 'SIGQUIT'],
+] as const;
+const ISIG = 1;
+const POSIX_VDISABLE = 0;
 const READ_BYTES = 16_384;
 const FULL_MS = 10;
 
@@ -40,6 +48,8 @@ export class Terminal {
   /** Ends when the last process has closed the terminal. */
   readonly output: Readable;
   size: TerminalSize;
+  /** For a process that uses this terminal, but not as its controlling one: the kernel then sends it no signal for a key. */
+  onSignalKey: ((signal: NodeJS.Signals) => void) | undefined;
   readonly #master: number;
   #hasSlave = true;
   #watch: { close(): void } | undefined;
@@ -95,11 +105,24 @@ export class Terminal {
   async write(bytes: Uint8Array): Promise<void> {
     for (let at = 0; at < bytes.length && !this.output.destroyed;) {
       try {
-        at += writeSync(this.#master, bytes, at);
+        const written = bytes.subarray(at, at + writeSync(this.#master, bytes, at));
+        at += written.length;
+        this.#reportSignalKeys(written);
       } catch (error) {
         if (!wouldBlock(error)) return;
         await sleep(systemClock, FULL_MS);
       }
+    }
+  }
+
+  #reportSignalKeys(typed: Uint8Array): void {
+    if (this.onSignalKey === undefined) return;
+    const settings = Buffer.alloc(TERMIOS_BYTES);
+    libc().tcgetattr(this.#master, settings);
+    if ((settings.readUInt32LE(C_LFLAG) & ISIG) === 0) return;
+    for (const [offset, signal] of SIGNAL_KEYS) {
+      const key = settings.readUInt8(offset);
+      if (key !== POSIX_VDISABLE && typed.includes(key)) this.onSignalKey(signal);
     }
   }
 
