@@ -29,6 +29,7 @@ const SHARED = e2e(
   'broken-releases',
   'builds',
   'call-access',
+  'database',
   'formats',
   'grpc',
   'habits',
@@ -36,6 +37,7 @@ const SHARED = e2e(
   'previews',
   'remembered',
   'routes',
+  'runs',
   'shop',
 );
 /** These assert a duration, count on a stable leader under load, or inspect the whole host. */

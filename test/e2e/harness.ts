@@ -134,6 +134,33 @@ export function until<T>(
   return untilResult(systemClock, look, { everyMs: 20, timeoutMs, what });
 }
 
+/** Calls each URL in a loop, from before `work` until after it. @returns the responses as `STATUS BODY`, in order */
+export async function responsesDuring<T>(
+  urls: readonly string[],
+  work: () => Promise<T>,
+): Promise<{ readonly result: T; readonly responses: readonly string[] }> {
+  const responses: string[] = [];
+  let isOver = false;
+  const callers = urls.map((url) =>
+    until(
+      `the calls of ${url}`,
+      async () => {
+        const isLast = isOver;
+        responses.push(await http(url).then(({ status, body }) => `${status} ${body}`, String));
+        return isLast;
+      },
+      600_000,
+    ),
+  );
+  try {
+    await until('the first response', () => responses.length > 0, 60_000);
+    return { result: await work(), responses };
+  } finally {
+    isOver = true;
+    await Promise.all(callers);
+  }
+}
+
 export class TestCluster {
   /** The standard error of the last `up`. */
   upOutput = '';

@@ -3,7 +3,8 @@ import { existsSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
 import { TestHosts, type Founded } from '../setup/hosts.ts';
-import { alarmsIn } from './harness.ts';
+import { assertTerminal, assertUnchangedBytes } from './attached.ts';
+import { alarmsIn, baton } from './harness.ts';
 
 interface Row {
   readonly address: string;
@@ -34,6 +35,14 @@ it('init makes a cluster that serves functions, and root needs no login on its h
   });
   await first.json('deploy', 'examples/hello.ts');
   expect((await first.baton('invoke', 'hello', '?name=you')).stdout).toContain('you');
+});
+
+it('baton run works without jails and over TLS, with only the context that baton login saved', async () => {
+  const { fingerprint, operatorToken } = founded;
+  const login = await baton('login', first.address, '--fingerprint', fingerprint, '--token', operatorToken);
+  expect(login.code, login.stderr).toBe(0);
+  const run = ['run', 'hello', '--context', 'shop'];
+  await Promise.all([assertUnchangedBytes(run), assertTerminal(run)]);
 });
 
 it('init prints no alarming line, and its agent logs no warning', () => {

@@ -1,49 +1,37 @@
 /** One unchanged function uses a real PostgreSQL on localhost, under `baton dev` and in local clusters. */
-import { execFileSync, spawn, spawnSync, type ChildProcess } from 'node:child_process';
-import { once } from 'node:events';
-import { chownSync, existsSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { freePorts } from '../../cluster/ports.ts';
 import { examineHost } from '../../src/sandbox/jail/host.ts';
+import { POSTGRES_BIN, startPostgres, type Postgres } from '../fixtures/postgres.ts';
 import { DevProcess } from './dev-process.ts';
 import { http, TestCluster, until } from './harness.ts';
 
-const VERSIONS = '/usr/lib/postgresql';
-const bin = join(VERSIONS, existsSync(VERSIONS) ? (readdirSync(VERSIONS).at(-1) ?? '') : '', 'bin');
-const NOBODY = { uid: 65_534, gid: 65_534, cwd: '/' };
 const SMALL = ['--detach', '--replicas', '1', '--data-planes', '1', '--workers', '1'];
 const HANDLER = `import { spawnSync } from 'node:child_process';
 export default (request, env) => {
-  const { stdout, stderr } = spawnSync('${bin}/psql', ['-Atc', 'select inet_client_addr()', env.DATABASE_URL]);
+  const { stdout, stderr } = spawnSync('${POSTGRES_BIN}/psql', ['-Atc', 'select inet_client_addr()', env.DATABASE_URL]);
   return new Response(stdout + stderr);
 };`;
 const { canIsolate } = await examineHost({ runtime: 'crun' });
 
-describe.runIf(canIsolate && existsSync(join(bin, 'postgres')))('with jails and Debian’s postgresql', () => {
+describe.runIf(canIsolate && POSTGRES_BIN !== undefined)('with jails and Debian’s postgresql', () => {
   let folder: string;
-  let server: ChildProcess;
-  let port: string;
+  let server: Postgres;
+  let port: number;
   let code: string[];
 
   beforeAll(async () => {
     folder = mkdtempSync(join(tmpdir(), 'baton-postgres-'));
-    chownSync(folder, NOBODY.uid, NOBODY.gid);
-    port = String(await freePorts('127.0.0.1', 1));
-    const data = join(folder, 'data');
-    execFileSync(join(bin, 'initdb'), ['--no-sync', '-A', 'trust', '-U', 'shop', data], NOBODY);
-    server = spawn(join(bin, 'postgres'), ['-D', data, '-p', port, '-k', ''], { ...NOBODY, stdio: 'ignore' });
-    await until(
-      'PostgreSQL',
-      () => spawnSync(join(bin, 'pg_isready'), ['-h', 'localhost', '-p', port]).status === 0,
-    );
+    server = await startPostgres();
+    port = server.port;
     writeFileSync(join(folder, 'shop.js'), HANDLER);
-    code = [join(folder, 'shop.js'), '--env', `DATABASE_URL=postgres://shop@localhost:${port}/postgres`];
+    code = [join(folder, 'shop.js'), '--env', `DATABASE_URL=${server.url}`];
   });
 
   afterAll(async () => {
-    if (server.kill('SIGINT')) await once(server, 'exit');
+    await server.close();
     rmSync(folder, { recursive: true });
   });
 

@@ -7,6 +7,7 @@ import { missingForImages, startRegistry, type Registry } from '../integration/i
 import { tryJails } from '../../src/sandbox/jail/trial.ts';
 import { imageArchitecture } from '../../src/sandbox/images/image-name.ts';
 import { writeImage } from '../fixtures/container-image.ts';
+import { assertTerminal, assertUnchangedBytes } from './attached.ts';
 import { baton, http, TestCluster, type Ran } from './harness.ts';
 
 /** Empty: images run here. */
@@ -71,6 +72,26 @@ describe.skipIf(missing !== '')(`an image${missing && `: ${missing}`}`, () => {
       await cluster.json('deploy', '--image', `${registry.address}/team/shell:1`, '--env', release);
     const logs = async (): Promise<string> => (await cluster.run('logs', 'shell')).stdout;
     await expect.poll(logs, { timeout: 20_000, interval: 200 }).toContain('finished');
+  });
+
+  it('runs commands in place of its ENTRYPOINT, and opens its shell at a terminal', async () => {
+    await registry.push('console:1', {
+      programs: ['/bin/sh', '/usr/bin/stty', '/usr/bin/sleep'],
+      config: { Env: ['PATH=/usr/bin:/bin'] },
+    });
+    await cluster.json('deploy', '--image', `${registry.address}/console:1`, '--no-trial');
+    const run = ['run', 'console', '--dir', cluster.dir];
+    await Promise.all([assertUnchangedBytes(run), assertTerminal(run)]);
+  });
+
+  it('without a shell runs a plain release command and a program, and refuses a line that needs one', async () => {
+    await registry.push('bare:1', {});
+    const image = ['--image', `${registry.address}/bare:1`];
+    const deployed = await cluster.run('deploy', ...image, '--set', 'release=perl -v');
+    expect(deployed).toMatchObject({ code: 0, stderr: expect.stringContaining('This is perl') });
+    const run = ['run', 'bare', '--dir', cluster.dir];
+    const [refused] = await Promise.all([baton(...run, '--', 'echo "$FROM"'), assertUnchangedBytes(run)]);
+    expect(refused).toMatchObject({ code: 1, stderr: expect.stringContaining('the image has no /bin/sh') });
   });
 
   it('is what its tag meant at the deployment, until the next one', async () => {

@@ -1,11 +1,11 @@
 /**
- * A reporter that fails the run if a test of jails or images was skipped. Those tests ask baton itself whether jails work, so a bug there
+ * A reporter that fails the run if a test of jails, images or the database was skipped. Most of them ask baton itself whether jails work, so a bug there
  * would skip them all. `.ci/run` adds it on machines that can run them.
  */
 import { relative } from 'node:path';
 import type { Reporter, TestModule } from 'vitest/node';
 
-const NEEDS_JAILS = /jail|image|isolation|private-state/;
+const NEEDS_JAILS = /jail|image|isolation|private-state|database/;
 
 export default class RequireJails implements Reporter {
   onTestRunEnd(modules: readonly TestModule[]): void {
