@@ -26,6 +26,12 @@ describe('the stages of a cold start', () => {
     expect(coldStartOf({ ...WAIT, arrivedMs: 1_040, demandedMs: 1_040 }, TIMES)).toBeUndefined();
   });
 
+  it('are known if a report started the sandbox before the demand was sent', () => {
+    const coldStart = coldStartOf({ ...WAIT, demandedMs: 1_010 }, TIMES);
+    expect(coldStart).toMatchObject({ queue: 2_500, start: 74_000, travel: 0 });
+    expect(coldStart && totalOf(coldStart)).toBe(80_250);
+  });
+
   it('are never negative, though clocks run at different speeds', () => {
     expect(coldStartOf(WAIT, { ...TIMES, start: 76_300 })).toMatchObject({ travel: 0 });
   });
