@@ -1,9 +1,10 @@
 /** The TLS connections between a data plane and a worker's entry: their number, their loss, their replacement, and older releases. */
+import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { cpSync, mkdtempSync, rmSync } from 'node:fs';
+import { cpSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { createServer as createHttpServer, type ServerResponse } from 'node:http';
 import { connect, createServer, type AddressInfo, type Server, type Socket } from 'node:net';
-import { tmpdir } from 'node:os';
+import { getPriority, tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { createServer as createTlsServer } from 'node:tls';
@@ -243,3 +244,21 @@ it('on its own thread, follows each addition and removal at once, and names a po
     cause: { message: expect.stringContaining('EADDRINUSE') },
   });
 }, 30_000);
+
+const mayRaisePriority =
+  process.platform === 'linux' &&
+  Number(spawnSync('nice', ['-n', '-1', 'nice'], { encoding: 'utf8' }).stdout) < getPriority();
+
+it.runIf(mayRaisePriority)(
+  'raises the priority of its own thread, and of no other',
+  async () => {
+    const options = { tls: await authority.files(WORKER), host: HOST, listenHost: HOST, port: 0 };
+    const entry = await ThreadedEntry.listen(options, quiet);
+    onTestFinished(() => entry.close());
+    const raised = (): string[] =>
+      readdirSync('/proc/self/task').filter((thread) => getPriority(Number(thread)) < getPriority());
+    await eventually('a raised thread', 10_000, () => raised().length > 0);
+    expect(raised()).toHaveLength(1);
+  },
+  30_000,
+);
