@@ -13,6 +13,7 @@ import { assert } from '../../lib/assert.ts';
 import type { SandboxAddress } from '../../core/model/sandbox.ts';
 import type { Exchange, UpstreamFailure, UpstreamHandlers, UpstreamRequest } from '../../ports/upstream.ts';
 import { BodyPipe } from '../common/body-pipe.ts';
+import { Alarm } from './alarm.ts';
 import { breakOff, dial, type DialOptions } from './dial.ts';
 import { RETIRED, type EntrySocket } from './entry-socket.ts';
 import { inNextTurn } from '../common/fairness.ts';
@@ -59,7 +60,7 @@ export class H1Connection implements Exchange {
   #keepAlive = true;
   #limitsItself = false;
   readonly #parser = new HeadParser('response');
-  #timer: NodeJS.Timeout | undefined = undefined;
+  readonly #alarm = new Alarm();
   #error: Error | undefined = undefined;
   #paused = false;
   #isRetired = false;
@@ -107,7 +108,7 @@ export class H1Connection implements Exchange {
     this.#handlers = handlers;
     if (this.#phase !== 'connecting') return this.#send();
     const { connectTimeoutMs } = this.#options;
-    this.#arm(Math.min(connectTimeoutMs, request.headTimeoutMs || connectTimeoutMs), () =>
+    this.#alarm.set(Math.min(connectTimeoutMs, request.headTimeoutMs || connectTimeoutMs), () =>
       afterReading(() => {
         if (this.#phase === 'connecting') this.#socket.destroy();
       }),
@@ -116,14 +117,14 @@ export class H1Connection implements Exchange {
 
   cancel(): void {
     // The request keeps the time that it would have had with a patient caller.
-    if (this.#hidesLeaving() && this.#timer !== undefined) this.#silence();
+    if (this.#hidesLeaving() && this.#alarm.isSet) this.#silence();
     else this.#giveUp();
   }
 
   abandon(): void {
     if (this.#phase !== 'head' || this.#writer?.finished !== true) return this.#giveUp();
     this.#silence();
-    this.#disarm();
+    this.#alarm.clear();
     this.#phase = 'abandoned';
     this.#socket.end();
   }
@@ -159,7 +160,7 @@ export class H1Connection implements Exchange {
     this.#phase = 'head';
     this.#checksWhileWaiting = 0;
     this.#body = undefined;
-    this.#disarm();
+    this.#alarm.clear();
     if (request.headTimeoutMs > 0) this.#awaitHead(request, request.headTimeoutMs);
     this.#writer = new RequestWriter(this.#socket, this.#outbox, request, () => {
       // The caller's body failed: the request can never be completed, and the sandbox must not see it as complete.
@@ -213,7 +214,7 @@ export class H1Connection implements Exchange {
   }
 
   #onHead(head: ResponseHead, bytes: Buffer, from: number): void {
-    this.#disarm();
+    this.#alarm.clear();
     this.#phase = 'body';
     this.#framing = head.framing;
     this.#keepAlive = head.keepAlive;
@@ -251,7 +252,7 @@ export class H1Connection implements Exchange {
   #discard(bytes: Buffer, from: number): void {
     if (this.#framing.kind === 'none') return this.#complete(bytes.length - from);
     if (this.#framing.kind !== 'length') return this.#giveUp();
-    this.#arm(this.#request?.lingerMs ?? 0, () => this.#finish(false));
+    this.#alarm.set(this.#request?.lingerMs ?? 0, () => this.#finish(false));
     if (from < bytes.length) this.#onBodyBytes(bytes, from);
   }
 
@@ -323,7 +324,7 @@ export class H1Connection implements Exchange {
     const judge = (): void => {
       if (this.#phase === 'head' && this.#request === request) this.#onHeadTimeout(request);
     };
-    this.#arm(ms, () => afterReading(judge));
+    this.#alarm.set(ms, () => afterReading(judge));
   }
 
   /** The time spent waiting for the caller's body is granted again. */
@@ -343,7 +344,7 @@ export class H1Connection implements Exchange {
     if (this.#phase === 'closed' || this.#phase === 'lingering' || this.#phase === 'idle') return;
     this.#silence();
     const { lingerMs = 0 } = this.#request ?? {};
-    if (this.#hidesLeaving()) return this.#arm(lingerMs, () => this.#finish(false));
+    if (this.#hidesLeaving()) return this.#alarm.set(lingerMs, () => this.#finish(false));
     this.#writer?.stop();
     const body = this.#body;
     this.#body = undefined;
@@ -358,7 +359,7 @@ export class H1Connection implements Exchange {
     this.#socket.resume();
     this.#outbox.flush();
     this.#socket.end();
-    this.#arm(lingerMs, () => this.#finish(false));
+    this.#alarm.set(lingerMs, () => this.#finish(false));
   }
 
   #hidesLeaving(): boolean {
@@ -418,7 +419,7 @@ export class H1Connection implements Exchange {
   #finish(finished: boolean, limitsItself = false): void {
     if (this.#phase === 'closed') return;
     this.#phase = 'closed';
-    this.#disarm();
+    this.#alarm.close();
     this.#writer?.stop();
     this.#silenced = undefined;
     const handlers = this.#clear();
@@ -442,15 +443,5 @@ export class H1Connection implements Exchange {
     this.#writer = undefined;
     this.#silenced = undefined;
     return handlers;
-  }
-
-  #arm(ms: number, run: () => void): void {
-    this.#disarm();
-    this.#timer = setTimeout(run, ms);
-  }
-
-  #disarm(): void {
-    if (this.#timer !== undefined) clearTimeout(this.#timer);
-    this.#timer = undefined;
   }
 }

@@ -54,7 +54,7 @@ export class Outbox {
       return typeof first === 'string' ? socket.write(first, 'latin1') : socket.write(first);
     }
     this.#parts = [];
-    if (bytes <= COPIED_BYTES) return socket.write(joined(parts, bytes));
+    if (bytes <= COPIED_BYTES) return socket.write(joined(parts), 'latin1');
     socket.cork();
     for (const part of parts) {
       if (typeof part === 'string') socket.write(part, 'latin1');
@@ -65,13 +65,13 @@ export class Outbox {
   }
 }
 
-function joined(parts: readonly (string | Uint8Array)[], bytes: number): Buffer {
-  const all = Buffer.allocUnsafe(bytes);
-  let at = 0;
-  for (const part of parts) {
-    if (typeof part === 'string') all.write(part, at, 'latin1');
-    else all.set(part, at);
-    at += part.length;
-  }
-  return all;
+/** Node writes a string of this size from its stack, without a buffer (`StreamBase::WriteString` in src/stream_base.cc). */
+function joined(parts: readonly (string | Uint8Array)[]): string {
+  let text = '';
+  for (const part of parts) text += typeof part === 'string' ? part : asBuffer(part).toString('latin1');
+  return text;
+}
+
+function asBuffer(bytes: Uint8Array): Buffer {
+  return Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
 }
