@@ -11,6 +11,8 @@ import { Rounds } from './rounds.ts';
 
 const WANTED = { cpuToCrun: 2, growth: 1.15, perSecond: 100 } as const;
 const STREAM = { seconds: 8, p99Ms: 1_000, step: 10 } as const;
+/** A burst does not run the autoscaler's stops, so a first stream needs a fifth more CPU for each start than a later one. */
+const WARM_UP = { perSecond: 30, seconds: 20 } as const;
 /** The search begins at this share of a burst's rate, because a burst has no stops. */
 const FIRST_SHARE = 0.8;
 
@@ -24,6 +26,7 @@ interface StreamRow {
 /** Raises the rate until it is not held, or lowers it until it is. */
 export async function streams(bench: Bench, baton: Bursts, first: number): Promise<readonly StreamRow[]> {
   const { seconds, p99Ms, step } = STREAM;
+  await baton.stream(WARM_UP.perSecond, WARM_UP.seconds);
   const rows: StreamRow[] = [];
   let perSecond = Math.max(1, Math.floor(first / step)) * step;
   while (perSecond > 0 && new Set(rows.map(({ isHeld }) => isHeld)).size < 2) {

@@ -20,7 +20,6 @@ export const LOADS: readonly Load[] = [
   { connections: 1, bodyBytes: SMALL_BYTES },
   { connections: 32, bodyBytes: SMALL_BYTES },
   { connections: 256, bodyBytes: SMALL_BYTES },
-  { connections: 32, bodyBytes: 2 ** 10 },
   { connections: 32, bodyBytes: 2 ** 16 },
   { connections: 32, bodyBytes: 2 ** 20 },
 ];
