@@ -22,6 +22,7 @@ import { leader } from './recovery/leader.ts';
 import { pausing } from './recovery/pausing.ts';
 import { replacedHistory } from './recovery/replaced-history.ts';
 import { rollouts } from './recovery/rollouts.ts';
+import { tasks } from './recovery/tasks.ts';
 import { triggers } from './recovery/triggers.ts';
 import { elections } from './raft/elections.ts';
 import { membership } from './raft/membership.ts';
@@ -50,6 +51,7 @@ export const mutants: readonly Mutant[] = [
   ...replacedHistory,
   ...pausing,
   ...triggers,
+  ...tasks,
   ...placement,
   ...quotas,
   ...autoscaler,

@@ -103,7 +103,8 @@ export function runCheck(
     case 'sim':
       return runSim(budget, workspace);
     case 'membership':
-      return runSeeds({ ...budget.quick, length: 'membership' }, workspace);
+    case 'tasks':
+      return runSeeds({ ...budget.quick, length: check }, workspace);
     default:
       return check satisfies never;
   }

@@ -1,6 +1,6 @@
 /**
  * `npm run sim:mutants -- [--json FILE] [--group raft|recovery|placement|autoscaler|calls] [--only ID] [--check NAME] [--jobs N] [--list]`:
- * plants each known bug in a copy of the tree and names the check that catches it; `--check golden|sim|membership|tests` asks that one alone. Exit 1
+ * plants each known bug in a copy of the tree and names the check that catches it; `--check golden|sim|membership|tasks|tests` asks that one alone. Exit 1
  * when one survives, 2 when the hunt cannot begin.
  */
 import { writeFileSync } from 'node:fs';
@@ -17,7 +17,8 @@ const MAX_JOBS = 2;
 
 const flags = new Flags('sim:mutants');
 
-const isCheck = (name: string): name is CheckName => ['golden', 'sim', 'membership', 'tests'].includes(name);
+const isCheck = (name: string): name is CheckName =>
+  ['golden', 'sim', 'membership', 'tasks', 'tests'].includes(name);
 
 function parse(): { json: string | undefined; jobs: number; list: boolean; chosen: readonly Mutant[] } {
   const values = flags.parse({
@@ -44,7 +45,7 @@ function parse(): { json: string | undefined; jobs: number; list: boolean; chose
   );
   if (chosen.length === 0) return flags.refuse(`--only: none of these is in the group ${group ?? ''}`);
   if (check !== undefined && !isCheck(check))
-    return flags.refuse(`--check: ${check}: give golden, sim, membership or tests`);
+    return flags.refuse(`--check: ${check}: give golden, sim, membership, tasks or tests`);
   const asked = check === undefined ? chosen : chosen.map((mutant) => ({ ...mutant, checks: [check] }));
   return { json, jobs: Math.min(jobs, MAX_JOBS), list, chosen: asked };
 }

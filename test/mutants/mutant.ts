@@ -9,9 +9,10 @@ export type Group = 'raft' | 'recovery' | 'placement' | 'autoscaler' | 'calls';
 
 /**
  * `golden`: the dialogues of the Raft core. `sim`: whole clusters under virtual time, seed after seed, and the scenarios that no
- * seed draws. `membership`: the simulator's seeds that add and remove replicas. `tests`: unit and property tests, for code that neither of these runs.
+ * seed draws. `membership`: the simulator's seeds that add and remove replicas. `tasks`: those with faults aimed at runs and release commands.
+ * `tests`: unit and property tests, for code that neither of these runs.
  */
-export type CheckName = 'golden' | 'sim' | 'membership' | 'tests';
+export type CheckName = 'golden' | 'sim' | 'membership' | 'tasks' | 'tests';
 
 export interface Edit {
   /** From the root of the repository. */

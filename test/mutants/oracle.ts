@@ -1,7 +1,7 @@
 /** Which promise of the simulator a violation speaks of: the text that oracles write, without its particulars. */
 
 const NAMED =
-  /^(?:R\d+|FENCE|LEDGER|LIN|[a-z][a-z -]+ safety|log matching|leader completeness|durable majority|disruption)(?=:)/;
+  /^(?:R\d+|FENCE|LEDGER|LIN|ONCE|APART|WHOLE|COUNT|RAN|OUTPUT|[a-z][a-z -]+ safety|log matching|leader completeness|durable majority|disruption)(?=:)/;
 
 const DESCRIBED: readonly (readonly [RegExp, string])[] = [
   [/is not on its disk|has (?:one of term )?\d+ on its disk/, 'persist before reply'],
@@ -9,6 +9,7 @@ const DESCRIBED: readonly (readonly [RegExp, string])[] = [
   [/votes (?:for|of term \d+ to) .* and (?:for|to)/, 'one vote a term'],
   [/stored term goes from|comes back in term/, 'no regression of the term'],
   [/answered a request sent after version/, 'confirmed version'],
+  [/KEPT: /, 'KEPT'],
   [/not settled|no leader \d+ ms after the start/, 'liveness'],
   [/cannot go on: (?!disk write failed)/, 'assertion'],
   [/does not start/, 'restart'],

@@ -1,7 +1,8 @@
 /**
  * `npm run sim -- --seed N` runs one seed and tells its story; `--seeds N [--from M] [--json FILE] [--resume]` runs many, on
  * all processors; `--regressions` runs those that failed once. Each is five virtual minutes unless `--length quick` says otherwise;
- * `--length membership` adds and removes replicas, and `--length blocked` blocks their main threads; a failure is shrunk to the faults it needs.
+ * `--length membership` adds and removes replicas, `--length blocked` blocks their main threads, and `--length tasks` aims faults at runs and
+ * release commands; a failure is shrunk to the faults it needs.
  */
 import { appendFileSync, writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
@@ -41,7 +42,7 @@ function whole(flag: string, text: string | undefined, fallback: number): number
 function lengthOf(fallback: Length): Length {
   const { length = fallback } = values;
   if (isLength(length)) return length;
-  return flags.refuse(`--length: ${JSON.stringify(length)}: give quick, long, membership or blocked`);
+  return flags.refuse(`--length: ${JSON.stringify(length)}: give quick, long, membership, blocked or tasks`);
 }
 
 function tellDrawn({ schedule, ...drawn }: SimOptions, ranOn: string): void {

@@ -77,6 +77,8 @@ export interface SimOptions {
   readonly changesMembers?: true;
   /** A replica's pause blocks only its main thread, and its keep-alives continue. */
   readonly hasKeepAlives?: true;
+  /** Clients also deploy with release commands and processes, and start runs (tasks/). `aimed`: faults also come at the steps of a start. */
+  readonly tasks?: 'plain' | 'aimed';
 }
 
 const OTHERS: readonly FaultKind[] = [
@@ -112,7 +114,7 @@ const OTHERS: readonly FaultKind[] = [
 
 const OF_REPLICAS: readonly FaultKind[] = OTHERS.filter((kind) => !/worker|data-plane/.test(kind));
 
-const LENGTHS = ['quick', 'long', 'membership', 'blocked'] as const;
+const LENGTHS = ['quick', 'long', 'membership', 'blocked', 'tasks'] as const;
 
 export type Length = (typeof LENGTHS)[number];
 
@@ -125,6 +127,27 @@ function drawBlockedOptions(seed: number): SimOptions {
   const blocks = drawSchedule(prng(`blocked/${seed}`), kinds, quick.faultyMs, 800);
   const schedule = [...quick.schedule, ...blocks].sort((a, b) => a.atMs - b.atMs);
   return { ...quick, hasKeepAlives: true, schedule };
+}
+
+/** No task starts in a leader's first three seconds, so the faults are further apart. More of them hit workers. */
+function drawTaskOptions(seed: number): SimOptions {
+  const random = prng(`tasks/${seed}`);
+  const ofWorkers = OTHERS.filter((kind) => kind.includes('worker'));
+  const kinds = [...ofWorkers, ...OTHERS.filter(() => random.below(3) === 0)];
+  const faultyMs = 30_000;
+  return {
+    ...drawOptions(seed),
+    tasks: 'aimed',
+    replicas: 3,
+    dataPlanes: 1,
+    functions: 1,
+    registrars: 1,
+    callEveryMs: 1_000,
+    operateEveryMs: 2_000,
+    faultyMs,
+    schedule: drawSchedule(random.fork('schedule'), kinds, faultyMs, 1_500 + random.below(2_000)),
+    timing: drawTiming(prng(`timing/${seed}`), true),
+  };
 }
 
 function drawMembershipOptions(seed: number): SimOptions {
@@ -157,6 +180,7 @@ function drawMembershipOptions(seed: number): SimOptions {
 export function drawOptions(seed: number, length: Length = 'quick'): SimOptions {
   if (length === 'membership') return drawMembershipOptions(seed);
   if (length === 'blocked') return drawBlockedOptions(seed);
+  if (length === 'tasks') return drawTaskOptions(seed);
   const random = prng(`options/${seed}`);
   const isLong = length === 'long';
   const faultyMs = isLong ? 300_000 : 3_000 + random.below(2_500);
@@ -182,6 +206,7 @@ export function drawOptions(seed: number, length: Length = 'quick'): SimOptions 
     timing: drawTiming(prng(`timing/${seed}`), isLong),
     delays: drawDelays(prng(`delays/${seed}`)),
     lyingDisks: false,
+    ...(seed % 4 === 1 && { tasks: 'plain' }),
   };
 }
 

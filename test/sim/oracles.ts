@@ -122,10 +122,14 @@ export class Oracles {
     if (replicas.some(({ controlPlane }) => controlPlane?.raft().voter !== true))
       return 'a replica has no vote';
     return divergence({
-      leader: leader.leading().sandboxes(),
+      // Tasks have no endpoints; tasks/workload.ts compares them.
+      leader: leader
+        .leading()
+        .sandboxes()
+        .filter(({ process }) => process === undefined),
       workers: world.workers
         .flatMap(({ worker }) => worker?.sandboxes ?? [])
-        .filter(({ state }) => state === 'ready')
+        .filter(({ state, task }) => state === 'ready' && task === undefined)
         .map(({ id }) => id),
       dataPlanes: new Map(
         world.planes.map(({ id, plane }) => [id, (plane?.endpoints ?? []).map(({ sandbox }) => sandbox)]),

@@ -15,6 +15,7 @@ export interface Row {
   readonly faultsByKind: SimResult['faultsByKind'];
   readonly leaderChanges: number;
   readonly changes?: SimResult['changes'];
+  readonly tasks?: SimResult['tasks'];
   readonly violations: readonly string[];
   /** Of one processor. */
   readonly seconds: number;
@@ -47,6 +48,7 @@ export function rowOf(result: SimResult, beganMs: number): Row {
     faultsByKind: result.faultsByKind,
     leaderChanges: result.leaderChanges,
     changes: result.changes,
+    tasks: result.tasks,
     violations: result.violations,
   };
 }

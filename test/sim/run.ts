@@ -1,6 +1,7 @@
 /** One run: boot, a safety phase under faults, a liveness phase in which a majority alone is healed, then everything. */
 import type { FunctionRecord } from '../../src/core/model/function.ts';
 import { explain } from '../../src/lib/errors.ts';
+import { limits } from '../../src/lib/limits.ts';
 import { ARTIFACT, Clients } from './clients.ts';
 import { playMembership } from './membership/play.ts';
 import { Nemesis } from './nemesis.ts';
@@ -10,6 +11,8 @@ import { Registrars } from './registrars.ts';
 import { shuffled } from './shuffled.ts';
 import { versionOf } from './sim-sandboxes.ts';
 import type { SimReplica } from './members.ts';
+import { aimFaults } from './tasks/aim.ts';
+import { TaskWorkload } from './tasks/workload.ts';
 import { World } from './world.ts';
 
 export interface SimResult {
@@ -34,6 +37,8 @@ export interface SimResult {
   readonly story: readonly string[];
   /** Committed changes of the membership, and refused requests, by kind. */
   readonly changes?: Readonly<Record<string, number>> | undefined;
+  /** Commands that began, by kind, and the answers that their clients got. */
+  readonly tasks?: Readonly<Record<string, number>> | undefined;
   /** Of histories that no single copy fits, by name. */
   readonly pictures: ReadonlyMap<string, string>;
 }
@@ -89,7 +94,7 @@ export async function simulate(seed: number, options: SimOptions = drawOptions(s
   };
 }
 
-type Played = Pick<SimResult, 'settledMs' | 'pictures' | 'changes'>;
+type Played = Pick<SimResult, 'settledMs' | 'pictures' | 'changes' | 'tasks'>;
 
 async function play(
   world: World,
@@ -102,6 +107,7 @@ async function play(
   const hasLeader = await world.scheduler.runUntil(BOOT_MS, () => isBroken() || world.leader() !== undefined);
   if (!hasLeader) world.violation(`no leader ${BOOT_MS} ms after the start`);
 
+  const tasks = world.options.tasks && (await startTasks(world, nemesis));
   clients.start();
   registrars.start();
   nemesis.start(world.options.schedule);
@@ -114,13 +120,25 @@ async function play(
   await healAll(world, isBroken);
   clients.running = false;
   registrars.stop();
-  const settledMs = await settle(world, oracles, endedMs);
+  tasks?.stop();
+  const settledMs = await settle(world, () => oracles.unsettled() ?? tasks?.unsettled(), endedMs);
   if (!isBroken()) await lastWord(world, clients);
   for (const breach of clients.ledger.breaches) world.violation(`LEDGER: ${breach}`);
   // A run that broke ended in the midst of operations.
   const pictures = isBroken() ? new Map<string, string>() : registrars.check();
   checkVacuity(world, oracles, nemesis, registrars.operations);
-  return { settledMs, pictures };
+  return { settledMs, pictures, tasks: tasks?.counts };
+}
+
+/** The faults begin when processes run, so that even a short run has all kinds of tasks in its failovers. */
+async function startTasks(world: World, nemesis: Nemesis): Promise<TaskWorkload> {
+  const tasks = new TaskWorkload(world, (worker) => !world.isWithinReach(worker, limits.lostRunMs));
+  tasks.start();
+  const hasBegun = (): boolean => world.violations.length > 0 || tasks.counts['process'] !== undefined;
+  if (!(await world.scheduler.runUntil(world.nowMs + BOOT_MS, hasBegun)))
+    world.violation(`no process ${BOOT_MS} ms after the first election`);
+  if (world.options.tasks === 'aimed') aimFaults(world, nemesis);
+  return tasks;
 }
 
 async function boot(world: World): Promise<void> {
@@ -204,11 +222,11 @@ async function healAll(world: World, isBroken: () => boolean): Promise<void> {
 }
 
 /** R6 and R1: once faults stop, everything agrees within a bounded time. */
-async function settle(world: World, oracles: Oracles, endedMs: number): Promise<number> {
+async function settle(world: World, unsettled: () => string | undefined, endedMs: number): Promise<number> {
   let quietSinceMs: number | undefined;
   const isSettled = (): boolean => {
     if (world.violations.length > 0) return true;
-    if (oracles.unsettled() !== undefined) {
+    if (unsettled() !== undefined) {
       quietSinceMs = undefined;
       return false;
     }
@@ -218,7 +236,7 @@ async function settle(world: World, oracles: Oracles, endedMs: number): Promise<
   const deadlineMs = world.nowMs + SETTLE_MS;
   // Looked at every few milliseconds: the question costs more than an event.
   while (world.nowMs < deadlineMs && !isSettled()) await world.scheduler.runUntil(world.nowMs + 50);
-  const missing = oracles.unsettled();
+  const missing = unsettled();
   if (world.violations.length === 0 && missing !== undefined)
     world.violation(`not settled ${SETTLE_MS} ms after the faults: ${missing}`);
   return Math.round(world.nowMs - endedMs);

@@ -1,6 +1,7 @@
 /** The sandboxes of a simulated worker: the simulated driver, and who listens at which address. */
-import { SimulatedDriver } from '../../src/sandbox/simulated/simulated.ts';
+import { SimulatedDriver, type SimulatedCommand } from '../../src/sandbox/simulated/simulated.ts';
 import type { SandboxSpec } from '../../src/core/model/function.ts';
+import type { Task } from '../../src/core/model/task.ts';
 import type { Prng } from '../../src/lib/prng.ts';
 import type { StartRequest } from '../../src/ports/sandbox-driver.ts';
 import type { UpstreamRequest } from '../../src/ports/upstream.ts';
@@ -37,6 +38,8 @@ export class SimSandboxes {
   script: (name: string, request: UpstreamRequest, revision: number) => Scripted = () => ({});
   /** Called when a sandbox of the named function has been added to `served`. */
   onOpen: (name: string) => void = () => undefined;
+  /** Called when the command of a task begins in this worker process. */
+  commandOf: (sandbox: string, task: Task, worker: SimProcess) => SimulatedCommand = () => ({ takesMs: 0 });
   readonly #violation: (what: string) => void;
 
   constructor(violation: (what: string) => void) {
@@ -59,6 +62,7 @@ export class SimSandboxes {
       drainMs: 3,
       clock: process.clock,
       random: random.fork('runtime'),
+      commandOf: (sandbox, task) => this.commandOf(sandbox, task, process),
       server: {
         open: (request) => {
           const { sandbox } = request;

@@ -3,8 +3,10 @@ import { assert } from '../../lib/assert.ts';
 import { BatonError, explain } from '../../lib/errors.ts';
 import type { SandboxId } from '../../lib/ids.ts';
 import type { SandboxAddress } from '../../core/model/sandbox.ts';
+import type { Task } from '../../core/model/task.ts';
 import { sleep } from '../../lib/waiting.ts';
 import type {
+  LogLine,
   ResumeRequest,
   SandboxExit,
   SandboxDriver,
@@ -12,6 +14,7 @@ import type {
   StartRequest,
 } from '../../ports/sandbox-driver.ts';
 import type { Clock, Random, Timer } from '../../ports/system.ts';
+import { Echo } from './echo.ts';
 
 export interface SimulatedOptions {
   /** Mean of an exponential distribution above half of it, so that a start is never free and sometimes slow. */
@@ -22,6 +25,20 @@ export interface SimulatedOptions {
   readonly random: Random;
   /** Answers requests; undefined: connections to the sandboxes' addresses are refused. */
   readonly server: SimulatedServer | undefined;
+  /** Called when the command of a task begins. By default, a process runs until it is stopped, and any other command succeeds at once. */
+  readonly commandOf?: (sandbox: SandboxId, task: Task) => SimulatedCommand;
+}
+
+/** An attached run copies its input to its output first. */
+export interface SimulatedCommand {
+  /** Until it exits by itself. Undefined: it never does. */
+  readonly takesMs: number | undefined;
+  readonly exitStatus?: number;
+  /** From SIGTERM to its exit. Default: `drainMs`. */
+  readonly stopMs?: number;
+  /** It prints them just before it exits by itself. */
+  readonly lines?: readonly string[];
+  readonly onExit?: (reason: string) => void;
 }
 
 export interface SimulatedServer {
@@ -48,7 +65,9 @@ export class SimulatedDriver implements SandboxDriver {
   /** Present from the start's beginning to the exit. */
   readonly #sandboxes = new Map<SandboxId, Timer | undefined>();
   readonly #opened = new Map<SandboxId, Opened>();
+  readonly #commands = new Map<SandboxId, SimulatedCommand & { readonly streams: Echo | undefined }>();
   #onExit: (exit: SandboxExit) => void = () => undefined;
+  #onLog: (line: LogLine) => void = () => undefined;
 
   constructor(options: SimulatedOptions) {
     this.#options = options;
@@ -60,17 +79,37 @@ export class SimulatedDriver implements SandboxDriver {
 
   async start(request: StartRequest): Promise<StartedSandbox> {
     const { clock, startMs, random, server } = this.#options;
-    const { sandbox } = request;
+    const { sandbox, task } = request;
     assert(!this.#sandboxes.has(sandbox), 'a sandbox is started once');
     const takesMs = startMs / 2 - (startMs / 2) * Math.log(1 - random.float());
     this.#sandboxes.set(sandbox, undefined);
     // A timer takes a millisecond at least.
     if (takesMs > 0) await sleep(clock, takesMs);
     this.#refuseEnded(sandbox);
+    const stages = [{ name: 'start', micros: Math.round(takesMs * 1_000) }] as const;
+    if (task !== undefined) return { address: '', pid: 0, stages, streams: this.#run(sandbox, task) };
     const address = server === undefined ? `unix:/simulated/${sandbox}` : await this.#open(server, request);
     this.#refuseEnded(sandbox);
     this.#opened.set(sandbox, { id: sandbox, address });
-    return { address, pid: 0, stages: [{ name: 'start', micros: Math.round(takesMs * 1_000) }] };
+    return { address, pid: 0, stages };
+  }
+
+  #run(sandbox: SandboxId, task: Task): Echo | undefined {
+    const { clock, commandOf } = this.#options;
+    const command = commandOf?.(sandbox, task) ?? { takesMs: task.kind === 'process' ? undefined : 0 };
+    const { takesMs, exitStatus = 0, lines = [] } = command;
+    const exit = (): void => {
+      for (const text of lines) this.#onLog({ sandbox, wallMs: clock.wall(), stream: 'stdout', text });
+      this.crash(sandbox, `exit ${exitStatus}`, exitStatus);
+    };
+    const exitLater = (): void => {
+      const isRunning = this.#sandboxes.has(sandbox) && this.#sandboxes.get(sandbox) === undefined;
+      if (isRunning && takesMs !== undefined) this.#sandboxes.set(sandbox, clock.after(takesMs, exit));
+    };
+    const streams = task.request?.isAttached === true ? new Echo(exitLater) : undefined;
+    this.#commands.set(sandbox, { ...command, streams });
+    if (streams === undefined) exitLater();
+    return streams;
   }
 
   /** A start that fails is reported as an exit too. */
@@ -97,7 +136,8 @@ export class SimulatedDriver implements SandboxDriver {
       if (graceMs > drainMs && server?.isBusy(id) === true) this.drain(sandbox, graceMs - drainMs);
       else this.crash(sandbox, 'drained');
     };
-    this.#sandboxes.set(sandbox, clock.after(Math.min(graceMs, drainMs), end));
+    const stopMs = this.#commands.get(sandbox)?.stopMs ?? drainMs;
+    this.#sandboxes.set(sandbox, clock.after(Math.min(graceMs, stopMs), end));
   }
 
   async pause(sandbox: SandboxId, graceMs: number): Promise<string | undefined> {
@@ -130,21 +170,25 @@ export class SimulatedDriver implements SandboxDriver {
   }
 
   /** Ends by itself. */
-  crash(sandbox: SandboxId, reason: string): void {
+  crash(sandbox: SandboxId, reason: string, exitStatus?: number): void {
     if (!this.#sandboxes.has(sandbox)) return;
     this.#sandboxes.get(sandbox)?.cancel();
     this.#sandboxes.delete(sandbox);
     this.#options.server?.close(this.#opened.get(sandbox)?.id ?? sandbox);
     this.#opened.delete(sandbox);
-    this.#onExit({ sandbox, reason, log: '' });
+    const command = this.#commands.get(sandbox);
+    this.#commands.delete(sandbox);
+    command?.streams?.close();
+    command?.onExit?.(reason);
+    this.#onExit({ sandbox, reason, log: '', ...(exitStatus !== undefined && { exitStatus }) });
   }
 
   onExit(handler: (exit: SandboxExit) => void): void {
     this.#onExit = handler;
   }
 
-  onLog(): void {
-    // Nothing runs, so there is nothing to report.
+  onLog(handler: (line: LogLine) => void): void {
+    this.#onLog = handler;
   }
 
   onMemory(): void {

@@ -18,7 +18,7 @@ import { names } from './picture.ts';
 import { hasFailed } from './request.ts';
 import { messageOf, play, rest } from './run.ts';
 import { RoleCluster } from './roles/role-cluster.ts';
-import { playByRoles, roleCounterexample, type Plant } from './roles/role-run.ts';
+import { playByRoles, roleCounterexample, type Plant, type Played } from './roles/role-run.ts';
 import { finishLater, type ClusterSize } from './stage.ts';
 import type { Step } from './steps.ts';
 
@@ -40,9 +40,9 @@ const wait = (ms: number): Step => ({ do: 'wait', ms });
 const failOver: Step = { do: 'fail over', old: 'dead', leaderlessMs: 0 };
 const history = (...steps: Step[]): History => ({ random: 1, of, steps });
 
-async function held(one: History): Promise<number> {
+async function held(one: History): Promise<Played> {
   try {
-    return (await playByRoles(one)).failovers;
+    return await playByRoles(one);
   } catch (error) {
     throw new Error((await roleCounterexample(one, messageOf(error))).text, { cause: error });
   }
@@ -50,10 +50,13 @@ async function held(one: History): Promise<number> {
 
 describe('the roles', () => {
   test('keep what there is and come to rest, whatever happens', { timeout: TIMEOUT_MS }, async () => {
-    let failovers = 0;
-    for (const one of fc.sample(longHistory, { seed: 1, numRuns: 7 })) failovers += await held(one);
-    for (const one of fc.sample(ownershipHistory, { seed: 3, numRuns: 4 })) failovers += await held(one);
-    expect(failovers).toBeGreaterThan(30);
+    const played: Played[] = [];
+    for (const one of fc.sample(longHistory, { seed: 1, numRuns: 7 })) played.push(await held(one));
+    for (const one of fc.sample(ownershipHistory, { seed: 3, numRuns: 4 })) played.push(await held(one));
+    expect(played.reduce((sum, { failovers }) => sum + failovers, 0)).toBeGreaterThan(30);
+    expect(played.flatMap(({ tasks }) => tasks)).toEqual(
+      expect.arrayContaining(['run', 'release', 'process']),
+    );
   });
 
   test(

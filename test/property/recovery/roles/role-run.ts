@@ -4,6 +4,7 @@ import { demandFailover, messageOf, play, rest, script, type Counterexample } fr
 import { shortenLater } from '../shorten.ts';
 import { finishLater } from '../stage.ts';
 import { RoleCluster } from './role-cluster.ts';
+import { finishTasks, startTasks } from './role-tasks.ts';
 
 /** A history takes a second. */
 const SHORTENING_BUDGET = 150;
@@ -13,6 +14,8 @@ export interface Played {
   readonly failovers: number;
   readonly requests: number;
   readonly sandboxesStarted: number;
+  /** The kinds of tasks that began, and of the answers to their clients. */
+  readonly tasks: readonly string[];
 }
 
 /** Breaks something in a cluster that has just begun, to see whether that is noticed. */
@@ -20,15 +23,22 @@ export type Plant = (cluster: RoleCluster) => void;
 
 const NOTHING: Plant = () => undefined;
 
-/** To its rest. @throws Error with the promise that is broken */
+/** To its rest. Every fourth history has tasks besides. @throws Error with the promise that is broken */
 export async function playByRoles(history: History, plant: Plant = NOTHING): Promise<Played> {
   const cluster = await RoleCluster.start(history.random, history.of);
   plant(cluster);
+  const tasks = history.random % 4 === 0 ? await startTasks(cluster) : undefined;
   await finishLater(play(cluster, history));
   await finishLater(demandFailover(cluster));
   const { failovers } = cluster;
+  if (tasks !== undefined) await finishTasks(cluster, tasks);
   await finishLater(rest(cluster));
-  return { failovers, requests: cluster.callers.count, sandboxesStarted: cluster.startedCount };
+  return {
+    failovers,
+    requests: cluster.callers.count,
+    sandboxesStarted: cluster.startedCount,
+    tasks: Object.keys(tasks?.counts ?? {}),
+  };
 }
 
 /** @param why what the roles broke in it */

@@ -1,0 +1,5 @@
+/** Runs, release commands and processes under faults that are aimed at their starts. witness.ts and workload.ts have the checks. */
+import { it } from 'vitest';
+import { assertTasksKept } from './assert-tasks.ts';
+
+it('tasks keep their promises in a seeded run', { timeout: 120_000 }, () => assertTasksKept(2, 1));
