@@ -42,8 +42,10 @@ export function superviseTasks(s: LeaderState): void {
     s.nextSuperviseMs = s.nowMs + RETRY_MS;
     for (const node of s.unsettled) s.supervised.add(node);
   }
-  if (s.supervised.size === 0) return;
-  for (const node of [...s.supervised].slice(0, limits.decisionsPerTick)) {
+  let decisionsLeft = limits.decisionsPerTick;
+  for (const node of s.supervised) {
+    // A start that finds no room counts too. Requests get the other half.
+    if (decisionsLeft-- === 0 || s.startsLeft <= limits.startsPerTick / 2) return;
     if (supervise(s, node)) s.unsettled.delete(node);
     else s.unsettled.add(node);
     s.supervised.delete(node);

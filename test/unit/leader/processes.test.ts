@@ -149,6 +149,22 @@ describe('a background process', () => {
     expect(stage.leader.sandboxes()).toEqual([]);
   });
 
+  it('is restarted although hundreds of others wait for room', () => {
+    const stage = staged();
+    const worker = stage.workers.get(workerId('w1'))!;
+    const sandbox = { resources: { cpuMillis: 100, memoryMiB: 1_000_000 } };
+    const many = Array.from({ length: limits.processes }, (_, i) => [`p${i}`, { command: 'work', count: 1 }]);
+    for (let i = 0; i < 20; i++)
+      stage.put(`large-${i}`, 0, { sandbox, scaling: { processes: Object.fromEntries(many) } });
+    stage.run(1_000);
+    worker.starts = 'in vain';
+    stage.put('shop', 0, jobs(1));
+    stage.run(1_000);
+    worker.starts = 'at once';
+    stage.run(5_000);
+    expect(stateOf(stage)).toMatchObject({ running: 1 });
+  });
+
   it('waits for a worker of this release', () => {
     const stage = new Stage();
     stage.worker('old', { version: 8 });
