@@ -34,6 +34,7 @@ import type { Leadership } from '../leader/leadership.ts';
 import { isTooNew } from '../raft/proposal-errors.ts';
 import type { RaftDriver } from '../raft/raft-driver.ts';
 import { refusal, refusedBefore } from '../raft/refusals.ts';
+import { spend } from '../raft/spend.ts';
 import {
   demandListedSecrets,
   demandStagedTakeOver,
@@ -50,9 +51,6 @@ import {
   demandOfDataPlanes,
   demandUnambiguous,
 } from './setting-checks.ts';
-
-/** No function reaches this generation: each put adds one. */
-const GENERATION_OF_NONE = Number.MAX_SAFE_INTEGER;
 
 /** Of deployments that never take over. */
 const MOST_KEPT = 100;
@@ -305,17 +303,8 @@ export class Registrations {
    * its precondition, and it would take effect without a trial.
    * @returns false when the id was taken, or is too old to tell: the put can then be proposed: it gets the earlier outcome and has no second effect
    */
-  async spend({ name, requestId }: Pick<PutRequest, 'name' | 'requestId'>, by: ApiToken): Promise<boolean> {
-    const outcome = await this.#replica.commit(
-      {
-        kind: 'delete-function',
-        requestId,
-        name,
-        ifGeneration: GENERATION_OF_NONE,
-      },
-      by,
-    );
-    return outcome.kind === 'generation-mismatch';
+  spend(request: Pick<PutRequest, 'name' | 'requestId'>, by: ApiToken): Promise<boolean> {
+    return spend(this.#replica, request, by);
   }
 
   /**

@@ -9,14 +9,15 @@ import type { StartedRun } from '../../api/server/runs-backend.ts';
 import type { TaskLack, TaskPlan } from '../../core/leader/tasks.ts';
 import type { ClaimTask, RequestId } from '../../core/model/metadata.ts';
 import type { ApiToken } from '../../core/model/token.ts';
-import { BatonError } from '../../lib/errors.ts';
+import { BatonError, isTransient } from '../../lib/errors.ts';
 import type { FunctionName, SandboxId, WorkerId } from '../../lib/ids.ts';
 import { hashLane, hashText, lanesToHex } from '../../lib/lanes.ts';
 import { limits } from '../../lib/limits.ts';
 import { Obstacle, until, type Attempt } from '../../lib/waiting.ts';
 import type { Leadership } from '../leader/leadership.ts';
 import { isTooNew } from '../raft/proposal-errors.ts';
-import { refusal } from '../raft/refusals.ts';
+import { refusal, refusedBefore } from '../raft/refusals.ts';
+import { spend } from '../raft/spend.ts';
 import type { Replica } from '../replica.ts';
 import { exchange } from './exchange.ts';
 
@@ -47,7 +48,11 @@ export async function startOnce(replica: Claimer, wanted: Wanted, by: ApiToken):
   const key = lanesToHex(hashText(`${requestId.base} ${requestId.nonce} ${content}`));
   const held = term.raft.state.hasDecided(requestId)
     ? undefined
-    : await hold(term, requestId, wanted.plan(key));
+    : await hold(term, requestId, wanted.plan(key)).catch(async (error: unknown) => {
+        // The error says that nothing has run, so no other attempt may claim a sandbox. If one has, that claim is the answer.
+        if (isTransient(error) || (await spend(replica, wanted, by))) throw error;
+        return undefined;
+      });
   const { id: sandbox, worker } = held ?? NO_SANDBOX;
   const drop = (): void => held && stopRun(term, held.id, 'its request was not confirmed');
   const release = held && wanted.release?.();
@@ -63,6 +68,7 @@ export async function startOnce(replica: Claimer, wanted: Wanted, by: ApiToken):
     throw new BatonError('conflict', `another release command of ${name} has begun`, {
       hint: 'deploy again',
     });
+  if (outcome.kind === 'request-id-reused' && (await spend(replica, wanted, by))) throw refusedBefore(name);
   if (outcome.kind !== 'claimed') throw refusal(outcome, name);
   // If its worker is lost, the next request about it says so.
   await exchange(term, outcome.worker, {

@@ -1,0 +1,19 @@
+import type { MetadataOutcome, ProposedCommand, RequestId } from '../../core/model/metadata.ts';
+import type { ApiToken } from '../../core/model/token.ts';
+import type { FunctionName } from '../../lib/ids.ts';
+
+/** No function reaches this generation: each put adds one. */
+const GENERATION_OF_NONE = Number.MAX_SAFE_INTEGER;
+
+/**
+ * Commits a command that can never take effect, so that the state machine refuses any other under this request id.
+ * @returns false: the id was taken by another command, or is too old to tell
+ */
+export async function spend(
+  replica: { readonly commit: (command: ProposedCommand, by: ApiToken) => Promise<MetadataOutcome> },
+  { name, requestId }: { readonly name: FunctionName; readonly requestId: RequestId },
+  by: ApiToken,
+): Promise<boolean> {
+  const command = { kind: 'delete-function', requestId, name, ifGeneration: GENERATION_OF_NONE } as const;
+  return (await replica.commit(command, by)).kind === 'generation-mismatch';
+}
