@@ -20,8 +20,9 @@ export function runView({ id, worker, task, request, state, reason }: RunRow, by
   };
 }
 
-/** The first word that sets no variable. */
-export const programOf = (command: string): string => /^(?:\w+=\S*\s+)*([^\s=]*)/.exec(command)?.[1] ?? '';
+/** The first word that sets no variable. A value with quotes or a substitution may have spaces, so it gives the name of its variable. */
+export const programOf = (command: string): string =>
+  /^(?:\w+=[^\s'"`\\({]*\s+)*([^\s=]*)/.exec(command)?.[1] ?? '';
 
 /** For a command of which this leader has no record. */
 export function unknownRun(known: Pick<api.Run, 'id' | 'function' | 'worker' | 'kind'>): api.Run {
