@@ -166,6 +166,8 @@ export const limits = {
   taskCommandChars: 200,
   /** Ended runs that a leader lists. */
   endedRuns: 200,
+  /** Ended runs of one function whose output and exit status a worker keeps for their clients. */
+  rememberedRuns: 64,
   /** The function keys `entry` and `ready`. */
   pathChars: 512,
   /** Labels of a worker, and of a function's selector. */

@@ -20,10 +20,12 @@ import type { Clock, Timer } from '../ports/system.ts';
 
 /** A request that finds nothing to do is answered after this long. */
 const POLL_MS = 5_000;
+/** A call costs more than its bytes, so a reply with this much output waits briefly until it is full. */
+const BULK = { bytes: 16_384, waitMs: 10 } as const;
 const ENCODER = new TextEncoder();
 
 export class RunSession {
-  readonly #task: Task;
+  readonly task: Task;
   readonly #origin: TaskOrigin;
   readonly #clock: Clock;
   readonly #stop: () => void;
@@ -40,19 +42,25 @@ export class RunSession {
   /** Why this worker has stopped it. */
   #verdict: Omit<TaskEnd, 'log'> | undefined;
   #end: TaskEnd | undefined;
+  #wasRead = false;
   #timeout: Timer | undefined;
   #patience: Timer | undefined;
 
   /** @param stop ends its sandbox, whether or not that has started */
   constructor(task: Task, origin: TaskOrigin, clock: Clock, stop: () => void) {
-    this.#task = task;
+    this.task = task;
     this.#origin = origin;
     this.#clock = clock;
     this.#stop = stop;
   }
 
+  /** No client needs it any more, except for a retry. */
+  get isDone(): boolean {
+    return this.#wasRead || this.#isAbandoned || !this.#origin.isAttached;
+  }
+
   admits({ function: name, token }: TaskRequest): boolean {
-    return name === this.#task.function && (!this.#origin.isAttached || token === this.#origin.token);
+    return name === this.task.function && (!this.#origin.isAttached || token === this.#origin.token);
   }
 
   /** Resolves when the command may begin, or is canceled. */
@@ -79,7 +87,7 @@ export class RunSession {
 
   /** A line for the logs. The client of a release command gets it too, but must not delay it. */
   onLine(stream: OutputChunk['stream'], text: string): void {
-    if (this.#task.kind !== 'release') return;
+    if (this.task.kind !== 'release') return;
     if (this.#output.isFull) this.#output.discardOldest();
     this.#output.add({ stream, data: ENCODER.encode(`${text}\n`) });
     this.#changed();
@@ -114,8 +122,11 @@ export class RunSession {
       this.#changed();
     }
     await this.#until(() => this.#output.end > readAt || this.#isOver(), POLL_MS);
+    if (this.#output.bytes >= BULK.bytes)
+      await this.#until(() => this.#output.bytes >= limits.runChunkBytes || this.#isOver(), BULK.waitMs);
     const { at, chunks } = this.#output.read(readAt);
     const end = this.#isOver() && at + chunks.length === this.#output.end ? this.#end : undefined;
+    if (end !== undefined) this.#wasRead = true;
     return { isKnown: true, inputSeq: this.#inputSeq, outputAt: at, output: chunks, end };
   }
 

@@ -3,6 +3,7 @@ import type { CreateSandbox } from '../core/model/command.ts';
 import type { TaskEnd, TaskReply } from '../core/model/task.ts';
 import { BatonError } from '../lib/errors.ts';
 import type { SandboxId } from '../lib/ids.ts';
+import { limits } from '../lib/limits.ts';
 import type { Timer } from '../ports/system.ts';
 import { decodeTaskRequest, encodeTaskReply, SEALED } from '../wire/task-codec.ts';
 import type { WorkerPorts } from './config.ts';
@@ -16,7 +17,8 @@ export class RunSessions {
   readonly #ports: Pick<WorkerPorts, 'clock' | 'opener'>;
   readonly #stop: (sandbox: SandboxId) => void;
   readonly #sessions = new Map<SandboxId, RunSession>();
-  readonly #expiries = new Map<SandboxId, Timer>();
+  /** By function and kind: the expiries of the commands that have ended, oldest first. */
+  readonly #ended = new Map<string, Map<SandboxId, Timer>>();
 
   constructor(ports: Pick<WorkerPorts, 'clock' | 'opener'>, stop: (sandbox: SandboxId) => void) {
     this.#ports = ports;
@@ -39,14 +41,26 @@ export class RunSessions {
   ended(sandbox: SandboxId, end: TaskEnd): TaskEnd {
     const session = this.#sessions.get(sandbox);
     if (session === undefined) return end;
-    const forget = (): void => {
-      session.close();
-      this.#sessions.delete(sandbox);
-      this.#expiries.delete(sandbox);
-    };
-    if (!this.#expiries.has(sandbox))
-      this.#expiries.set(sandbox, this.#ports.clock.after(REMEMBERED_MS, forget));
+    const group = `${session.task.function} ${session.task.kind}`;
+    const expiries = this.#ended.get(group) ?? new Map<SandboxId, Timer>();
+    if (expiries.has(sandbox)) return session.ended(end);
+    // Each may hold `limits.runOutputBytes`.
+    if (expiries.size >= limits.rememberedRuns) {
+      const ids = [...expiries.keys()];
+      this.#forget(group, ids.find((id) => this.#sessions.get(id)?.isDone) ?? ids[0] ?? sandbox);
+    }
+    const expiry = this.#ports.clock.after(REMEMBERED_MS, () => this.#forget(group, sandbox));
+    this.#ended.set(group, expiries.set(sandbox, expiry));
     return session.ended(end);
+  }
+
+  #forget(group: string, sandbox: SandboxId): void {
+    const expiries = this.#ended.get(group);
+    expiries?.get(sandbox)?.cancel();
+    expiries?.delete(sandbox);
+    if (expiries?.size === 0) this.#ended.delete(group);
+    this.#sessions.get(sandbox)?.close();
+    this.#sessions.delete(sandbox);
   }
 
   /** @throws BatonError if the request cannot be read */
@@ -60,7 +74,7 @@ export class RunSessions {
   }
 
   close(): void {
-    for (const timer of this.#expiries.values()) timer.cancel();
+    for (const expiries of this.#ended.values()) for (const timer of expiries.values()) timer.cancel();
     for (const session of this.#sessions.values()) session.close();
   }
 }

@@ -303,7 +303,7 @@ export class ApiClient {
     if (this.#base !== undefined && nowMs - this.#base.askedMs < BASE_FRESH_MS) return this.#base.index;
     const isRepeated = this.#base !== undefined;
     const index = this.call('getReplica', {}).then(({ commitIndex, role }) => {
-      if (isRepeated && role !== 'leader') this.#findLeader();
+      if (isRepeated && role !== 'leader') this.preferLeader();
       return commitIndex;
     });
     const asked = { index, askedMs: nowMs };
@@ -314,8 +314,8 @@ export class ApiClient {
     return index;
   }
 
-  /** For a client that goes on changing functions: a follower has to forward each call, which costs as much as the call itself. */
-  #findLeader(): void {
+  /** For a client that makes many calls: a follower has to forward each call, which costs as much as the call itself. */
+  preferLeader(): void {
     for (const [i, channel] of this.#channels.entries())
       channel.call('getReplica', {}, CONNECT_MS).then(
         ({ role }) => {

@@ -7,6 +7,7 @@ import type * as api from '../../wire/gen/baton/api/v1/api.ts';
 import type { ApiClient } from './client.ts';
 
 const RETRY_MS = 100;
+const BYTES_PER_SEARCH = 8_388_608;
 const NO_DATA = new Uint8Array(0);
 
 type Target = Pick<api.Run, 'function' | 'id' | 'worker'>;
@@ -27,6 +28,17 @@ function persistently<Reply>(call: () => Promise<Reply>, signal: AbortSignal | u
   return until(systemClock, attempt, { everyMs: RETRY_MS, timeoutMs: limits.runClientMs, signal });
 }
 
+/** A follower that forwards a large stream halves its rate. The search is repeated, because the leader may change. */
+function leaderSearch(client: ApiClient): (bytes: number) => void {
+  let leftBytes: number = limits.runOutputBytes;
+  return (bytes) => {
+    leftBytes -= bytes;
+    if (leftBytes > 0) return;
+    leftBytes = BYTES_PER_SEARCH;
+    client.preferLeader();
+  };
+}
+
 /**
  * Passes the output on, and asks for more only when `show` has taken it.
  * @throws BatonError `not-found` if the outcome is unknown; a transient one after a minute without a leader
@@ -36,12 +48,14 @@ export async function readToEnd(
   run: Target,
   show: (reply: api.ReadRunReply) => void | Promise<void>,
 ): Promise<api.RunEnd> {
+  const onBytes = leaderSearch(client);
   for (let at = 0; ;) {
     const request = { ...about(run), at };
     const reply = await persistently(() => client.call('readRun', request), undefined);
     await whileAlive(client, request, show(reply));
     if (reply.end !== undefined) return reply.end;
     at = reply.next;
+    for (const { data } of reply.output) onBytes(data.length);
   }
 }
 
@@ -70,10 +84,12 @@ export async function writeAll(
   signal: AbortSignal,
 ): Promise<void> {
   let seq = 0;
+  const onBytes = leaderSearch(client);
   const send = async (data: Uint8Array, last: boolean): Promise<void> => {
     const request = { ...about(run), seq: ++seq, data, last };
     for (let accepted = 0; accepted < request.seq;)
       accepted = (await persistently(() => client.call('writeRun', request), signal)).seq;
+    onBytes(data.length);
   };
   for await (const chunk of input)
     for (let at = 0; at < chunk.length; at += limits.runChunkBytes)

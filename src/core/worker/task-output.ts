@@ -12,6 +12,10 @@ export class TaskOutput {
   #first = 0;
   #bytes = 0;
 
+  get bytes(): number {
+    return this.#bytes;
+  }
+
   get isFull(): boolean {
     return this.#bytes >= limits.runOutputBytes;
   }

@@ -126,6 +126,7 @@ export const LIMIT_ENTRIES: Readonly<Record<keyof typeof limits, LimitEntry>> = 
   ],
   runChunkBytes: [RUNS, 'Input in one `WriteRun` call', INVALID],
   taskCommandChars: [RUNS, 'Length of a command in `baton runs`', 'It is cut.'],
+  rememberedRuns: [RUNS, 'Ended runs of a function whose output a worker keeps', OLDEST_DROPPED],
   endedRuns: [RUNS, 'Ended runs that a leader lists', OLDEST_DROPPED],
   pathChars: [FUNCTIONS, 'Length of the `entry` and `ready` paths', INVALID],
   revisionMessageChars: [FUNCTIONS, 'Message of a revision', `${INVALID} The subject of a commit is cut.`],

@@ -92,8 +92,18 @@ describe('an attached run', () => {
     });
   });
 
-  it('stops reading the command while its client is behind', async () => {
+  it('fills a reply while the command writes in bulk', async () => {
     const { ask, stdout } = await attached();
+    const reply = ask({ readAt: 0 });
+    for (let written = 0; written < limits.runChunkBytes; written += 65_536) {
+      stdout.write(Buffer.alloc(65_536));
+      await turn();
+    }
+    expect(textOf(await reply)).toHaveLength(limits.runChunkBytes);
+  });
+
+  it('stops reading the command while its client is behind', async () => {
+    const { clock, ask, stdout } = await attached();
     let accepted = 0;
     for (let turns = 0; turns < 200; turns++) {
       await turn();
@@ -104,7 +114,10 @@ describe('an attached run', () => {
     expect(accepted).toBeLessThan(2 * limits.runOutputBytes);
     let [at, bytes] = [0, 0];
     while (bytes < accepted) {
-      const reply = await ask({ readAt: at });
+      const asked = ask({ readAt: at });
+      await turn();
+      clock.advance(10);
+      const reply = await asked;
       at += reply.output.length;
       bytes += textOf(reply).length;
     }
