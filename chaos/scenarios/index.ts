@@ -21,6 +21,8 @@ import { natsKill } from './nats-kill.ts';
 import { natsPause } from './nats-pause.ts';
 import { neighbours } from './neighbours.ts';
 import { recovery } from './recovery.ts';
+import { releases } from './releases.ts';
+import { runs } from './runs.ts';
 import { mixedVersions } from './mixed-versions.ts';
 import { rollingRestart } from './rolling-restart.ts';
 import { sandboxCrash } from './sandbox-crash.ts';
@@ -53,6 +55,8 @@ export const scenarios: readonly Scenario[] = [
   pausedSandboxes,
   asyncCalls,
   neighbours,
+  releases,
+  runs,
   rollingRestart,
   mixedVersions,
   fdExhaustion,
