@@ -1,6 +1,6 @@
 /**
  * `npm run bench:async [-- --only throughput,scale,backlog,idle --json FILE --svg FILE]`: asynchronous calls of 1 KiB on three NATS servers
- * that sync every write. Each part has a cluster of its own; docs/internals/benchmarks.md lists the flags for their sizes.
+ * that sync every write. Each part has a cluster of its own, and flags for its size.
  *
  * Not measured: real sandboxes, large bodies, retries, and servers on separate disks.
  */
