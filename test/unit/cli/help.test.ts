@@ -68,6 +68,7 @@ describe('--help', () => {
       'Build',
       'Runtime',
       'Scaling',
+      'Processes',
       'Release',
       'Preview',
       'Connection',
