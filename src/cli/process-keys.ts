@@ -3,10 +3,10 @@ import { canonicalDocument } from '../api/client/client.ts';
 import { isMap } from '../lib/objects.ts';
 import { ALL_PROCESSES, type Commands, type PackagedTasks } from '../packaging/tasks/commands.ts';
 import { usage } from './flags.ts';
-import type { Change } from './settings.ts';
 
 type Document = Readonly<Record<string, unknown>>;
 type Processes = Readonly<Record<string, Document>>;
+type Change = { readonly key: string; readonly inner: string | undefined; readonly value: unknown };
 
 /** On Heroku, this line of a Procfile is for one-off commands. It would exit at once. */
 const CONSOLE = 'console';

@@ -12,7 +12,7 @@ import { working, workProgress } from '../cli/progress.ts';
 import { printable, renderError, type Terminal } from '../cli/terminal.ts';
 import type { DevCluster } from './cluster.ts';
 import { DevKeys } from './dev-keys.ts';
-import { followLogs } from './dev-output.ts';
+import { followFirstRelease, followLogs } from './dev-output.ts';
 import type { DevPlan } from './dev-plan.ts';
 import { localRouteUrl, releaseRoutes } from './dev-routes.ts';
 import { stageSecrets, type DevFunction } from './dev-secrets.ts';
@@ -151,12 +151,14 @@ export class DevLoop {
     const { client } = this.#cluster;
     if (content !== undefined) await client.upload(content, String(document['artifact']));
     // Unlike in a cluster, removing `access` from the file opens the function.
-    const reply = await client.putFunction(
-      { access: 'public', ...document },
-      { ifGeneration: undefined, trial: true },
-    );
+    const complete = { access: 'public', ...document };
+    const watched = this.#watchedOf(String(document.name));
+    const isFirstRelease = document['release'] !== undefined && watched.generation === 0;
+    const releaseId = isFirstRelease ? await client.newRequestId() : undefined;
+    const options = { ifGeneration: undefined, trial: true, releaseId };
+    if (isFirstRelease) await followFirstRelease(client, complete, options, this.#terminal);
+    const reply = await client.putFunction(complete, options);
     if (document['access'] === 'key') await this.#keys.provide(reply.name);
-    const watched = this.#watchedOf(reply.name);
     watched.hasWeb = document['web'] !== false;
     watched.routeUrls = reply.routeUrls.map(localRouteUrl);
     // Only at its route do the application's links reach the other functions of the project.

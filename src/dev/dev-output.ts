@@ -1,6 +1,7 @@
 /** What `baton dev` prints about running functions: their output, and how processes ended that were not told to. */
 import { systemClock } from '../adapters/system/clock.ts';
-import type { ApiClient } from '../api/client/client.ts';
+import type { ApiClient, PutOptions } from '../api/client/client.ts';
+import { readToEnd } from '../api/client/run-streams.ts';
 import type { Terminal } from '../cli/terminal.ts';
 import { sleep } from '../lib/waiting.ts';
 
@@ -20,6 +21,21 @@ export function followLogs(client: ApiClient, name: string, terminal: Terminal, 
     const request = { function: name, sandbox: '', cursors: [], limit: 0, containsAny: [] };
     for await (const page of client.followLogs(request, signal))
       for (const { text, sandbox } of page.rows) terminal.err(`${labelOf(name, sandbox)} | ${text}\n`);
+  });
+}
+
+/** The logs lack the release command of a function that does not exist yet. */
+export async function followFirstRelease(
+  client: ApiClient,
+  document: Readonly<Record<string, unknown>>,
+  options: PutOptions,
+  terminal: Terminal,
+): Promise<void> {
+  const { run } = await client.startRelease(document, options);
+  if (run === undefined) return;
+  await readToEnd(client, run, ({ output }) => {
+    for (const { data } of output)
+      terminal.err(`${run.function} release | ${Buffer.from(data).toString().trimEnd()}\n`);
   });
 }
 
