@@ -54,7 +54,7 @@ export function clusterSurroundings(
     return {
       workers: commonMachine(rows, document, platform) ?? (await assumed()),
       variables: variablesOf(document),
-      secrets: [...(stored ?? []), ...(listedSecrets(document) ?? [])],
+      secrets: [...new Set([...(stored ?? []), ...(listedSecrets(document) ?? [])])],
       token: context.token,
     };
   });
