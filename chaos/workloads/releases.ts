@@ -1,8 +1,8 @@
 /** Deployments whose release command appends to a file, sent by a client that often gives up an attempt and repeats it. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { writtenToWire } from '../../src/api/client/client.ts';
 import { readToEnd } from '../../src/api/client/run-streams.ts';
-import { writtenToWire } from '../../src/api/resources/document.ts';
 import { explain, isTransient } from '../../src/lib/errors.ts';
 import type { Prng } from '../../src/lib/prng.ts';
 import { Obstacle } from '../../src/lib/waiting.ts';

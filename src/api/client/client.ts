@@ -25,7 +25,7 @@ export { isSettingName, SETTINGS, type SettingName } from '../../core/model/sett
 export { commitText } from '../resources/audit.ts';
 export { amountText, RESOURCE_NAMES, type QuotaResource } from '../../core/model/quota.ts';
 export { parseSteps, planOf } from '../resources/canary.ts';
-export { documentFromWire } from '../resources/document.ts';
+export { documentFromWire, writtenToWire } from '../resources/document.ts';
 export { missingSecrets } from '../errors.ts';
 export { obstacleTo } from './newer-keys.ts';
 export { withoutUnknown } from '../resources/plain.ts';
