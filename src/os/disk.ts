@@ -1,6 +1,7 @@
-/** Tests a directory's file system by writing to it. */
+/** Measures a directory's file system, and tests it by writing to it. */
 import { constants, statfsSync } from 'node:fs';
-import { open, statfs } from 'node:fs/promises';
+import { lstat, open, readdir, statfs } from 'node:fs/promises';
+import { join } from 'node:path';
 
 /** O_TMPFILE of open(2): the file has no name, so nobody sees it and no crash leaves it behind. */
 const UNNAMED = 0o20_000_000 | constants.O_DIRECTORY | constants.O_WRONLY;
@@ -19,6 +20,18 @@ export interface DiskState {
 export function diskSpace(directory: string): Omit<DiskState, 'failure'> {
   const { bavail, blocks, bsize } = statfsSync(directory);
   return { freeBytes: bavail * bsize, totalBytes: blocks * bsize };
+}
+
+/** One file at a time, which leaves the thread pool to other work. Files that vanish meanwhile count as empty. */
+export async function directoryBytes(directory: string): Promise<number> {
+  let bytes = 0;
+  for (const entry of await readdir(directory, { withFileTypes: true }).catch(() => [])) {
+    const path = join(directory, entry.name);
+    bytes += entry.isDirectory()
+      ? await directoryBytes(path)
+      : ((await lstat(path).catch(() => undefined))?.size ?? 0);
+  }
+  return bytes;
 }
 
 /** Syncs nothing. Never rejects. @returns undefined if the directory does not exist */

@@ -1,5 +1,5 @@
 /** What sandboxes run from: unpacked artifacts and unpacked images, which share one budget on the worker's disk. */
-import { nextEviction, type DiskSpace } from '../core/worker/cache-policy.ts';
+import { nextEviction, type CachedCode, type DiskSpace } from '../core/worker/cache-policy.ts';
 import { explain } from '../lib/errors.ts';
 import type { Digest } from '../lib/ids.ts';
 import type { Clock, Logger } from '../ports/system.ts';
@@ -37,6 +37,14 @@ export class CodeCache implements UnpackedArtifacts {
     return [...this.#parts.artifacts.held(), ...this.#parts.images.held()];
   }
 
+  bytes(): number {
+    return this.#cached().reduce((sum, { bytes }) => sum + bytes, 0);
+  }
+
+  #cached(): readonly CachedCode[] {
+    return [...this.#parts.artifacts.cached(), ...this.#parts.images.cached()];
+  }
+
   ensure(digest: Digest, sources: readonly string[], wanted?: WantedArtifact | WantedImage): Promise<string> {
     const makeRoom = (bytes: number): Promise<void> => this.#trim(bytes);
     return wanted !== undefined && 'name' in wanted
@@ -71,10 +79,10 @@ export class CodeCache implements UnpackedArtifacts {
   }
 
   async #evict(wantedBytes: number): Promise<void> {
-    const { artifacts, images, space, logger } = this.#parts;
+    const { space, logger } = this.#parts;
     const tried = new Set<Digest>();
     for (;;) {
-      const cached = [...artifacts.cached(), ...images.cached()].filter(({ digest }) => !tried.has(digest));
+      const cached = this.#cached().filter(({ digest }) => !tried.has(digest));
       const digest = nextEviction(cached, space(), wantedBytes);
       if (digest === undefined) return;
       tried.add(digest);

@@ -29,11 +29,12 @@ function machineFrom({ platform, node, pythons }: wire.ReportedMachine): Machine
 
 const cutFault = (text: string): string => text.slice(0, limits.faultChars);
 
-function conditionFrom({ host, wallMs, listener, faults }: wire.ReportedCondition): Condition {
+function conditionFrom({ host, wallMs, listener, faults, disk }: wire.ReportedCondition): Condition {
   return {
     host: cutFault(host),
     wallMs,
     listener: cutFault(listener),
+    ...(disk && { disk }),
     faults: faults.slice(0, limits.processFaults).flatMap((fault) => {
       const kind = FAULT_KINDS.find((known) => known === fault.kind);
       const { subject, place, detail } = fault;

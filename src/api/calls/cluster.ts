@@ -12,6 +12,7 @@ import { dataPlaneView, reconstructionOf, workerView } from '../resources/cluste
 import { allScales, sumOf } from '../resources/function-views.ts';
 import { certificateProblems, listenerProblem, visibleRows } from '../resources/https-views.ts';
 import { bytesOf, pageOf } from '../resources/pages.ts';
+import { disksOf } from '../resources/disks.ts';
 import { findProblems } from '../resources/problems.ts';
 import { processProblem, withoutLogs } from '../resources/runs.ts';
 import type { MemberView } from '../server/backend.ts';
@@ -83,6 +84,7 @@ export const getStatus: Call<'getStatus'> = {
       queue,
       earliestCertificate: earliestInCluster(replicas, others),
       ...problems,
+      disks: disksOf(replicas, others),
       storedVersion: leads ? releaseOfVersion(backend.clusterVersion()) : undefined,
       reconstruction: term && reconstructionOf(term),
       failingTriggers,
@@ -193,6 +195,7 @@ function thisReplica({ backend, options }: CallContext): api.Replica {
     condition: condition && {
       host: condition.host,
       wallMs: condition.wallMs,
+      disk: condition.disk,
       faults: condition.faults.map(({ kind, place, detail }) => ({ kind, place, detail })),
     },
   };

@@ -1,10 +1,11 @@
 /** The condition that a process reports: its machine, its clock, and the last test of its disk. */
 import { hostname } from 'node:os';
 import { backgroundClock } from '../../adapters/system/clock.ts';
-import type { Condition, Fault } from '../../core/model/condition.ts';
+import { NO_DISK_USE, type Condition, type Fault, type StoredBytes } from '../../core/model/condition.ts';
 import { testDisk, type DiskState } from '../../os/disk.ts';
 
 const TEST_MS = 3_000;
+const MEASURE_MS = 30_000;
 const HUNG_MS = 20_000;
 const MIB = 1_048_576;
 /** A disk is almost full below both. */
@@ -17,23 +18,42 @@ function faultOf(place: string, { failure, freeBytes, totalBytes }: DiskState): 
   return { kind: 'disk-low', subject: '', place, detail: `${Math.floor(freeBytes / MIB)} MiB free` };
 }
 
-/** Tests the disk until the process exits. @param listener of a worker @param others its further faults */
-export function watchCondition(
-  directory: string,
-  listener = '',
-  others: () => readonly Fault[] = () => [],
-): () => Condition {
+interface Sources {
+  /** Of a worker. */
+  readonly listener?: string | undefined;
+  /** Its further faults. */
+  readonly faults?: (() => readonly Fault[]) | undefined;
+  readonly stored?: () => Promise<Partial<StoredBytes>>;
+}
+
+/** Tests the disk until the process exits. */
+export function watchCondition(directory: string, sources: Sources = {}): () => Condition {
+  const { listener = '', faults = () => [], stored } = sources;
   const host = hostname();
   let fault: Fault | undefined;
+  let disk: DiskState | undefined;
+  let bytes: Partial<StoredBytes> | undefined;
   const test = async (): Promise<void> => {
     const hung = backgroundClock.after(HUNG_MS, () => {
       fault = { kind: 'disk-failed', subject: '', place: directory, detail: 'no response' };
     });
-    const disk = await testDisk(directory);
+    disk = await testDisk(directory);
     hung.cancel();
     fault = disk && faultOf(directory, disk);
     backgroundClock.after(TEST_MS, () => void test());
   };
+  const measure = async (): Promise<void> => {
+    bytes = await stored?.().catch(() => undefined);
+    backgroundClock.after(MEASURE_MS, () => void measure());
+  };
   void test();
-  return () => ({ host, wallMs: Date.now(), listener, faults: [...(fault ? [fault] : []), ...others()] });
+  if (stored !== undefined) void measure();
+  return () => ({
+    host,
+    wallMs: Date.now(),
+    listener,
+    faults: [...(fault ? [fault] : []), ...faults()],
+    disk: disk &&
+      bytes && { totalBytes: disk.totalBytes, freeBytes: disk.freeBytes, ...NO_DISK_USE, ...bytes },
+  });
 }

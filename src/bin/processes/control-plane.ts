@@ -28,6 +28,7 @@ import type { HostCrypto } from '../../ports/host-crypto.ts';
 import type { Logger } from '../../ports/system.ts';
 import type { Identity } from '../../tls/identity.ts';
 import { VoucherSigner } from '../../wire/voucher.ts';
+import { directoryBytes } from '../../os/disk.ts';
 import { watchCondition } from './condition.ts';
 import { artifactDirectory, logDirectory } from './data-directory.ts';
 import { processFacts, watchExpiry } from './facts.ts';
@@ -77,7 +78,12 @@ export async function runControlPlane(path: string): Promise<void> {
     identity,
     facts: processFacts({
       identity,
-      condition: watchCondition(file.dataDir),
+      condition: watchCondition(file.dataDir, {
+        stored: async () => ({
+          artifactBytes: await directoryBytes(artifactDirectory(file.dataDir)),
+          metadataBytes: await directoryBytes(logDirectory(file.dataDir)),
+        }),
+      }),
       nats: identity && watchServerCertificates(lists.bus, identity),
     }),
     logger,

@@ -11,7 +11,7 @@ import { LoopbackServer } from '../../sandbox/simulated/loopback-server.ts';
 import { SimulatedDriver, type SimulatedServer } from '../../sandbox/simulated/simulated.ts';
 import { behindEntry } from '../../sandbox/tls-listener/behind-entry.ts';
 import { ThreadedEntry } from '../../sandbox/tls-listener/threaded-entry.ts';
-import { diskSpace } from '../../os/disk.ts';
+import { directoryBytes, diskSpace } from '../../os/disk.ts';
 import { CodeCache } from '../../sandbox/code-cache.ts';
 import { ImageStore } from '../../sandbox/images/image-store.ts';
 import { startLogExport } from '../../adapters/otel/start-log-export.ts';
@@ -28,6 +28,7 @@ import { fleetIds, loadWorkerFile, type WorkerFile } from '../../config/worker.t
 import { joinHostPort } from '../../lib/host-port.ts';
 import type { WorkerId } from '../../lib/ids.ts';
 import { kindOf } from '../../wire/subjects.ts';
+import type { ArtifactSource } from '../../ports/artifact-peers.ts';
 import type { OutputFile } from '../../ports/output-file.ts';
 import type { SandboxDriver } from '../../ports/sandbox-driver.ts';
 import type { Logger } from '../../ports/system.ts';
@@ -69,19 +70,30 @@ export async function runWorker(path: string, labels: readonly string[]): Promis
     loopback === undefined ? [await aloneIn(file, identity, logger, reload, jails)] : fleetOf(file, loopback);
   const own = loopback === undefined ? bus : sharedBus(bus, systemClock, isUrgent);
   const images = new ImageStore({ directory: join(file.stateDir, 'images'), source: artifacts, logger });
+  const cached = selves.map((self) => ({
+    ...self,
+    cache: cacheIn(self.directory, images, artifacts, logger),
+  }));
   const opener = secretOpener();
   let machine: Machine | undefined;
   void thisMachine().then((found) => (machine = found));
   const facts = {
     ...processFacts({
       identity,
-      condition: watchCondition(file.stateDir, selves[0]?.listener, jails.faults),
+      condition: watchCondition(file.stateDir, {
+        listener: selves[0]?.listener,
+        faults: jails.faults,
+        stored: async () => ({
+          cacheBytes: cached[0]?.cache.bytes() ?? 0,
+          logBytes: await directoryBytes(join(file.stateDir, 'output')),
+        }),
+      }),
     }),
     machine: () => machine,
   };
   const logExporter = await startLogExport(logExportOf(file.logs.export, process.env), file.worker, logger);
-  const workers = selves.map(
-    ({ id, driver, state, output, directory }) =>
+  const workers = cached.map(
+    ({ id, driver, state, output, cache }) =>
       new Worker(
         {
           ...workerDefaults,
@@ -96,17 +108,7 @@ export async function runWorker(path: string, labels: readonly string[]): Promis
           random: systemRandom(),
           bus: own,
           driver,
-          artifacts: new CodeCache({
-            artifacts: new ArtifactCache(
-              join(directory, 'unpacked'),
-              new FileArtifactStore(join(directory, 'artifacts')),
-              artifacts,
-            ),
-            images,
-            space: () => diskSpace(directory),
-            clock: systemClock,
-            logger,
-          }),
+          artifacts: cache,
           state,
           ...(output && { output }),
           logExporter,
@@ -131,6 +133,12 @@ export async function runWorker(path: string, labels: readonly string[]): Promis
     await Promise.allSettled([bus.close(), artifacts.close()]);
   });
   process.exit(0);
+}
+
+function cacheIn(directory: string, images: ImageStore, source: ArtifactSource, logger: Logger): CodeCache {
+  const archives = new FileArtifactStore(join(directory, 'artifacts'));
+  const artifacts = new ArtifactCache(join(directory, 'unpacked'), archives, source);
+  return new CodeCache({ artifacts, images, space: () => diskSpace(directory), clock: systemClock, logger });
 }
 
 /** With several workers on one connection, these messages go first: a caller may be waiting for the sandbox. */

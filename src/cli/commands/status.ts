@@ -12,6 +12,7 @@ import { isTransient } from '../../lib/errors.ts';
 import { pick } from '../../lib/objects.ts';
 import type { Context } from '../context.ts';
 import { renderTable, workerState } from '../output.ts';
+import { DISK_COLUMNS } from '../summary/disks.ts';
 import { checkProblems, FAILURE_KINDS, healthOf, problemsOf, type Recent } from '../summary/health.ts';
 import { statusSummary } from '../summary/status.ts';
 import {
@@ -97,6 +98,7 @@ export interface StatusView {
     expiresMs: number;
     state: ExpiryState;
   };
+  readonly disks: ClusterStatus['disks'];
   /** The store of asynchronous calls. Undefined without a leader. */
   readonly queue: ClusterStatus['queue'];
   /** Undefined without a leader. Times count from the start of the term. */
@@ -143,6 +145,7 @@ function statusView(status: ClusterStatus, local: ClusterView | undefined, recen
     })),
     ...(failingTriggers.length > 0 && { failingTriggers }),
     ...(status.earliestCertificate && { earliestCertificate: shownCertificate(status.earliestCertificate) }),
+    disks: status.disks,
     queue: status.queue,
     reconstruction: status.reconstruction && pick(status.reconstruction, RECONSTRUCTION_KEYS),
     storedVersion: status.storedVersion,
@@ -275,6 +278,7 @@ function renderStatus(view: StatusView, status: ClusterStatus, isLocal: boolean)
       ['SANDBOXES', ({ sandboxes }) => sandboxes],
       ['VERSION', versionOf],
     ]),
+    view.disks.length === 0 ? '' : `\nDISKS\n${renderTable(view.disks, DISK_COLUMNS, false)}`,
     table('FUNCTIONS', view.functions, [
       ['NAME', ({ name }) => name],
       ['GENERATION', ({ generation }) => generation],

@@ -2,6 +2,7 @@
 import type { ClusterStatus, Worker } from '../../api/client/client.ts';
 import { ageText, workerState, type Column } from '../output.ts';
 import { counted } from '../quantities.ts';
+import { DISK_COLUMNS, queueSizeText } from './disks.ts';
 import {
   healthOf,
   isShort,
@@ -46,6 +47,7 @@ export function statusSummary(
       ['Leader', [leaderLine(status)]],
       ['Next expiry', [first && expiryText(first, recent.nowMs)]],
       ['Stored version', [storedVersionText(status)]],
+      ['Queue', [queueSizeText(status)]],
       ['Notice', [queueNotice(status)]],
     ]),
     layout.table(status.replicas, [
@@ -75,6 +77,7 @@ export function statusSummary(
         VERSION,
       ],
     ),
+    layout.table(status.disks, DISK_COLUMNS),
     layout.table(
       sorted(
         status.functions.map((fn) => ({ ...fn, id: fn.name })),

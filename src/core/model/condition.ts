@@ -22,6 +22,21 @@ export interface Fault {
   readonly detail: string;
 }
 
+/** What a process keeps on its disk. */
+export interface StoredBytes {
+  readonly artifactBytes: number;
+  readonly metadataBytes: number;
+  readonly cacheBytes: number;
+  readonly logBytes: number;
+}
+
+export const NO_DISK_USE: StoredBytes = { artifactBytes: 0, metadataBytes: 0, cacheBytes: 0, logBytes: 0 };
+
+export interface DiskUse extends StoredBytes {
+  readonly totalBytes: number;
+  readonly freeBytes: number;
+}
+
 export interface Condition {
   /** The name of its machine. */
   readonly host: string;
@@ -29,6 +44,8 @@ export interface Condition {
   readonly faults: readonly Fault[];
   /** A worker's address for a {@link ConnectionCheck}. Empty: its sandboxes have no network address. */
   readonly listener: string;
+  /** Of replicas and workers, since 0.5. */
+  readonly disk?: DiskUse | undefined;
 }
 
 /**

@@ -303,6 +303,18 @@ export interface ReportedCondition {
   readonly faults: readonly ReportedFault[];
   /** Where data planes can test their connection to a worker. Empty: its sandboxes have no network address. */
   readonly listener: string;
+  readonly disk?: ReportedDiskUse | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+/** As the API's DiskUse. */
+export interface ReportedDiskUse {
+  readonly totalBytes: number;
+  readonly freeBytes: number;
+  readonly artifactBytes: number;
+  readonly metadataBytes: number;
+  readonly cacheBytes: number;
+  readonly logBytes: number;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -3284,7 +3296,7 @@ export const ReportedMachine: MessageFns<ReportedMachine> = {
 };
 
 function createBaseReportedCondition(): ReportedCondition {
-  return { host: "", wallMs: 0, faults: [], listener: "", _unknownFields: {} };
+  return { host: "", wallMs: 0, faults: [], listener: "", disk: undefined, _unknownFields: {} };
 }
 
 export const ReportedCondition: MessageFns<ReportedCondition> = {
@@ -3300,6 +3312,9 @@ export const ReportedCondition: MessageFns<ReportedCondition> = {
     }
     if (message.listener !== "") {
       writer.uint32(34).string(message.listener);
+    }
+    if (message.disk !== undefined) {
+      ReportedDiskUse.encode(message.disk, writer.uint32(42).fork()).join();
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -3355,6 +3370,139 @@ export const ReportedCondition: MessageFns<ReportedCondition> = {
             }
 
             message.listener = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.disk = ReportedDiskUse.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseReportedDiskUse(): ReportedDiskUse {
+  return {
+    totalBytes: 0,
+    freeBytes: 0,
+    artifactBytes: 0,
+    metadataBytes: 0,
+    cacheBytes: 0,
+    logBytes: 0,
+    _unknownFields: {},
+  };
+}
+
+export const ReportedDiskUse: MessageFns<ReportedDiskUse> = {
+  encode(message: ReportedDiskUse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.totalBytes !== 0) {
+      writer.uint32(8).uint64(message.totalBytes);
+    }
+    if (message.freeBytes !== 0) {
+      writer.uint32(16).uint64(message.freeBytes);
+    }
+    if (message.artifactBytes !== 0) {
+      writer.uint32(24).uint64(message.artifactBytes);
+    }
+    if (message.metadataBytes !== 0) {
+      writer.uint32(32).uint64(message.metadataBytes);
+    }
+    if (message.cacheBytes !== 0) {
+      writer.uint32(40).uint64(message.cacheBytes);
+    }
+    if (message.logBytes !== 0) {
+      writer.uint32(48).uint64(message.logBytes);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ReportedDiskUse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseReportedDiskUse() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.totalBytes = longToNumber(reader.uint64());
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.freeBytes = longToNumber(reader.uint64());
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.artifactBytes = longToNumber(reader.uint64());
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.metadataBytes = longToNumber(reader.uint64());
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.cacheBytes = longToNumber(reader.uint64());
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.logBytes = longToNumber(reader.uint64());
             continue;
           }
         }

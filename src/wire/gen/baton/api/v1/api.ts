@@ -192,7 +192,34 @@ export interface ClusterStatus {
     | number
     | undefined;
   /** The release below which replicas cannot be downgraded, such as 0.4. Empty: none is stored yet. Absent without a leader. */
-  readonly storedVersion?: string | undefined;
+  readonly storedVersion?:
+    | string
+    | undefined;
+  /** The 20 fullest disks of replicas and workers. */
+  readonly disks: readonly Disk[];
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface Disk {
+  readonly host: string;
+  /** Up to 20 of the replicas and workers that use it. */
+  readonly processes: readonly string[];
+  readonly use: DiskUse | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+/** The kinds are up to 30 s old. */
+export interface DiskUse {
+  readonly totalBytes: number;
+  readonly freeBytes: number;
+  /** The code that replicas keep. */
+  readonly artifactBytes: number;
+  /** Raft's log and snapshots. */
+  readonly metadataBytes: number;
+  /** The artifacts and images of workers. */
+  readonly cacheBytes: number;
+  /** The output of sandboxes. */
+  readonly logBytes: number;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -212,6 +239,7 @@ export interface ProcessCondition {
   /** Its clock, in ms since 1970. */
   readonly wallMs: number;
   readonly faults: readonly ProcessFault[];
+  readonly disk?: DiskUse | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -4002,6 +4030,7 @@ function createBaseClusterStatus(): ClusterStatus {
     problems: [],
     wallMs: undefined,
     storedVersion: undefined,
+    disks: [],
     _unknownFields: {},
   };
 }
@@ -4058,6 +4087,9 @@ export const ClusterStatus: MessageFns<ClusterStatus> = {
     }
     if (message.storedVersion !== undefined) {
       writer.uint32(3378).string(message.storedVersion);
+    }
+    for (const v of message.disks) {
+      Disk.encode(v!, writer.uint32(3386).fork()).join();
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -4219,6 +4251,223 @@ export const ClusterStatus: MessageFns<ClusterStatus> = {
             message.storedVersion = reader.string();
             continue;
           }
+          case 423: {
+            if (tag !== 3386) {
+              break;
+            }
+
+            message.disks.push(Disk.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseDisk(): Disk {
+  return { host: "", processes: [], use: undefined, _unknownFields: {} };
+}
+
+export const Disk: MessageFns<Disk> = {
+  encode(message: Disk, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.host !== "") {
+      writer.uint32(10).string(message.host);
+    }
+    for (const v of message.processes) {
+      writer.uint32(18).string(v!);
+    }
+    if (message.use !== undefined) {
+      DiskUse.encode(message.use, writer.uint32(26).fork()).join();
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Disk {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseDisk() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.host = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.processes.push(reader.string());
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.use = DiskUse.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseDiskUse(): DiskUse {
+  return {
+    totalBytes: 0,
+    freeBytes: 0,
+    artifactBytes: 0,
+    metadataBytes: 0,
+    cacheBytes: 0,
+    logBytes: 0,
+    _unknownFields: {},
+  };
+}
+
+export const DiskUse: MessageFns<DiskUse> = {
+  encode(message: DiskUse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.totalBytes !== 0) {
+      writer.uint32(8).uint64(message.totalBytes);
+    }
+    if (message.freeBytes !== 0) {
+      writer.uint32(16).uint64(message.freeBytes);
+    }
+    if (message.artifactBytes !== 0) {
+      writer.uint32(24).uint64(message.artifactBytes);
+    }
+    if (message.metadataBytes !== 0) {
+      writer.uint32(32).uint64(message.metadataBytes);
+    }
+    if (message.cacheBytes !== 0) {
+      writer.uint32(40).uint64(message.cacheBytes);
+    }
+    if (message.logBytes !== 0) {
+      writer.uint32(48).uint64(message.logBytes);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): DiskUse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseDiskUse() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.totalBytes = longToNumber(reader.uint64());
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.freeBytes = longToNumber(reader.uint64());
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.artifactBytes = longToNumber(reader.uint64());
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.metadataBytes = longToNumber(reader.uint64());
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.cacheBytes = longToNumber(reader.uint64());
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.logBytes = longToNumber(reader.uint64());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4336,7 +4585,7 @@ export const Problem: MessageFns<Problem> = {
 };
 
 function createBaseProcessCondition(): ProcessCondition {
-  return { host: "", wallMs: 0, faults: [], _unknownFields: {} };
+  return { host: "", wallMs: 0, faults: [], disk: undefined, _unknownFields: {} };
 }
 
 export const ProcessCondition: MessageFns<ProcessCondition> = {
@@ -4349,6 +4598,9 @@ export const ProcessCondition: MessageFns<ProcessCondition> = {
     }
     for (const v of message.faults) {
       ProcessFault.encode(v!, writer.uint32(26).fork()).join();
+    }
+    if (message.disk !== undefined) {
+      DiskUse.encode(message.disk, writer.uint32(34).fork()).join();
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -4396,6 +4648,14 @@ export const ProcessCondition: MessageFns<ProcessCondition> = {
             }
 
             message.faults.push(ProcessFault.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.disk = DiskUse.decode(reader, reader.uint32());
             continue;
           }
         }
