@@ -59,6 +59,8 @@ export async function demandKnownKeys(
 
 /** Explains why a function cannot use the capability at the moment. Undefined: it can. */
 export function obstacleTo(capability: CapabilityName, status: api.ClusterStatus): string | undefined {
+  // Every replica has reached the stored version, also one that is down now.
+  if (versionOfRelease(status.storedVersion ?? '') >= CAPABILITIES[capability].replica) return undefined;
   const unreachable = status.replicas.find(({ role }) => role === 'unreachable');
   if (unreachable !== undefined) return `replica ${unreachable.id} is unreachable`;
   const outdated = reportingReplicas(status).find((replica) => !supports(replica, capability));

@@ -6,7 +6,10 @@ import { printable } from '../terminal.ts';
 
 type Disk = ClusterStatus['disks'][number];
 
-const sizeColumn = (title: string, key: Exclude<keyof NonNullable<Disk['use']>, '_unknownFields'>): Column<Disk> => ({
+const sizeColumn = (
+  title: string,
+  key: Exclude<keyof NonNullable<Disk['use']>, '_unknownFields'>,
+): Column<Disk> => ({
   title,
   value: ({ use }) => use && sizeText(use[key]),
 });

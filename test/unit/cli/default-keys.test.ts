@@ -9,7 +9,10 @@ import { startReplica } from '../api/replica.ts';
 const DOCUMENT = { name: 'shop', runtime: 'program', command: ['gunicorn'], artifact: 'a'.repeat(64) };
 const DEFAULTS = { bufferBodyMiB: 16 };
 
-async function clusterWith(other: object): Promise<{ client: ApiClient; context: Context; lines: string[] }> {
+async function clusterWith(
+  other: object,
+  storedVersion = '',
+): Promise<{ client: ApiClient; context: Context; lines: string[] }> {
   const replica = await startReplica();
   const client = new ApiClient({ servers: [replica.grpc], token: undefined, timeoutMs: 5_000 });
   onTestFinished(() => {
@@ -18,7 +21,7 @@ async function clusterWith(other: object): Promise<{ client: ApiClient; context:
   });
   // The test replica has no peers to ask for the status.
   const call = client.call.bind(client);
-  const status = { replicas: [{ id: 'r2', ...other }] };
+  const status = { replicas: [{ id: 'r2', ...other }], storedVersion };
   client.call = (method, request) =>
     method === 'getStatus' ? Promise.resolve(status as never) : call(method, request);
   const lines: string[] = [];
@@ -35,6 +38,12 @@ it.each([
   const sent = await withUsableDefaults(context, client, { ...DOCUMENT, ...DEFAULTS }, DEFAULTS);
   expect(sent).toEqual(obstacle === undefined ? { ...DOCUMENT, ...DEFAULTS } : DOCUMENT);
   expect(/^shop: warning: .* because (.*), so/.exec(lines.join())?.[1]).toBe(obstacle);
+});
+
+it('needs no response from a replica that is known to have reached the release', async () => {
+  const { client, context, lines } = await clusterWith({ role: 'unreachable', version: '' }, '0.4');
+  const document = { ...DOCUMENT, ...DEFAULTS };
+  expect([await withUsableDefaults(context, client, document, DEFAULTS), lines]).toEqual([document, []]);
 });
 
 it('an existing function gets one notice when the default is added, and one when it is removed', async () => {
