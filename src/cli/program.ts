@@ -4,6 +4,7 @@ import { isBatonError } from '../lib/errors.ts';
 import { ExitStatus } from './exit-status.ts';
 import { collect, usage } from './flags.ts';
 import { configureHelp, groupCommands } from './help.ts';
+import { refuseFlagsInCommand } from './run-words.ts';
 import { renderError, type Terminal } from './terminal.ts';
 
 export interface ProgramOptions {
@@ -96,6 +97,7 @@ export async function run(options: ProgramOptions, argv: readonly string[]): Pro
   const program = await makeProgram(options, argv);
   try {
     refuseDashes(argv);
+    refuseFlagsInCommand(program, argv);
     await program.parseAsync([...argv], { from: 'user' });
     return 0;
   } catch (error) {

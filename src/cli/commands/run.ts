@@ -8,7 +8,6 @@ import { functionName, sandboxId } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
 import { durationText } from '../../lib/quantities.ts';
 import { until } from '../../lib/waiting.ts';
-import { inShell } from '../../lib/text.ts';
 import { attach, hasTerminal, terminalSize } from '../attached-run.ts';
 import type { Context } from '../context.ts';
 import { ExitStatus } from '../exit-status.ts';
@@ -16,6 +15,7 @@ import { duration, usage, wholeNumber } from '../flags.ts';
 import { onInterrupt } from '../interrupt.ts';
 import { working } from '../progress.ts';
 import { counted } from '../quantities.ts';
+import { commandOf } from '../run-words.ts';
 import { RUN_COLUMNS } from '../summary/processes.ts';
 import { printable } from '../terminal.ts';
 import type { UserCommand } from '../user-command.ts';
@@ -52,12 +52,13 @@ export function addRunCommands(program: UserCommand): void {
       duration('--timeout'),
     )
     .option('-d, --detach', 'print the ID of the run and leave it running; its output goes to the logs')
+    .option('-i, --interactive', 'pass the input on, as it always is; for the habit of writing -it')
     .addOption(new Option('-t, --tty', 'give the command a terminal (default: if input and output are one)'))
     .option('-T, --no-tty', 'give the command pipes, even at a terminal')
     .addHelpText(
       'after',
       `
-The exit status is the command's. Files that it writes are gone when it ends.
+The exit status is the command's. In a jail, files that it writes are gone when it ends.
 
 Examples:
   baton run shop -- python manage.py createsuperuser
@@ -97,10 +98,9 @@ async function run(context: Context, name: string, words: readonly string[], fla
   if (!detach && context.isStructured)
     throw usage('--json', 'the output is the command’s own', 'remove it, or add --detach');
   const isTerminal = !detach && (flags.tty ?? hasTerminal());
-  const [first = ''] = words;
   const request = {
     name: functionName(name),
-    command: words.length === 1 && /\s/.test(first) ? inShell(first) : words,
+    command: commandOf(words),
     revision,
     timeoutMs,
     attach: !detach,
