@@ -1,5 +1,8 @@
 /** `baton run`, release commands, background processes and restarts. images.test.ts has images, and host-commands.test.ts TLS without jails. */
+import { execFile } from 'node:child_process';
+import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { batonProgram } from '../../cluster/package-root.ts';
 import type { AuditRow, FunctionMessage, FunctionMetrics, Run } from '../../src/api/client/client.ts';
 import { Folder } from '../unit/cli/folder.ts';
 import { assertTerminal, assertUnchangedBytes } from './attached.ts';
@@ -48,6 +51,13 @@ describe('baton run', () => {
 
   it('opens a shell at a terminal, with resizing and Ctrl-C', () =>
     assertTerminal(['run', NAME, '--dir', cluster.dir]));
+
+  it('ends the input of a terminal whose last line has no newline', async () => {
+    const argv = [batonProgram(), 'run', NAME, '--dir', cluster.dir, '-it', '--', 'wc', '-c'];
+    const running = promisify(execFile)(process.execPath, argv);
+    running.child.stdin?.end('abcd');
+    expect((await running).stdout).toMatch(/4\r\n$/);
+  });
 
   it('has the variables of the serving or the chosen revision, and the secret files', async () => {
     const line = 'echo $VERSION $(cat $KEY) $BATON_PROCESS';

@@ -7,7 +7,8 @@ import type { Place, Places, SandboxProcess } from './place.ts';
 import { taskCommand } from './task-command.ts';
 import { Terminal } from './terminal.ts';
 
-const END_OF_FILE = Uint8Array.of(0x04);
+const END_OF_FILE = 0x04;
+const NEWLINE = 0x0a;
 
 export interface StartedTask {
   readonly child: SandboxProcess;
@@ -59,11 +60,17 @@ function streamsOf(child: SandboxProcess, place: Place, terminal: Terminal | und
   // A command need not read its input.
   stdin?.on('error', () => undefined);
   child.once('exit', () => stdin?.destroy());
+  let isInLine = false;
   return {
     stdout,
     stderr,
     async write(data, isLast) {
-      if (terminal !== undefined) return terminal.write(isLast ? Buffer.concat([data, END_OF_FILE]) : data);
+      if (terminal !== undefined) {
+        if (data.length > 0) isInLine = data.at(-1) !== NEWLINE;
+        // Within a line, the first one only passes that line on (VEOF in termios(3)).
+        const end = isInLine ? Uint8Array.of(END_OF_FILE, END_OF_FILE) : Uint8Array.of(END_OF_FILE);
+        return terminal.write(isLast ? Buffer.concat([data, end]) : data);
+      }
       if (data.length > 0)
         await new Promise((resolve) => (stdin ? stdin.write(data, resolve) : resolve(undefined)));
       if (isLast) stdin?.end();
