@@ -36,6 +36,10 @@ export class DevProcess {
     return until(beginning, () => this.errors.split('\n').find((line) => line.startsWith(beginning)));
   }
 
+  async printed(pattern: RegExp): Promise<void> {
+    await until(String(pattern), () => pattern.test(this.#output + this.errors));
+  }
+
   /** Resolves when it has removed its files. */
   async stop(): Promise<void> {
     if (this.child.kill('SIGINT')) await once(this.child, 'exit');

@@ -125,10 +125,13 @@ it('baton dev takes flags and a command as baton deploy does', { timeout: 60_000
   writeFileSync(join(dir, 'vars'), 'GREETING=from a file\n');
   writeFileSync(join(dir, '.env'), 'GREETING=from .env\n');
   const flags = ['--name', 'named', '--env-file', 'vars', '--set', 'memory=128Mi', '--timeout', '5s'];
-  const dev = new DevProcess(['.', ...flags, '--', 'node', 'serve.js'], { cwd: dir });
+  const jobs = `jobs=trap 'touch ended; exit' TERM; echo waiting; sleep 99 & wait`;
+  const dev = new DevProcess(['.', ...flags, '--process', jobs, '--', 'node', 'serve.js'], { cwd: dir });
   const [url = ''] = await dev.urls(1);
   expect(url).toMatch(/\/function\/named$/);
   expect((await http(url)).body).toBe('from a file');
+  await dev.printed(/waiting$/m);
   await dev.stop();
+  expect(existsSync(join(dir, 'ended')), 'a background process gets SIGTERM at Ctrl-C').toBe(true);
   rmSync(dir, { recursive: true, force: true });
 });

@@ -137,7 +137,9 @@ function devWorker(
   return new Worker(
     {
       ...workerDefaults,
-      drainGraceMs: 0,
+      // Background processes get SIGTERM at Ctrl-C.
+      drainGraceMs: 2_000,
+      callGraceMs: 0,
       cluster: CLUSTER,
       id: workerId('w1'),
       capacity: { cpuMillis: 16_000, memoryMiB: 16_384, sandboxes: 64 },
