@@ -43,6 +43,12 @@ it('baton run works without jails and over TLS, with only the context that baton
   expect(login.code, login.stderr).toBe(0);
   const run = ['run', 'hello', '--context', 'shop'];
   await Promise.all([assertUnchangedBytes(run), assertTerminal(run)]);
+  const byPath = await baton(
+    ...run,
+    '--',
+    'echo out >/dev/stdout && echo err >/dev/stderr && true </dev/stdin',
+  );
+  expect(byPath).toMatchObject({ code: 0, stdout: 'out\n', stderr: expect.stringContaining('err\n') });
 });
 
 it('init prints no alarming line, and its agent logs no warning', () => {

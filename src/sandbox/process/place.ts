@@ -78,6 +78,8 @@ export interface Command {
   readonly image?: ImageProgram;
   /** Only in jails. Undefined: it listens on the place's port. */
   readonly ports?: PortChoice;
+  /** A run, a release command or a process. It has no channel. */
+  readonly isTask?: boolean;
   /** A terminal is its input and its output. Undefined: its input is empty. */
   readonly input?: 'pipe' | Terminal;
   /** Of an image with a shell: the command is not the first process, which would ignore Ctrl-C and SIGTERM. */

@@ -1,5 +1,5 @@
 /** Plain processes of this host. Nothing keeps them from it but the operating system's users. */
-import { spawn, type ChildProcess } from 'node:child_process';
+import { spawn, type ChildProcess, type StdioOptions } from 'node:child_process';
 import { mkdirSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { setImmediate as turn } from 'node:timers/promises';
@@ -14,6 +14,7 @@ import { signalGroup } from './group-signal.ts';
 import { Guardian, MARK } from './guardian.ts';
 import { isLoopback, listensOnLoopbackAlone } from './listeners.ts';
 import type { Command, ListenerHosts, Place, PlaceOptions, Places } from './place.ts';
+import { canMakePipes, spawnWithPipes } from './plain-pipes.ts';
 import { PortCursor } from './ports.ts';
 import { isGroupAlive, pidsBy, send } from './proc.ts';
 import { writeSecretFiles } from './secrets.ts';
@@ -133,19 +134,24 @@ class PlainPlace implements Place {
     writeSecretFiles(request, this.#secrets);
   }
 
-  run({ argv, env, cwd, hasChannel, input }: Command): ChildProcess {
+  run({ argv, env, cwd, hasChannel, input, isTask }: Command): ChildProcess {
     assert(this.#child === undefined, 'a place has one process');
     const terminal = typeof input === 'object' ? input : undefined;
     // The first terminal that the leader of a new session opens becomes its controlling terminal (credentials(7)).
     const opening = terminal === undefined ? [] : ['/bin/sh', '-c', 'exec "$@" <>"$0"', terminal.path];
     const [file = '', ...args] = this.#places.guardian.wrap([...opening, ...argv]);
     const output = terminal?.slave ?? 'pipe';
-    this.#child = spawn(file, args, {
-      cwd,
-      env,
-      stdio: [input === 'pipe' ? 'pipe' : 'ignore', output, output, ...(hasChannel ? ['pipe' as const] : [])],
-      detached: true,
-    });
+    const start = (stdio: StdioOptions): ChildProcess =>
+      spawn(file, args, { cwd, env, stdio, detached: true });
+    this.#child =
+      isTask === true && terminal === undefined && canMakePipes()
+        ? spawnWithPipes(input === 'pipe', start)
+        : start([
+            input === 'pipe' ? 'pipe' : 'ignore',
+            output,
+            output,
+            ...(hasChannel ? ['pipe' as const] : []),
+          ]);
     return this.#child;
   }
 

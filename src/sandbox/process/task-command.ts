@@ -32,7 +32,7 @@ export function taskCommand(
     request.spec.runtime === 'image'
       ? inImage(request, places, port)
       : inArtifact(request, places, port, mergesOutput);
-  return { ...command, env: { ...command.env, BATON_PROCESS: request.task.name } };
+  return { ...command, isTask: true, env: { ...command.env, BATON_PROCESS: request.task.name } };
 }
 
 function inArtifact(request: StartRequest, places: Places, port: number, mergesOutput: boolean): Command {
