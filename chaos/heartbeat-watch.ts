@@ -23,7 +23,7 @@ export class HeartbeatWatch {
     const connections = new Map<string, NatsConnection>();
     for (const id of stage.ids('replica')) {
       const user = `replica-${id}`;
-      const login = { user, pass: passwords[user] ?? '', name: 'chaos' };
+      const login = { user, pass: passwords[user] ?? '', name: 'chaos', ...stage.natsTls };
       connections.set(id, await connect({ servers: `${host}:${nats[0]?.port}`, ...login }));
     }
     return new HeartbeatWatch(cluster, chronicle, connections);

@@ -1,5 +1,6 @@
 /** The cluster of a chaos run: a testbed with spare replicas, links that can be cut, other builds, and the repair of all faults. */
 import { appendFileSync } from 'node:fs';
+import type { TlsOptions } from 'nats';
 import { Agent } from 'undici';
 import { clientIdentity } from '../cluster/local/certificates.ts';
 import type { Member } from '../cluster/local/members.ts';
@@ -10,6 +11,7 @@ import type { Replica } from '../src/api/client/client.ts';
 import type { LocalCluster } from '../src/config/cluster.ts';
 import { BatonError, isBatonError } from '../src/lib/errors.ts';
 import { Network } from './network/network.ts';
+import type { NatsTls } from './network/probes.ts';
 import { isStopped } from './proc.ts';
 import { addSpares, Roster, type StageReplica } from './roster.ts';
 import type { StagePlan } from './stage-plan.ts';
@@ -26,6 +28,8 @@ export class Stage extends Testbed {
   readonly roster: Roster;
   /** For requests to the processes. With TLS it has a data plane's certificate, which the peer listeners require. */
   readonly dispatcher: Agent;
+  /** For own connections to NATS. */
+  readonly natsTls: NatsTls;
   /** By `performance.now()`. */
   readonly endings: Ending[] = [];
   readonly #network: Network | undefined;
@@ -54,6 +58,10 @@ export class Stage extends Testbed {
     this.roster = new Roster(files.directory, files.config, spareReplicas, STATUS_TIMEOUT_MS);
     const identity = clientIdentity(files.directory, files.config, files.config.dataPlanes[0]?.id);
     this.dispatcher = new Agent(identity && { connect: { secureContext: identity.context } });
+    this.natsTls =
+      identity === undefined
+        ? {}
+        : { tls: identity.clientOptions(files.config.host) as TlsOptions, resolve: false };
   }
 
   /** Starts no process of the cluster yet. */
@@ -74,7 +82,7 @@ export class Stage extends Testbed {
   }
 
   override startAll(progress: (line: string) => void): Promise<void> {
-    return super.startAll(progress, () => this.#network?.connect(this.signal));
+    return super.startAll(progress, () => this.#network?.connect(this.natsTls, this.signal));
   }
 
   protected override get present(): LocalCluster {

@@ -7,7 +7,7 @@ import { BatonError } from '../../src/lib/errors.ts';
 import { membersOf, type Member } from '../../cluster/local/members.ts';
 import { freePorts } from '../../cluster/ports.ts';
 import { isAtLeast, type Progress, type Provisioned } from '../../cluster/provision/provision.ts';
-import { Probes } from './probes.ts';
+import { Probes, type NatsTls } from './probes.ts';
 import { doorsOf, type Doors } from './doors.ts';
 import { Toxiproxy } from './toxiproxy.ts';
 import {
@@ -103,7 +103,7 @@ export class Network {
   }
 
   /** Resolves when every wire has been seen to carry messages. The servers are up. */
-  async connect(signal: AbortSignal): Promise<void> {
+  async connect(tls: NatsTls, signal: AbortSignal): Promise<void> {
     const { host, nats } = this.#cluster;
     if (this.#wires.length === 0) return;
     const stations = [
@@ -112,7 +112,7 @@ export class Network {
         .filter(({ kind }) => kind === 'client')
         .map(({ from, proxyPort }) => ({ id: from, url: `${host}:${proxyPort}` })),
     ];
-    this.#probes = await Probes.open(stations, this.lanes, this.#password, signal);
+    this.#probes = await Probes.open(stations, this.lanes, { pass: this.#password, ...tls }, signal);
   }
 
   get probes(): Probes {

@@ -2,7 +2,7 @@
  * Witnesses of the traffic: one is connected to each NATS server directly, and one through each client's proxy. They exchange small
  * numbered messages over every lane, through the same routes and proxies as all other messages.
  */
-import { connect, type NatsConnection } from 'nats';
+import { connect, type ConnectionOptions, type NatsConnection } from 'nats';
 import { POLL_MS } from '../../cluster/testbed/testbed.ts';
 import { systemClock } from '../../src/adapters/system/clock.ts';
 import { until } from '../../src/lib/waiting.ts';
@@ -13,6 +13,11 @@ const CONNECT_TIMEOUT_MS = 5_000;
 const HEAR_TIMEOUT_MS = 10_000;
 /** Longer than any fault. */
 const KEEP = 4_096;
+
+/** Empty without TLS. */
+export type NatsTls = Pick<ConnectionOptions, 'tls' | 'resolve'>;
+
+type Login = NatsTls & { readonly pass: string };
 
 export interface Station {
   /** A host, or a process. */
@@ -42,12 +47,12 @@ export class Probes {
   static async open(
     stations: readonly Station[],
     lanes: readonly Lane[],
-    password: string,
+    login: Login,
     signal: AbortSignal,
   ): Promise<Probes> {
     const probes = new Probes();
     try {
-      for (const { id, url } of stations) await probes.#connect(id, url, password);
+      for (const { id, url } of stations) await probes.#connect(id, url, login);
       for (const lane of lanes) probes.#listen(lane);
       await probes.untilCarried(lanes, signal);
       return probes;
@@ -72,11 +77,11 @@ export class Probes {
     }
   }
 
-  async #connect(id: string, url: string, pass: string): Promise<void> {
+  async #connect(id: string, url: string, login: Login): Promise<void> {
     const connection = await connect({
       servers: url,
       user: WITNESS,
-      pass,
+      ...login,
       name: `witness at ${id}`,
       ignoreClusterUpdates: true,
       maxReconnectAttempts: -1,

@@ -58,7 +58,7 @@ async function storeResults(play: Play): Promise<void> {
   const { host, nats, passwords } = stage.config;
   const user = `replica-${stage.ids('replica')[0]}`;
   const login = { user: `queue-${user}`, pass: passwords[user] ?? '', noAsyncTraces: true };
-  const connection = await connect({ servers: `${host}:${nats[0]?.port}`, ...login });
+  const connection = await connect({ servers: `${host}:${nats[0]?.port}`, ...login, ...stage.natsTls });
   try {
     const originals = await readResults(connection);
     const client = jetstream(connection, { timeout: TIMEOUT_MS });
