@@ -124,6 +124,8 @@ it('a release command runs once for each new revision, and its failure or timeou
   // The first one ran before the function and its logs existed.
   expect(logs.match(/(?<=migrating to )\w+/g)).toEqual(['two', 'three']);
   expect(await cluster.json('describe', NAME)).toMatchObject({ traffic: { 1: 100 } });
+  const { rows } = await cluster.json<{ rows: AuditRow[] }>('audit', NAME);
+  expect(rows.filter(({ action }) => action === 'release')).toHaveLength(4);
 });
 
 it('a process gets SIGTERM, is killed after its grace period, and only then replaced', async () => {

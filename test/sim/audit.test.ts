@@ -11,7 +11,8 @@ const ALL = { object: '', token: '', sinceMs: 0, limit: 0 };
 it('records every call with a request id', () => {
   const mutations = METHODS.filter((method) => 'requestId' in emptyRequest(method));
   expect(mutations).toContain('putFunction');
-  expect(mutations.filter((method) => !isAudited(method as UnaryMethod))).toEqual([]);
+  // It is repeated while it waits, so the command that it starts adds the row (e2e/runs.test.ts).
+  expect(mutations.filter((method) => !isAudited(method as UnaryMethod))).toEqual(['startRelease']);
 });
 
 it('lists changes without values, and keeps them when all replicas restart', async () => {

@@ -19,7 +19,7 @@ it('a list of functions looks at the data planes once, however long it is', asyn
     leader: () => ({ kind: 'self' }),
     read: () => Promise.resolve({ list: () => records }),
     https: { table: () => ({}) },
-    leading: () => ({ scales: () => [], dataPlanes }),
+    leading: () => ({ scales: () => [], processes: () => [], dataPlanes }),
   };
   const { clock } = new SimProcess('r1', new Scheduler());
   const service = new ApiService(

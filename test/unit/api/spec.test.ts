@@ -177,7 +177,7 @@ describe('a function document', () => {
     const rows = tableRows('docs/reference/function-keys.md', 'Key').flatMap(({ Key = '' }) =>
       Key.split(', '),
     );
-    const ofPackaging = ['path', 'envFile', 'assets', 'lambda', 'build', 'dockerfile'];
+    const ofPackaging = ['path', 'envFile', 'assets', 'lambda', 'build', 'dockerfile', 'procfile'];
     expect(rows.toSorted()).toEqual([...keys, ...ofPackaging].toSorted());
   });
 

@@ -148,7 +148,11 @@ describe('a program', () => {
     'sys.path.insert(0, str(Path(__file__).parent.parent))\nfrom web import a',
   ])('in Python gets the directory of %j', async (code) => {
     folder.write({ 'api/main.py': code, 'web/a.py': '', 'other/a.py': '' });
-    expect((await deploy('api', ['python3', 'main.py'])).files).toEqual(['api/main.py', 'web/a.py']);
+    expect((await deploy('api', ['python3', 'main.py'])).files).toEqual([
+      '.baton-setup.sh',
+      'api/main.py',
+      'web/a.py',
+    ]);
   });
 
   it('gets the code of a package named credentials outside, and not what a .batonignore there names', async () => {
@@ -158,6 +162,7 @@ describe('a program', () => {
       ...{ 'lib/.batonignore': 'dump', 'lib/dump': '' },
     });
     expect((await deploy('api', ['python3', 'main.py'])).files).toEqual([
+      '.baton-setup.sh',
       'api/main.py',
       'lib/credentials/__init__.py',
     ]);
