@@ -158,7 +158,7 @@ describe('a module with a handler', () => {
     );
     await expect(call(address)).rejects.toThrow(/hang up|ECONNRESET/);
     await oneExit(id);
-    expect(bench.exitsOf(id)).toEqual([{ sandbox: id, reason: 'exit 3', log: 'last words' }]);
+    expect(bench.exitsOf(id)).toEqual([{ sandbox: id, reason: 'exit 3', log: 'last words', exitStatus: 3 }]);
     expect(existsSync(address.slice('unix:'.length))).toBe(false);
   });
 
@@ -307,7 +307,7 @@ export default {
     await call(address, { path: '/later' });
     bench.driver.drain(id, 20_000);
     await oneExit(id);
-    expect(bench.exitsOf(id)).toEqual([{ sandbox: id, reason: 'drained', log: 'done later' }]);
+    expect(bench.exitsOf(id)).toEqual([{ sandbox: id, reason: 'drained', log: 'done later', exitStatus: 0 }]);
   });
 
   test('a drain that takes too long is a kill', async () => {
