@@ -1,8 +1,6 @@
 /** Who may do what, on a cluster of `baton up`. Calls go through a follower unless a test says otherwise. */
-import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { request } from 'node:http';
 import { once } from 'node:events';
-import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { hashOfSecret, newSecret } from '../../src/api/resources/token-secret.ts';
 import { ApiClient } from '../../src/api/client/client.ts';
@@ -11,6 +9,7 @@ import { loadLocalCluster } from '../../src/config/cluster.ts';
 import { renderError } from '../../src/cli/terminal.ts';
 import { encodeMetadataCommand } from '../../src/wire/metadata-codec.ts';
 import { http, TestCluster, until, type Answer } from './harness.ts';
+import { filesIn } from './live-files.ts';
 
 const SOURCE = `export default { fetch() { console.log('called'); return new Response('ok'); } };`;
 const ANY = { ifGeneration: undefined, trial: false };
@@ -267,10 +266,7 @@ describe('a token', () => {
   });
 
   it('is on disk only as its hash', () => {
-    const files = readdirSync(cluster.dir, { recursive: true, encoding: 'utf8' })
-      .map((path) => join(cluster.dir, path))
-      .filter((path) => statSync(path, { throwIfNoEntry: false })?.isFile())
-      .map((path) => readFileSync(path));
+    const files = filesIn(cluster.dir);
     const secret = secrets.get('deploy') ?? '';
     expect(files.some((bytes) => bytes.includes(hashOfSecret(secret), 0, 'hex'))).toBe(true);
     expect(files.some((bytes) => bytes.includes(secret))).toBe(false);

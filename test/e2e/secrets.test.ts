@@ -10,6 +10,7 @@ import { confirmStagedSecrets } from '../../src/cli/staged-secrets.ts';
 import { replacedValueWarnings } from '../../src/cli/variable-warnings.ts';
 import { limits } from '../../src/lib/limits.ts';
 import { http, TestCluster, until } from './harness.ts';
+import { filesIn } from './live-files.ts';
 import { captureBus } from './bus-capture.ts';
 import { clientOf, hashOf, REPORTER, reportOf, setSecret } from './secret-cluster.ts';
 
@@ -45,12 +46,6 @@ afterAll(async () => {
   await capture?.close();
   await cluster.close();
 });
-
-function filesIn(directory: string): Buffer[] {
-  return readdirSync(directory, { recursive: true, withFileTypes: true })
-    .filter((entry) => entry.isFile())
-    .map((entry) => bytesOf(join(entry.parentPath, entry.name)));
-}
 
 /** Empty if the file has gone meanwhile. */
 function bytesOf(path: string): Buffer {
