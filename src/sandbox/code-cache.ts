@@ -1,4 +1,4 @@
-/** What sandboxes run from: unpacked artifacts and unpacked images, which share one budget on the worker's disk. */
+/** A worker's unpacked artifacts and images, which share one disk budget. */
 import { nextEviction, type CachedCode, type DiskSpace } from '../core/worker/cache-policy.ts';
 import { explain } from '../lib/errors.ts';
 import type { Digest } from '../lib/ids.ts';

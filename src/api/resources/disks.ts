@@ -6,7 +6,7 @@ import type { Processes } from './certificate-views.ts';
 const MAX_DISKS = 20;
 const MAX_PROCESSES = 20;
 
-/** Two file systems of a host are told apart by their sizes. @returns the fullest first */
+/** A file system is identified by its host and its size. @returns the fullest first */
 export function disksOf(replicas: readonly api.Replica[], others: Processes | undefined): api.Disk[] {
   const workers = (others?.workers ?? []).filter(({ state }) => state === 'alive');
   const disks = new Map<string, { host: string; processes: string[]; use: DiskUse }>();

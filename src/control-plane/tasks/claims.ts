@@ -3,7 +3,7 @@
  *
  *   1. a worker creates the sandbox and holds it;
  *   2. the replicated state claims that sandbox for the request id. A retry gets the first claim;
- *   3. the worker is told to begin the claimed sandbox. Any leader may repeat that.
+ *   3. the leader sends `begin` for the claimed sandbox. Any leader may repeat that.
  */
 import type { StartedRun } from '../../api/server/runs-backend.ts';
 import type { TaskLack, TaskPlan } from '../../core/leader/tasks.ts';

@@ -35,7 +35,7 @@ export function noteFunction(s: LeaderState, record: FunctionRecord): void {
   s.supervised.add(node);
 }
 
-/** Decides about the functions whose tasks or definitions have changed. What is left over waits for the next tick. */
+/** Reconciles the functions whose tasks or definitions have changed. The rest wait for the next tick. */
 export function superviseTasks(s: LeaderState): void {
   if (!s.closed) return;
   if (s.unsettled.size > 0 && s.nowMs >= s.nextSuperviseMs) {

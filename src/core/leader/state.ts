@@ -71,7 +71,7 @@ export class LeaderState {
   readonly impaired: Set<WorkerNode> = new Set();
   readonly claims: Claims<WorkerNode> = new Claims();
   readonly holders: Holders<WorkerNode> = new Holders();
-  /** What workers held at the last sweep, and no revision used (unused-code.ts). */
+  /** The unreferenced digests of the last sweep (unused-code.ts). */
   readonly unusedCode: { sweptMs?: number; digests: ReadonlySet<Digest> } = { digests: new Set() };
   readonly placer: Placer;
   /** The same workers in order of arrival, for round-robin placement. */

@@ -166,7 +166,7 @@ export interface ProcessRow {
   readonly log: string;
 }
 
-/** What the leader needs for an exchange with a task. `lost`: the worker has been silent for `limits.lostRunMs`. */
+/** The leader's link to a task's worker. `lost`: the worker has been silent for `limits.lostRunMs`. */
 export type WorkerLink =
   | { readonly state: 'unheard' | 'lost' }
   /** `sealingKey` undefined: the worker is too old for tasks. */

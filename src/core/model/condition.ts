@@ -22,7 +22,7 @@ export interface Fault {
   readonly detail: string;
 }
 
-/** What a process keeps on its disk. */
+/** A process' disk use, by kind. */
 export interface StoredBytes {
   readonly artifactBytes: number;
   readonly metadataBytes: number;

@@ -2,7 +2,7 @@
  * Runs the commands of simulated tasks, and checks them as they begin and end. A command is `migrate N`, `cat N` or `work N COUNT`, where N
  * numbers the deployment or the run.
  *
- *   ONCE    no run and no release command begins twice, or after its client was told that nothing has run;
+ *   ONCE    no run and no release command begins twice, or after its client got the error "nothing has run";
  *   APART   no two release commands of a function run at once;
  *   WHOLE   nothing stops a run or a release command, except the death of its worker;
  *   COUNT   a process has at most `count` instances, besides those that a leader gave up with their worker.
