@@ -80,6 +80,7 @@ export function dataPlaneFile(site: ProcessSite, place: Place, bus: BusUser): ob
     peer: { host, port: portOf(place, 'peer') },
     admin: { host, port: portOf(place, 'admin') },
     advertiseHost: place.host,
+    advertiseUrl: place.url,
     tokens: { dataPlane: site.tokens.dataPlane },
   };
 }

@@ -9,6 +9,8 @@ export interface Place {
   readonly id: string;
   /** The host under which others reach it. */
   readonly host: string;
+  /** Of a data plane: the base URL for callers, where they cannot reach `host`. */
+  readonly url?: string | undefined;
   /** Where it differs from `PORTS`, because it shares its address with other processes of its kind. */
   readonly ports?: Partial<Record<keyof typeof PORTS, number>>;
 }
@@ -84,6 +86,8 @@ export interface SiteSize {
 }
 
 const REPLICAS = 3;
+/** Of the data planes in deploy/compose.yaml. */
+const FIRST_PUBLISHED_PORT = 8_081;
 const range = (count: number): number[] => Array.from({ length: count }, (_, i) => i);
 
 /** Service names of deploy/compose.yaml. All data planes have the name `functions` too. */
@@ -91,7 +95,11 @@ export function composeSite(cluster: string, size: SiteSize, tls = true): Site {
   const places = (prefix: string, count: number): Place[] =>
     range(count).map((i) => ({ id: `${prefix}${i + 1}`, host: `${prefix}${i + 1}` }));
   const [servers, replicas] = [places('n', REPLICAS), places('r', REPLICAS)];
-  const [dataPlanes, workers] = [places('dp', size.dataPlanes), places('w', size.workers)];
+  const dataPlanes = places('dp', size.dataPlanes).map((place, i) => ({
+    ...place,
+    url: `${tls ? 'https' : 'http'}://127.0.0.1:${FIRST_PUBLISHED_PORT + i}`,
+  }));
+  const workers = places('w', size.workers);
   const each = (of: readonly Place[], role: Holder['role'], more: readonly string[] = []): Certificate[] =>
     of.map(({ id, host }) => certificateFor(`tls/${id}`, id, role, [host, ...more]));
   const certificates = [

@@ -7,6 +7,7 @@
 import * as z from 'zod';
 import { DEFAULT_DOMAIN } from '../lib/host-port.ts';
 import type { ClusterId, DataPlaneId } from '../lib/ids.ts';
+import { ORIGIN_HINT, originOf } from '../lib/origin.ts';
 import type { KeyPairFiles, IdentityFiles } from '../tls/files.ts';
 import { addressRangeField } from './address-range.ts';
 import {
@@ -58,6 +59,8 @@ export interface DataPlaneFile {
   readonly admin: Listen | undefined;
   /** How others reach this host; left out: the listening hosts. */
   readonly advertiseHost: string | undefined;
+  /** The origin under which callers reach it, where that is not `advertiseHost` with the port of `caller`. */
+  readonly advertiseUrl: string | undefined;
   /** `Host: <name>.<domain>` names a function. */
   readonly domain: string;
   /** Proxies in front of this data plane whose headers about the caller are believed. */
@@ -112,6 +115,14 @@ const publicField: z.ZodType<PublicKey | undefined> = z.preprocess(
   ),
 );
 
+const originField: z.ZodType<string> = z
+  .string()
+  .refine((text) => originOf(text) !== undefined, {
+    message: 'not a base URL',
+    params: { hint: ORIGIN_HINT },
+  })
+  .transform((text) => originOf(text) ?? text);
+
 const DOMAIN = /^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$/;
 
 /** Its keys, defaults and ranges; docs/reference/configuration.md is held to them. */
@@ -131,6 +142,7 @@ export function dataPlaneSchema(context: ParseContext): z.ZodType<DataPlaneFile>
       peer: listenField,
       admin: orUndefined(listenField),
       advertiseHost: orUndefined(z.string().min(1).max(253)),
+      advertiseUrl: orUndefined(originField),
       domain: z.string().max(200).regex(DOMAIN, 'not a domain name').default(DEFAULT_DOMAIN),
       trustedProxies: z.array(addressRangeField).max(256).default([]),
       tokens: z.strictObject({ dataPlane: secretField }),
