@@ -17,7 +17,7 @@ import type { HostRecord } from './record.ts';
 
 export type Section = Exclude<Unit, 'nats'>;
 export type Documents = Readonly<Partial<Record<Section, object>>>;
-export type Listening = Pick<HostRecord, 'listenHost' | 'isolation' | 'isPublic'>;
+export type Listening = Pick<HostRecord, 'listenHost' | 'isolation' | 'isPublic' | 'publicAddress'>;
 
 /** The address at which this host's own programs reach its listeners. */
 export const nearHost = ({ listenHost }: Listening): string =>
@@ -51,6 +51,7 @@ export function documentsOf(
   };
   const servers = replicaHosts(config, host).map((one) => ({ host: one }));
   const place = (prefix: string): { id: string; host: string } => ({ id: prefix + number, host: address });
+  const url = host.publicAddress && `https://${joinHostPort(host.publicAddress, callerPort)}`;
   const queue = { elastic: true };
   const members = [...config.replicas.filter((one) => one.number !== number), { address, number }]
     .sort((a, b) => a.number - b.number)
@@ -66,7 +67,7 @@ export function documentsOf(
       },
     }),
     'data-plane': {
-      ...dataPlaneFile(site, place('dp'), { servers, password: passwords?.dataPlane ?? '' }),
+      ...dataPlaneFile(site, { ...place('dp'), url }, { servers, password: passwords?.dataPlane ?? '' }),
       queue,
     },
     worker: {

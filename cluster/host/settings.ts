@@ -29,7 +29,7 @@ export const SETTINGS_TEMPLATE = `# This host's own settings: a section for each
 
 /** The agent writes these keys too, but the cluster does not depend on their values. */
 const REPLACEABLE =
-  /^(?:[\w-]+\.(?:admin\.|queue\.elastic$)|worker\.(?:ports\.|callerUrl$)|data-plane\.(?:caller\.port|public)$)/;
+  /^(?:[\w-]+\.(?:admin\.|queue\.elastic$)|worker\.(?:ports\.|callerUrl$)|data-plane\.(?:caller\.port|public|advertiseUrl)$)/;
 /** The cluster's certificate stays first: functions and clients that call the host's address trust only the cluster's authority. */
 const APPENDED = 'data-plane.caller.tls';
 /** Absent from the generated files, since the processes' defaults are needed. */

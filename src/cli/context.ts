@@ -120,6 +120,11 @@ export class Context {
     });
   }
 
+  /** The selected cluster is the one of which this machine is a host. */
+  get isOnHost(): boolean {
+    return this.#target.kind === 'context' && this.#target.isOfHost;
+  }
+
   /** A local cluster has its own certificates, whatever the variable says. */
   get #certs(): string | undefined {
     return this.flags.certs ?? (this.#target.kind === 'local' ? undefined : variable('BATON_CERTS'));

@@ -5,9 +5,10 @@
  *   CD2  each listener has an address of their own.
  */
 import * as z from 'zod';
+import { BatonError } from '../lib/errors.ts';
 import { DEFAULT_DOMAIN } from '../lib/host-port.ts';
 import type { ClusterId, DataPlaneId } from '../lib/ids.ts';
-import { ORIGIN_HINT, originOf } from '../lib/origin.ts';
+import { ORIGIN_HINT, originOf } from './origin.ts';
 import type { KeyPairFiles, IdentityFiles } from '../tls/files.ts';
 import { addressRangeField } from './address-range.ts';
 import {
@@ -188,6 +189,22 @@ export function dataPlaneSchema(context: ParseContext): z.ZodType<DataPlaneFile>
       if (taken !== undefined && admin?.port !== 0)
         complain(refinement, ['admin', 'port'], `same as ${taken}.port`, 'give each listener its own port');
     });
+}
+
+/**
+ * The default of `advertiseUrl`. deploy/compose.yaml sets the variable beside the port that it publishes, and does not know the scheme.
+ * @throws BatonError `invalid-argument`
+ */
+export function publishedUrl(scheme: string, env: NodeJS.ProcessEnv): string | undefined {
+  const path = 'BATON_PUBLISHED_ADDRESS';
+  const address = env[path];
+  if (!address) return undefined;
+  const url = originOf(`${scheme}://${address}`);
+  if (url !== undefined) return url;
+  throw new BatonError('invalid-argument', `${path}: not an address`, {
+    fields: { path },
+    hint: 'write HOST:PORT, for example 127.0.0.1:8081',
+  });
 }
 
 /** @throws BatonError `invalid-argument` with the path of the key */

@@ -41,6 +41,8 @@ export interface DataPlaneConfig {
   readonly admin?: ListenAddress | undefined;
   /** The host name for callers and peers; undefined: the listening hosts. */
   readonly advertiseHost: string | undefined;
+  /** The origin for callers, where they cannot reach that host. */
+  readonly advertiseUrl?: string | undefined;
   /** `Host: <name>.<domain>` names a function. */
   readonly domain: string;
   /** A routed host also matches with this suffix. `baton dev` sets `.localhost`, which needs no DNS entry. */

@@ -290,6 +290,7 @@ export class DataPlane {
       self: this.#self,
       intervalMs: reportIntervalMs,
       caller: `${callerScheme}://${this.#reachable(caller, this.callerPort)}`,
+      advertiseUrl: this.#config.advertiseUrl,
       peer: this.#reachable(peer, this.peerPort),
       domain: this.#config.domain,
       facts: withFaults(this.#ports.facts, [this.#calls, this.#access, this.#checks], this.#public),

@@ -122,6 +122,7 @@ function reportFrom(report: wire.DataPlaneReport): Extract<DataPlaneMessage, { k
     })),
     settingsVersion: report.settingsVersion,
     domain: report.domain,
+    ...(report.advertiseUrl !== undefined && { advertiseUrl: report.advertiseUrl }),
     ...(report.info && { info: infoFrom(report.info) }),
     ...(report.counted && { counted: { rows: report.counted.rows.map(countsFrom) } }),
     ...(report.nested && { nested: { rows: report.nested.rows.map(nestedCallFrom) } }),

@@ -40,8 +40,8 @@ export const invokeFunction: Call<'invokeFunction'> = {
       headers: headersOf(request.headers),
       body: request.body,
     };
-    const urls = (await call('listDataPlanes', {}, secret)).rows.flatMap(({ live, url }) =>
-      live ? url : [],
+    const urls = (await call('listDataPlanes', {}, secret)).rows.flatMap(({ live, url, internalUrl }) =>
+      live ? (internalUrl ?? url) : [],
     );
     if (options.sendTestCall === undefined || urls.length === 0)
       throw new BatonError('unavailable', 'no data plane is live', {

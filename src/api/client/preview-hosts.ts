@@ -12,7 +12,11 @@ export interface HostFacts {
   readonly routes: readonly HostRoute[];
   /** The routes that the cluster has for production. */
   readonly deployed: readonly HostRoute[];
-  readonly dataPlanes: readonly { readonly url: string; readonly domain?: string | undefined }[];
+  readonly dataPlanes: readonly {
+    readonly url: string;
+    readonly internalUrl?: string | undefined;
+    readonly domain?: string | undefined;
+  }[];
   /** Hosts that stay as they are written. */
   readonly kept: readonly string[];
 }
@@ -92,11 +96,11 @@ export class PreviewHosts {
     if (!WEB.test(before) || this.#kept.has(host)) return undefined;
     const isServed = routes.map(splitRoute).some((route) => route.host === host && overlap(route.path, path));
     if (isServed) return before + inPreview(written, preview) + port + path;
-    for (const { url, domain } of dataPlanes) {
+    for (const { url, internalUrl, domain } of dataPlanes) {
       const name = functions.find((one) => host === `${one}.${domain}`) as FunctionName | undefined;
       if (name !== undefined) return `${before}${joinAddress(name, preview)}.${domain}${port}${path}`;
       const [, , called = ''] = BY_PATH.exec(path) ?? [];
-      if (functions.includes(called) && url.endsWith(`//${host}${port}`))
+      if (functions.includes(called) && [url, internalUrl].some((one) => one?.endsWith(`//${host}${port}`)))
         return (
           before + written + port + path.replace(BY_PATH, `$1${joinAddress(called as FunctionName, preview)}`)
         );

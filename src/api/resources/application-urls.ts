@@ -6,15 +6,15 @@ import { splitRoute, type HostRoute } from '../../core/model/host-route.ts';
 import { ADAPTER_DIRECTORY } from '../../lib/formats.ts';
 import { DEFAULT_DOMAIN } from '../../lib/host-port.ts';
 import type * as api from '../../wire/gen/baton/api/v1/api.ts';
-import { routeUrl, urlsOf } from './function-views.ts';
+import { baseUrlOf, routeUrl, urlsOf } from './function-views.ts';
 import { urlOfRoute } from './https-views.ts';
 
-const LOOPBACK = /^https?:\/\/(?:127\.\d+\.\d+\.\d+|localhost|\[::1\]):/;
+const LOOPBACK = /^https?:\/\/(?:127\.\d+\.\d+\.\d+|localhost|\[::1\])(?::|$)/;
 
 /** Names below `localhost` lead to the caller's own machine (RFC 6761, section 6.3). */
 const isLocalName = (host: string): boolean => `.${host}`.endsWith('.localhost');
 
-/** @returns no fields for a handler, for an internal function, and while no data plane is live */
+/** @returns no fields for an internal function, and while no data plane is live */
 export function applicationUrls(
   { name, settings }: Pick<RoutedFunction, 'name' | 'settings'>,
   { runtime, entry }: Pick<SandboxSpec, 'runtime' | 'entry'>,
@@ -23,10 +23,14 @@ export function applicationUrls(
 ): Pick<api.FunctionMessage, 'applicationUrl' | 'hostUrl'> {
   const isHandler = runtime === 'javascript' && !entry.startsWith(`${ADAPTER_DIRECTORY}/`);
   const plane = dataPlanes.find(({ live, caller }) => live && caller !== '');
-  if (isHandler || settings?.access === 'internal' || plane === undefined) return {};
+  if (settings?.access === 'internal' || plane === undefined) return {};
+  const base = baseUrlOf(plane);
   const hostUrl = hostUrlOf(name, plane, table, dataPlanes);
+  // On loopback, a client derives a handler's URL by host name itself, and assumes the default domain.
+  const needsHostUrl = LOOPBACK.test(base) && (plane.domain || DEFAULT_DOMAIN) !== DEFAULT_DOMAIN;
+  if (isHandler) return needsHostUrl && hostUrl !== undefined ? { hostUrl } : {};
   // No DNS name leads to a cluster that only listens on loopback.
-  const isLocal = LOOPBACK.test(plane.caller) && !Object.values(plane.info?.publicPorts ?? {}).some(Boolean);
+  const isLocal = LOOPBACK.test(base) && !Object.values(plane.info?.publicPorts ?? {}).some(Boolean);
   const routes = (settings?.routes ?? []).filter((route) => {
     const { host, stripPrefix, path, isAsync } = splitRoute(route);
     return !isAsync && !host.startsWith('*') && !(stripPrefix && path) && (!isLocal || isLocalName(host));
@@ -34,19 +38,20 @@ export function applicationUrls(
   const route: HostRoute | undefined = routes.find((one) => splitRoute(one).path === '') ?? routes[0];
   const named = route === undefined ? hostUrl : urlOfRoute(route, table, dataPlanes);
   // With the final slash, at least relative links work.
-  const applicationUrl = named ?? `${urlsOf(name, [plane.caller]).join()}/`;
+  const applicationUrl = named ?? `${urlsOf(name, [base]).join()}/`;
   return { applicationUrl, ...(hostUrl !== undefined && { hostUrl }) };
 }
 
 function hostUrlOf(
   name: string,
-  { caller, domain }: DataPlaneRow,
+  plane: DataPlaneRow,
   table: ReadonlyTables['https'],
   dataPlanes: readonly DataPlaneRow[],
 ): string | undefined {
-  const host = `${name}.${domain || DEFAULT_DOMAIN}`;
-  if (isLocalName(host)) return LOOPBACK.test(caller) ? routeUrl(host, caller) : undefined;
+  const base = baseUrlOf(plane);
+  const host = `${name}.${plane.domain || DEFAULT_DOMAIN}`;
+  if (isLocalName(host)) return LOOPBACK.test(base) ? routeUrl(host, base) : undefined;
   // Unlike a route, this host gets no certificate by an order.
   const hasCertificate = table.certificates.find(host, 0) !== undefined;
-  return hasCertificate ? urlOfRoute(host, table, dataPlanes) : routeUrl(host, caller);
+  return hasCertificate ? urlOfRoute(host, table, dataPlanes) : routeUrl(host, base);
 }

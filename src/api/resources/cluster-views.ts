@@ -3,6 +3,7 @@ import type { DataPlaneRow, SandboxRow, WorkerRow } from '../../core/leader/type
 import type * as api from '../../wire/gen/baton/api/v1/api.ts';
 import type { TermView } from '../server/backend.ts';
 import { certificateView } from './certificate-views.ts';
+import { baseUrlOf } from './function-views.ts';
 
 export function workerView(row: WorkerRow): api.Worker {
   return {
@@ -45,7 +46,8 @@ export function sandboxView(row: SandboxRow): api.Sandbox {
 export function dataPlaneView(row: DataPlaneRow): api.DataPlane {
   return {
     id: row.id,
-    url: row.caller,
+    url: baseUrlOf(row),
+    ...(baseUrlOf(row) !== row.caller && { internalUrl: row.caller }),
     peer: row.peer,
     domain: row.domain,
     live: row.live,

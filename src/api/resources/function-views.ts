@@ -20,9 +20,11 @@ export function allScales(leader: LeaderState): ScaleOf {
   return (revision) => rows.get(revision);
 }
 
-/** Base URLs of the live data planes. */
+export const baseUrlOf = ({ advertiseUrl, caller }: DataPlaneRow): string => advertiseUrl ?? caller;
+
+/** The base URLs of the live data planes, each once. */
 export function callersOf(dataPlanes: readonly DataPlaneRow[]): string[] {
-  return dataPlanes.flatMap(({ live, caller }) => (live && caller !== '' ? [caller] : []));
+  return [...new Set(dataPlanes.filter(({ live, caller }) => live && caller !== '').map(baseUrlOf))];
 }
 
 export function functionView(
@@ -77,7 +79,7 @@ export function urlsOf(name: string, callers: readonly string[]): string[] {
 /** With the scheme and port of a data plane's base URL. */
 export function routeUrl(route: HostRoute, caller: string): string {
   const { host, path } = splitRoute(route);
-  const origin = caller.replace(/\/\/.*:/, () => `//${host}:`);
+  const origin = caller.replace(/\/\/.*?(?=(?::\d+)?$)/, () => `//${host}`);
   return `${origin.replace(/^(http:.*):80$|^(https:.*):443$/, '$1$2')}${path}`;
 }
 

@@ -7,7 +7,7 @@ import type { AcmeAccount, Certificate, PublicPorts } from '../../core/model/htt
 import { reaches, type ApiToken } from '../../core/model/token.ts';
 import { LACKS_ISSUER, lacksIssuer } from '../../tls/chain-warnings.ts';
 import type * as api from '../../wire/gen/baton/api/v1/api.ts';
-import { routeUrl } from './function-views.ts';
+import { callersOf, routeUrl } from './function-views.ts';
 
 /** Of the functions and hosts in a row, and of the rows in the reply to a change. A wildcard may serve thousands. */
 const MAX_LISTED = 20;
@@ -77,14 +77,14 @@ function publicPort(dataPlanes: readonly DataPlaneRow[], scheme: keyof PublicPor
   return dataPlanes.map(({ live, info }) => (live ? info?.publicPorts?.[scheme] : 0)).find(Boolean);
 }
 
-/** With the public port if the host has or will get a certificate, and otherwise with a data plane's `caller` port. Empty: none is live. */
+/** With the public port if the host has or will get a certificate, and otherwise with that of a data plane's base URL. Empty: none is live. */
 export function urlOfRoute(route: HostRoute, table: Table, dataPlanes: readonly DataPlaneRow[]): string {
   const { host, isHttp } = splitRoute(route);
   const isOrdered = table.account?.isEnabled === true && !host.endsWith('.localhost');
   const scheme = isHttp ? 'http' : 'https';
   const isPublic = isHttp || isOrdered || table.certificates.find(host, 0) !== undefined;
   const port = isPublic ? publicPort(dataPlanes, scheme) : undefined;
-  const caller = dataPlanes.find((one) => one.live && one.caller !== '')?.caller;
+  const [caller] = callersOf(dataPlanes);
   const base = port === undefined ? caller : `${scheme}://${host}:${port}`;
   return base === undefined ? '' : routeUrl(route, base);
 }

@@ -12,7 +12,7 @@ import { nodeMetrics } from '../../adapters/system/node-metrics.ts';
 import { systemRandom } from '../../adapters/system/random.ts';
 import { FileTable } from '../../adapters/table-file/file.ts';
 import { withinRanges } from '../../config/address-range.ts';
-import { loadDataPlaneFile } from '../../config/data-plane.ts';
+import { loadDataPlaneFile, publishedUrl } from '../../config/data-plane.ts';
 import { tracingOf } from '../../config/tracing.ts';
 import { DATA_PLANE_DEFAULTS } from '../../data-plane/config.ts';
 import { DataPlane } from '../../data-plane/data-plane.ts';
@@ -43,6 +43,7 @@ export async function runDataPlane(path: string): Promise<void> {
   const { tls } = file.caller;
   const certificates = tls.length === 0 ? undefined : new Certificates(tls, logger);
   if (certificates === undefined) warnOfPlain({ caller: file.caller.host }, 'caller.tls', logger);
+  const callerScheme = certificates === undefined ? 'http' : 'https';
   const forCallers = { bodyIdleMs: callerIdleMs, idleTimeoutMs: file.callerKeepAliveMs };
   const dataPlane = new DataPlane(
     {
@@ -50,12 +51,13 @@ export async function runDataPlane(path: string): Promise<void> {
       cluster: file.cluster,
       id: file.dataPlane,
       caller: file.caller,
-      callerScheme: certificates === undefined ? 'http' : 'https',
+      callerScheme,
       public: file.public && { ...file.public, host: file.public.host ?? file.caller.host },
       peer: file.peer,
       admin: file.admin,
       peerScheme: identity === undefined ? 'tcp' : 'tls',
       advertiseHost: file.advertiseHost,
+      advertiseUrl: file.advertiseUrl ?? publishedUrl(callerScheme, process.env),
       domain: file.domain,
       peerToken: file.tokens.dataPlane,
       isTrustedProxy: withinRanges(file.trustedProxies),

@@ -277,8 +277,16 @@ interface Summary {
 function summaryOf({ paths }: Surroundings): Summary {
   const { cluster = '', address = '', number = 0, replica } = receivedFile.read(paths)?.config ?? {};
   const processes = [...(replica ? ['n', 'r'] : []), 'dp', 'w'].map((prefix) => prefix + number);
-  const { caller } = readDocument(configFile(paths, 'data-plane')) as { caller: { port: number } };
-  return { cluster, address, processes, url: `https://${joinHostPort(address, caller.port)}` };
+  const { caller, advertiseUrl } = readDocument(configFile(paths, 'data-plane')) as {
+    caller: { port: number };
+    advertiseUrl?: string;
+  };
+  return {
+    cluster,
+    address,
+    processes,
+    url: advertiseUrl ?? `https://${joinHostPort(address, caller.port)}`,
+  };
 }
 
 const servingText = ({ cluster, address, processes, url }: Summary): string =>

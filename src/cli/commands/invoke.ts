@@ -1,21 +1,20 @@
 /** `baton invoke` calls a function through a data plane. */
 import { rootCertificates } from 'node:tls';
 import type { Dispatcher } from 'undici';
-import { urlOf } from '../../config/cluster.ts';
 import { BatonError, explain, isBatonError } from '../../lib/errors.ts';
 import { functionName } from '../../lib/ids.ts';
 import { VOUCHER_HEADER } from '../../lib/voucher-header.ts';
 import type { Context } from '../context.ts';
 import { collect, usage } from '../flags.ts';
 import { readInput } from '../input.ts';
+import { baseUrls, firstAnswer, type BaseFlags } from '../invoke-urls.ts';
 import type { UserCommand } from '../user-command.ts';
 
-interface InvokeFlags {
+interface InvokeFlags extends BaseFlags {
   readonly method?: string;
   readonly data?: readonly string[];
   readonly dataBinary?: readonly string[];
   readonly header?: readonly string[];
-  readonly dataPlane?: string;
   readonly include?: boolean;
   readonly async?: boolean;
   readonly delay?: string;
@@ -38,45 +37,12 @@ export function addInvokeCommand(program: UserCommand): void {
     .option('--async', 'queue the call and print its ID, instead of waiting for the response')
     .option('--delay <time>', 'with --async: run it after a duration such as 10m, or at a date')
     .option('--data-plane <id>', 'send the request through this data plane')
+    .option(
+      '--url <url>',
+      'base URL of a data plane, instead of those that the cluster lists (default: BATON_INVOKE_URL)',
+    )
     .option('-i, --include', 'print the response status and headers')
     .runs(invoke);
-}
-
-/** The data plane given by --data-plane, or all in the order to try. */
-async function dataPlaneUrls(context: Context, wanted: string | undefined): Promise<readonly string[]> {
-  const cluster = context.localCluster();
-  const planes =
-    cluster !== undefined
-      ? cluster.dataPlanes.map(({ id, caller }) => ({
-          id: String(id),
-          url: urlOf(cluster, caller),
-        }))
-      : (await context.call('listDataPlanes', {})).rows.filter(({ live }) => live);
-  const urls = planes.filter(({ id }) => wanted === undefined || id === wanted).map(({ url }) => url);
-  if (urls.length > 0) return urls;
-  const known = planes.map(({ id }) => id).join(', ');
-  throw wanted === undefined
-    ? new BatonError('unavailable', 'no data plane is live', {
-        hint: 'run baton status to see which processes are down',
-      })
-    : usage('--data-plane', `no data plane ${wanted}`, `available: ${known}`);
-}
-
-/** Tries the next data plane only if the connection was refused: then the request was not seen. */
-async function firstAnswer<T>(bases: readonly string[], ask: (base: string) => Promise<T>): Promise<T> {
-  for (const [i, base] of bases.entries()) {
-    try {
-      return await ask(base);
-    } catch (cause) {
-      const isRefused = cause instanceof Error && 'code' in cause && cause.code === 'ECONNREFUSED';
-      if (isRefused && i < bases.length - 1) continue;
-      throw new BatonError('unavailable', `no response from the data plane at ${base}`, {
-        cause,
-        hint: 'check the cluster with baton status',
-      });
-    }
-  }
-  throw new BatonError('internal', 'no data plane to call');
 }
 
 /** As for curl, `NAME;` is a header without a value, and `NAME:` none. @returns name and value, as undici takes them */
@@ -140,7 +106,7 @@ function printAccepted(context: Context, status: number, text: string): void {
 
 async function invoke(context: Context, name: string, path: string, flags: InvokeFlags): Promise<void> {
   const headers = [...delayHeader(flags), ...(flags.header ?? []).flatMap(headerOf)];
-  const bases = await dataPlaneUrls(context, flags.dataPlane);
+  const bases = await baseUrls(context, flags);
   const isAsync = flags.async === true;
   const body = await bodyOf([...(flags.data ?? []), ...(flags.dataBinary ?? [])]);
   const target = `/${isAsync ? 'async-' : ''}function/${functionName(name)}${path.startsWith('/') || path.startsWith('?') ? path : `/${path}`}`;

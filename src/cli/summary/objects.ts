@@ -86,6 +86,7 @@ export function dataPlaneSummary(layout: Layout, plane: DataPlane, recent: Recen
     layout.headline(`Data plane ${id}`, live ? 'good' : 'bad', live ? 'live' : 'not live', live ? load : ''),
     layout.fields([
       ['URL', [plane.url]],
+      ['Internal URL', plane.internalUrl === undefined ? [] : [plane.internalUrl]],
       ['Peer address', [plane.peer]],
       ['Last report', [ago(plane.heardMsAgo)]],
     ]),

@@ -107,7 +107,8 @@ export async function demandOfDataPlanes(
   return live;
 }
 
-function demandRoutable(route: HostRoute, { id, caller, domain }: DataPlaneRow, prefix: string): void {
+function demandRoutable(route: HostRoute, plane: DataPlaneRow, prefix: string): void {
+  const { id, caller, advertiseUrl, domain } = plane;
   const { host } = splitRoute(route);
   if (host.endsWith(`.${domain}`))
     throw invalidField(
@@ -122,6 +123,6 @@ function demandRoutable(route: HostRoute, { id, caller, domain }: DataPlaneRow, 
       `${host} would take the cluster's domain ${domain}`,
       'use another host, or a token without a prefix',
     );
-  if (caller.toLowerCase().includes(`//${host}:`))
+  if (caller.toLowerCase().includes(`//${host}:`) || `${advertiseUrl}:`.includes(`//${host}:`))
     throw invalidField('routes', `${host} is the address of data plane ${id}`, 'use another host');
 }

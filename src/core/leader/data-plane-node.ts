@@ -20,6 +20,7 @@ export class DataPlaneNode {
   infoMs = 0;
   readonly reachability: Reachability = new Reachability();
   domain = '';
+  advertiseUrl: string | undefined;
   fence: Fence = NO_FENCE;
   endpointSeq = 0;
   storedSeq = 0;

@@ -48,6 +48,7 @@ function admit(s: LeaderState, id: DataPlaneId, incarnation: Incarnation): DataP
     if (node.incarnation !== NO_INCARNATION) dropOwner(s, node);
     node.incarnation = incarnation;
     node.caller = '';
+    node.advertiseUrl = undefined;
     node.peer = '';
     node.info = undefined;
     node.seq = 0;
@@ -166,6 +167,7 @@ export function onReport(s: LeaderState, id: DataPlaneId, report: DataPlaneRepor
   node.seq = report.seq;
   checkTerm(s, id, report.fence, report.endpointSeq > s.writer.seq);
   node.caller = report.caller;
+  node.advertiseUrl = report.advertiseUrl;
   node.peer = report.peer;
   node.settingsVersion = report.settingsVersion ?? 0;
   node.domain = report.domain ?? '';

@@ -67,6 +67,7 @@ export function dataPlaneRows(s: LeaderState): DataPlaneRow[] {
       id,
       live,
       caller,
+      advertiseUrl: node.advertiseUrl,
       peer,
       settingsVersion,
       info: node.info,

@@ -175,7 +175,10 @@ export type WorkerLink =
 export interface DataPlaneRow {
   readonly id: DataPlaneId;
   readonly live: boolean;
+  /** Its base URL in the cluster's network. Empty before its first report. */
   readonly caller: string;
+  /** The base URL for callers, if it is another. */
+  readonly advertiseUrl?: string | undefined;
   readonly peer: string;
   /** The newest function settings that it enforces; 0: none. */
   readonly settingsVersion: number;

@@ -60,6 +60,8 @@ export interface DataPlaneReport {
   readonly settingsVersion?: number | undefined;
   /** Hosts under this domain name functions. Earlier releases do not report it. */
   readonly domain?: string | undefined;
+  /** The base URL for callers, if it is not `caller`. */
+  readonly advertiseUrl?: string | undefined;
   /** Sent to a new leader, and every few seconds. Earlier releases do not send it. */
   readonly info?: ProcessInfo | undefined;
   /** Undefined: no request has ended, or the data plane is of an earlier release. */

@@ -40,6 +40,7 @@ export interface ReporterOptions {
   readonly self: Pick<OwnIncarnation, 'incarnation'>;
   readonly intervalMs: number;
   readonly caller: string;
+  readonly advertiseUrl?: string | undefined;
   readonly peer: string;
   readonly domain: string;
   readonly facts?: ProcessFacts | undefined;
@@ -184,6 +185,7 @@ export class Reporter {
       seq: ++this.#seq,
       natsServer: bus.status().server,
       caller,
+      advertiseUrl: this.#options.advertiseUrl,
       peer,
       settingsVersion: CURRENT_VERSION,
       domain,

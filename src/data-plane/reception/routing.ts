@@ -95,16 +95,17 @@ export function ownPathOf(target: string): OwnPath | undefined {
 /** Whether a route can name this host: it has several labels, and is not an IP address. */
 export const isRoutable = (host: string): boolean => /^[^[.]+\.(?![\d.]*$)/.test(host);
 
-/** The routing table of a data plane. No route takes the host by which the cluster reaches it. */
+/** The routing table of a data plane. No route takes a host of its own URLs, under which all functions are called by path. */
 export function routingTable(config: DataPlaneConfig, specs: SpecReplica): RoutingTable {
   const { domain, routeAliasSuffix } = config;
   const ownHost = (config.advertiseHost ?? config.caller.host).toLowerCase();
+  const advertisedHost = config.advertiseUrl && new URL(config.advertiseUrl).hostname;
   const { hostRoutes } = specs;
   return {
     suffix: `.${domain}`,
     isKnown: (address) => specs.isKnown(address),
     match(host, target) {
-      if (hostRoutes.isEmpty || host === ownHost) return undefined;
+      if (hostRoutes.isEmpty || host === ownHost || host === advertisedHost) return undefined;
       const found = hostRoutes.match(host, target);
       if (found !== undefined || routeAliasSuffix === undefined || !host.endsWith(routeAliasSuffix))
         return found;

@@ -10,6 +10,8 @@ const LOCAL = { caller: 'http://127.0.0.1:8080', domain: 'baton.localhost' };
 const REMOTE = { ...LOCAL, caller: 'http://10.0.0.7:8080' };
 const DOMAIN = { ...REMOTE, domain: 'fn.example' };
 const PUBLIC = { ...DOMAIN, info: { publicPorts: { https: 443, http: 80 } } };
+const PUBLISHED = { ...REMOTE, advertiseUrl: 'https://127.0.0.1:8081' };
+const INGRESS = { ...LOCAL, advertiseUrl: 'https://in.example' };
 const PROGRAM: Arguments[1] = { runtime: 'program', entry: '' };
 
 function firstUrl(
@@ -30,6 +32,16 @@ it.each([
   ['a local cluster with a local route', LOCAL, ['a.localhost'], 'http://a.localhost:8080'],
   ['a cluster with a domain', DOMAIN, [], 'http://shop.fn.example:8080'],
   ['a cluster without a domain', REMOTE, [], 'http://10.0.0.7:8080/function/shop/'],
+  ['a published port', PUBLISHED, [], 'https://shop.baton.localhost:8081'],
+  ['an Ingress, which local names do not lead to', INGRESS, [], 'https://in.example/function/shop/'],
+  ['an Ingress and a domain', { ...INGRESS, domain: 'fn.example' }, [], 'https://shop.fn.example'],
+  ['an Ingress and a route', INGRESS, ['a.example/b'], 'https://a.example/b'],
+  [
+    'an IPv6 address and a route',
+    { ...REMOTE, advertiseUrl: 'http://[2001:db8::1]' },
+    ['a.example'],
+    'http://a.example',
+  ],
   ['a route for a whole host', DOMAIN, ['a.example/b', '*.c.example', 'c.example'], 'http://c.example:8080'],
   ['a route for a path', DOMAIN, ['a.example/b'], 'http://a.example:8080/b'],
   [

@@ -20,6 +20,7 @@ const ENVIRONMENT = `
 | \`BATON_HOST_CONTEXT\` | The file of a host's own context. Default: \`/etc/baton/context.yaml\`. |
 | \`XDG_CONFIG_HOME\` | Contexts are saved in \`baton/contexts.yaml\` below it. Default: \`~/.config\`. |
 | \`BATON_CERTS\` | Default for \`--certs\`. Not used for a local cluster, which has its own certificates. |
+| \`BATON_INVOKE_URL\` | Default for \`--url\` of \`baton invoke\`. Not used for a local cluster. |
 | \`BATON_LOG\` | \`debug\` makes \`baton dev\` print the log of its in-process cluster. |
 | \`BATON_PORT_RANGE\` | The ports that \`baton up\` chooses from for a new local cluster, as \`FROM-TO\`. Default: \`10000-19999\`. |
 | \`BATON_NATS_SERVER\` | The path of the \`nats-server\` for a [local cluster](../operate/local-cluster.md#the-nats-server). |

@@ -2,6 +2,8 @@ import { expect, it } from 'vitest';
 import { settingsFile } from '../../../cluster/host/paths.ts';
 import { checkSettings, SETTINGS_TEMPLATE, type CheckedSettings } from '../../../cluster/host/settings.ts';
 import { useRoot } from '../provision/machine.ts';
+import { documentsOf } from '../../../cluster/host/documents.ts';
+import type { HostConfig } from '../../../src/api/client/client.ts';
 import { put, RECORD, surroundings } from './fixtures.ts';
 
 useRoot();
@@ -30,7 +32,20 @@ it('keys are added beside those of the agent', () => {
   expect(checked(JSON.stringify(settings)).settings).toEqual(settings);
 });
 
+it('a host behind NAT advertises its public address to callers, unless a setting names another', () => {
+  const { paths } = surroundings();
+  const host = { ...RECORD, publicAddress: '203.0.113.9' };
+  const config = { address: '10.0.0.9', number: 1, run: [], replicas: [] } as unknown as HostConfig;
+  expect(documentsOf(paths, host, config, 9090)).toMatchObject({
+    'data-plane': { advertiseHost: '10.0.0.9', advertiseUrl: 'https://203.0.113.9:9090' },
+    worker: { callerUrl: 'tls://10.0.0.9:9090' },
+  });
+  const settings = { 'data-plane': { advertiseUrl: 'https://lb.example' } };
+  expect(checkSettings(paths, host, settings).settings).toEqual(settings);
+});
+
 it.each([
+  ['data-plane: { advertiseUrl: lb.example }', 'data-plane.advertiseUrl: not a base URL'],
   ['workers: {}', 'workers: unknown key'],
   ['worker: 3', 'worker: not a map of keys'],
   ['worker: { capacity: { sandboxes: 0 } }', 'worker.capacity.sandboxes: too small'],

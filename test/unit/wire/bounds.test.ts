@@ -213,6 +213,7 @@ describe('a report', () => {
         seq: Number.MAX_SAFE_INTEGER,
         natsServer: 'n'.repeat(253),
         caller: 'c'.repeat(300),
+        advertiseUrl: 'a'.repeat(300),
         peer: 'p'.repeat(300),
         fence: FENCE,
         endpointSeq: Number.MAX_SAFE_INTEGER,

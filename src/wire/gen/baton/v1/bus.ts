@@ -474,7 +474,11 @@ export interface DataPlaneReport {
     | NestedCallList
     | undefined;
   /** The last endpoint batch of this fence that is in its table file. Absent: none. */
-  readonly storedSeq?: number | undefined;
+  readonly storedSeq?:
+    | number
+    | undefined;
+  /** The base URL for callers. Absent: `caller`. */
+  readonly advertiseUrl?: string | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -4890,6 +4894,7 @@ function createBaseDataPlaneReport(): DataPlaneReport {
     info: undefined,
     nested: undefined,
     storedSeq: undefined,
+    advertiseUrl: undefined,
     _unknownFields: {},
   };
 }
@@ -4969,6 +4974,9 @@ export const DataPlaneReport: MessageFns<DataPlaneReport> = {
     }
     if (message.storedSeq !== undefined) {
       writer.uint32(6160).uint64(message.storedSeq);
+    }
+    if (message.advertiseUrl !== undefined) {
+      writer.uint32(6322).string(message.advertiseUrl);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -5188,6 +5196,14 @@ export const DataPlaneReport: MessageFns<DataPlaneReport> = {
             }
 
             message.storedSeq = longToNumber(reader.uint64());
+            continue;
+          }
+          case 790: {
+            if (tag !== 6322) {
+              break;
+            }
+
+            message.advertiseUrl = reader.string();
             continue;
           }
         }

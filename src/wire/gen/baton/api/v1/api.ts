@@ -1414,6 +1414,7 @@ export interface ListDataPlanesRequest {
 
 export interface DataPlane {
   readonly id: string;
+  /** The base URL for callers. Several data planes may have the same one. */
   readonly url: string;
   readonly peer: string;
   readonly live: boolean;
@@ -1431,7 +1432,11 @@ export interface DataPlane {
     | CertificateExpiry
     | undefined;
   /** Hosts under this domain name functions. */
-  readonly domain?: string | undefined;
+  readonly domain?:
+    | string
+    | undefined;
+  /** Its base URL in the cluster's network. Absent: the same as `url`. */
+  readonly internalUrl?: string | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -14477,6 +14482,7 @@ function createBaseDataPlane(): DataPlane {
     version: undefined,
     certificate: undefined,
     domain: undefined,
+    internalUrl: undefined,
     _unknownFields: {},
   };
 }
@@ -14518,6 +14524,9 @@ export const DataPlane: MessageFns<DataPlane> = {
     }
     if (message.domain !== undefined) {
       writer.uint32(6002).string(message.domain);
+    }
+    if (message.internalUrl !== undefined) {
+      writer.uint32(6322).string(message.internalUrl);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -14637,6 +14646,14 @@ export const DataPlane: MessageFns<DataPlane> = {
             }
 
             message.domain = reader.string();
+            continue;
+          }
+          case 790: {
+            if (tag !== 6322) {
+              break;
+            }
+
+            message.internalUrl = reader.string();
             continue;
           }
         }

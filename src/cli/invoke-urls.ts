@@ -1,0 +1,100 @@
+/** Selects the base URLs that `baton invoke` calls, and tries them in turn. */
+import type { DataPlane } from '../wire/gen/baton/api/v1/api.ts';
+import { urlOf } from '../config/cluster.ts';
+import { BatonError } from '../lib/errors.ts';
+import { ORIGIN_HINT, originOf } from '../config/origin.ts';
+import type { Context } from './context.ts';
+import { usage } from './flags.ts';
+import { variable } from './target.ts';
+
+export interface BaseFlags {
+  readonly dataPlane?: string | undefined;
+  readonly url?: string | undefined;
+}
+
+type Listed = Pick<DataPlane, 'id' | 'url' | 'internalUrl'>;
+
+const VARIABLE = 'BATON_INVOKE_URL';
+
+/** In the order to try. Like `BATON_CERTS`, the variable does not apply to a local cluster. */
+export async function baseUrls(context: Context, { dataPlane, url }: BaseFlags): Promise<readonly string[]> {
+  if (url !== undefined && dataPlane !== undefined)
+    throw usage('--url', 'cannot be combined with --data-plane', 'pass one of them');
+  if (url !== undefined) return [givenOrigin('--url', url)];
+  const cluster = context.localCluster();
+  if (cluster !== undefined) {
+    const planes = cluster.dataPlanes.map(({ id, caller }) => ({ id, url: urlOf(cluster, caller) }));
+    return listedUrls(planes, dataPlane, false);
+  }
+  const preset = variable(VARIABLE);
+  if (preset !== undefined && dataPlane === undefined) return [givenOrigin(VARIABLE, preset)];
+  const { rows } = await context.call('listDataPlanes', {});
+  return listedUrls(
+    rows.filter((row) => row.live && row.url !== ''),
+    dataPlane,
+    context.isOnHost,
+  );
+}
+
+function givenOrigin(source: string, text: string): string {
+  const origin = originOf(text);
+  // The text may hold a password.
+  if (origin === undefined) throw usage(source, 'not a base URL', ORIGIN_HINT);
+  return origin;
+}
+
+/**
+ * An internal URL is the last resort, for a command that runs in the cluster's network.
+ * @param isInside the command runs on a host of the cluster, which behind NAT may not reach its own public address
+ */
+export function listedUrls(
+  planes: readonly Listed[],
+  wanted: string | undefined,
+  isInside: boolean,
+): string[] {
+  const selected = planes.filter(({ id }) => wanted === undefined || id === wanted);
+  if (selected.length === 0)
+    throw wanted === undefined
+      ? new BatonError('unavailable', 'no data plane is live', {
+          hint: 'run baton status to see which processes are down',
+        })
+      : usage(
+          '--data-plane',
+          `no data plane ${wanted}`,
+          `available: ${planes.map(({ id }) => id).join(', ')}`,
+        );
+  // A shared URL may lead to another data plane than the wanted one.
+  const ofOthers = new Set(planes.filter((plane) => !selected.includes(plane)).map(({ url }) => url));
+  const advertised = selected.map(({ url }) => url).filter((url) => !ofOthers.has(url));
+  const internal = selected.map(({ url, internalUrl }) => internalUrl ?? url);
+  return [...new Set(isInside ? [...internal, ...advertised] : [...advertised, ...internal])];
+}
+
+/** Then no data plane has seen the request. */
+function isUnconnected(error: unknown): boolean {
+  if (error instanceof AggregateError) return error.errors.every(isUnconnected);
+  const { code, syscall } = error as NodeJS.ErrnoException;
+  return syscall === 'connect' || syscall === 'getaddrinfo' || code === 'UND_ERR_CONNECT_TIMEOUT';
+}
+
+/** Tries the next URL only if no connection was made. If none connects, the error is that of the first. */
+export async function firstAnswer<T>(
+  bases: readonly string[],
+  ask: (base: string) => Promise<T>,
+): Promise<T> {
+  let first: BatonError | undefined;
+  for (const base of bases) {
+    try {
+      return await ask(base);
+    } catch (cause) {
+      const message = `no response from the data plane at ${base}`;
+      if (!isUnconnected(cause))
+        throw new BatonError('unavailable', message, { cause, hint: 'check the cluster with baton status' });
+      first ??= new BatonError('unavailable', message, {
+        cause,
+        hint: `check the cluster with baton status; if this machine reaches it at another address, pass --url URL or set ${VARIABLE}`,
+      });
+    }
+  }
+  throw first ?? new BatonError('internal', 'no data plane to call');
+}
