@@ -1,6 +1,6 @@
 /** The CPU time of the whole machine, split by the processes of a cluster (proc_stat(5), and the kernel's sched-stats.rst). */
 import { readdirSync } from 'node:fs';
-import { textOf } from '../../src/sandbox/process/proc.ts';
+import { textOf } from '../../src/os/kernel-files.ts';
 import type { BenchCluster } from '../lib/cluster.ts';
 
 const TICK_MS = 10;

@@ -1,6 +1,6 @@
 /** Images start and stop for many minutes, at a share of the rate that lasts seconds. Pools that rest or leak show only here. */
 import { readdirSync } from 'node:fs';
-import { textOf } from '../../src/sandbox/process/proc.ts';
+import { textOf } from '../../src/os/kernel-files.ts';
 import { barsSvg } from '../lib/bars.ts';
 import { distribution, round, type Distribution } from '../lib/figures.ts';
 import { rssMiB } from '../lib/machine.ts';

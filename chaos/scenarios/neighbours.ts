@@ -4,7 +4,7 @@
  */
 import { readdirSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { NATS_MEMORY_MIB } from '../../cluster/local/members.ts';
+import { NATS_MEMORY_MIB } from '../../src/lib/host-memory.ts';
 import { distribution, type Distribution } from '../../cluster/testbed/latencies.ts';
 import { BatonError } from '../../src/lib/errors.ts';
 import { limits } from '../../src/lib/limits.ts';

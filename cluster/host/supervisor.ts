@@ -6,7 +6,7 @@
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { copyFileSync, rmSync, statSync, truncateSync } from 'node:fs';
+import { copyFileSync, existsSync, rmSync, statSync, truncateSync } from 'node:fs';
 import { createServer, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
@@ -16,6 +16,7 @@ import { isAlive, type StartedProcess } from '../../src/os/process-identity.ts';
 import { sendSignal, startDetached, stopProcess, type Command } from '../processes.ts';
 import { keepRunning, type Exited, type RestartPolicy } from '../restarts.ts';
 import { makePrivateDirectory } from './files.ts';
+import { memoryEnvironment } from './memory.ts';
 import { configFile, logsDirectory, STOP_ORDER, type HostPaths } from './paths.ts';
 import type { Service } from './services.ts';
 import { serviceDirectory, socketPath, type SupervisorReply } from './supervised.ts';
@@ -209,7 +210,12 @@ function commandOf(paths: HostPaths, name: Service): Command {
     return { file: baton, args: ['host', 'agent', ...(dir ? ['--dir', dir] : [])], env };
   }
   const config = ['--config', configFile(paths, name)];
-  if (name !== 'nats') return { file: baton, args: [name, ...config], env: { NODE_OPTIONS } };
+  const env = memoryEnvironment(name, existsSync(configFile(paths, 'control-plane')));
+  if (name !== 'nats') return { file: baton, args: [name, ...config], env: { NODE_OPTIONS, ...env } };
   const path = `PATH=${join(current, 'bin')}:${process.env['PATH'] ?? '/usr/bin:/bin'}`;
-  return { file: '/usr/bin/env', args: [path, '/bin/sh', join(current, 'deploy/run-nats.sh'), ...config] };
+  return {
+    file: '/usr/bin/env',
+    args: [path, '/bin/sh', join(current, 'deploy/run-nats.sh'), ...config],
+    env,
+  };
 }

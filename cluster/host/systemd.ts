@@ -5,6 +5,7 @@ import { packageRoot } from '../package-root.ts';
 import type { Host } from '../provision/host.ts';
 import { remove, removeIfEmpty, textOf, writeIfChanged } from './files.ts';
 import { attempt, LAST_LINES, run } from './machine.ts';
+import { memoryEnvironment } from './memory.ts';
 import { STOP_ORDER, unitsOf, type HostPaths } from './paths.ts';
 import type { HostRecord } from './record.ts';
 import type { Service, Services } from './services.ts';
@@ -17,6 +18,9 @@ const SYSTEM_PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bi
 const JOB_MS = 3_900_000;
 
 export const unitName = (service: Service): string => `baton-${service}.service`;
+
+const templateOf = (name: string): string =>
+  readFileSync(join(packageRoot(), 'deploy/systemd', name), 'utf8');
 
 export class Systemd implements Services {
   readonly #machine: Host;
@@ -31,28 +35,32 @@ export class Systemd implements Services {
 
   async install(): Promise<void> {
     const { isReplica, isolation } = this.#record;
-    const names = (['host', ...unitsOf(isReplica)] as const).map(unitName);
-    for (const name of isolation === 'none' ? [...names, WITHOUT_JAILS] : names) {
+    const files = (['host', ...unitsOf(isReplica)] as const).map((service) => ({
+      name: unitName(service),
+      text: this.#unitText(service),
+    }));
+    if (isolation === 'none')
+      files.push({ name: WITHOUT_JAILS, text: templateOf(basename(WITHOUT_JAILS)).replace(/^#.*\n/, '') });
+    for (const { name, text } of files) {
       const path = join(this.#paths.units, name);
       mkdirSync(dirname(path), { recursive: true });
-      writeIfChanged(path, this.#unitText(name), 0o644);
+      writeIfChanged(path, HEADER + text, 0o644);
     }
     // Also without a change: an earlier attempt may have ended here.
     await this.#systemctl('daemon-reload');
   }
 
-  #unitText(name: string): string {
+  #unitText(service: Service): string {
     const { current } = this.#paths;
-    const source = name === unitName('host') ? join('host', name) : basename(name);
-    const template = readFileSync(join(packageRoot(), 'deploy/systemd', source), 'utf8');
-    if (name === WITHOUT_JAILS) return HEADER + template.replace(/^#.*\n/, '');
-    return (
-      HEADER +
-      template
-        .replaceAll('/opt/baton/', () => `${current}/`)
-        .replaceAll('/usr/local/bin/baton', () => `${current}/bin/baton`)
-        .replace('[Service]\n', () => `[Service]\nEnvironment=PATH=${current}/bin:${SYSTEM_PATH}\n`)
-    );
+    const env = {
+      PATH: `${current}/bin:${SYSTEM_PATH}`,
+      ...memoryEnvironment(service, this.#record.isReplica),
+    };
+    const lines = Object.entries(env).map(([name, value]) => `Environment=${name}=${value}\n`);
+    return templateOf(join(service === 'host' ? 'host' : '', unitName(service)))
+      .replaceAll('/opt/baton/', () => `${current}/`)
+      .replaceAll('/usr/local/bin/baton', () => `${current}/bin/baton`)
+      .replace('[Service]\n', () => `[Service]\n${lines.join('')}`);
   }
 
   async uninstall(): Promise<void> {

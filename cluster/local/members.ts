@@ -6,7 +6,9 @@ import { NODE_FLAGS, type LocalCluster } from '../../src/config/cluster.ts';
 import { addKey } from '../../src/config/key-file.ts';
 import { fleetIds } from '../../src/config/worker.ts';
 import { BatonError } from '../../src/lib/errors.ts';
+import { natsMemoryMiB } from '../../src/lib/host-memory.ts';
 import { writeAtomically } from '../../src/os/atomic-file.ts';
+import { totalMemoryMiB } from '../../src/os/memory-limits.ts';
 import { configIn, natsConfIn, type WholeSite } from '../deployment/whole-site.ts';
 import { batonProgram } from '../package-root.ts';
 import { filesIn } from '../../src/tls/files.ts';
@@ -21,8 +23,6 @@ import type { Command } from '../processes.ts';
  * (https://pkg.go.dev/runtime#hdr-Environment_Variables); on two cores, that is a quarter of the server's CPU time.
  */
 const NATS_CORES = Math.max(1, Math.floor(availableParallelism() / 2));
-/** The same as in deploy/run-nats.sh (docs/operate/queue.md#memory). */
-export const NATS_MEMORY_MIB = 512;
 
 export type MemberKind = 'nats' | 'replica' | 'data-plane' | 'worker';
 
@@ -91,7 +91,7 @@ export function prepareMember(member: Member, cluster: LocalCluster, natsServer:
     return {
       file: natsServer,
       args: ['-c', write(NATS_FILE, natsConfIn(siteOf(member, cluster), member.id))],
-      env: { GOMAXPROCS: String(NATS_CORES), GOMEMLIMIT: `${NATS_MEMORY_MIB}MiB` },
+      env: { GOMAXPROCS: String(NATS_CORES), GOMEMLIMIT: `${natsMemoryMiB(totalMemoryMiB())}MiB` },
     };
   }
   const queue = queueKeysOf(member.kind, loadQueueFile(dirname(member.directory)));

@@ -4,7 +4,7 @@
  *   CW1  more than one worker in a process (a fleet) is for the simulated driver only: real sandboxes die with their worker,
  *        so each worker has a process of its own.
  */
-import { availableParallelism, totalmem } from 'node:os';
+import { availableParallelism } from 'node:os';
 import * as z from 'zod';
 import { workerId, type ClusterId, type WorkerId } from '../lib/ids.ts';
 import { BatonError } from '../lib/errors.ts';
@@ -56,10 +56,11 @@ export interface WorkerFile {
   readonly startMs: number;
   /** `simulated`: how many workers run in this process, over one connection, named `<worker>-1` and so on; left out: one worker, named `<worker>`. */
   readonly fleet: number | undefined;
-  /** Capacity for sandboxes; left out: this machine's processors and three quarters of its memory. */
+  /** Capacity for sandboxes. Each key has a default. */
   readonly capacity: {
     readonly cpuMillis: number;
-    readonly memoryMiB: number;
+    /** Left out: see sandbox/process/worker-memory.ts. */
+    readonly memoryMiB: number | undefined;
     readonly sandboxes: number;
   };
   /** `process`: generic Node processes kept booted for the next cold starts. */
@@ -114,11 +115,6 @@ export function fleetIds(worker: string, fleet: number): WorkerId[] {
 /** Sandboxes are mostly idle, so the default capacity is this multiple of the machine's processors. */
 const CPU_OVERCOMMIT = 4;
 
-/** The limit of its control group (`MemoryMax=`, `docker -m`), if there is one. Node says "none" by 0, undefined or a huge number. */
-function memoryBytes(): number {
-  return Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY);
-}
-
 /** Its keys, defaults and ranges; docs/reference/configuration.md is held to them. */
 export function workerSchema(context: ParseContext): z.ZodType<WorkerFile> {
   return z
@@ -141,13 +137,10 @@ export function workerSchema(context: ParseContext): z.ZodType<WorkerFile> {
             .int()
             .min(1)
             .default(availableParallelism() * 1_000 * CPU_OVERCOMMIT),
-          memoryMiB: z
-            .int()
-            .min(1)
-            .default(Math.floor((memoryBytes() / 1_048_576) * 0.75)),
+          memoryMiB: orUndefined(z.int().min(1)),
           sandboxes: z.int().min(1).max(limits.sandboxesPerWorker).default(256),
         })
-        .prefault({}),
+        .prefault({ memoryMiB: undefined }),
       stemCells: z.int().min(0).max(64).default(2),
       startTimeoutMs: milliseconds(10_000, 100, 600_000),
       ports: z.strictObject({ from: portField, to: portField }).default({ from: 20_000, to: 29_999 }),

@@ -2,7 +2,8 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 import { readdirSync, readlinkSync } from 'node:fs';
 import { concurrently } from '../../cluster/testbed/concurrently.ts';
-import { pidsWhere, textOf } from '../../src/sandbox/process/proc.ts';
+import { textOf } from '../../src/os/kernel-files.ts';
+import { pidsWhere } from '../../src/sandbox/process/proc.ts';
 import { until } from '../e2e/harness.ts';
 import { SERVER } from '../fixtures/container-image.ts';
 import { callOnce, hasPython, program, type Bench, type Started } from '../integration/drivers/harness.ts';

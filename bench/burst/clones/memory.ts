@@ -1,5 +1,5 @@
 /** The memory of a worker's sandboxes (proc_pid_smaps(5), proc_pid_status(5)). */
-import { textOf } from '../../../src/sandbox/process/proc.ts';
+import { textOf } from '../../../src/os/kernel-files.ts';
 import type { BenchCluster } from '../../lib/cluster.ts';
 import { descendantsOf, sum } from '../cpu-split.ts';
 

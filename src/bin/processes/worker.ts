@@ -6,6 +6,7 @@ import { artifactHttp } from '../../adapters/artifact-http/artifact-http.ts';
 import { jailDriver } from '../../sandbox/jail/jail-driver.ts';
 import { natsBus } from '../../adapters/nats/nats-bus.ts';
 import { processDriver } from '../../sandbox/process/process-driver.ts';
+import { workerMemory } from '../../sandbox/process/worker-memory.ts';
 import { simulatedHttpServer } from '../../sandbox/simulated/http-server.ts';
 import { LoopbackServer } from '../../sandbox/simulated/loopback-server.ts';
 import { SimulatedDriver, type SimulatedServer } from '../../sandbox/simulated/simulated.ts';
@@ -51,6 +52,7 @@ import { WorkerReload } from './worker-reload.ts';
 /** @param labels `NAME=VALUE`; they override labels of the same name in the file */
 export async function runWorker(path: string, labels: readonly string[]): Promise<void> {
   const file = loadWorkerFile(path, labels);
+  const capacity = { ...file.capacity, memoryMiB: workerMemory(file.capacity.memoryMiB).offeredMiB };
   const { logger, onFatal, untilStopped } = beginProcess(file.log.level, {
     component: 'worker',
     id: file.worker,
@@ -99,7 +101,7 @@ export async function runWorker(path: string, labels: readonly string[]): Promis
           ...workerDefaults,
           cluster: file.cluster,
           id,
-          capacity: file.capacity,
+          capacity,
           labels: file.labels,
           heartbeatMs: file.heartbeatMs,
         },
@@ -268,6 +270,7 @@ async function driverOf(
             hostPorts,
             hostNetworks,
             sandboxNetwork,
+            memoryMiB: workerMemory(file.capacity.memoryMiB).jailsMiB,
             onClosePorts: (close) => void (reload.closePorts = close),
           });
     }

@@ -7,7 +7,8 @@ import { BatonError } from '../../lib/errors.ts';
 import type { Reopened } from '../../runtime/protocol-clones.ts';
 import { connectedPorts, type PortUse } from '../process/connected-ports.ts';
 import type { Enclosure, SandboxProcess } from '../process/place.ts';
-import { send, textOf } from '../process/proc.ts';
+import { textOf } from '../../os/kernel-files.ts';
+import { send } from '../process/proc.ts';
 import type { CloneAddress, CloneGroup } from './site.ts';
 
 /** Of /proc/PID/stat, counted from the state, which follows the name (proc_pid_stat(5)). */

@@ -2,7 +2,7 @@
 import { constants, readdirSync, readlinkSync, statSync } from 'node:fs';
 import type { SandboxSpec } from '../../core/model/function.ts';
 import type { Loaded, Reopened } from '../../runtime/protocol-clones.ts';
-import { textOf } from '../process/proc.ts';
+import { textOf } from '../../os/kernel-files.ts';
 import { looksLikePython } from '../process/python-command.ts';
 
 export const NOT_COVERED =

@@ -1,7 +1,7 @@
 /** Where a worker makes the cgroups of its jails: below its own, so that the limits of its service or container hold for them too. */
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { textOf } from '../process/proc.ts';
+import { textOf } from '../../os/kernel-files.ts';
 
 export const CGROUPS = '/sys/fs/cgroup';
 export const CONTROLLERS = ['memory', 'pids', 'cpu'] as const;

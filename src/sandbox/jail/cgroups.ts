@@ -12,7 +12,9 @@ import { systemClock } from '../../adapters/system/clock.ts';
 import { limits } from '../../lib/limits.ts';
 import { holdsWithin } from '../../lib/waiting.ts';
 import { cgroupMembers } from '../process/cgroup.ts';
-import { send, textOf } from '../process/proc.ts';
+import { textOf } from '../../os/kernel-files.ts';
+import { send } from '../process/proc.ts';
+import { sandboxesShareMiB } from '../process/worker-memory.ts';
 import { CGROUPS, CONTROLLERS, delegate, hierarchies, mountCgroups } from './cgroup-home.ts';
 import { Freezer } from './freezer.ts';
 import { quoted, type Keeper } from './keeper.ts';
@@ -21,8 +23,6 @@ import type { CgroupEntry } from './kernel/spawn.ts';
 const PREFIX = 'baton-jails-';
 const SHARED = [...CONTROLLERS, 'cpuacct', 'cpuset'];
 const MIB = 1_048_576;
-/** CG1: what is left to the worker and the runtimes is a tenth, and at least this. */
-const RESERVE_BYTES = 256 * MIB;
 /**
  * The worker ends a sandbox that is over its limit, and can say why, but looks only once a second. The kernel's limit is for those that grow
  * faster. It is higher, since the kernel counts its own memory for the sandbox too.
@@ -55,7 +55,8 @@ export class JailCgroups {
     this.#path = join(home, `${PREFIX}${mark}`);
   }
 
-  async prepare(): Promise<void> {
+  /** @param mostMiB for all jails together */
+  async prepare(mostMiB: number = Number.POSITIVE_INFINITY): Promise<void> {
     await this.#keeper.run(mountCgroups());
     await this.#keeper.atEnd(this.#removal('.'));
     if (this.#isUnified) delegate(this.#folder('memory', '..'));
@@ -63,7 +64,7 @@ export class JailCgroups {
     if (this.#isUnified) delegate(this.#folder('memory', '.'));
     else this.#setIfThere('.', 'cpu.shares', SHARES_PER_CORE * availableParallelism());
     const bytes = Math.min(totalmem(), ...this.#limitsAbove());
-    this.#limitMemory('.', Math.max(bytes / 2, bytes - Math.max(RESERVE_BYTES, bytes / 10)));
+    this.#limitMemory('.', Math.min(mostMiB, sandboxesShareMiB(bytes / MIB)) * MIB);
     this.#setIfThere('.', this.#isUnified ? 'memory.swap.max' : 'memory.swappiness', 0);
   }
 

@@ -1,5 +1,5 @@
 /** Finds the other firewalls of a host that may drop the packets of jails, and the commands that let them pass. */
-import { textOf } from '../process/proc.ts';
+import { textOf } from '../../os/kernel-files.ts';
 import { INTERFACE } from './network-addresses.ts';
 import { run } from './programs.ts';
 

@@ -37,6 +37,8 @@ export interface JailOptions extends PlaceOptions, NetworkSettings {
   /** The OCI runtime: a name on the PATH, or a file. */
   readonly runtime: string;
   readonly stemCells: number;
+  /** A limit for all jails together, besides that of CG1. */
+  readonly memoryMiB?: number;
 }
 
 export class JailedPlaces implements Places, JailSite {
@@ -53,6 +55,7 @@ export class JailedPlaces implements Places, JailSite {
   readonly cgroups: JailCgroups;
   readonly functionAt: Map<string, string> = new Map();
   readonly #guardian: Guardian;
+  readonly #memoryMiB: number | undefined;
   readonly #relay: CallRelay | undefined;
   #relayListener: RelayListener | undefined;
   /** Artifacts whose files are being given to the users inside. */
@@ -76,6 +79,7 @@ export class JailedPlaces implements Places, JailSite {
     this.mounts = join(this.#guardian.sockets, 'mounts');
     this.runtime = new OciRuntime(options.runtime, join(this.mounts, 'state'));
     this.cgroups = new JailCgroups(this.keeper, home, this.#guardian.mark);
+    this.#memoryMiB = options.memoryMiB;
     this.host = options.host;
     this.#relay = options.relay;
     this.ports = new PortCursor(options.directory, options.ports, options.clock, options.random);
@@ -119,7 +123,7 @@ export class JailedPlaces implements Places, JailSite {
       `umask 022 && mount -t tmpfs -o mode=711 baton ${mounts} && mkdir ${quoted(this.root)}`,
     );
     await this.runtime.prepare(this.keeper);
-    await this.cgroups.prepare();
+    await this.cgroups.prepare(this.#memoryMiB);
     await this.cgroups.sweep(this.#guardian.endedIncarnations());
     this.#relayListener = await this.#relay?.listen(RELAY_HOST, (address) => this.functionAt.get(address));
     await this.networks.prepare(this.#relayListener?.url);

@@ -3,7 +3,8 @@
  * a jail ends with its first process. baton's own first process waits for the server; in an image, the signal goes past the shell.
  */
 import { basename } from 'node:path';
-import { childrenOf, hasDefaultAction, textOf } from '../process/proc.ts';
+import { textOf } from '../../os/kernel-files.ts';
+import { childrenOf, hasDefaultAction } from '../process/proc.ts';
 
 /**
  * The first process of a jail inherits orphans (pid_namespaces(7)). A shell reaps them while it waits for its command; under most programs

@@ -3,7 +3,7 @@ import { open } from 'node:fs/promises';
 import { opensPort, type HostPorts } from '../../lib/host-ports.ts';
 import { limits } from '../../lib/limits.ts';
 import { parseListeners } from '../process/listeners.ts';
-import { textOf } from '../process/proc.ts';
+import { textOf } from '../../os/kernel-files.ts';
 import { relayTcp, type Relay, type RelayQuota } from './network-relay.ts';
 
 const ON_LOOPBACK: ReadonlySet<string> = new Set(['[::1]', '[::]']);

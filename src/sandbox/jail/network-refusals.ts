@@ -5,7 +5,7 @@
 import { howToOpen, opensPort, type HostPorts } from '../../lib/host-ports.ts';
 import { limits } from '../../lib/limits.ts';
 import type { Hints } from '../process/place.ts';
-import { textOf } from '../process/proc.ts';
+import { textOf } from '../../os/kernel-files.ts';
 
 const TICK_MS = 200;
 /** Sandboxes whose counters are read in one tick. */

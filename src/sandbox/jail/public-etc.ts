@@ -23,7 +23,7 @@ import {
 } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { limits } from '../../lib/limits.ts';
-import { textOf } from '../process/proc.ts';
+import { textOf } from '../../os/kernel-files.ts';
 
 /** Directories that jails get as mounts if they exist when the worker starts, so that new certificates and fonts appear at once. */
 export const MOUNTED: RegExp =

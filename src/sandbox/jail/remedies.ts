@@ -1,5 +1,5 @@
 /** The fix for a failed trial of jails, chosen by its error and by the host's settings. */
-import { textOf } from '../process/proc.ts';
+import { textOf } from '../../os/kernel-files.ts';
 import { isInconclusive } from './programs.ts';
 
 const APPARMOR_PROFILES = '/sys/kernel/security/apparmor/profiles';

@@ -4,7 +4,7 @@
 import { existsSync, lstatSync, readdirSync, readlinkSync, statSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { delimiter, dirname, isAbsolute, join, resolve } from 'node:path';
-import { textOf } from '../process/proc.ts';
+import { textOf } from '../../os/kernel-files.ts';
 import { quoted } from './keeper.ts';
 import { JAIL_USERS } from './jail-users.ts';
 import { CLONE_ROOTS } from './kernel/clone-mounts.ts';

@@ -9,7 +9,7 @@ import {
   rmdirSync,
   write,
 } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { promisify } from 'node:util';
 
 /** Undefined where none can be made: the permission or the tree is missing. */
@@ -59,12 +59,6 @@ export function removeCgroup(folder: string): void {
   } catch {
     // A process in it has not ended yet; the worker's next start tries again.
   }
-}
-
-/** Each ancestor can have a limit. Inside a container the path may be the host's, and only the root exists. */
-export function pathsUpFrom(path: string | undefined): readonly string[] {
-  if (path === undefined) return [];
-  return path === dirname(path) ? [path] : [path, ...pathsUpFrom(dirname(path))];
 }
 
 function parents(): string[] {

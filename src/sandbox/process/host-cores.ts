@@ -4,8 +4,7 @@
  */
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
-import { pathsUpFrom } from './cgroup.ts';
-import { textOf } from './proc.ts';
+import { pathsUpFrom, textOf } from '../../os/kernel-files.ts';
 
 /** The files hold the quota and then its period. Without a quota, they begin with `max` or -1. */
 const VERSIONS = [

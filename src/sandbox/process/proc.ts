@@ -1,6 +1,7 @@
 /** Finds processes by the environment that they were started with (Linux; elsewhere it finds none). */
 import { readdirSync, readFileSync } from 'node:fs';
 import { constants } from 'node:os';
+import { textOf } from '../../os/kernel-files.ts';
 
 const MAX_ROUNDS = 10;
 /** Processes looked at before other work gets its turn. */
@@ -100,15 +101,6 @@ export function commandLines(): (readonly string[])[] {
       return [];
     }
   });
-}
-
-/** Of a file of the kernel's. Empty: there is no such file. */
-export function textOf(file: string): string {
-  try {
-    return readFileSync(file, 'utf8');
-  } catch {
-    return '';
-  }
 }
 
 function listProcesses(): number[] {

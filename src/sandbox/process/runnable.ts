@@ -1,6 +1,6 @@
 /** Whether a tree of processes is working or only waiting, from /proc (proc_pid_stat(5), proc_tid_children(5)). */
 import { existsSync, readdirSync } from 'node:fs';
-import { textOf } from './proc.ts';
+import { textOf } from '../../os/kernel-files.ts';
 
 /** Bounds the time of one sample. */
 const MAX_THREADS = 256;

@@ -7,7 +7,7 @@ import { homedir, totalmem } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { examineHost } from '../../../src/sandbox/jail/host.ts';
-import { textOf } from '../../../src/sandbox/process/proc.ts';
+import { textOf } from '../../../src/os/kernel-files.ts';
 import { sandboxId } from '../../../src/lib/ids.ts';
 import { freeRange } from '../../fixtures/free-range.ts';
 import { BEHIND_A_SHELL, IN_A_PIPELINE, SLOW_TO_STOP } from '../../fixtures/starts-and-stops.ts';

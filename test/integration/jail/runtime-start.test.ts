@@ -7,7 +7,7 @@ import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Keeper, quoted } from '../../../src/sandbox/jail/keeper.ts';
 import { startRuntime } from '../../../src/sandbox/jail/runtime-start.ts';
-import { textOf } from '../../../src/sandbox/process/proc.ts';
+import { textOf } from '../../../src/os/kernel-files.ts';
 
 const isAllowed =
   spawnSync('unshare', ['--mount', 'sh', '-c', 'mount -t cgroup2 none /mnt && test -w /mnt']).status === 0 &&

@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { composeFiles, siteFiles } from '../../../cluster/deployment/files.ts';
 import { composeSite, TLS_DIR } from '../../../cluster/deployment/site.ts';
-import { NATS_MEMORY_MIB } from '../../../cluster/local/members.ts';
+import { NATS_MEMORY_MIB } from '../../../src/lib/host-memory.ts';
 import {
   controlPlaneOf,
   dataPlaneOf,

@@ -167,6 +167,7 @@ describe('with systemd', () => {
     const unit = readFileSync(join(paths.units, 'baton-worker.service'), 'utf8');
     expect(unit).toContain(`\nExecStart=${paths.current}/bin/baton worker --config /etc/baton/worker.yaml\n`);
     expect(unit).toContain(`\nEnvironment=PATH=${paths.current}/bin:`);
+    expect(unit).toContain('\nEnvironment=BATON_NEIGHBORS_MEMORY_MIB=128\n');
     expect(machine.ran).toEqual(['systemctl daemon-reload']);
   });
 

@@ -6,7 +6,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { sandboxId } from '../../../src/lib/ids.ts';
 import { Freezer } from '../../../src/sandbox/jail/freezer.ts';
 import { freezeWhenIdle } from '../../../src/sandbox/process/pausing.ts';
-import { textOf } from '../../../src/sandbox/process/proc.ts';
+import { textOf } from '../../../src/os/kernel-files.ts';
 import { SandboxLifecycle } from '../../../src/sandbox/process/sandbox-lifecycle.ts';
 import { manualClock, temporaryDirectory } from './fixtures.ts';
 

@@ -1,0 +1,18 @@
+/** The memory of baton's own processes on a host (docs/operate/hosts.md#memory). */
+
+/** From this size on, the quarter that a worker does not offer has room for the other processes. A host of "2 GB" is above it. */
+export const SMALL_HOST_MIB = 1_792;
+
+/** Gives a worker the MiB of the other baton processes on its host. */
+export const NEIGHBORS_VARIABLE = 'BATON_NEIGHBORS_MEMORY_MIB';
+
+/** The agent and a data plane; on a replica host also a replica and NATS. */
+export const neighborsMiB = (isReplica: boolean): number => (isReplica ? 352 : 128);
+
+/** The default of deploy/run-nats.sh (docs/operate/queue.md#memory). */
+export const NATS_MEMORY_MIB = 512;
+
+/** The soft limit of a NATS server that shares a host with baton. */
+export function natsMemoryMiB(hostMiB: number): number {
+  return hostMiB < SMALL_HOST_MIB ? Math.max(64, Math.floor(hostMiB / 8)) : NATS_MEMORY_MIB;
+}

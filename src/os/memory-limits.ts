@@ -1,0 +1,54 @@
+/** The memory limits of this process' cgroups (https://docs.kernel.org/admin-guide/cgroup-v2.html#memory, and cgroup-v1/memory.html). */
+import { totalmem } from 'node:os';
+import { join } from 'node:path';
+import { pathsUpFrom, textOf } from './kernel-files.ts';
+
+const MIB = 1_048_576;
+
+const VERSIONS = [
+  {
+    own: /^0::(\/.*)$/m,
+    mount: '/sys/fs/cgroup',
+    limit: 'memory.max',
+    usage: 'memory.current',
+    cache: /^(?:in)?active_file (\d+)$/gm,
+  },
+  {
+    own: /^\d+:memory:(\/.*)$/m,
+    mount: '/sys/fs/cgroup/memory',
+    limit: 'memory.limit_in_bytes',
+    usage: 'memory.usage_in_bytes',
+    cache: /^total_(?:in)?active_file (\d+)$/gm,
+  },
+] as const;
+
+export interface MemoryLimit {
+  /** Of the cgroup. */
+  readonly path: string;
+  /** Version 1 has a huge number for "no limit". */
+  readonly limitMiB: number;
+  /** Without cached files. */
+  readonly usedMiB: () => number;
+}
+
+/** Of the own cgroup and those above it. @param read the text of a file; empty if there is none */
+export function memoryLimits(read: (file: string) => string = textOf): MemoryLimit[] {
+  const cgroups = read('/proc/self/cgroup');
+  return VERSIONS.flatMap(({ own, mount, limit, usage, cache }) =>
+    pathsUpFrom(own.exec(cgroups)?.[1]).flatMap((path) => {
+      const limitMiB = Number.parseInt(read(join(mount, path, limit)), 10) / MIB;
+      const usedMiB = (): number => {
+        let usedBytes = Number(read(join(mount, path, usage)));
+        for (const [, bytes] of read(join(mount, path, 'memory.stat')).matchAll(cache))
+          usedBytes -= Number(bytes);
+        return usedBytes / MIB;
+      };
+      return Number.isNaN(limitMiB) ? [] : [{ path, limitMiB, usedMiB }];
+    }),
+  );
+}
+
+/** The machine's memory, or the lowest limit. */
+export function totalMemoryMiB(): number {
+  return Math.min(totalmem() / MIB, ...memoryLimits().map(({ limitMiB }) => limitMiB));
+}
