@@ -37,9 +37,21 @@ export function mountCgroups(): string {
 }
 
 export async function removeCgroups(prefix: string): Promise<void> {
-  for (const { parent } of hierarchies)
-    for (const name of readdirSync(parent).filter((one) => one.startsWith(prefix)))
-      await remove(join(parent, name));
+  const cgroups = hierarchies.flatMap(({ parent }) =>
+    readdirSync(parent)
+      .filter((name) => name.startsWith(prefix))
+      .map((name) => join(parent, name)),
+  );
+  for (const cgroup of cgroups) thaw(cgroup);
+  for (const cgroup of cgroups) await remove(cgroup);
+}
+
+/** In version 1, a frozen process outlasts SIGKILL. */
+function thaw(cgroup: string): void {
+  if (!existsSync(join(cgroup, 'freezer.state'))) return;
+  writeFileSync(join(cgroup, 'freezer.state'), 'THAWED');
+  for (const entry of readdirSync(cgroup, { withFileTypes: true }))
+    if (entry.isDirectory()) thaw(join(cgroup, entry.name));
 }
 
 async function remove(cgroup: string): Promise<void> {

@@ -8,7 +8,7 @@ import { bash, eventually, FOLDER, sh, words, type Shell } from './steps.ts';
 
 const PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 /** These reach beyond namespaces. */
-const NEVER = '-sys_time,-sys_module,-sys_rawio,-syslog,-audit_control,-audit_read,-audit_write';
+const NEVER = '-sys_time,-sys_module,-sys_rawio,-syslog,-audit_control,-audit_read';
 
 export interface Mount {
   readonly source: string;
@@ -27,6 +27,8 @@ export interface MachineOptions {
   readonly user?: string;
   readonly isReadOnly?: boolean;
   readonly hasNoCapabilities?: boolean;
+  /** It keeps CAP_AUDIT_WRITE, which engines give to each container by default. */
+  readonly runsContainers?: boolean;
 }
 
 let made = 0;
@@ -98,12 +100,14 @@ function bind({ source, target, isWritable }: Mount): string {
   return `${make} .${target}; mount -o bind,${isWritable === true ? 'rw' : 'ro'} ${words(source)} .${target}`;
 }
 
-function asUser({ user = 'root', env, hasNoCapabilities }: MachineOptions, argv: readonly string[]): string {
+function asUser(options: MachineOptions, argv: readonly string[]): string {
+  const { user = 'root', env, hasNoCapabilities, runsContainers } = options;
+  const dropped = runsContainers === true ? NEVER : `${NEVER},-audit_write`;
   const variables = { PATH, HOME: user === 'root' ? '/root' : `/home/${user}`, ...env };
   return words(
     ...['env', '-i', ...Object.entries(variables).map((pair) => pair.join('='))],
     ...['setpriv', `--reuid=${user}`, `--regid=${user}`, '--clear-groups', '--no-new-privs'],
-    `--bounding-set=${hasNoCapabilities === true ? '-all' : NEVER}`,
+    `--bounding-set=${hasNoCapabilities === true ? '-all' : dropped}`,
     ...argv,
   );
 }

@@ -13,8 +13,9 @@ import { fileURLToPath } from 'node:url';
 import { Flags } from '../setup/flags.ts';
 import { PART_FLAGS, Parts, resultsFile } from '../setup/parts.ts';
 import { removeCgroups } from './cgroups.ts';
+import { changedSysctls, readSysctls } from './sysctls.ts';
 
-const FOR_MACHINES = ['debootstrap', 'ip', 'nsenter', 'pgrep', 'setpriv', 'unshare'];
+const FOR_MACHINES = ['debootstrap', 'flock', 'ip', 'nsenter', 'pgrep', 'setpriv', 'unshare'];
 const PROGRAMS: Readonly<Record<string, readonly string[]>> = {
   schemas: ['python3', 'kubectl'],
   containers: FOR_MACHINES,
@@ -63,6 +64,7 @@ async function passes(part: string): Promise<boolean> {
   const script = fileURLToPath(new URL(`parts/${part}.ts`, import.meta.url));
   const node = [process.execPath, ...process.execArgv, script, join(folder, part), resolve(cache ?? folder)];
   const [program = '', ...args] = part === 'schemas' ? node : [...APART, ...node];
+  const sysctls = readSysctls();
   const child = spawn(program, args, { stdio: 'inherit', detached: true });
   // Its whole group: a command that went on would make the folder again.
   const end = (): void => void succeeds(`kill -9 -${child.pid}`);
@@ -70,5 +72,7 @@ async function passes(part: string): Promise<boolean> {
   await once(child, 'exit');
   interrupted.signal.removeEventListener('abort', end);
   end();
-  return child.exitCode === 0;
+  const changed = changedSysctls(sysctls);
+  for (const line of changed) process.stderr.write(`${line}\n`);
+  return child.exitCode === 0 && changed.length === 0;
 }

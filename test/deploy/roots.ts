@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Machine } from './machine.ts';
-import { CACHE, FOLDER, sh, words } from './steps.ts';
+import { CACHE, FOLDER, lock, sh, words } from './steps.ts';
 
 /** Directories, the uppermost first. */
 export type Layers = readonly string[];
@@ -67,12 +67,16 @@ export async function extended(below: Layers, commands: string): Promise<Layers>
   return [layer, ...below];
 }
 
-/** @param make returns a directory */
+/** Several runs may share the cache. @param make returns a directory */
 export async function cached(key: string, make: () => Promise<string>): Promise<string> {
   const layer = join(CACHE, createHash('sha256').update(key).digest('hex').slice(0, 16));
   if (existsSync(`${layer}.done`)) return layer;
   mkdirSync(CACHE, { recursive: true, mode: 0o700 });
-  await sh(`rm -rf ${words(layer)}; cp -a ${words(await make(), layer)}`);
-  writeFileSync(`${layer}.done`, key);
+  const unlock = await lock(`${layer}.lock`);
+  if (!existsSync(`${layer}.done`)) {
+    await sh(`rm -rf ${words(layer)}; cp -a ${words(await make(), layer)}`);
+    writeFileSync(`${layer}.done`, key);
+  }
+  unlock();
   return layer;
 }

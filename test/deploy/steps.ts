@@ -1,5 +1,6 @@
 /** What all parts have: the folders that main.ts gives them, a shell, and steps that are printed. */
-import { execFile } from 'node:child_process';
+import { execFile, spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { quoted } from '../../src/sandbox/jail/keeper.ts';
@@ -52,4 +53,11 @@ export async function eventually<T>(attempt: () => Promise<T>, waitMs: number = 
       if (performance.now() > deadlineMs) throw error;
     }
   }
+}
+
+/** Waits until no other process holds the file. @returns a function that releases it, as the end of this process does */
+export async function lock(file: string): Promise<() => void> {
+  const holder = spawn('flock', [file, 'sh', '-c', 'echo; exec cat'], { stdio: ['pipe', 'pipe', 'inherit'] });
+  await once(holder.stdout, 'data');
+  return () => void holder.stdin.end();
 }
