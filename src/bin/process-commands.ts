@@ -77,29 +77,32 @@ Examples:
     .command('control-plane')
     .description('run one replica of the control plane')
     .requiredOption(...config)
-    .action(async (flags: { config: string }) => {
+    .option('--bootstrap-if-new', 'start a new cluster once all replicas run and none has any data')
+    .action(async (flags: { config: string; bootstrapIfNew?: boolean }) => {
       const { runControlPlane } = await loadProcess(
         'control-plane',
         () => import('./processes/control-plane.ts'),
       );
-      await runControlPlane(flags.config);
+      await runControlPlane(flags.config, flags.bootstrapIfNew);
     });
   program
     .command('data-plane')
     .description('run a data plane')
     .requiredOption(...config)
-    .action(async (flags: { config: string }) => {
+    .option('--ephemeral', 'at SIGTERM, leave the cluster instead of counting as down')
+    .action(async (flags: { config: string; ephemeral?: boolean }) => {
       const { runDataPlane } = await loadProcess('data-plane', () => import('./processes/data-plane.ts'));
-      await runDataPlane(flags.config);
+      await runDataPlane(flags.config, flags.ephemeral);
     });
   program
     .command('worker')
     .description('run a worker')
     .requiredOption(...config)
     .option('--label <name=value...>', 'labels for selectors, in addition to those in the file')
-    .action(async (flags: { config: string; label?: string[] }) => {
+    .option('--ephemeral', 'at SIGTERM, drain and leave the cluster instead of counting as down')
+    .action(async (flags: { config: string; label?: string[]; ephemeral?: boolean }) => {
       const { runWorker } = await loadProcess('worker', () => import('./processes/worker.ts'));
-      await runWorker(flags.config, flags.label ?? []);
+      await runWorker(flags.config, flags.label ?? [], flags.ephemeral);
     });
   program
     .command('sweep', { hidden: true })

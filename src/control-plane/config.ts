@@ -29,6 +29,8 @@ export interface ControlPlaneConfig {
   readonly replica: ReplicaId;
   /** The founders, or for an empty replica the members to contact. The log's membership replaces them (membership/members.ts). Their addresses may change while the replica runs. */
   readonly members: readonly MemberAddress[];
+  /** With an empty directory, it starts a new cluster if all founders are empty (membership/founding.ts). */
+  readonly bootstrapIfNew?: boolean;
   readonly electionTimeoutMs: number;
   readonly heartbeatMs: number;
   /** Least time between two ticks of Raft. */

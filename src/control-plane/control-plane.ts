@@ -54,6 +54,7 @@ import { Keys } from './access/keys.ts';
 import { Quotas, quotaViews } from './access/quotas.ts';
 import { transferLeadership } from './raft/leadership-transfer.ts';
 import { catchUp } from './membership/catch-up.ts';
+import { foundIfNew } from './membership/founding.ts';
 import { Replicas } from './membership/replicas.ts';
 import { replicaMetrics, type LeaderFigures } from './monitoring/metrics.ts';
 import { refusal } from './raft/refusals.ts';
@@ -166,6 +167,7 @@ export class ControlPlane implements ControlPlaneBackend {
     await this.#replica.start();
     this.#artifacts.start();
     void catchUp(this.self, this.#replica, this.#artifacts, this.#ports);
+    if (this.#config.bootstrapIfNew === true) void foundIfNew(this.#replica, this.#ports);
   }
 
   /** Transfers leadership first if another replica can take it. */

@@ -27,6 +27,8 @@ export interface PublicConfig {
 }
 
 export interface DataPlaneConfig {
+  /** When it stops, it leaves the cluster. */
+  readonly isEphemeral?: boolean;
   readonly cluster: ClusterId;
   readonly id: DataPlaneId;
   readonly caller: ListenAddress;
@@ -94,6 +96,13 @@ export const DATA_PLANE_DEFAULTS: Omit<DataPlaneConfig, 'cluster' | 'id' | 'call
     accessLog: false,
   };
 
+export interface JoinRecord {
+  /** This version has reached a leader with this configuration, in this process or an earlier one. */
+  readonly hasJoined: boolean;
+  /** Call this when a leader has confirmed the data plane. */
+  record(): void;
+}
+
 export interface DataPlanePorts {
   readonly clock: Clock;
   readonly random: Random;
@@ -122,6 +131,8 @@ export interface DataPlanePorts {
   readonly tracer?: Tracer | undefined;
   /** Undefined: no version and no certificate is reported. */
   readonly facts?: ProcessFacts;
+  /** Undefined: `/readyz?joined` needs a leader after each start. */
+  readonly joinRecord?: JoinRecord;
   readonly logger: Logger;
   /** Renders the metrics of the process. Undefined: they are not exported. */
   readonly processMetrics?: () => Promise<string>;

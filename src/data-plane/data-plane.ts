@@ -195,6 +195,7 @@ export class DataPlane {
       context,
       logger,
       isReady: () => this.isReady,
+      hasJoined: () => this.#confirmed || ports.joinRecord?.hasJoined === true,
       figures: () => this.figures(),
       processMetrics: ports.processMetrics,
       facts: ports.facts,
@@ -323,6 +324,7 @@ export class DataPlane {
   async stop(onWait: (running: number) => void = () => undefined): Promise<void> {
     if (this.#isFinishing) return;
     this.#isFinishing = true;
+    if (this.#config.isEphemeral === true) this.#reporter?.announceLeaving();
     await this.#calls.finish(onWait);
     this.#stopping = true;
     const { clock, front, peerFront, upstream } = this.#ports;
@@ -416,6 +418,7 @@ export class DataPlane {
     if (!this.#self.isHeard) return this.#askAnew(this.#config.reportIntervalMs);
     this.#tables.afterEndpoints(() => {
       this.#confirmed = true;
+      this.#ports.joinRecord?.record();
       this.#startupGate.open();
     });
   }

@@ -15,6 +15,7 @@ export function infoFrom(info: wire.ProcessInfo): ProcessInfo {
   const known = {
     ...(machine && { machine: machineFrom(machine) }),
     ...(ports && { publicPorts: { https: ports.https, http: ports.http } }),
+    ...(info.leaving === true && { leaving: true }),
     ...identityFrom(info),
   };
   if (condition === undefined || !(Math.abs(condition.wallMs) <= MAX_DATE_MS)) return known;

@@ -111,6 +111,8 @@ function noticeTo(notice: WorkerNotice['notice']): Notice {
       return { $case: 'sendInventory', value: notice };
     case 'running-calls':
       return { $case: 'runningCalls', value: notice };
+    case 'drain-progress':
+      return { $case: 'drainProgress', value: notice };
     case 'exchange':
       return { $case: 'exchange', value: notice };
     case 'duplicate-id':
@@ -126,6 +128,8 @@ function noticeFrom(notice: Notice): WorkerNotice['notice'] {
       return { kind: 'send-inventory', spreadMs: notice.value.spreadMs };
     case 'runningCalls':
       return { kind: 'running-calls', sandboxes: notice.value.sandboxes };
+    case 'drainProgress':
+      return { kind: 'drain-progress', sandboxes: notice.value.sandboxes };
     case 'exchange':
       return { kind: 'exchange', sealed: notice.value.sealed };
     case 'duplicateId':

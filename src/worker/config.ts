@@ -23,6 +23,8 @@ export interface WorkerConfig {
   readonly drainGraceMs: number;
   /** How long it first waits for the asynchronous calls in its sandboxes. */
   readonly callGraceMs: number;
+  /** When it stops, it drains itself and leaves the cluster. */
+  readonly isEphemeral?: boolean;
 }
 
 export const workerDefaults: Omit<WorkerConfig, 'cluster' | 'id' | 'capacity'> = {

@@ -25,6 +25,7 @@ import { OutputKeeper } from './output-keeper.ts';
 import { withInfo } from './report-info.ts';
 import { leaveAfterCalls } from './running-calls.ts';
 import { SandboxRunner } from './sandbox-runner.ts';
+import { untilDrained } from './self-drain.ts';
 
 const NO_PAYLOAD: Uint8Array = new Uint8Array(0);
 
@@ -377,11 +378,22 @@ export class Worker {
   /**
    * Waits for the asynchronous calls in its sandboxes, then lets other requests finish for up to drainGraceMs. No sandbox survives its worker.
    * @param onWait gets the number of sandboxes with calls, about once a second
+   * @param onDrain gets the number of sandboxes that an ephemeral worker still has to move
    */
-  async stop(onWait: (sandboxes: number) => void = () => undefined): Promise<void> {
+  async stop(
+    onWait: (sandboxes: number) => void = () => undefined,
+    onDrain: (sandboxes: number) => void = () => undefined,
+  ): Promise<void> {
     if (this.#stopping) return;
     this.#stopping = true;
-    if (this.#config.drainGraceMs > 0 && this.#core?.isEmpty === false) await this.#leave(onWait);
+    const endMs = this.#ports.clock.now() + this.#config.callGraceMs;
+    if (this.#config.isEphemeral === true && this.#core !== undefined) {
+      this.#info.announceLeaving();
+      this.#core.drainItself();
+      this.#flush();
+      await untilDrained(this.#ports, this.#core, onDrain);
+    }
+    if (this.#config.drainGraceMs > 0 && this.#core?.isEmpty === false) await this.#leave(endMs, onWait);
     for (const subscription of this.#subscriptions) subscription.unsubscribe();
     this.#stopped = true;
     this.#timer?.cancel();
@@ -391,9 +403,10 @@ export class Worker {
   }
 
   /** Reports that the worker is leaving, and waits: requests come until every data plane has applied that. */
-  async #leave(onWait: (sandboxes: number) => void): Promise<void> {
+  async #leave(callsEndMs: number, onWait: (sandboxes: number) => void): Promise<void> {
     const { clock, driver } = this.#ports;
-    const { callGraceMs: limitMs, drainGraceMs } = this.#config;
+    const { drainGraceMs } = this.#config;
+    const limitMs = callsEndMs - clock.now();
     const stopping = { core: this.#running(), limitMs, flush: () => this.#flushSoon(), onWait };
     const endMs = (await leaveAfterCalls(this.#ports, stopping)) + drainGraceMs;
     // Without a bus, data planes cannot learn that it is leaving, and keep their connections open.

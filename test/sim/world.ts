@@ -41,6 +41,7 @@ import { Trace } from './trace.ts';
 
 export const VOUCHERS: VoucherSigner = new VoucherSigner('sim', 'worker-token-of-the-simulator');
 export const PEER_TOKEN = 'peer-token-of-the-simulator';
+const FACTS = { version: 'sim', certificates: () => [], expiryProblem: () => undefined };
 const ids = (prefix: string, count: number): string[] =>
   Array.from({ length: count }, (_, i) => `${prefix}${i + 1}`);
 const http = (id: string): string => `http://${id}`;
@@ -73,6 +74,9 @@ export class World {
   callStore: SimCallStore | undefined;
   hostCrypto: HostCrypto | undefined;
   maxBacklog: number = controlPlaneDefaults.maxBacklog;
+  bootstrapIfNew = false;
+  /** Of workers and data planes. */
+  areEphemeral = false;
   readonly violations: string[] = [];
   /** The key file of all replicas, newest key first. */
   readonly keys: { id: string; bytes: Uint8Array }[] = [{ id: 'first', bytes: new Uint8Array(32) }];
@@ -262,6 +266,7 @@ export class World {
         replica: replicaId(replica.id),
         members,
         maxBacklog: this.maxBacklog,
+        bootstrapIfNew: this.bootstrapIfNew,
         ...timing,
       },
       {
@@ -385,6 +390,7 @@ export class World {
         cluster: this.cluster,
         id: workerId(entry.id),
         capacity: { cpuMillis: 64_000, memoryMiB: 65_536, sandboxes: 256 },
+        isEphemeral: this.areEphemeral,
       },
       {
         clock: process.clock,
@@ -408,6 +414,7 @@ export class World {
               });
             }),
         },
+        ...(this.areEphemeral && { facts: FACTS }),
         opener: secretOpener(bytesFor(this.options.seed, nonce)),
         logger: this.#logger(entry.id),
         nonce,
@@ -445,6 +452,7 @@ export class World {
         caller: { host: entry.id, port: 80 },
         peer: { host: entry.id, port: 81 },
         peerToken: PEER_TOKEN,
+        isEphemeral: this.areEphemeral,
       },
       {
         clock: process.clock,
@@ -459,6 +467,7 @@ export class World {
           (address) => this.#targetOf(entry.id, address),
           (address) => this.onRefused(entry.id, address),
         ),
+        ...(this.areEphemeral && { facts: FACTS }),
         tableFile: {
           load: () =>
             Promise.resolve(

@@ -6,6 +6,7 @@ import type { TLSSocket } from 'node:tls';
 import { pipeline } from 'node:stream/promises';
 import { Readable } from 'node:stream';
 import { expirySeries } from '../../core/model/process-info.ts';
+import type { RaftStatus } from '../../core/raft/types.ts';
 import { BatonError } from '../../lib/errors.ts';
 import { METRICS_CONTENT_TYPE, processSeries } from '../../lib/exposition.ts';
 import { digest } from '../../lib/ids.ts';
@@ -133,7 +134,7 @@ export class HttpServer {
     const { tokens } = this.#options;
     const isRead = request.method === 'GET' || request.method === 'HEAD';
     if (isRead && path === '/healthz') return sendText(response, 200, 'ok\n');
-    if (isRead && path === '/readyz') return this.#ready(response);
+    if (isRead && path === '/readyz') return this.#ready(response, call.query.has('joined'));
     const isReplicasPage = shareWithReplicas(request, response, () => this.#backend.members);
     // Browsers send a preflight without a token or a certificate.
     if (isReplicasPage && request.method === 'OPTIONS') return sendPreflight(response);
@@ -221,9 +222,12 @@ export class HttpServer {
     sendJson(response, 200, responseOf(route, reply as Record<string, unknown>));
   }
 
-  #ready(response: ServerResponse): void {
-    const reason = this.#options.facts?.expiryProblem();
-    const ready = this.#backend.isReady() && reason === undefined;
+  #ready(response: ServerResponse, mustHaveJoined: boolean): void {
+    const isOpen = this.#backend.isReady();
+    const reason =
+      this.#options.facts?.expiryProblem() ??
+      (isOpen && mustHaveJoined ? whyNotJoined(this.#backend.raft()) : undefined);
+    const ready = isOpen && reason === undefined;
     const leads = this.#backend.leader();
     sendJson(response, ready ? 200 : 503, { ready, leader: leads.kind !== 'none', reason });
   }
@@ -261,6 +265,11 @@ export class HttpServer {
     response.setHeader('content-type', 'application/octet-stream');
     await pipeline(Readable.from(this.#backend.readArtifact(wanted)), response);
   }
+}
+
+function whyNotJoined({ leader, voter }: RaftStatus): string | undefined {
+  if (leader === '') return 'it knows no leader';
+  return voter ? undefined : 'it has no vote yet';
 }
 
 function wrongMethod({ request, response }: Call, allowed: readonly string[]): void {

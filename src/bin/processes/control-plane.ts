@@ -40,7 +40,7 @@ import { identityOf } from './tls.ts';
 const LEADER_WAIT_MS = 5_000;
 const PEER_TIMEOUT_MS = 500;
 
-export async function runControlPlane(path: string): Promise<void> {
+export async function runControlPlane(path: string, bootstrapIfNew = false): Promise<void> {
   const file = loadControlPlaneFile(path);
   const { logger, onFatal, untilStopped } = beginProcess(file.log.level, {
     component: 'control-plane',
@@ -57,6 +57,7 @@ export async function runControlPlane(path: string): Promise<void> {
   });
   const config = {
     ...configOf(file),
+    bootstrapIfNew,
     get members() {
       return members;
     },

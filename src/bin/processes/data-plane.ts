@@ -19,13 +19,14 @@ import { DataPlane } from '../../data-plane/data-plane.ts';
 import { limits } from '../../lib/limits.ts';
 import { watchCondition } from './condition.ts';
 import { processFacts } from './facts.ts';
+import { joinRecordOf } from './joined.ts';
 import { beginProcess } from './lifecycle.ts';
 import { followServers } from './nats-servers.ts';
 import { publicFrontOf } from './public-front.ts';
 import { callStoreOf } from './queue.ts';
 import { identityOf, warnOfPlain } from './tls.ts';
 
-export async function runDataPlane(path: string): Promise<void> {
+export async function runDataPlane(path: string, isEphemeral = false): Promise<void> {
   const file = loadDataPlaneFile(path);
   const { logger, untilStopped } = beginProcess(file.log.level, {
     component: 'data-plane',
@@ -67,6 +68,7 @@ export async function runDataPlane(path: string): Promise<void> {
       streamGraceMs: file.streamGraceMs,
       slowRequestMs: file.slowRequestMs,
       accessLog: file.accessLog,
+      isEphemeral,
     },
     {
       clock: systemClock,
@@ -87,6 +89,7 @@ export async function runDataPlane(path: string): Promise<void> {
       upstream: new SocketUpstream({ idleMs: file.sandboxIdleMs, identity }),
       checkConnection: connectionChecker(identity),
       tableFile: new FileTable(join(file.stateDir, 'tables')),
+      joinRecord: joinRecordOf(file, logger),
       jwt: joseJwt,
       peers: identity?.peers,
       tracer: await startTracer(tracingOf(file.tracing, process.env), file.dataPlane, logger),

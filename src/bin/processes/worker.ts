@@ -50,7 +50,7 @@ import { listenAdmin } from './worker-admin.ts';
 import { WorkerReload } from './worker-reload.ts';
 
 /** @param labels `NAME=VALUE`; they override labels of the same name in the file */
-export async function runWorker(path: string, labels: readonly string[]): Promise<void> {
+export async function runWorker(path: string, labels: readonly string[], isEphemeral = false): Promise<void> {
   const file = loadWorkerFile(path, labels);
   const capacity = { ...file.capacity, memoryMiB: workerMemory(file.capacity.memoryMiB).offeredMiB };
   const { logger, onFatal, untilStopped } = beginProcess(file.log.level, {
@@ -104,6 +104,7 @@ export async function runWorker(path: string, labels: readonly string[]): Promis
           capacity,
           labels: file.labels,
           heartbeatMs: file.heartbeatMs,
+          isEphemeral,
         },
         {
           clock: systemClock,
@@ -129,7 +130,8 @@ export async function runWorker(path: string, labels: readonly string[]): Promis
   await untilStopped(async (extend) => {
     const onWait = (sandboxes: number): void =>
       extend(`waiting for sandboxes with asynchronous calls: ${sandboxes}`);
-    await Promise.all(workers.map((worker) => worker.stop(onWait)));
+    const onDrain = (sandboxes: number): void => extend(`moving sandboxes to other workers: ${sandboxes}`);
+    await Promise.all(workers.map((worker) => worker.stop(onWait, onDrain)));
     loopback?.close();
     images.close();
     await Promise.allSettled([bus.close(), artifacts.close()]);

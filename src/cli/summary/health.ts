@@ -69,6 +69,7 @@ function leaderProblems({ leader, reconstruction, replicas }: ClusterStatus): re
   if (reconstruction === undefined) {
     const voters = replicas.filter(({ learner }) => !learner).length;
     const quorum = Math.floor(voters / 2) + 1;
+    if (replicas.filter(isUp).every(({ term, voter }) => term === 0 && !voter)) return [notStarted(replicas)];
     const text = leader === '' ? 'no leader' : `leader ${leader} is not responding`;
     return [
       {
@@ -82,6 +83,22 @@ function leaderProblems({ leader, reconstruction, replicas }: ClusterStatus): re
   if (phase === 'reconciled') return [];
   const text = `the leader is rebuilding its state: ${reportedWorkers} of ${knownWorkers} workers have reported`;
   return [{ tone: 'warning', text, hint: 'normal for a few seconds after an election' }];
+}
+
+/** The replicas that respond have empty data directories. */
+function notStarted(replicas: readonly Replica[]): Problem {
+  const missing = replicas.filter((one) => !isUp(one));
+  if (missing.length > 0)
+    return {
+      tone: 'bad',
+      text: `no leader: the running replicas have no data, and wait for ${idsText(missing)}`,
+      hint: `start all ${replicas.length} replicas; on Kubernetes each needs its own node, or use the one-node overlay (docs/operate/containers.md)`,
+    };
+  return {
+    tone: 'bad',
+    text: 'no leader: no replica has any data',
+    hint: 'a new cluster needs baton bootstrap, or a few seconds with --bootstrap-if-new; after a loss of all volumes, see docs/operate/backup.md#disaster-recovery',
+  };
 }
 
 function replicaProblems(status: ClusterStatus, local: LocalProcesses | undefined): readonly Problem[] {

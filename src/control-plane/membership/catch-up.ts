@@ -80,7 +80,9 @@ function missingKey(replica: Replica, { cipher }: Ports): string | undefined {
   }
 }
 
-function reasonOf(self: MemberAddress, { leader, awaited }: RaftStatus): string {
+function reasonOf(self: MemberAddress, { leader, awaited, term }: RaftStatus): string {
+  if (leader === '' && term === 0 && awaited.length > 0)
+    return `no response from ${awaited.join(', ')}; start them, or if it is new in a running cluster, run ${addCommand(self)}`;
   if (leader === '') return `no leader has contacted it; if it is new, run ${addCommand(self)}`;
   return awaited.length > 0
     ? `no response from ${awaited.join(', ')}; start or remove them`

@@ -379,6 +379,10 @@ export class RaftDriver {
     this.#loop.raft(() => this.#raft.artifactsReady(appliedIndex, this.#ports.clock.now()));
   }
 
+  found(): void {
+    this.#loop.raft(() => this.#raft.found());
+  }
+
   mayAct(): boolean {
     return !this.#stopped && this.#raft.mayAct(this.#ports.clock.now());
   }

@@ -4,7 +4,7 @@ import { limits } from '../../lib/limits.ts';
 import type { EndpointSync, DataPlaneReport, Demand, RevisionLoad } from '../model/data-plane-report.ts';
 import { NO_INCARNATION, orderIncarnation, type Incarnation } from '../model/fence.ts';
 import { countRequests } from './activity.ts';
-import { isListed } from './forgetting.ts';
+import { forgetLeft, isListed } from './forgetting.ts';
 import { acceptClaims, dropOwner } from './ownership.ts';
 import { publishWithheld } from './outdated.ts';
 import { noteRefused } from './refusals.ts';
@@ -276,7 +276,8 @@ export function checkDataPlanes(s: LeaderState): void {
     if (!node.live || quietMs < s.options.leaseMs) continue;
     rememberServed(s, node);
     node.live = false;
-    s.event('data-plane-gone', node.id, 'its lease expired');
+    if (node.info?.leaving === true) forgetLeft(node);
+    s.event('data-plane-gone', node.id, isListed(node) ? 'its lease expired' : 'it has left the cluster');
     for (const uid of node.loads.keys()) observe(s, uid);
     node.loads = new Map();
     dropOwner(s, node);

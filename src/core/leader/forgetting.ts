@@ -8,6 +8,11 @@ const LAST_MESSAGES_MS = 1_000;
 export const isListed = (node: { readonly heardMs: number; readonly hiddenUntilMs: number }): boolean =>
   node.heardMs > node.hiddenUntilMs;
 
+/** For a process that announced its leaving, and has ended. */
+export function forgetLeft(node: { readonly heardMs: number; hiddenUntilMs: number }): void {
+  node.hiddenUntilMs = node.heardMs;
+}
+
 /** @returns the ids that the leader knows */
 export function forget(s: LeaderState, ids: readonly string[]): string[] {
   return ids.filter((id) => {

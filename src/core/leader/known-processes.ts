@@ -37,15 +37,19 @@ export function changedProcesses(
   { wallMs, termAgeMs }: { readonly wallMs: number; readonly termAgeMs: number },
 ): KnownProcess[] {
   if (known.length === 0 && !heard.some(({ hasLogs }) => hasLogs)) return [];
-  const named = heard.filter(({ hasLogs, isDataPlane }) => hasLogs || isDataPlane);
+  const named = heard.filter(
+    ({ hasLogs, isDataPlane, state }) => hasLogs || isDataPlane || state === 'removed',
+  );
   const unknown = new Map(named.map((one) => [processKey(one), one]));
   const changed: KnownProcess[] = [];
   for (const row of known) {
     const { state = 'down', heardMsAgo = termAgeMs } = unknown.get(processKey(row)) ?? {};
     unknown.delete(processKey(row));
     if (state === 'up' && row.lostMs > 0) changed.push(running(row));
-    if (state !== 'up' && row.lostMs === 0 && heardMsAgo >= LOST_AFTER_MS)
-      changed.push({ ...row, lostMs: Math.max(1, Math.round(wallMs - heardMsAgo)) });
+    const lostMs = row.lostMs || Math.max(1, Math.round(wallMs - heardMsAgo));
+    if (state === 'removed' && !row.isRemoved) changed.push({ ...row, lostMs, isRemoved: true });
+    else if (state !== 'up' && row.lostMs === 0 && heardMsAgo >= LOST_AFTER_MS)
+      changed.push({ ...row, lostMs });
   }
   // Without this bound, a full table would be written again and again.
   const room = limits.knownProcesses - known.filter(({ lostMs }) => lostMs === 0).length;

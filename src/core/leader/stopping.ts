@@ -1,6 +1,26 @@
-/** A worker does not know which requests are asynchronous calls. While it stops, the leader answers each heartbeat with that knowledge. */
+/** While a worker stops, the leader answers each heartbeat with what only it knows: the progress of the drain, then the running calls. */
+import { drainOf } from './draining.ts';
 import type { Placed, WorkerNode } from './nodes.ts';
 import type { LeaderState } from './state.ts';
+
+/** A draining worker takes no cold starts, so it should wait only while that helps. */
+export function answerDraining(s: LeaderState, worker: WorkerNode): void {
+  const drain = drainOf(s, worker.id);
+  if (drain === undefined) return;
+  const hasRun = [...worker.placed.values()].some(
+    ({ task }) => task !== undefined && task.kind !== 'process',
+  );
+  const isBlocked = drain.waiting.length > 0 && drain.moving + drain.finishing === 0 && !hasRun;
+  const movable = isBlocked || !hasAvailableWorker(s) ? 0 : drain.left;
+  // A new leader may not know all sandboxes and workers yet.
+  const sandboxes = drain.phase === 'reconciling' ? Math.max(1, drain.left) : movable;
+  const notice = { kind: 'drain-progress', sandboxes } as const;
+  const { incarnation } = worker.view;
+  s.effect({ kind: 'notice', worker: worker.id, notice: { fence: s.options.fence, incarnation, notice } });
+}
+
+const hasAvailableWorker = (s: LeaderState): boolean =>
+  [...s.workers.values()].some(({ availability }) => availability === 'available');
 
 export function answerStopping(s: LeaderState, worker: WorkerNode): void {
   const busy = [...worker.placed.values()].filter((placed) => mayRunCall(s, placed)).length;
@@ -21,6 +41,6 @@ function mayRunCall(s: LeaderState, { id, revision, withdrawSeq }: Placed): bool
 
 /** A call is repeated, but a request that waits for the restart of the only worker would fail. */
 function delaysRequests(s: LeaderState): boolean {
-  if ([...s.workers.values()].some(({ availability }) => availability === 'available')) return false;
+  if (hasAvailableWorker(s)) return false;
   return [...s.revisions.touched()].some(({ requestsSinceMs }) => requestsSinceMs !== undefined);
 }

@@ -20,6 +20,7 @@ import { WorkerView, type SandboxChange } from '../fleet/worker-view.ts';
 import type { SandboxStatus } from '../model/sandbox.ts';
 import type { WorkerHeartbeat, WorkerReport } from '../model/worker-report.ts';
 import { hasMoves, noteDraining } from './draining.ts';
+import { forgetLeft, isListed } from './forgetting.ts';
 import { confirm } from './refusals.ts';
 import { publish } from './handover.ts';
 import { endedByItself, startFailed, withNextTry } from './failures.ts';
@@ -28,7 +29,7 @@ import { isOutdated, noteSecrets, withdrawWithheld } from './outdated.ts';
 import { indexOf, notePaused, notePauseEnded, noteResumed } from './pausing.ts';
 import { processExited } from './processes.ts';
 import { NO_RESOURCES, type LeaderState } from './state.ts';
-import { answerStopping } from './stopping.ts';
+import { answerDraining, answerStopping } from './stopping.ts';
 import { forgetTask, noteTask } from './tasks.ts';
 import { proceed, settleTrial } from './trials.ts';
 import { checkTerm } from './used-terms.ts';
@@ -82,6 +83,7 @@ export function onWorkerReport(s: LeaderState, id: WorkerId, report: WorkerRepor
   if (result.needInventory) askInventory(s, node);
   noteDraining(s, node);
   if (heartbeat?.stopping === true) answerStopping(s, node);
+  else if (heartbeat?.info?.leaving === true) answerDraining(s, node);
 }
 
 function heard(s: LeaderState, node: WorkerNode): void {
@@ -414,7 +416,8 @@ function mayProbe(s: LeaderState, node: WorkerNode): boolean {
 function markDead(s: LeaderState, node: WorkerNode, why: string): void {
   node.state = 'dead';
   node.rechecked.clear();
-  s.event('worker-dead', node.id, why);
+  if (node.view.info?.leaving === true) forgetLeft(node);
+  s.event('worker-dead', node.id, isListed(node) ? why : 'it has left the cluster');
   for (const placed of [...node.placed.values()]) {
     if (s.trials.has(placed.id)) settleTrial(s, placed.id, undefined);
     if (placed.state === 'withdrawing') s.removePlaced(placed);

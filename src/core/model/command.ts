@@ -90,6 +90,8 @@ export interface WorkerNotice {
     | { readonly kind: 'send-inventory'; /** Spread the parts over this long. */ readonly spreadMs: number }
     /** The answer to a heartbeat with `stopping`: how many of its sandboxes may be running an asynchronous call. */
     | { readonly kind: 'running-calls'; readonly sandboxes: number }
+    /** The answer to a worker that drains itself: how many of its sandboxes are worth waiting for. */
+    | { readonly kind: 'drain-progress'; readonly sandboxes: number }
     /** A sealed `TaskRequest` (task.ts), to which the worker replies. */
     | { readonly kind: 'exchange'; readonly sealed: Uint8Array }
     /** Another process is alive under the same worker id. */

@@ -29,6 +29,8 @@ export interface ProcessInfo {
   readonly machine?: Machine | undefined;
   /** Only data planes with the key `public` report it. */
   readonly publicPorts?: PublicPorts | undefined;
+  /** It runs with `--ephemeral` and is stopping: once it has ended, it is no part of the cluster. */
+  readonly leaving?: boolean | undefined;
 }
 
 export interface ProcessFacts {
@@ -55,6 +57,7 @@ export function earliest<T extends { readonly expiresMs: number }>(
 export class InfoSchedule {
   readonly #facts: ProcessFacts | undefined;
   #dueMs = Number.NEGATIVE_INFINITY;
+  #isLeaving = false;
 
   constructor(facts: ProcessFacts | undefined) {
     this.#facts = facts;
@@ -65,9 +68,15 @@ export class InfoSchedule {
     this.#dueMs = Number.NEGATIVE_INFINITY;
   }
 
+  announceLeaving(): void {
+    this.#isLeaving = true;
+    this.reset();
+  }
+
   addTo<Report extends { readonly info?: ProcessInfo | undefined }>(report: Report, nowMs: number): Report {
     if (nowMs < this.#dueMs || this.#facts === undefined) return report;
-    this.#dueMs = nowMs + limits.processInfoMs;
+    // A leaving process repeats it in each report, because any one may be its last.
+    if (!this.#isLeaving) this.#dueMs = nowMs + limits.processInfoMs;
     const { version, condition } = this.#facts;
     const machine = this.#facts.machine?.();
     const publicPorts = this.#facts.publicPorts?.();
@@ -76,6 +85,7 @@ export class InfoSchedule {
       certificate: earliest(this.#facts.certificates()),
       ...(machine && { machine }),
       ...(publicPorts && { publicPorts }),
+      ...(this.#isLeaving && { leaving: true }),
     };
     return { info: condition === undefined ? info : { condition: condition(), ...info }, ...report };
   }

@@ -22,7 +22,16 @@ import type { Address, Membership, MembershipChange } from './membership.ts';
 import type { Peer } from './progress.ts';
 import { maybeCommit, tickLeader } from './quorum.ts';
 import { requestRead } from './reads.ts';
-import { awaitedBy, beginRejoin, onArtifacts, onRejoinReply, onRejoinRequest, tickRejoin } from './rejoin.ts';
+import {
+  awaitedBy,
+  beginRejoin,
+  found,
+  mayFound,
+  onArtifacts,
+  onRejoinReply,
+  onRejoinRequest,
+  tickRejoin,
+} from './rejoin.ts';
 import { acknowledgeDurable, onAppend, onAppendReply } from './replication.ts';
 import { becomeFollower, resetElectionTimer } from './roles.ts';
 import { onChunk, onChunkReply } from './snapshot.ts';
@@ -240,6 +249,11 @@ export class Raft {
     onArtifacts(this.#s, appliedIndex);
   }
 
+  /** A replica without a vote takes one, if `mayFound` in its status is still true. */
+  found(): void {
+    found(this.#s);
+  }
+
   /** The shell stored a snapshot of applied state and dropped entries below `keepFrom`. */
   compacted(snapshot: Snapshot, keepFrom: number): void {
     this.#s.log.compact(snapshot, keepFrom);
@@ -314,6 +328,7 @@ export class Raft {
       committedMembership: s.committedMembership,
       isRemoved: s.isRemoved,
       awaited: awaitedBy(s),
+      mayFound: mayFound(s),
       round: s.round,
       term: s.term,
       leader: s.leader,

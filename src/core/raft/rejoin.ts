@@ -9,6 +9,9 @@
  *
  * A new replica catches up in the same way.
  *
+ *   RJ6  if every other founder has answered in term 0, no vote and no entry exists that it could have forgotten. It may then take its
+ *        vote without a leader, which starts a new cluster.
+ *
  * After `recover --force` the members use a higher epoch, and an empty replica learns it from them. One that
  * holds a log of the old epoch does not: an entry of that log may bear the index and term of another one now.
  */
@@ -108,6 +111,18 @@ export function onArtifacts(s: RaftState, appliedIndex: number): void {
 export function awaitedBy({ rejoin, isElectable, otherVoters }: RaftState): ReplicaId[] {
   if (rejoin === undefined || !isElectable) return [];
   return otherVoters.map(({ id }) => id).filter((id) => !rejoin.answered.has(id));
+}
+
+/** RJ6. */
+export function mayFound(s: RaftState): boolean {
+  const isUnused = s.term === 0 && s.epoch === 1 && s.log.lastIndex === 0;
+  return isUnused && s.rejoin?.highestTerm === 0 && s.isElectable && awaitedBy(s).length === 0;
+}
+
+export function found(s: RaftState): void {
+  if (!mayFound(s)) return;
+  s.rejoin = undefined;
+  s.setVoter(true, 0);
 }
 
 function finishRejoin(s: RaftState): void {

@@ -198,6 +198,8 @@ export interface RaftStatus {
   readonly isRemoved: boolean;
   /** During a rejoin: the voters that have not responded. */
   readonly awaited: readonly ReplicaId[];
+  /** It has no vote, and no founder has ever seen an election. */
+  readonly mayFound: boolean;
   /** Leader only: its last confirmation round. */
   readonly round: number;
   readonly term: number;

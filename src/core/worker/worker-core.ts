@@ -44,7 +44,9 @@ export class WorkerCore {
   #cordoned: boolean;
   #draining: boolean;
   #isLeaving = false;
+  #drainsItself = false;
   #runningCalls: number | undefined;
+  #movable: number | undefined;
   #lastCommand = 0;
   readonly #withdrawnPorts = new WithdrawnPorts();
 
@@ -70,7 +72,7 @@ export class WorkerCore {
   }
 
   get isCordoned(): boolean {
-    return this.#cordoned || this.#isLeaving;
+    return this.#cordoned || this.#isLeaving || this.#drainsItself;
   }
 
   get isLeaving(): boolean {
@@ -78,7 +80,7 @@ export class WorkerCore {
   }
 
   get isDraining(): boolean {
-    return this.#draining;
+    return this.#draining || this.#drainsItself;
   }
 
   /** The number of the last command that was applied under the fence. */
@@ -111,6 +113,19 @@ export class WorkerCore {
   isWanted(id: SandboxId): boolean {
     const state = this.#sandboxes.get(id)?.state;
     return state === 'starting' || state === 'ready';
+  }
+
+  /** Unlike an operator's drain, this one is not stored: it ends with the process. */
+  drainItself(): void {
+    this.#drainsItself = true;
+    this.#reporter.hurry();
+  }
+
+  /** The number of sandboxes that the drain can still move or finish. Undefined: the leader has not sent it since the last time. */
+  takeMovable(): number | undefined {
+    const sandboxes = this.#movable;
+    this.#movable = undefined;
+    return sandboxes;
   }
 
   /**
@@ -192,6 +207,9 @@ export class WorkerCore {
         return undefined;
       case 'running-calls':
         this.#runningCalls = notice.sandboxes;
+        return undefined;
+      case 'drain-progress':
+        this.#movable = notice.sandboxes;
         return undefined;
       case 'exchange':
         // The role carries it out. A higher fence is not persisted yet (WC1).
@@ -326,7 +344,7 @@ export class WorkerCore {
       this.#end(id, 'kill', 0);
     }
     if (this.#isLeaving) this.#evict(this.#cache.takeAll('its worker is stopping'));
-    else if (this.#draining) this.#evict(this.#cache.takeAll('its worker is draining'));
+    else if (this.isDraining) this.#evict(this.#cache.takeAll('its worker is draining'));
     this.#evict(this.#cache.takeExpired(nowMs));
     this.#evict(this.#cache.takeSurplus(nowMs));
     this.#reporter.tick(nowMs);

@@ -104,6 +104,13 @@ export class Reporter {
     this.soon();
   }
 
+  /** Reports at once, because the process may exit before the next interval. */
+  announceLeaving(): void {
+    this.#info.announceLeaving();
+    this.#emptyReports = 0;
+    this.#send(false);
+  }
+
   /** Call this for a new leader, or if the leader may have missed a message. */
   onLeader(): void {
     this.#info.reset();

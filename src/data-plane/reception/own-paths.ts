@@ -20,9 +20,17 @@ export interface OwnPathSources {
   readonly link: LeaderLink;
   readonly metrics: DataPlaneMetrics;
   readonly isReady: () => boolean;
+  readonly hasJoined: () => boolean;
   readonly figures: () => DataPlaneFigures;
   readonly processMetrics: DataPlanePorts['processMetrics'];
   readonly facts?: ProcessFacts | undefined;
+}
+
+function whyNotReady(target: string, { link, facts, hasJoined }: OwnPathSources): string | undefined {
+  if (link.rejectsLeader) return LOWER_FENCE_MESSAGE;
+  const mustHaveJoined = new URLSearchParams(target.split('?')[1]).has('joined');
+  if (mustHaveJoined && !hasJoined()) return 'it has not reached a leader with this configuration';
+  return facts?.expiryProblem();
 }
 
 export async function serveOwnPath(
@@ -36,7 +44,7 @@ export async function serveOwnPath(
       return respondText(request, callId, 200, 'text/plain', 'ok\n');
     case '/readyz': {
       const { link, isReady } = sources;
-      const reason = link.rejectsLeader ? LOWER_FENCE_MESSAGE : sources.facts?.expiryProblem();
+      const reason = whyNotReady(request.target, sources);
       const state = { ready: isReady() && reason === undefined, leader: link.heardLately, reason };
       const status = state.ready ? 200 : 503;
       return respondText(request, callId, status, 'application/json', `${JSON.stringify(state)}\n`);

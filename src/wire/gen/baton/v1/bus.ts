@@ -156,6 +156,13 @@ export interface RunningCalls {
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
+/** The answer to a heartbeat with `leaving` and without `stopping`. */
+export interface DrainProgress {
+  /** The worker's sandboxes that are worth waiting for. 0: none is left, or none can move. */
+  readonly sandboxes: number;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
 export interface WorkerNotice {
   readonly fence: Fence | undefined;
   readonly incarnation: Incarnation | undefined;
@@ -164,6 +171,7 @@ export interface WorkerNotice {
     | { readonly $case: "duplicateId"; readonly value: DuplicateId }
     | { readonly $case: "runningCalls"; readonly value: RunningCalls }
     | { readonly $case: "exchange"; readonly value: TaskExchange }
+    | { readonly $case: "drainProgress"; readonly value: DrainProgress }
     | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
@@ -277,7 +285,11 @@ export interface ProcessInfo {
     | ReportedMachine
     | undefined;
   /** Of a data plane with the key `public`. */
-  readonly publicPorts?: PublicPorts | undefined;
+  readonly publicPorts?:
+    | PublicPorts
+    | undefined;
+  /** It runs with --ephemeral and is stopping. The leader forgets it once it has ended. */
+  readonly leaving?: boolean | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -1939,6 +1951,68 @@ export const RunningCalls: MessageFns<RunningCalls> = {
   },
 };
 
+function createBaseDrainProgress(): DrainProgress {
+  return { sandboxes: 0, _unknownFields: {} };
+}
+
+export const DrainProgress: MessageFns<DrainProgress> = {
+  encode(message: DrainProgress, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.sandboxes !== 0) {
+      writer.uint32(8).uint32(message.sandboxes);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): DrainProgress {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseDrainProgress() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.sandboxes = reader.uint32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
 function createBaseWorkerNotice(): WorkerNotice {
   return { fence: undefined, incarnation: undefined, notice: undefined, _unknownFields: {} };
 }
@@ -1963,6 +2037,9 @@ export const WorkerNotice: MessageFns<WorkerNotice> = {
         break;
       case "exchange":
         TaskExchange.encode(message.notice.value, writer.uint32(50).fork()).join();
+        break;
+      case "drainProgress":
+        DrainProgress.encode(message.notice.value, writer.uint32(58).fork()).join();
         break;
     }
     if (message._unknownFields !== undefined) {
@@ -2035,6 +2112,14 @@ export const WorkerNotice: MessageFns<WorkerNotice> = {
             }
 
             message.notice = { $case: "exchange", value: TaskExchange.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.notice = { $case: "drainProgress", value: DrainProgress.decode(reader, reader.uint32()) };
             continue;
           }
         }
@@ -3036,6 +3121,7 @@ function createBaseProcessInfo(): ProcessInfo {
     condition: undefined,
     machine: undefined,
     publicPorts: undefined,
+    leaving: undefined,
     _unknownFields: {},
   };
 }
@@ -3056,6 +3142,9 @@ export const ProcessInfo: MessageFns<ProcessInfo> = {
     }
     if (message.publicPorts !== undefined) {
       PublicPorts.encode(message.publicPorts, writer.uint32(5202).fork()).join();
+    }
+    if (message.leaving !== undefined) {
+      writer.uint32(5600).bool(message.leaving);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -3119,6 +3208,14 @@ export const ProcessInfo: MessageFns<ProcessInfo> = {
             }
 
             message.publicPorts = PublicPorts.decode(reader, reader.uint32());
+            continue;
+          }
+          case 700: {
+            if (tag !== 5600) {
+              break;
+            }
+
+            message.leaving = reader.bool();
             continue;
           }
         }

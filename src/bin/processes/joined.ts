@@ -1,0 +1,33 @@
+/**
+ * `/readyz?joined` of a data plane. It serves from its saved tables without a leader, also if a wrong setting keeps it from ever reaching
+ * one. The file `joined` tells the cases apart: it has a digest of the version and the configuration that last reached a leader.
+ */
+import { createHash } from 'node:crypto';
+import { existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import type { DataPlaneFile } from '../../config/data-plane.ts';
+import type { JoinRecord } from '../../data-plane/config.ts';
+import { explain } from '../../lib/errors.ts';
+import { writeAtomically } from '../../os/atomic-file.ts';
+import type { Logger } from '../../ports/system.ts';
+import { batonVersion } from '../version.ts';
+
+export function joinRecordOf(file: DataPlaneFile, logger: Logger): JoinRecord {
+  const path = join(file.stateDir, 'joined');
+  const digest = createHash('sha256')
+    .update(JSON.stringify([batonVersion(), file]))
+    .digest('hex');
+  const record = {
+    hasJoined: existsSync(path) && readFileSync(path, 'utf8') === digest,
+    record(): void {
+      if (record.hasJoined) return;
+      record.hasJoined = true;
+      try {
+        writeAtomically(path, digest);
+      } catch (error) {
+        logger.warn({ path, error: explain(error) }, 'cannot record that a leader was reached');
+      }
+    },
+  };
+  return record;
+}

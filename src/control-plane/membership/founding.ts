@@ -1,0 +1,43 @@
+/**
+ * `--bootstrap-if-new`: an empty replica takes its vote when no other replica has ever seen an election (core/raft/rejoin.ts, RJ6).
+ *
+ * Replicas that have all lost their disks look the same. A running worker shows the difference: it still sends heartbeats to its last
+ * leader. A new cluster would stop that worker's sandboxes, so the replica then waits for the operator.
+ */
+import { sleep } from '../../lib/waiting.ts';
+import { senderOf } from '../../wire/subjects.ts';
+import type { ControlPlanePorts } from '../config.ts';
+import type { Replica } from '../replica.ts';
+
+const POLL_MS = 100;
+/** Long enough for a worker to reconnect to a restarted NATS server and send a heartbeat. */
+const LISTEN_MS = 5_000;
+
+/** Ends when the replica has a vote, knows of an election, or is stopped. Never rejects. */
+export async function foundIfNew(
+  replica: Replica,
+  { clock, bus, logger }: Pick<ControlPlanePorts, 'clock' | 'bus' | 'logger'>,
+): Promise<void> {
+  const raft = replica.driver();
+  const isUndecided = (): boolean => !replica.isStopped && !raft.status().voter && raft.status().term === 0;
+  let witness: string | undefined;
+  const subscription = bus.subscribe(replica.subjects.allLeads, ({ subject }) => {
+    witness = senderOf(subject);
+  });
+  let quietSinceMs = clock.now();
+  while (isUndecided()) {
+    if (!raft.status().mayFound || !bus.status().up) quietSinceMs = clock.now();
+    if (clock.now() - quietSinceMs >= LISTEN_MS) break;
+    await sleep(clock, POLL_MS);
+  }
+  subscription.unsubscribe();
+  if (!isUndecided()) return;
+  if (witness === undefined) {
+    logger.info({}, 'all replicas are empty; starting a new cluster');
+    return raft.found();
+  }
+  logger.error(
+    { witness },
+    'all replicas are empty, but this cluster had a leader before: bring back their volumes, or see docs/operate/backup.md#disaster-recovery',
+  );
+}
