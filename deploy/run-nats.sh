@@ -1,17 +1,17 @@
 #!/bin/sh
-# Runs nats-server with the given arguments. The server reloads its files when its certificates change, and on SIGHUP. On SIGTERM it
+# Runs nats-server with the given arguments. The server reloads its files when its certificates or /etc/nats change, and on SIGHUP. On SIGTERM it
 # sends its clients to the other servers before it exits (https://docs.nats.io/running-a-nats-service/nats_admin/signals).
-certificates() { cat /etc/baton/tls/nats/* 2>/dev/null | cksum; }
+checksum() { cat /etc/baton/tls/nats/* /etc/nats/* 2>/dev/null | cksum; }
 
 # Without a limit, the pool of buffers for the stream grows far beyond the stream (docs/operate/queue.md#memory).
 export GOMEMLIMIT="${GOMEMLIMIT:-512MiB}"
 
-seen=$(certificates)
+seen=$(checksum)
 nats-server "$@" &
 server=$!
 
 while sleep 2; do
-  now=$(certificates)
+  now=$(checksum)
   [ "$now" = "$seen" ] || kill -HUP $server
   seen=$now
 done &

@@ -1,12 +1,13 @@
 /** The certificates in a deployment's folder. `certificates.json` lists them, so that they can be renewed, also with further names. */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 import * as z from 'zod';
 import { load } from '../../src/config/parse.ts';
 import { BatonError } from '../../src/lib/errors.ts';
 import { filesIn } from '../../src/tls/files.ts';
 import { authorityIn, issueInto, readAuthority } from '../tls/directories.ts';
-import { secretManifest } from './files.ts';
+import { secretManifest } from './kubernetes/secrets.ts';
 import type { Certificate } from './site.ts';
 
 const LIST = 'certificates.json';
@@ -50,8 +51,9 @@ export async function makeCertificates(
 }
 
 /** New keys too; the authority stays. @returns what was written */
-export async function renewCertificates(folder: string): Promise<string[]> {
-  const { layout, certificates } = readList(folder);
+export const renewCertificates = (folder: string): Promise<string[]> => issueAll(folder, readList(folder));
+
+async function issueAll(folder: string, { layout, certificates }: List): Promise<string[]> {
   const authority = readAuthority(join(folder, 'authority'));
   for (const one of certificates) {
     // Containers read their keys as a user of their own: the folder keeps others out.
@@ -63,6 +65,18 @@ export async function renewCertificates(folder: string): Promise<string[]> {
   const secrets = certificates.filter(({ role }) => role !== 'client').map((one) => secretOf(folder, one));
   writeFileSync(join(folder, MANIFEST), secrets.join('---\n'), { mode: 0o600 });
   return [...written, MANIFEST];
+}
+
+/** Renews the certificates if one of them lacks a name. Names that the operator has added stay. */
+export async function addHostNames(folder: string, wanted: readonly Certificate[]): Promise<void> {
+  const { layout, certificates: before } = readList(folder);
+  const certificates = before.map((one) => {
+    const more = wanted.find(({ directory }) => directory === one.directory)?.hosts ?? [];
+    return { ...one, hosts: [...new Set([...one.hosts, ...more])] };
+  });
+  if (isDeepStrictEqual(certificates, before)) return;
+  await issueAll(folder, { layout, certificates });
+  writeList(folder, { layout, certificates });
 }
 
 /** @returns what was written */

@@ -5,7 +5,6 @@
  *   DF2  every server, member or host that a file names belongs to the same site.
  */
 import { randomBytes } from 'node:crypto';
-import { stringify } from 'yaml';
 import { filesIn } from '../../src/tls/files.ts';
 import { TLS_DIR, type Place, type Site, type Unit } from './site.ts';
 import { configIn, natsConfIn, type WholeSite } from './whole-site.ts';
@@ -23,9 +22,14 @@ export interface SiteFiles {
 
 export const randomSecret = (): string => randomBytes(24).toString('hex');
 
-export function siteFiles(site: Site, secret: () => string = randomSecret): SiteFiles {
+/** @param known the passwords of NATS users that exist already */
+export function siteFiles(
+  site: Site,
+  secret: () => string = randomSecret,
+  known: Readonly<Record<string, string>> = {},
+): SiteFiles {
   const tokens = { api: secret(), replica: secret(), worker: secret(), dataPlane: secret() };
-  const passwords: Record<string, string> = {};
+  const passwords: Record<string, string> = { ...known };
   const whole: WholeSite = {
     ...site,
     nats: site.replicas.map(({ nats }) => nats),
@@ -59,31 +63,4 @@ export function composeFiles(files: SiteFiles): Record<string, string> {
     ...[files.controlPlane, files.dataPlane, files.worker].flatMap((of) => named(of, 'json')),
     ['api-token', `${files.apiToken}\n`],
   ]);
-}
-
-/** For deploy/kubernetes: one manifest with a Secret per stateful set; pods pick their own file by their name. */
-export function kubernetesFiles(files: SiteFiles): Record<string, string> {
-  const secret = (name: string, of: Readonly<Record<string, string>>, ending: string): string =>
-    secretManifest(
-      name,
-      'Opaque',
-      Object.fromEntries(Object.entries(of).map(([id, text]) => [`${id}${ending}`, text])),
-    );
-  const secrets = [
-    secret('nats', files.nats, '.conf'),
-    secret('control-plane', files.controlPlane, '.json'),
-    secret('data-plane', files.dataPlane, '.json'),
-    secret('worker', files.worker, '.json'),
-    secret('api-token', { token: files.apiToken }, ''),
-  ];
-  return { 'secrets.yaml': secrets.join('---\n'), 'api-token': `${files.apiToken}\n` };
-}
-
-export function secretManifest(
-  name: string,
-  type: string,
-  stringData: Readonly<Record<string, string>>,
-): string {
-  const metadata = { name, namespace: 'baton', labels: { 'app.kubernetes.io/name': 'baton' } };
-  return stringify({ apiVersion: 'v1', kind: 'Secret', metadata, type, stringData }, { lineWidth: 0 });
 }

@@ -4,16 +4,25 @@ import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:
 import { dirname, join, resolve } from 'node:path';
 import { isMainThread } from 'node:worker_threads';
 import { isHost } from '../../src/config/common.ts';
-import { ISOLATIONS } from '../../src/config/worker.ts';
+import { ORIGIN_HINT, originOf } from '../../src/config/origin.ts';
+import { ISOLATIONS, type Isolation } from '../../src/config/worker.ts';
 import { BatonError } from '../../src/lib/errors.ts';
 import { isLabel } from '../../src/lib/ids.ts';
 import { addClient, makeCertificates, renewCertificates, type Layout } from './certificates.ts';
-import { composeFiles, kubernetesFiles, siteFiles } from './files.ts';
+import { composeFiles, siteFiles } from './files.ts';
 import { hostsFiles, hostsSite } from './hosts.ts';
 import { writeKeys } from './keys.ts';
-import { composeSite, kubernetesSite, type Site } from './site.ts';
+import {
+  createDirectory,
+  isGenerated,
+  updateDirectory,
+  type KubernetesOptions,
+} from './kubernetes/directory.ts';
+import { parseImage } from './kubernetes/kustomization.ts';
+import { parseSetting } from './kubernetes/settings.ts';
+import { composeSite, type Site } from './site.ts';
 
-const FILES = { hosts: hostsFiles, compose: composeFiles, kubernetes: kubernetesFiles } as const;
+const FILES = { hosts: hostsFiles, compose: composeFiles } as const;
 const MAX_OF_A_KIND = 256;
 const LABEL_HINT = 'use 1 to 63 characters from a-z, 0-9 and "-"';
 /** They stand beside the hosts' folders. */
@@ -28,6 +37,11 @@ export interface SiteFlags {
   readonly workers?: string | undefined;
   readonly isolation?: string | undefined;
   readonly tls: boolean;
+  // Only for Kubernetes.
+  readonly image?: string | undefined;
+  readonly url?: string | undefined;
+  readonly oneNode?: boolean | undefined;
+  readonly set?: readonly string[] | undefined;
 }
 
 export interface Generated {
@@ -47,17 +61,40 @@ function count(flag: string, text = '2'): number {
   return value;
 }
 
-function siteOf(layout: Layout, hosts: readonly string[], flags: SiteFlags): Site {
-  const { cluster = `baton-${randomInt(36 ** 5, 36 ** 6).toString(36)}`, replicas = '3', tls } = flags;
-  if (!isLabel(cluster)) throw wrong('--cluster', LABEL_HINT);
-  if (layout !== 'hosts') {
-    if (hosts.length > 0) throw wrong('LAYOUT', 'give only one layout');
-    if (replicas !== '3') throw wrong('--replicas', `the ${layout} layout always has three replicas`);
+const randomName = (): string => `baton-${randomInt(36 ** 5, 36 ** 6).toString(36)}`;
+
+function isolationOf({ isolation: text }: SiteFlags): Isolation | undefined {
+  const isolation = ISOLATIONS.find((known) => known === text);
+  if (text !== undefined && isolation === undefined) throw wrong('--isolation', 'use jail, auto or none');
+  return isolation;
+}
+
+function kubernetesOptionsOf(flags: SiteFlags): KubernetesOptions {
+  const url = flags.url === undefined ? undefined : originOf(flags.url);
+  if (flags.url !== undefined && url === undefined) throw wrong('--url', ORIGIN_HINT);
+  const bound = (flag: string, text: string | undefined): number | undefined =>
+    text === undefined ? undefined : count(flag, text);
+  return {
+    cluster: flags.cluster,
+    tls: flags.tls ? undefined : false,
+    dataPlanes: bound('--data-planes', flags.dataPlanes),
+    workers: bound('--workers', flags.workers),
+    isolation: isolationOf(flags),
+    url,
+    image: flags.image === undefined ? undefined : parseImage(flags.image),
+    oneNode: flags.oneNode === true || undefined,
+    settings: (flags.set ?? []).map(parseSetting),
+  };
+}
+
+function siteOf(layout: keyof typeof FILES, hosts: readonly string[], flags: SiteFlags): Site {
+  const { cluster = randomName(), replicas = '3', tls } = flags;
+  if (layout === 'compose') {
     const size = {
       dataPlanes: count('--data-planes', flags.dataPlanes),
       workers: count('--workers', flags.workers),
     };
-    return (layout === 'compose' ? composeSite : kubernetesSite)(cluster, size, tls);
+    return composeSite(cluster, size, tls);
   }
   for (const [flag, value] of Object.entries({
     '--data-planes': flags.dataPlanes,
@@ -74,29 +111,33 @@ function siteOf(layout: Layout, hosts: readonly string[], flags: SiteFlags): Sit
 }
 
 /** @throws BatonError `already-exists`: fresh secrets would lock a running cluster out of its own bus */
-async function writeSite(directory: string, layout: Layout, site: Site): Promise<string[]> {
+async function create(directory: string, fill: () => Promise<void>): Promise<string[]> {
   if (existsSync(directory)) {
     throw new BatonError('already-exists', `${directory} already exists`, {
       fields: { path: '--out' },
       hint: 'it holds a cluster’s secrets; remove it only when you remove that cluster',
     });
   }
-  const texts = { '.gitignore': '*\n', ...FILES[layout](siteFiles(site), site) };
   mkdirSync(directory, { recursive: true, mode: 0o700 });
   try {
-    for (const [name, text] of Object.entries(texts)) {
-      mkdirSync(dirname(join(directory, name)), { recursive: true });
-      // Containers read the files as a user of their own: access is restricted by the folder, not by the files.
-      writeFileSync(join(directory, name), text, { mode: layout === 'hosts' ? 0o600 : 0o444 });
-    }
-    writeKeys(directory, false);
-    const { cluster, certificates } = site;
-    if (certificates.length > 0) await makeCertificates(directory, cluster, { layout, certificates });
+    writeFileSync(join(directory, '.gitignore'), '*\n');
+    await fill();
   } catch (error) {
     rmSync(directory, { recursive: true, force: true });
     throw error;
   }
   return readdirSync(directory);
+}
+
+async function writeSite(directory: string, layout: keyof typeof FILES, site: Site): Promise<void> {
+  for (const [name, text] of Object.entries(FILES[layout](siteFiles(site), site))) {
+    mkdirSync(dirname(join(directory, name)), { recursive: true });
+    // Containers read the files as a user of their own: access is restricted by the folder, not by the files.
+    writeFileSync(join(directory, name), text, { mode: layout === 'hosts' ? 0o600 : 0o444 });
+  }
+  writeKeys(directory, false);
+  const { cluster, certificates } = site;
+  if (certificates.length > 0) await makeCertificates(directory, cluster, { layout, certificates });
 }
 
 /** Sets the umask meanwhile: a stricter one would keep containers from their files. Only the main thread can set it. */
@@ -114,11 +155,23 @@ async function writeInto(
 }
 
 export function generateSite(layout: Layout, hosts: readonly string[], flags: SiteFlags): Promise<Generated> {
+  const { cluster, replicas = '3', out = join('.baton', layout) } = flags;
+  if (cluster !== undefined && !isLabel(cluster)) throw wrong('--cluster', LABEL_HINT);
+  if (layout !== 'hosts' && hosts.length > 0) throw wrong('LAYOUT', 'give only one layout');
+  if (layout !== 'hosts' && replicas !== '3')
+    throw wrong('--replicas', `the ${layout} layout always has three replicas`);
+  if (layout === 'kubernetes') {
+    const options = kubernetesOptionsOf(flags);
+    return writeInto(out, (directory) =>
+      isGenerated(directory)
+        ? updateDirectory(directory, options)
+        : create(directory, () => createDirectory(directory, cluster ?? randomName(), options)),
+    );
+  }
   const site = siteOf(layout, hosts, flags);
-  const isolation = ISOLATIONS.find((known) => known === (flags.isolation ?? site.isolation));
-  if (isolation === undefined) throw wrong('--isolation', 'use jail, auto or none');
-  return writeInto(flags.out ?? join('.baton', layout), (directory) =>
-    writeSite(directory, layout, { ...site, isolation }),
+  const isolation = isolationOf(flags) ?? site.isolation;
+  return writeInto(out, (directory) =>
+    create(directory, () => writeSite(directory, layout, { ...site, isolation })),
   );
 }
 

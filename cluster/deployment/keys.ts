@@ -9,7 +9,7 @@ import {
   writeKeyFile,
 } from '../../src/config/key-file.ts';
 import { BatonError } from '../../src/lib/errors.ts';
-import { secretManifest } from './files.ts';
+import { secretManifest } from './kubernetes/secrets.ts';
 
 /** For Kubernetes, beside `secrets.yaml`. */
 const MANIFEST = 'secrets-key.yaml';

@@ -43,7 +43,7 @@ export interface Site {
   readonly caller: (worker: Place) => string;
   readonly stateDir: (unit: Unit) => string;
   /** Of each worker; undefined: its machine's. */
-  readonly capacity: WorkerFile['capacity'] | undefined;
+  readonly capacity: Partial<WorkerFile['capacity']> | undefined;
   readonly isolation: Isolation;
   /** The data planes' key `public`. Undefined: they have no such listeners. */
   readonly public?: PublicKey | true | undefined;
@@ -75,7 +75,12 @@ export function certificateFor(
   role: Holder['role'],
   hosts: readonly string[],
 ): Certificate {
-  return { directory, id, role, hosts: role === 'worker' ? hosts : [...hosts, '127.0.0.1', 'localhost'] };
+  return {
+    directory,
+    id,
+    role,
+    hosts: role === 'worker' ? hosts : [...new Set([...hosts, '127.0.0.1', 'localhost'])],
+  };
 }
 
 export const callerNames = (...hosts: readonly string[]): string[] => [...hosts, `*.${DEFAULT_DOMAIN}`];
@@ -122,15 +127,26 @@ export function composeSite(cluster: string, size: SiteSize, tls = true): Site {
   };
 }
 
+/** The local port of the manual's `kubectl port-forward service/functions`. */
+const FORWARDED_PORT = 8_080;
+
 /**
  * Pods of the stateful sets in deploy/kubernetes: ids are the pods' names, hosts their names in the headless services. The pods of a set
  * mount one Secret, so they share a certificate.
+ * @param url for callers
  */
-export function kubernetesSite(cluster: string, size: SiteSize, tls = true): Site {
+export function kubernetesSite(
+  cluster: string,
+  size: SiteSize,
+  tls = true,
+  url: string = `${tls ? 'https' : 'http'}://127.0.0.1:${FORWARDED_PORT}`,
+): Site {
   const pods = (set: string, count: number): Place[] =>
     range(count).map((i) => ({ id: `${set}-${i}`, host: `${set}-${i}.${set}` }));
   const replicas = pods('control-plane', REPLICAS);
-  const [dataPlanes, workers] = [pods('data-plane', size.dataPlanes), pods('worker', size.workers)];
+  const dataPlanes = pods('data-plane', size.dataPlanes).map((place) => ({ ...place, url }));
+  const workers = pods('worker', size.workers);
+  const urlHost = new URL(url).hostname.replaceAll(/[[\]]/g, '');
   const service = (name: string): string[] =>
     ['', '.baton', '.baton.svc', '.baton.svc.cluster.local'].map((domain) => name + domain);
   const shared = (
@@ -142,7 +158,7 @@ export function kubernetesSite(cluster: string, size: SiteSize, tls = true): Sit
   const certificates = [
     shared('nats', 'nats', replicas),
     shared('control-plane', 'replica', replicas, service('api')),
-    shared('data-plane', 'data-plane', dataPlanes, callerNames(...service('functions'))),
+    shared('data-plane', 'data-plane', dataPlanes, callerNames(...service('functions'), urlHost)),
     shared('worker', 'worker', workers),
   ];
   return {
@@ -152,6 +168,8 @@ export function kubernetesSite(cluster: string, size: SiteSize, tls = true): Sit
     dataPlanes,
     workers,
     certificates: tls ? certificates : [],
+    // The memory follows the pod's request (deploy/kubernetes/worker.yaml).
+    capacity: { cpuMillis: IN_CONTAINERS.capacity.cpuMillis, sandboxes: IN_CONTAINERS.capacity.sandboxes },
     // The service for callers in deploy/kubernetes/data-plane.yaml.
     caller: () => `functions:${tls ? 443 : 80}`,
   };

@@ -76,9 +76,15 @@ spec:
       initContainers:
         # A sidecar: it starts before the replica, and keeps running while the replica transfers leadership at shutdown.
         - name: nats
-          image: nats:2.15.0-alpine3.22
+          image: baton:0.5.0
           restartPolicy: Always
-          command: [sh, /opt/baton/run-nats.sh, --config, /etc/nats/nats-server.conf]
+          # The monitoring port has no authentication, so it is open only on loopback, for the probe.
+          command:
+            - sh
+            - -c
+            - |
+              printf 'include ../etc/nats/%s.conf\nhttp: "127.0.0.1:8222"\n' "$POD_NAME" >/tmp/nats.conf
+              exec sh /opt/baton/deploy/run-nats.sh --config /tmp/nats.conf
           env:
             # Go does not read the container's memory limit, and lets its heap grow to twice the live data.
             - { name: GOMEMLIMIT, value: 768MiB }
@@ -87,37 +93,35 @@ spec:
           ports:
             - { name: nats, containerPort: 4222 }
             - { name: route, containerPort: 6222 }
-          startupProbe:
-            tcpSocket: { port: nats }
-            periodSeconds: 1
-            failureThreshold: 60
-          livenessProbe:
-            tcpSocket: { port: nats }
-            periodSeconds: 10
+          # Ready once its copy of the queue is current, so that a rollout never leaves the queue without a majority.
+          readinessProbe:
+            exec:
+              command:
+                - bash
+                - -c
+                - |
+                  exec 3<>/dev/tcp/127.0.0.1/8222 && printf 'GET /healthz HTTP/1.0\r\n\r\n' >&3
+                  reply=$(cat <&3); echo "${reply##*$'\n'}"; [[ $reply == 'HTTP/1.0 200 '* ]]
+            periodSeconds: 5
             timeoutSeconds: 5
-            failureThreshold: 6
           resources:
-            requests: { cpu: 250m, memory: 128Mi }
+            requests: { cpu: 100m, memory: 128Mi }
             limits: { memory: 1Gi }
           securityContext: &restricted
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
             capabilities: { drop: [ALL] }
           volumeMounts:
-            - {
-                name: nats,
-                mountPath: /etc/nats/nats-server.conf,
-                subPathExpr: $(POD_NAME).conf,
-                readOnly: true,
-              }
+            - { name: nats, mountPath: /etc/nats, readOnly: true }
             - { name: nats-tls, mountPath: /etc/baton/tls/nats, readOnly: true }
-            - { name: run-nats, mountPath: /opt/baton, readOnly: true }
+            - { name: tmp, mountPath: /tmp, subPath: nats }
             # Queued calls. They share the replica's claim, because an existing StatefulSet cannot gain another.
             - { name: data, mountPath: /var/lib/baton, subPath: nats }
       containers:
         - name: control-plane
           image: baton:0.5.0
-          args: [control-plane, --config, /etc/baton/control-plane.json]
+          # An empty replica rejoins the others. Only if all three are empty do they start a new cluster.
+          args: [control-plane, --config, /etc/baton/control-plane.json, --bootstrap-if-new]
           env:
             - { name: NODE_OPTIONS, value: --max-semi-space-size=32 }
             - name: POD_NAME
@@ -126,7 +130,7 @@ spec:
             - { name: grpc, containerPort: 7100 }
             - { name: http, containerPort: 7200 }
           readinessProbe:
-            httpGet: { path: /readyz, port: http, scheme: HTTPS }
+            httpGet: { path: '/readyz?joined', port: http, scheme: HTTPS }
             periodSeconds: 2
             timeoutSeconds: 2
           # Lenient on purpose: a stalled leader steps down by itself, and a restart would only discard its in-memory state.
@@ -137,7 +141,7 @@ spec:
             timeoutSeconds: 5
             failureThreshold: 6
           resources:
-            requests: { cpu: 500m, memory: 512Mi }
+            requests: { cpu: 250m, memory: 384Mi }
             limits: { memory: 2Gi }
           securityContext: *restricted
           volumeMounts:
@@ -156,9 +160,7 @@ spec:
           secret: { secretName: control-plane, defaultMode: 288 } # 0440
         - name: nats
           secret: { secretName: nats, defaultMode: 288 } # 0440
-        - name: run-nats
-          configMap: { name: run-nats }
-        # Certificates are mounted as directories: a subPath would never get renewed files.
+        # Certificates and the users of NATS are mounted as directories: a subPath would never get changed files.
         - name: nats-tls
           secret: { secretName: nats-tls, defaultMode: 288, optional: true }
         - name: tls
@@ -168,7 +170,6 @@ spec:
         - name: tmp
           emptyDir: { sizeLimit: 256Mi }
   volumeClaimTemplates:
-    # The same as the claims in bootstrap/: the directory is created there, never here.
     - metadata:
         name: data
         labels: { app.kubernetes.io/name: baton, app.kubernetes.io/component: control-plane }

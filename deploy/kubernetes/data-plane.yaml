@@ -1,4 +1,4 @@
-# Two data planes. Each saves its routing tables to a file, so it can serve after a restart even if the control plane is down.
+# Data planes. Each saves its routing tables to a file, so it can serve after a restart even if the control plane is down.
 apiVersion: v1
 kind: Service
 metadata:
@@ -46,6 +46,7 @@ metadata:
   namespace: baton
 spec:
   maxUnavailable: 1
+  unhealthyPodEvictionPolicy: AlwaysAllow
   selector:
     matchLabels: { app.kubernetes.io/name: baton, app.kubernetes.io/component: data-plane }
 ---
@@ -60,6 +61,8 @@ spec:
   replicas: 2
   podManagementPolicy: Parallel
   minReadySeconds: 5
+  # A pod that is scaled away leaves no volume behind, which would bind a later pod to a node that may be gone.
+  persistentVolumeClaimRetentionPolicy: { whenScaled: Delete, whenDeleted: Retain }
   selector:
     matchLabels: { app.kubernetes.io/name: baton, app.kubernetes.io/component: data-plane }
   template:
@@ -72,10 +75,12 @@ spec:
       terminationGracePeriodSeconds: 3660
       affinity:
         podAntiAffinity:
-          requiredDuringSchedulingIgnoredDuringExecution:
-            - topologyKey: kubernetes.io/hostname
-              labelSelector:
-                matchLabels: { app.kubernetes.io/name: baton, app.kubernetes.io/component: data-plane }
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector:
+                  matchLabels: { app.kubernetes.io/name: baton, app.kubernetes.io/component: data-plane }
       securityContext:
         runAsNonRoot: true
         runAsUser: 1000
@@ -86,7 +91,7 @@ spec:
       containers:
         - name: data-plane
           image: baton:0.5.0
-          args: [data-plane, --config, /etc/baton/data-plane.json]
+          args: [data-plane, --config, /etc/baton/data-plane.json, --ephemeral]
           env:
             - { name: NODE_OPTIONS, value: --max-semi-space-size=32 }
             - name: POD_NAME
@@ -98,7 +103,7 @@ spec:
             - { name: peer, containerPort: 8081 }
             - { name: admin, containerPort: 7400 }
           readinessProbe:
-            httpGet: { path: /readyz, port: caller, scheme: HTTPS }
+            httpGet: { path: '/readyz?joined', port: caller, scheme: HTTPS }
             periodSeconds: 2
             timeoutSeconds: 2
           livenessProbe:
@@ -111,7 +116,7 @@ spec:
             # Callers may still be routed to a pod for a moment after it starts terminating.
             preStop: { exec: { command: [sleep, '5'] } }
           resources:
-            requests: { cpu: 500m, memory: 256Mi }
+            requests: { cpu: 250m, memory: 192Mi }
             limits: { memory: 1Gi }
           securityContext:
             allowPrivilegeEscalation: false

@@ -32,6 +32,11 @@ spec:
         - podSelector:
             matchLabels: { app.kubernetes.io/name: baton, app.kubernetes.io/component: worker }
       ports: [{ port: 4222 }, { port: 7200 }]
+    # Metrics, for Prometheus in the namespace `monitoring`. It needs a token and a client certificate.
+    - from:
+        - namespaceSelector:
+            matchLabels: { kubernetes.io/metadata.name: monitoring }
+      ports: [{ port: 7200 }]
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy

@@ -1,4 +1,4 @@
-# Two workers. Sandboxes are processes inside the worker's container: they share its limits, and stop with it. The volume holds
+# Workers. Sandboxes are processes inside the worker's container: they share its limits, and stop with it. The volume holds
 # the highest fence that the worker has seen, and artifacts. ../kustomize/jails isolates functions from the worker and each other.
 apiVersion: v1
 kind: Service
@@ -19,6 +19,7 @@ metadata:
   namespace: baton
 spec:
   maxUnavailable: 1
+  unhealthyPodEvictionPolicy: AlwaysAllow
   selector:
     matchLabels: { app.kubernetes.io/name: baton, app.kubernetes.io/component: worker }
 ---
@@ -33,6 +34,8 @@ spec:
   replicas: 2
   podManagementPolicy: Parallel
   minReadySeconds: 10
+  # A pod that is scaled away leaves no volume behind, which would bind a later pod to a node that may be gone.
+  persistentVolumeClaimRetentionPolicy: { whenScaled: Delete, whenDeleted: Retain }
   selector:
     matchLabels: { app.kubernetes.io/name: baton, app.kubernetes.io/component: worker }
   template:
@@ -42,7 +45,7 @@ spec:
       # Functions run in this pod: they get neither a token nor the addresses of other services.
       automountServiceAccountToken: false
       enableServiceLinks: false
-      # A stop waits for running asynchronous calls, for up to an hour.
+      # A stop moves the sandboxes, and waits for running asynchronous calls, for up to an hour.
       terminationGracePeriodSeconds: 3660
       affinity:
         podAntiAffinity:
@@ -62,16 +65,29 @@ spec:
       containers:
         - name: worker
           image: baton:0.5.0
-          args: [worker, --config, /etc/baton/worker.json]
+          args: [worker, --config, /etc/baton/worker.json, --ephemeral]
           env:
             - name: POD_NAME
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
+            - name: BATON_WORKER_MEMORY_MIB
+              valueFrom: { resourceFieldRef: { resource: requests.memory, divisor: 1Mi } }
           ports:
             - { name: entry, containerPort: 7300 }
             - { name: admin, containerPort: 7401 }
-          # The capacity in the worker's configuration, plus headroom for the worker itself.
+          readinessProbe:
+            httpGet: { path: /readyz, port: admin }
+            periodSeconds: 2
+            timeoutSeconds: 2
+          # Lenient, because a restart ends all sandboxes.
+          livenessProbe:
+            httpGet: { path: /healthz, port: admin }
+            initialDelaySeconds: 30
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 12
+          # The worker offers its functions the requested memory, less its own need.
           resources:
-            requests: { cpu: '1', memory: 4Gi }
+            requests: { cpu: 500m, memory: 1280Mi }
             limits: { cpu: '2', memory: 4Gi }
           securityContext:
             allowPrivilegeEscalation: false

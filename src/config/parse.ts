@@ -2,6 +2,7 @@
  * Configuration files, JSON or YAML, parsed once at the edge. The result is read-only and fully populated. An error names the path of the
  * key, the file and a hint, with all problems in one line.
  */
+import { existsSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { parse as parseYaml, YAMLParseError } from 'yaml';
 import * as z from 'zod';
@@ -119,6 +120,12 @@ export function check<T>(schema: z.ZodType<T>, document: unknown, source: string
 /** Reads and checks a file whose relative paths are relative to itself. */
 export function load<T>(schema: (context: ParseContext) => z.ZodType<T>, file: string): T {
   const absolute = resolve(file);
+  // Kubernetes and Docker mount an empty directory in place of a file that does not exist.
+  if (existsSync(absolute) && statSync(absolute).isDirectory())
+    throw new BatonError('invalid-argument', `${file} is a directory: this process has no configuration`, {
+      fields: { path: file },
+      hint: 'name a file; for a pod above the generated number, raise --workers or --data-planes of baton generate kubernetes, apply, and delete the pod',
+    });
   return check(schema({ baseDir: dirname(absolute) }), readDocument(absolute), file);
 }
 

@@ -1,20 +1,7 @@
-# Workers that start each sandbox in a jail (docs/operate/isolation.md). They have root privileges on their nodes.
+# The manifests with jails.
 #
-#   npx baton generate kubernetes --isolation jail
-#   kubectl apply -k deploy/kustomize/jails          instead of: kubectl apply -f deploy/kubernetes/
-#
-# In older secrets, add "isolation": "jail". Without it, a worker whose jails do not work runs functions with the worker's own privileges.
+#   kubectl apply -k deploy/kustomize/jails    instead of: kubectl apply -f deploy/kubernetes/
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources: [../../kubernetes]
-patches:
-  - target: { kind: Namespace }
-    patch: |
-      - { op: replace, path: /metadata/labels/pod-security.kubernetes.io~1enforce, value: privileged }
-  # This also removes fsGroup, which would change file owners and modes in unpacked images.
-  - target: { kind: StatefulSet, name: worker }
-    patch: |
-      - { op: replace, path: /spec/template/spec/securityContext, value: { runAsUser: 0, runAsGroup: 0 } }
-      - op: replace
-        path: /spec/template/spec/containers/0/securityContext
-        value: { privileged: true, readOnlyRootFilesystem: true }
+components: [../components/jails]

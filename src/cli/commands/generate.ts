@@ -1,13 +1,16 @@
 /** `baton generate`: static configuration files for containers and hosts (docs/operate/containers.md). */
 import type * as Generator from '../../../cluster/deployment/generate.ts';
+import { collect } from '../flags.ts';
 import type { UserCommand } from '../user-command.ts';
 
 const HELP = `
-The files hold the secrets of a new cluster, so an existing directory is never overwritten.
+The files hold the secrets of a cluster, so they are never replaced by new ones.
+Only baton generate kubernetes can be repeated: it changes what its flags name.
 
 Examples:
   baton generate compose --workers 4
-  baton generate kubernetes --isolation jail
+  baton generate kubernetes --image registry.example.com/baton:0.5.0 --isolation jail
+  baton generate kubernetes --workers 128 --set worker.labels.disk=ssd
   baton generate hosts a.example b.example c.example
   baton generate renew --out .baton/compose
 `;
@@ -34,16 +37,26 @@ export function addGenerateCommands(program: UserCommand): void {
       context.value(generated, () => generator.generatedText(generated));
     });
   };
-  for (const [layout, manifests] of [
-    ['compose', 'deploy/compose.yaml'],
-    ['kubernetes', 'deploy/kubernetes'],
-  ] as const)
-    withSiteOptions(
-      add(layout, `generate the files for ${manifests}`, (it, flags) => it.generateSite(layout, [], flags)),
-      'auto',
-    )
-      .option('--data-planes <n>', 'number of data planes (default: 2)')
-      .option('--workers <n>', 'number of workers (default: 2)');
+  withSiteOptions(
+    add('compose', 'generate the files for deploy/compose.yaml', (it, flags) =>
+      it.generateSite('compose', [], flags),
+    ),
+    'auto',
+  )
+    .option('--data-planes <n>', 'number of data planes (default: 2)')
+    .option('--workers <n>', 'number of workers (default: 2)');
+  withSiteOptions(
+    add('kubernetes', 'generate or update a directory for kubectl apply -k', (it, flags) =>
+      it.generateSite('kubernetes', [], flags),
+    ),
+    'auto',
+  )
+    .option('--image <name>', 'the image of all containers, built from deploy/Containerfile')
+    .option('--url <url>', 'base URL for callers (default: https://127.0.0.1:8080, a forwarded port)')
+    .option('--one-node', 'let the replicas share a node, as with kind or minikube')
+    .option('--data-planes <n>', 'most data planes that kubectl scale can start (default: 16)')
+    .option('--workers <n>', 'most workers that kubectl scale can start (default: 64)')
+    .option('--set <set.key=value>', 'change a configuration key of all pods of a set; repeatable', collect);
   withSiteOptions(
     add('hosts', 'generate a directory for each host, for the units in deploy/systemd', (it, flags, hosts) =>
       it.generateSite('hosts', hosts, flags),

@@ -1,6 +1,7 @@
 /** deploy/kubernetes: the manifests fit each other, the generated secrets and the program. */
 import { describe, expect, it } from 'vitest';
-import { kubernetesFiles, siteFiles } from '../../../cluster/deployment/files.ts';
+import { siteFiles } from '../../../cluster/deployment/files.ts';
+import { secretsText } from '../../../cluster/deployment/kubernetes/secrets.ts';
 import { kubernetesSite, PORTS, TLS_DIR } from '../../../cluster/deployment/site.ts';
 import { commands, controlPlaneOf, dataPlaneOf, deployed, documents, filesIn, workerOf } from './fixtures.ts';
 
@@ -11,7 +12,8 @@ interface Container {
   readonly args?: readonly string[];
   readonly restartPolicy?: string;
   readonly ports?: readonly { readonly name: string; readonly containerPort: number }[];
-  readonly readinessProbe?: { readonly httpGet: { readonly path: string; readonly port: string } };
+  readonly resources: { readonly requests: { readonly cpu: string; readonly memory: string } };
+  readonly readinessProbe?: { readonly httpGet?: { readonly path: string; readonly port: string } };
   readonly livenessProbe?: object;
   readonly securityContext: object;
   readonly volumeMounts: readonly {
@@ -38,7 +40,6 @@ interface PodSpec {
   readonly volumes: readonly {
     readonly name: string;
     readonly secret?: { readonly secretName: string };
-    readonly persistentVolumeClaim?: { readonly claimName: string };
   }[];
 }
 
@@ -48,14 +49,12 @@ interface Manifest {
   readonly kind: string;
   readonly metadata: { readonly name: string; readonly namespace?: string; readonly labels?: Labels };
   readonly stringData: Labels;
-  readonly data: Labels;
   readonly spec: {
     readonly clusterIP?: string;
     readonly publishNotReadyAddresses?: boolean;
     readonly serviceName: string;
     readonly replicas: number;
     readonly podManagementPolicy: string;
-    readonly backoffLimit: number;
     readonly maxUnavailable: number;
     readonly selector: Labels & { readonly matchLabels: Labels };
     readonly ports?: readonly {
@@ -70,7 +69,7 @@ interface Manifest {
     }[];
     readonly podSelector: { readonly matchLabels?: Labels };
     readonly ingress?: readonly {
-      readonly from?: readonly { readonly podSelector: { readonly matchLabels: Labels } }[];
+      readonly from?: readonly { readonly podSelector?: { readonly matchLabels: Labels } }[];
       readonly ports: readonly { readonly port: number; readonly endPort?: number }[];
     }[];
   };
@@ -80,9 +79,8 @@ const read = (folder: string): Manifest[] =>
   filesIn(folder, '.yaml').flatMap((name) => documents(deployed(`${folder}/${name}`))) as Manifest[];
 
 const cluster = read('kubernetes');
-const bootstrap = read('kubernetes/bootstrap');
 const site = kubernetesSite('c1', { dataPlanes: 2, workers: 2 });
-const secrets = documents(kubernetesFiles(siteFiles(site))['secrets.yaml'] ?? '') as Manifest[];
+const secrets = documents(secretsText(siteFiles(site))) as Manifest[];
 const secretData = new Map(secrets.map(({ metadata, stringData }) => [metadata.name, stringData]));
 
 const ofKind = (kind: string, list: readonly Manifest[] = cluster): Manifest[] =>
@@ -117,7 +115,7 @@ const argument = (container: Container, flag: string): string => {
 
 describe('Kubernetes', () => {
   it('everything is in one namespace, and nothing is there twice', () => {
-    const all = [...cluster, ...bootstrap, ...secrets].filter(({ kind }) => kind !== 'Namespace');
+    const all = [...cluster, ...secrets].filter(({ kind }) => kind !== 'Namespace');
     expect(new Set(all.map(({ metadata }) => metadata.namespace))).toEqual(new Set(['baton']));
     const keys = all.map(({ kind, metadata }) => `${kind} ${metadata.name}`);
     expect(new Set(keys).size).toBe(keys.length);
@@ -133,14 +131,12 @@ describe('Kubernetes', () => {
     expect(named('StatefulSet', 'control-plane').spec.replicas).toBe(3);
   });
 
-  it('no two replicas, and no two data planes, share a node', () => {
-    for (const name of ['control-plane', 'data-plane']) {
-      const { template } = named('StatefulSet', name).spec;
-      const [rule] =
-        template.spec.affinity.podAntiAffinity.requiredDuringSchedulingIgnoredDuringExecution ?? [];
-      expect(rule?.topologyKey).toBe('kubernetes.io/hostname');
-      expect(rule?.labelSelector.matchLabels).toEqual(template.metadata.labels);
-    }
+  it('no two replicas share a node', () => {
+    const { template } = named('StatefulSet', 'control-plane').spec;
+    const [rule] =
+      template.spec.affinity.podAntiAffinity.requiredDuringSchedulingIgnoredDuringExecution ?? [];
+    expect(rule?.topologyKey).toBe('kubernetes.io/hostname');
+    expect(rule?.labelSelector.matchLabels).toEqual(template.metadata.labels);
   });
 
   it('replicas start together, and find each other before they are ready: one alone is no quorum', () => {
@@ -193,10 +189,11 @@ describe('Kubernetes', () => {
     const [nats] = set.spec.template.spec.initContainers ?? [];
     if (nats === undefined) throw new Error('no NATS server');
     expect(nats.restartPolicy).toBe('Always');
-    expect(nats.command?.slice(0, 2)).toEqual(['sh', '/opt/baton/run-nats.sh']);
-    expect(named('ConfigMap', 'run-nats').data).toEqual({ 'run-nats.sh': deployed('run-nats.sh') });
+    expect(nats.command?.at(-1)).toContain('exec sh /opt/baton/deploy/run-nats.sh');
+    // A subPath would never get the users of a raised bound.
+    expect(nats.volumeMounts).toContainEqual({ name: 'nats', mountPath: '/etc/nats', readOnly: true });
     for (const pod of podsOf(set))
-      expect(mounted(set, nats, argument(nats, '--config'), pod)).toContain(`server_name: "${pod}"`);
+      expect(secretData.get('nats')?.[`${pod}.conf`]).toContain(`server_name: "${pod}"`);
   });
 
   it('each container has its certificate as a whole directory, where renewed files arrive', () => {
@@ -252,14 +249,15 @@ describe('Kubernetes', () => {
     expect(toWorkers?.ports).toEqual([{ port: PORTS.entry }]);
     const probes = sets.flatMap((set) =>
       containersOf(set).flatMap(({ readinessProbe }) =>
-        readinessProbe === undefined
+        readinessProbe?.httpGet === undefined
           ? []
           : [[readinessProbe.httpGet.path, port(set.metadata.name, readinessProbe.httpGet.port)]],
       ),
     );
     expect(probes).toEqual([
-      ['/readyz', PORTS.http],
-      ['/readyz', PORTS.caller],
+      ['/readyz?joined', PORTS.http],
+      ['/readyz?joined', PORTS.caller],
+      ['/readyz', PORTS.workerAdmin],
     ]);
   });
 
@@ -275,42 +273,34 @@ describe('Kubernetes', () => {
         .flatMap(({ from }) =>
           from === undefined
             ? ['anyone']
-            : from.map(({ podSelector }) => podSelector.matchLabels['app.kubernetes.io/component'] ?? ''),
+            : from.map(
+                ({ podSelector }) => podSelector?.matchLabels['app.kubernetes.io/component'] ?? 'monitoring',
+              ),
         );
     expect(allowed('control-plane', PORTS.nats)).toEqual(['control-plane', 'data-plane', 'worker']);
     expect(allowed('control-plane', PORTS.route)).toEqual(['control-plane']);
     expect(allowed('control-plane', PORTS.grpc)).toEqual(['control-plane']);
-    expect(allowed('control-plane', PORTS.http)).toEqual(['control-plane', 'worker']);
+    expect(allowed('control-plane', PORTS.http)).toEqual(['control-plane', 'worker', 'monitoring']);
     expect(allowed('data-plane', PORTS.caller)).toEqual(['anyone']);
     expect(allowed('data-plane', PORTS.peer)).toEqual(['data-plane']);
     expect(allowed('worker', PORTS.entry)).toEqual(['data-plane']);
   });
 
-  it('bootstrap: one job per replica, on the claim that the replica will use, at most once', () => {
-    const set = named('StatefulSet', 'control-plane');
-    const [template] = set.spec.volumeClaimTemplates;
-    const jobs = ofKind('Job', bootstrap);
-    expect(jobs).toHaveLength(set.spec.replicas);
-    for (const [i, pod] of podsOf(set).entries()) {
-      const job = jobs[i];
-      const [container] = job?.spec.template.spec.containers ?? [];
-      if (job === undefined || container === undefined) throw new Error(`no job for ${pod}`);
-      expect(container.args?.slice(0, 3)).toEqual(['bootstrap', '--replica', pod]);
-      const config = controlPlaneOf(mounted(job, container, argument(container, '--config'), ''));
-      expect(config.replica).toBe(pod);
-      const claim = `${template?.metadata.name}-${pod}`;
-      expect(
-        job.spec.template.spec.volumes.map((volume) => volume.persistentVolumeClaim?.claimName),
-      ).toContain(claim);
-      expect(ofKind('PersistentVolumeClaim', bootstrap)[i]).toMatchObject({
-        metadata: { name: claim },
-        spec: template?.spec,
-      });
-      expect(job.spec.backoffLimit).toBe(0);
-      expect(container.volumeMounts.map(({ mountPath }) => mountPath)).toContain(config.dataDir);
-    }
-    // Applied with everything else they would run again, and again.
-    expect(ofKind('Job')).toEqual([]);
+  it('all containers have one image and a readiness probe', () => {
+    const containers = sets.flatMap(containersOf);
+    expect(new Set(containers.map(({ image }) => image)).size).toBe(1);
+    expect(containers.filter(({ readinessProbe }) => readinessProbe === undefined)).toEqual([]);
+  });
+
+  it('a node of 2 CPUs and 4 GiB has room for a replica, a data plane, two workers and the system', () => {
+    const containers = [...sets, named('StatefulSet', 'worker')].flatMap(containersOf);
+    const sum = (resource: 'cpu' | 'memory', unit: string): number =>
+      containers.reduce(
+        (all, { resources }) => all + Number(resources.requests[resource].replace(unit, '')),
+        0,
+      );
+    expect(sum('cpu', 'm')).toBeLessThanOrEqual(1_600);
+    expect(sum('memory', 'Mi')).toBeLessThanOrEqual(3_300);
   });
 
   it('state is kept where the configuration says', () => {
@@ -324,7 +314,7 @@ describe('Kubernetes', () => {
   });
 
   it('no container may more than it must', () => {
-    for (const manifest of [...sets, ...ofKind('Job', bootstrap)]) {
+    for (const manifest of sets) {
       const pod = manifest.spec.template.spec;
       expect(pod.automountServiceAccountToken).toBe(false);
       expect(pod.securityContext).toMatchObject({

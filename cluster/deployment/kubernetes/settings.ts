@@ -1,0 +1,84 @@
+/** `--set worker.labels.disk=ssd`: changes a key in the configuration of every pod of a set. */
+import { parse } from 'yaml';
+import type * as z from 'zod';
+import { controlPlaneSchema } from '../../../src/config/control-plane.ts';
+import { dataPlaneSchema } from '../../../src/config/data-plane.ts';
+import { check, type ParseContext } from '../../../src/config/parse.ts';
+import { workerSchema } from '../../../src/config/worker.ts';
+import { BatonError } from '../../../src/lib/errors.ts';
+import { isMap } from '../../../src/lib/objects.ts';
+import type { SiteFiles } from '../files.ts';
+import { IDENTITY_KEYS } from './extend.ts';
+
+const SETS = ['control-plane', 'data-plane', 'worker'] as const;
+type SetName = (typeof SETS)[number];
+
+export interface Setting {
+  readonly set: SetName;
+  readonly path: readonly string[];
+  /** Undefined: the key is removed. */
+  readonly value: unknown;
+}
+
+/** The manifests, the certificates or the other sets depend on them. */
+const RESERVED = [
+  ...IDENTITY_KEYS,
+  ...'cluster replica members tokens tls dataDir stateDir nats.user nats.password nats.system'.split(' '),
+];
+
+const refusal = (message: string, hint: string): BatonError =>
+  new BatonError('invalid-argument', `--set: ${message}`, { fields: { path: '--set' }, hint });
+
+/** @throws BatonError `invalid-argument` */
+export function parseSetting(text: string): Setting {
+  const [, key = '', value] = /^([\w.-]+?)(?:=(.*)|-)$/s.exec(text) ?? [];
+  const [name, ...path] = key.split('.');
+  const set = SETS.find((known) => known === name);
+  if (set === undefined || path.length === 0 || path.includes(''))
+    throw refusal(
+      `${JSON.stringify(text.slice(0, 80))} is not a setting`,
+      `write SET.KEY=VALUE, or SET.KEY- to remove a key; SET is ${SETS.join(', ')}`,
+    );
+  const inner = `${path.join('.')}.`;
+  if (RESERVED.some((one) => inner.startsWith(`${one}.`) || one.startsWith(inner)))
+    throw refusal(`baton generate sets ${key}`, 'remove it');
+  try {
+    return { set, path, value: value === undefined ? undefined : (parse(value) as unknown) };
+  } catch {
+    throw refusal(`the value of ${key} is not YAML`, 'write a list as [a, b], and quote other text');
+  }
+}
+
+function withValue(document: unknown, [key, ...rest]: readonly string[], value: unknown): unknown {
+  if (key === undefined) return value;
+  if (!isMap(document) && value === undefined) return document;
+  const map = isMap(document) ? document : {};
+  return { ...map, [key]: withValue(map[key], rest, value) };
+}
+
+/** @throws BatonError `invalid-argument` if a process would refuse its configuration */
+export function withSettings(files: SiteFiles, settings: readonly Setting[]): SiteFiles {
+  const apply = (
+    name: SetName,
+    texts: SiteFiles['worker'],
+    schemaOf: (context: ParseContext) => z.ZodType,
+  ): SiteFiles['worker'] => {
+    const own = settings.filter(({ set }) => set === name);
+    if (own.length === 0) return texts;
+    const schema = schemaOf({ baseDir: '/etc/baton' });
+    const changed = Object.entries(texts).map(([id, before]) => {
+      let document: unknown = JSON.parse(before);
+      for (const { path, value } of own) document = withValue(document, path, value);
+      const text = `${JSON.stringify(document, null, 2)}\n`;
+      check(schema, JSON.parse(text), `--set ${name}`);
+      return [id, text] as const;
+    });
+    return Object.fromEntries(changed);
+  };
+  return {
+    ...files,
+    controlPlane: apply('control-plane', files.controlPlane, controlPlaneSchema),
+    dataPlane: apply('data-plane', files.dataPlane, dataPlaneSchema),
+    worker: apply('worker', files.worker, workerSchema),
+  };
+}

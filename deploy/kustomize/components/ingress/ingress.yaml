@@ -1,0 +1,16 @@
+# Sends all hosts of the default Ingress controller to baton. The controller ends TLS, with the certificate in the Secret `ingress-tls`.
+# Data planes must trust its addresses, or they redirect each request to HTTPS (docs/operate/kubernetes.md#ingress).
+apiVersion: networking.k8s.io/v1
+kind: Ingress
+metadata:
+  name: functions
+  namespace: baton
+  labels: { app.kubernetes.io/name: baton, app.kubernetes.io/component: data-plane }
+spec:
+  tls: [{ secretName: ingress-tls }]
+  rules:
+    - http:
+        paths:
+          - path: /
+            pathType: Prefix
+            backend: { service: { name: public, port: { name: http } } }

@@ -1,0 +1,134 @@
+/** `baton generate kubernetes`, on a new directory and again on that of a running cluster. */
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, expect, it } from 'vitest';
+import { siteFiles } from '../../../cluster/deployment/files.ts';
+import { generateSite, type SiteFlags } from '../../../cluster/deployment/generate.ts';
+import { secretManifest } from '../../../cluster/deployment/kubernetes/secrets.ts';
+import { kubernetesSite } from '../../../cluster/deployment/site.ts';
+import { loadWorkerFile } from '../../../src/config/worker.ts';
+import { filesIn, readKeyPair } from '../../../src/tls/files.ts';
+import { dataPlaneOf, documents, workerOf } from './fixtures.ts';
+
+type Texts = Record<string, string>;
+
+let out = '';
+beforeEach(() => void (out = join(mkdtempSync(join(tmpdir(), 'baton-kubernetes-')), 'files')));
+afterEach(() => rmSync(join(out, '..'), { recursive: true }));
+
+const generate = async (flags: Partial<SiteFlags> = {}): Promise<unknown> =>
+  generateSite('kubernetes', [], { out, tls: true, ...flags });
+const read = (name: string): string => readFileSync(join(out, name), 'utf8');
+const kustomization = (): Record<string, string[]> =>
+  documents(read('kustomization.yaml'))[0] as Record<string, string[]>;
+
+function secret(name: string): Texts {
+  const all = documents(read('secrets.yaml')) as { metadata: { name: string }; stringData: Texts }[];
+  return all.find(({ metadata }) => metadata.name === name)?.stringData ?? {};
+}
+
+function expectNatsToKnowEveryPod(): void {
+  const configs = ['control-plane', 'data-plane', 'worker'].flatMap((set) => Object.values(secret(set)));
+  const logins = configs.map((text) => (JSON.parse(text) as { nats: Texts }).nats);
+  const accounts = secret('nats')['accounts.conf'];
+  for (const { user, password } of logins)
+    expect(accounts).toContain(`user: "${user}", password: "${password}"`);
+  expect(new Set(logins.map(({ password }) => password)).size).toBe(logins.length);
+}
+
+it('has identities for many pods, and a kustomization whose parts exist', async () => {
+  await generate({ image: 'registry.test:5000/team/baton:1', oneNode: true, isolation: 'jail' });
+  expect(['worker', 'data-plane'].map((set) => Object.keys(secret(set)).length)).toEqual([64, 16]);
+  expectNatsToKnowEveryPod();
+  const { resources = [], components = [], images } = kustomization();
+  expect(images).toEqual([{ name: 'baton', newName: 'registry.test:5000/team/baton', newTag: '1' }]);
+  expect(components.map((path) => path.split('/').at(-1))).toEqual(['jails', 'one-node']);
+  expect([...resources, ...components].filter((path) => !existsSync(join(out, path)))).toEqual([]);
+  expect(dataPlaneOf(secret('data-plane')['data-plane-9.json'] ?? '').advertiseUrl).toBe(
+    'https://127.0.0.1:8080',
+  );
+});
+
+it('changes nothing when it is repeated, also with lower bounds', async () => {
+  await generate({ url: 'https://functions.test', set: ['worker.labels.disk=ssd'] });
+  writeFileSync(join(out, 'kustomization.yaml'), `${read('kustomization.yaml')}# Ours.\nnamePrefix: a-\n`);
+  const names = ['secrets.yaml', 'certificates.yaml', 'secrets-key.yaml', 'kustomization.yaml', 'api-token'];
+  const before = names.map(read);
+  await generate({ workers: '3' });
+  expect(names.map(read)).toEqual(before);
+});
+
+it('raises a bound: new pods get the settings of the others and names in the certificate', async () => {
+  await generate({ workers: '2', set: ['worker.labels.disk=ssd'] });
+  const before = secret('worker');
+  await generate({ workers: '256', url: 'https://functions.test' });
+  expect(secret('worker')).toMatchObject(before);
+  expect(workerOf(secret('worker')['worker-255.json'] ?? '')).toMatchObject({
+    worker: 'worker-255',
+    host: 'worker-255.worker',
+    labels: workerOf(before['worker-0.json'] ?? '').labels,
+  });
+  expectNatsToKnowEveryPod();
+  const names = (set: string): unknown =>
+    readKeyPair(filesIn(join(out, 'tls', set)), 'tls').certificate.subjectAltName;
+  expect(names('worker')).toContain('worker-255.worker');
+  expect(names('data-plane')).toContain('functions.test');
+});
+
+it('extends the Secrets of release 0.4, and keeps what was edited in them', async () => {
+  await generate({ tls: false });
+  const files = siteFiles(kubernetesSite('old', { dataPlanes: 2, workers: 2 }, false));
+  const named = (texts: Readonly<Texts>, ending: string): Texts =>
+    Object.fromEntries(Object.entries(texts).map(([id, text]) => [id + ending, text]));
+  const old = Object.entries({
+    nats: named(files.nats, '.conf'),
+    'control-plane': named(files.controlPlane, '.json'),
+    'data-plane': named(files.dataPlane, '.json'),
+    worker: named(files.worker, '.json'),
+    'api-token': { token: files.apiToken },
+  })
+    .map(([name, texts]) => secretManifest(name, 'Opaque', texts))
+    .join('---\n')
+    .replaceAll('max_pending: 64MB', 'max_pending: 99MB');
+  writeFileSync(join(out, 'secrets.yaml'), old);
+  await generate({ workers: '3' });
+  expect(read('secrets.yaml.previous')).toBe(old);
+  expect(secret('control-plane')).toEqual(named(files.controlPlane, '.json'));
+  expect(workerOf(secret('worker')['worker-2.json'] ?? '')).toMatchObject({
+    cluster: 'old',
+    tokens: workerOf(files.worker['worker-0'] ?? '').tokens,
+  });
+  expect(secret('nats')['control-plane-1.conf']).toMatch(/99MB.*\ninclude accounts\.conf\n$/s);
+  expectNatsToKnowEveryPod();
+  expect(kustomization()['components']).toEqual(['deploy/kustomize/components/no-tls']);
+});
+
+it('sets and removes a key in every pod of a set', async () => {
+  const proxies = (): unknown[] =>
+    Object.values(secret('data-plane')).map((text) => (JSON.parse(text) as Texts)['trustedProxies']);
+  await generate({ tls: false, dataPlanes: '2', set: ['data-plane.trustedProxies=[10.0.0.0/8]'] });
+  expect(proxies()).toEqual([['10.0.0.0/8'], ['10.0.0.0/8']]);
+  await generate({ set: ['data-plane.trustedProxies-'] });
+  expect(proxies()).toEqual([undefined, undefined]);
+});
+
+it.each<[Partial<SiteFlags>, string]>([
+  [{ cluster: 'another' }, '--cluster: the cluster of this directory is named mine'],
+  [{ tls: false }, '--no-tls'],
+  [{ image: 'Not An Image' }, '--image'],
+  [{ url: 'functions.test/path' }, '--url'],
+  [{ set: ['labels.disk=ssd'] }, 'is not a setting'],
+  [{ set: ['worker.nats={}'] }, 'baton generate sets worker.nats'],
+  [{ set: ['worker.lables.disk=ssd'] }, 'lables: unknown key'],
+  [{ workers: '256', dataPlanes: '256' }, 'too large for kubectl apply'],
+])('%j is refused, and changes nothing', async (flags, message) => {
+  await generate({ cluster: 'mine', workers: '2', dataPlanes: '2' });
+  const before = read('secrets.yaml');
+  await expect(generate(flags)).rejects.toThrow(message);
+  expect(read('secrets.yaml')).toBe(before);
+});
+
+it('a pod beyond the bound finds a directory, and says that it has no configuration', () => {
+  expect(() => loadWorkerFile(join(out, '..'))).toThrow('this process has no configuration');
+});
