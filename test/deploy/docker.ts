@@ -48,7 +48,12 @@ export async function batonImage(from: { checkout: string } | { commit: string }
   const hash = await sh(`cd ${context}
     find $(sed -n 's/^!//p' .dockerignore) -type f -print0 | sort -z | xargs -0 sha256sum | sha256sum`);
   const name = `baton:${await sh(`node -p "require('${context}/package.json').version"`)}`;
-  return saved(name, hash, [{ source: context, target: '/context' }], async (builder) => {
+  const mounts = [
+    { source: context, target: '/context' },
+    { source: await natsImage(), target: '/nats.tar' },
+  ];
+  return saved(name, hash, mounts, async (builder) => {
+    await builder.sh('docker load --input /nats.tar');
     if ((await builder.sh(`docker images --quiet ${NODE}`)) === '') await importNode(builder);
     await builder.sh(`cd /context; docker build --network host --file deploy/Containerfile --tag ${name} .`);
   });
