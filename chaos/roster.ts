@@ -1,6 +1,6 @@
 /** The processes of a stage. Replicas may join and leave, from a stock of spares that is fixed at the start. */
 import { join } from 'node:path';
-import { clientIdentity } from '../cluster/local/certificates.ts';
+import { clientIdentity, renewCertificates } from '../cluster/local/certificates.ts';
 import { membersOf, type Member } from '../cluster/local/members.ts';
 import { unusedPorts } from '../cluster/local/resize/processes.ts';
 import { withReplica } from '../cluster/local/resize/sizes.ts';
@@ -30,6 +30,7 @@ export async function addSpares(
     const [grpc = 0, http = 0] = await unusedPorts(directory, cluster, 2);
     cluster = withReplica(cluster, { id: replicaId(`r${cluster.replicas.length + 1}`), grpc, http });
   }
+  await renewCertificates(directory, cluster);
   writeTopology(directory, cluster);
   return cluster;
 }
