@@ -18,6 +18,9 @@ interface Comparison {
   readonly run: (site: Site, seconds: number) => Promise<Turn>;
 }
 
+/** In a shorter turn, a single pause of 20 ms delays more than one request in a hundred, and decides the p99. */
+const P99_SECONDS = 8;
+
 const COMPARISONS: readonly Comparison[] = [
   {
     name: 'CPU of data plane and worker, µs a request',
@@ -32,12 +35,12 @@ const COMPARISONS: readonly Comparison[] = [
   {
     name: `warm p99 beside ${STARTS_PER_SECOND} starts a second, ms`,
     target: { atMost: 2 },
-    run: (site, seconds) => site.besideStarts(seconds),
+    run: (site, seconds) => site.besideStarts(Math.max(seconds, P99_SECONDS)),
   },
   {
     name: 'warm p99 beside a stalled 1 GiB download, ms',
     target: { atMost: 2 },
-    run: (site, seconds) => site.besideStalledDownload(seconds),
+    run: (site, seconds) => site.besideStalledDownload(Math.max(seconds, P99_SECONDS)),
   },
 ];
 
