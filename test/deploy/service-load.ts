@@ -1,0 +1,72 @@
+/** Load through a Service of Kubernetes, or through the published ports of Compose. */
+import assert from 'node:assert/strict';
+import { spawn, type ChildProcess } from 'node:child_process';
+import { once } from 'node:events';
+import { fileURLToPath } from 'node:url';
+import type { Failure, Report } from './inside/service-load.ts';
+import { step, type Shell } from './steps.ts';
+
+export class ServiceLoad {
+  readonly #child: ChildProcess;
+
+  private constructor(child: ChildProcess) {
+    this.#child = child;
+  }
+
+  /** Deploys the function first. @param network the file of a namespace @param addresses `HOST:PORT`, separated by commas */
+  static async start(
+    network: string,
+    operator: Shell,
+    addresses: string,
+    servername: string,
+  ): Promise<ServiceLoad> {
+    await operator('baton deploy test/deploy/inside/echo.mjs --name echo');
+    const ca = await operator('cat $BATON_CERTS/ca.crt');
+    const script = fileURLToPath(new URL('inside/service-load.ts', import.meta.url));
+    const node = [process.execPath, ...process.execArgv, script, addresses, servername, ca];
+    const child = spawn('nsenter', [`--net=${network}`, ...node], {
+      stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
+    });
+    await once(child, 'message');
+    return new ServiceLoad(child);
+  }
+
+  /** A step in which no request may fail, and no accepted call may be lost. */
+  async without(title: string, work: () => Promise<unknown>): Promise<void> {
+    await step(title, work);
+    const report = await this.report();
+    assert.ok(report.requests > 0 && report.submits > 0, 'there was no load');
+    assert.equal(report.failures.length, 0, 'requests failed');
+    assert.deepEqual(report.lost, []);
+  }
+
+  /** Fetches the result of each accepted call, and prints the figures since the previous report. */
+  async report(): Promise<Report> {
+    this.#child.send('report');
+    const [report] = (await once(this.#child, 'message')) as [Report];
+    const { requests, submits, slowestMs, failures, lost } = report;
+    const failed = (kind: Failure['kind']): number => failures.filter((one) => one.kind === kind).length;
+    const lines = [
+      `${failed('request')} of ${requests} requests and ${failed('submit')} of ${submits} submits failed, ${lost.length} calls lost, slowest ${slowestMs} ms`,
+      ...byReason(failures),
+    ];
+    process.stdout.write(lines.map((line) => `      ${line}\n`).join(''));
+    return report;
+  }
+
+  stop(): void {
+    this.#child.kill();
+  }
+}
+
+function byReason(failures: readonly Failure[]): string[] {
+  const groups = new Map<string, number[]>();
+  for (const { kind, reason, sentAtMs } of failures) {
+    const key = `${kind}: ${reason.replace(/"requestId":".*?"/, '').slice(0, 200)}`;
+    groups.set(key, [...(groups.get(key) ?? []), sentAtMs]);
+  }
+  const time = (ms = 0): string => new Date(ms).toISOString().slice(11, 23);
+  return [...groups].map(
+    ([key, times]) => `${times.length} sent from ${time(times[0])} to ${time(times.at(-1))}, ${key}`,
+  );
+}
