@@ -1,4 +1,5 @@
 /** `baton invoke` calls a function through a data plane. */
+import { existsSync, readFileSync } from 'node:fs';
 import { rootCertificates } from 'node:tls';
 import type { Dispatcher } from 'undici';
 import { BatonError, explain, isBatonError } from '../../lib/errors.ts';
@@ -104,6 +105,12 @@ function printAccepted(context: Context, status: number, text: string): void {
   throw new BatonError('unavailable', `the call was not accepted: ${status} ${message ?? ''}`.trimEnd());
 }
 
+/** The option `ca` replaces these, including the file of NODE_EXTRA_CA_CERTS (https://nodejs.org/api/cli.html#node_extra_ca_certsfile). */
+function defaultAuthorities(): readonly string[] {
+  const extra = process.env['NODE_EXTRA_CA_CERTS'] ?? '';
+  return existsSync(extra) ? [...rootCertificates, readFileSync(extra, 'utf8')] : rootCertificates;
+}
+
 async function invoke(context: Context, name: string, path: string, flags: InvokeFlags): Promise<void> {
   const headers = [...delayHeader(flags), ...(flags.header ?? []).flatMap(headerOf)];
   const bases = await baseUrls(context, flags);
@@ -114,7 +121,7 @@ async function invoke(context: Context, name: string, path: string, flags: Invok
   const { request, Agent } = await import('undici');
   // Data planes may show callers a public certificate.
   const ca = context.identity()?.authorities;
-  const dispatcher = new Agent(ca === undefined ? {} : { connect: { ca: [ca, ...rootCertificates] } });
+  const dispatcher = new Agent(ca === undefined ? {} : { connect: { ca: [ca, ...defaultAuthorities()] } });
   const send = (own: readonly string[]): Promise<Dispatcher.ResponseData> =>
     firstAnswer(bases, (base) =>
       request(`${base}${target}`, {
