@@ -23,6 +23,7 @@ const PROGRAMS: Readonly<Record<string, readonly string[]>> = {
   static: FOR_MACHINES,
   https: [...FOR_MACHINES, 'pebble', 'curl', 'go', 'chromium', 'certutil'],
   disaster: FOR_MACHINES,
+  kubernetes: [...FOR_MACHINES, 'micromamba'],
   cgroup2: [...FOR_MACHINES, 'mke2fs', 'qemu-system-x86_64', 'ssh'],
 };
 /** The shell takes in orphans. */

@@ -32,7 +32,13 @@ export const KUBECONFIG = '/shared/kubeconfig';
 
 /** Debian's Prometheus is built without discovery in Kubernetes. */
 export const programs = (): Promise<string> =>
-  fromCondaForge('kubernetes-server=1.34', 'kubernetes-client=1.34', 'coredns=1.8', 'traefik=3', 'prometheus=2');
+  fromCondaForge(
+    'kubernetes-server=1.34',
+    'kubernetes-client=1.34',
+    'coredns=1.8',
+    'traefik=3',
+    'prometheus=2',
+  );
 
 /** Anything but text is written as JSON, which is YAML too. @returns its path in the machines */
 export function share(name: string, content: unknown): string {

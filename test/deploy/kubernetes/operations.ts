@@ -78,11 +78,11 @@ async function applyAgain(operator: Shell): Promise<void> {
   for (const [pod, uid] of Object.entries(pods)) assert.equal(after[pod], uid, `${pod} was replaced`);
 }
 
-/** The node of a worker, and of a data plane too if one has both. */
+/** The node of a data plane, and of a worker too if one has both. */
 export async function busiestNode(operator: Shell): Promise<string> {
   const nodes = await ofPods(operator, '.spec.nodeName');
-  const workers = [nodes['worker-0'], nodes['worker-1']];
-  return [nodes['data-plane-0'], nodes['data-plane-1']].find((node) => workers.includes(node)) ?? '';
+  const workers = new Set([nodes['worker-0'], nodes['worker-1']]);
+  return (workers.has(nodes['data-plane-0']) ? nodes['data-plane-0'] : nodes['data-plane-1']) ?? '';
 }
 
 async function drain(operator: Shell): Promise<void> {

@@ -6,6 +6,7 @@ import { FOLDER, sh, step } from '../steps.ts';
 /** The oldest that deploy/kubernetes promises, and the newest of the package. */
 const KUBERNETES = ['1.29', '1.37'];
 const BIN = `${FOLDER}/python/bin`;
+const RENDERED = `${FOLDER}/rendered`;
 const MISSPELT = `${FOLDER}/misspelt.yaml`;
 
 await step('install the schemas', () =>
@@ -23,15 +24,16 @@ await step('the compose files are valid, and one with a misspelt key is not', as
   await assert.rejects(sh(`${validate} ${MISSPELT}`), /'readonly'/);
 });
 
-await step('make the secrets and the variants', async () => {
-  await makeFiles(['kubernetes', '--out', `${FOLDER}/made`]);
-  await sh(`cd deploy/kustomize; for name in *; do kubectl kustomize $name >${FOLDER}/made/$name.yaml; done`);
-  // A patch whose target matches nothing is no error. The public port 443 does not depend on the cluster's own TLS.
+await step('render a generated directory, the variants and the Ingress', async () => {
+  await makeFiles(['kubernetes', '--out', `${FOLDER}/generated`]);
+  await sh(`mkdir ${RENDERED}; kubectl kustomize ${FOLDER}/generated >${RENDERED}/generated.yaml
+    cd deploy/kustomize; cp components/ingress/ingress.yaml ${RENDERED}
+    for name in $(dirname */kustomization.yaml); do kubectl kustomize $name >${RENDERED}/$name.yaml; done`);
+  // The part `kubernetes` runs the other variants. A patch whose target matches nothing is no error.
   for (const tls of [/HTTPS/, /port: 7300/, /port: 443\s+targetPort: caller/]) {
-    assert.match(await sh('kubectl kustomize deploy/kubernetes'), tls);
-    assert.doesNotMatch(await sh(`cat ${FOLDER}/made/no-tls.yaml`), tls);
+    assert.match(await sh(`cat ${RENDERED}/generated.yaml`), tls);
+    assert.doesNotMatch(await sh(`cat ${RENDERED}/no-tls.yaml`), tls);
   }
-  assert.match(await sh(`cat ${FOLDER}/made/jails.yaml`), /enforce: privileged.*privileged: true/s);
 });
 
 for (const version of KUBERNETES) {
@@ -40,7 +42,7 @@ for (const version of KUBERNETES) {
     async () => {
       const validate = `${BIN}/kubernetes-validate --strict --quiet -k ${version}`;
       // A kind without a schema is only warned of.
-      assert.equal(await sh(`${validate} deploy/kubernetes/{,bootstrap/}*.yaml ${FOLDER}/made/*.yaml`), '');
+      assert.equal(await sh(`${validate} ${RENDERED}/*.yaml`), '');
       await sh(`sed s/readOnly:/readonly:/ deploy/kubernetes/worker.yaml >${MISSPELT}`);
       await assert.rejects(sh(`${validate} ${MISSPELT}`), /'readonly'/);
     },
