@@ -15,7 +15,7 @@ export function installPrevious(previous: Shell): Promise<void> {
     const [commands = ''] = blocksIn(await previous('cat docs/operate/containers.md'), 'Kubernetes');
     // Its workers request more than these nodes have.
     await previous(`sed -i "s/requests: { cpu: '1', memory: 4Gi }/requests: { cpu: 500m, memory: 1Gi }/" deploy/kubernetes/worker.yaml
-      ${replaced(commands, /^kubectl .* port-forward .*/ms, '')}`);
+      ${replaced(commands, /^kubectl -n baton port-forward .*/ms, '')}`);
     await rolledOut(previous);
     await connect(previous);
   });
