@@ -13,7 +13,14 @@ import { pick } from '../../lib/objects.ts';
 import type { Context } from '../context.ts';
 import { renderTable, workerState } from '../output.ts';
 import { DISK_COLUMNS } from '../summary/disks.ts';
-import { checkProblems, FAILURE_KINDS, healthOf, problemsOf, type Recent } from '../summary/health.ts';
+import {
+  checkProblems,
+  FAILURE_KINDS,
+  healthOf,
+  problemsOf,
+  startProblems,
+  type Recent,
+} from '../summary/health.ts';
 import { statusSummary } from '../summary/status.ts';
 import {
   expiryState,
@@ -251,7 +258,7 @@ function renderStatus(view: StatusView, status: ClusterStatus, isLocal: boolean)
   return [
     `${status.cluster}: ${leads}, term ${view.term}, commit ${view.commitIndex}${reconstruction === undefined ? '' : `, ${reconstruction.phase}`}\n`,
     reconstruction === undefined ? '' : termLine(view.term, reconstruction),
-    ...checkProblems(status, Date.now()).map(
+    ...[...startProblems(status), ...checkProblems(status, Date.now())].map(
       (problem) => `${healthOf([problem])}: ${printable(`${problem.text} — ${problem.hint}`)}\n`,
     ),
     upkeepLines(status, isLocal),

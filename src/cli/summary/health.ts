@@ -65,11 +65,13 @@ export function problemsOf(
 /** Only a leader's reply lists data planes, workers and functions. */
 const isFromLeader = ({ reconstruction }: ClusterStatus): boolean => reconstruction !== undefined;
 
-function leaderProblems({ leader, reconstruction, replicas }: ClusterStatus): readonly Problem[] {
+function leaderProblems(status: ClusterStatus): readonly Problem[] {
+  const { leader, reconstruction, replicas } = status;
+  const ofStart = startProblems(status);
+  if (ofStart.length > 0) return ofStart;
   if (reconstruction === undefined) {
     const voters = replicas.filter(({ learner }) => !learner).length;
     const quorum = Math.floor(voters / 2) + 1;
-    if (replicas.filter(isUp).every(({ term, voter }) => term === 0 && !voter)) return [notStarted(replicas)];
     const text = leader === '' ? 'no leader' : `leader ${leader} is not responding`;
     return [
       {
@@ -86,6 +88,11 @@ function leaderProblems({ leader, reconstruction, replicas }: ClusterStatus): re
 }
 
 /** The replicas that respond have empty data directories. */
+export function startProblems({ reconstruction, replicas }: ClusterStatus): readonly Problem[] {
+  const areEmpty = replicas.filter(isUp).every(({ term, voter }) => term === 0 && !voter);
+  return reconstruction === undefined && areEmpty ? [notStarted(replicas)] : [];
+}
+
 function notStarted(replicas: readonly Replica[]): Problem {
   const missing = replicas.filter((one) => !isUp(one));
   if (missing.length > 0)
