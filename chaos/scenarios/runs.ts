@@ -76,7 +76,7 @@ async function timeStarts(stage: Stage, turns: number): Promise<Verdict> {
     const name = `program-${turn}`;
     await stage.api.putFunction({ ...documentFromWire(spec), name }, { ifGeneration: 0, trial: false });
     commands.push(await time('run', name, '--', 'true'));
-    invokes.push(await time('invoke', name));
+    invokes.push(await time('invoke', name, '--url', stage.dataPlaneInTurn(turn).url));
     await stage.api.deleteFunction(name);
   }
   await stage.api.deleteFunction('program');
