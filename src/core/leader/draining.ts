@@ -173,6 +173,17 @@ export function drainOf(s: LeaderState, worker: WorkerId): DrainRow | undefined 
   };
 }
 
+/** Waiting will not move or end it. A run ends by itself, and a full quota lets replacements take turns (QT2). */
+export function isStuck(s: LeaderState, placed: Placed): boolean {
+  const { state, task, revision } = placed;
+  if (state === 'withdrawing' || state === 'draining') return false;
+  if (task !== undefined) return task.kind === 'process' && lineOfTask(s, placed) !== undefined;
+  const node = s.revisions.get(revision);
+  if (node?.obstacle === undefined) return false;
+  const awaitsTurn = 'quota' in node.obstacle && node.obstacle.quota !== undefined;
+  return !awaitsTurn && obstacleOf(s, node) !== undefined && startingElsewhere(node) === 0;
+}
+
 /** A run or a release command cannot move. */
 function lineOfTask(s: LeaderState, { id, task, state }: Placed): string | undefined {
   if (task === undefined || state === 'draining') return undefined;

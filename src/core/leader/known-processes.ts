@@ -47,7 +47,9 @@ export function changedProcesses(
     unknown.delete(processKey(row));
     if (state === 'up' && row.lostMs > 0) changed.push(running(row));
     const lostMs = row.lostMs || Math.max(1, Math.round(wallMs - heardMsAgo));
-    if (state === 'removed' && !row.isRemoved) changed.push({ ...row, lostMs, isRemoved: true });
+    // A new leader must still wait for a data plane that has just left (stored-seq.ts).
+    if (state === 'removed' && !row.isRemoved && !row.isDataPlane)
+      changed.push({ ...row, lostMs, isRemoved: true });
     else if (state !== 'up' && row.lostMs === 0 && heardMsAgo >= LOST_AFTER_MS)
       changed.push({ ...row, lostMs });
   }

@@ -1,5 +1,5 @@
 /** While a worker stops, the leader answers each heartbeat with what only it knows: the progress of the drain, then the running calls. */
-import { drainOf } from './draining.ts';
+import { drainOf, isStuck } from './draining.ts';
 import type { Placed, WorkerNode } from './nodes.ts';
 import type { LeaderState } from './state.ts';
 
@@ -7,11 +7,9 @@ import type { LeaderState } from './state.ts';
 export function answerDraining(s: LeaderState, worker: WorkerNode): void {
   const drain = drainOf(s, worker.id);
   if (drain === undefined) return;
-  const hasRun = [...worker.placed.values()].some(
-    ({ task }) => task !== undefined && task.kind !== 'process',
-  );
-  const isBlocked = drain.waiting.length > 0 && drain.moving + drain.finishing === 0 && !hasRun;
-  const movable = isBlocked || !hasAvailableWorker(s) ? 0 : drain.left;
+  const movable = hasAvailableWorker(s)
+    ? [...worker.placed.values()].filter((one) => !isStuck(s, one)).length
+    : 0;
   // A new leader may not know all sandboxes and workers yet.
   const sandboxes = drain.phase === 'reconciling' ? Math.max(1, drain.left) : movable;
   const notice = { kind: 'drain-progress', sandboxes } as const;

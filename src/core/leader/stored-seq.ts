@@ -14,7 +14,9 @@ export function storedSeq(s: LeaderState): number {
   if (!s.oldLeasesOver || s.unreported.size > 0) return 0;
   let seq = s.writer.seq;
   for (const node of s.dataPlanes.values()) {
-    if (!isListed(node) || !counts(node.heardMs)) continue;
+    // An ephemeral one is unlisted without an operator's word: it may be cut off and still serve, or return with its table file.
+    const isRemoved = !isListed(node) && node.info?.leaving !== true;
+    if (isRemoved || !counts(node.heardMs)) continue;
     seq = Math.min(seq, compareFence(node.fence, s.options.fence) === 0 ? node.storedSeq : 0);
   }
   return seq;

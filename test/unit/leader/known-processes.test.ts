@@ -65,6 +65,19 @@ it('records a loss once after ten minutes, also of a worker that this leader has
   ]);
 });
 
+it('records once that a worker has left', () => {
+  const left = heard('w1', { state: 'removed', hasLogs: false, heardMsAgo: 5 });
+  expect(changes([row('w1')], [left])).toEqual([row('w1', wallMs - 5, true)]);
+  expect(changes([row('w1', wallMs - 5, true)], [left])).toEqual([]);
+});
+
+it('keeps a data plane that has left for ten minutes, so that a new leader waits for it (R7)', () => {
+  const known = [{ ...row('dp1'), isDataPlane: true }];
+  const left = (heardMsAgo: number) => [heard('dp1', { isDataPlane: true, state: 'removed', heardMsAgo })];
+  expect(changes(known, left(9 * MINUTE))).toEqual([]);
+  expect(changes(known, left(10 * MINUTE))).toMatchObject([{ lostMs: wallMs - 10 * MINUTE }]);
+});
+
 it('records the return of a lost or removed worker', () => {
   expect(changes([row('w1', 5), row('w2', 5, true)], [heard('w1'), heard('w2')])).toEqual([
     row('w1'),

@@ -7,6 +7,7 @@ import { MetadataState, type MetadataSnapshot } from '../../../src/core/metadata
 import type { Condition } from '../../../src/core/model/condition.ts';
 import type { RevisionLoad } from '../../../src/core/model/data-plane-report.ts';
 import type { FunctionRecord, FunctionSpec } from '../../../src/core/model/function.ts';
+import type { ProcessInfo } from '../../../src/core/model/process-info.ts';
 import type { QuotaLimits } from '../../../src/core/model/quota.ts';
 import type { Label } from '../../../src/core/model/resources.ts';
 import type { FunctionCommand, ProposedCommand } from '../../../src/core/model/metadata.ts';
@@ -74,6 +75,8 @@ export class Stage {
   times: readonly RevisionTimes[] = [];
   /** By id; processes without one report no info. */
   readonly conditions: Map<string, Condition> = new Map();
+  /** The ids of processes that report `leaving`. */
+  readonly leaving: Set<string> = new Set();
   /** The data plane is not heard. */
   isCutOff = false;
   /** The last endpoint batch in the data plane's table file. Undefined: the last one that was published. */
@@ -379,7 +382,8 @@ export class Stage {
     );
   }
 
-  #infoOf(id: string): { info?: { version: string; condition: Condition } } {
+  #infoOf(id: string): { info?: ProcessInfo } {
+    if (this.leaving.has(id)) return { info: { version: '', leaving: true } };
     const condition = this.conditions.get(id);
     return condition === undefined ? {} : { info: { version: '', condition } };
   }

@@ -47,6 +47,17 @@ it('waits for a data plane that has lost its lease, until that has dropped its e
   expect(freedAfter(stage, 20_000)).toEqual(stage.published);
 });
 
+it('waits for an ephemeral data plane that has left, which may return with its table file', () => {
+  const stage = serving();
+  stage.leaving.add('dp1');
+  stage.run(100);
+  stage.isCutOff = true;
+  stop(stage);
+  expect(stage.leader.dataPlanes()).toEqual([]);
+  expect(freedAfter(stage, limits.portRestMs - 20_000)).toEqual([]);
+  expect(freedAfter(stage, 20_000)).toEqual(stage.published);
+});
+
 it('waits for a data plane that this leader has never heard, until it is removed', () => {
   const stage = serving();
   stage.leader.expectReport(dataPlaneId('dp2'), stage.nowMs);
