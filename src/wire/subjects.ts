@@ -43,8 +43,8 @@ export interface Subjects {
   lead(term: number, kind: LeadKind, from: WorkerId | DataPlaneId): string;
   /** All messages to the leader of this term. Only that leader subscribes. */
   leadInbox(term: number): string;
-  /** The messages to the leaders of all terms. */
-  readonly allLeads: string;
+  /** The workers' heartbeats to the leaders of all terms. */
+  readonly allHeartbeats: string;
   /** Numbered commands to one worker. */
   command(to: WorkerId, from: ReplicaId): string;
   commandInbox(to: WorkerId): string;
@@ -74,7 +74,7 @@ export function subjects(cluster: ClusterId): Subjects {
     allSpecs: `${root}.specs.*`,
     lead: (term, kind, from) => `${root}.lead.${term}.${kind}.${from}`,
     leadInbox: (term) => `${root}.lead.${term}.*.*`,
-    allLeads: `${root}.lead.*.*.*`,
+    allHeartbeats: `${root}.lead.*.heartbeat.*`,
     command: (to, from) => `${root}.worker.${to}.command.${from}`,
     commandInbox: (to) => `${root}.worker.${to}.command.*`,
     notice: (to, from) => `${root}.worker.${to}.notice.${from}`,

@@ -227,12 +227,14 @@ describe('NATS permissions', () => {
     for (const subject of [names.beacons, names.allEndpoints, names.allSpecs])
       listen('plane', plane, subject);
     listen('replica', replica, names.leadInbox(7));
+    listen('founder', replica, names.allHeartbeats);
     await Promise.all([worker.flush(), plane.flush(), replica.flush()]);
     for (const subject of [names.beacon(r1), names.endpoints(r1), names.specs(r1), names.command(w1, r1)])
       replica.publish(subject);
     worker.publish(names.lead(7, 'heartbeat', w1));
     plane.publish(names.lead(7, 'report', dp1));
     const expected = [
+      `founder ${names.lead(7, 'heartbeat', w1)}`,
       `plane ${names.beacon(r1)}`,
       `plane ${names.endpoints(r1)}`,
       `plane ${names.specs(r1)}`,

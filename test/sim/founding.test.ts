@@ -62,10 +62,12 @@ it.each(SEEDS)('two empty replicas do not outvote the one with the data (seed %i
 });
 
 it.each(SEEDS)(
-  'after the loss of all disks, a running worker prevents a new start (seed %i)',
+  'after the loss of all disks, a running worker prevents a new start, and a data plane does not (seed %i)',
   async (seed) => {
     const world = await founded(seed);
     for (const worker of world.workers) world.startWorker(worker);
+    for (const plane of world.planes) world.startPlane(plane);
+    expect(await comes(world, () => world.planes.every(({ plane }) => plane?.isConfirmed))).toBe(true);
     expect(await comes(world, () => world.workers.every(({ state }) => state?.fence.term))).toBe(true);
     loseDisks(world, world.replicas);
     expect(await comes(world, () => world.replicas.some(votes))).toBe(false);

@@ -21,7 +21,7 @@ export async function foundIfNew(
   const raft = replica.driver();
   const isUndecided = (): boolean => !replica.isStopped && !raft.status().voter && raft.status().term === 0;
   let witness: string | undefined;
-  const subscription = bus.subscribe(replica.subjects.allLeads, ({ subject }) => {
+  const subscription = bus.subscribe(replica.subjects.allHeartbeats, ({ subject }) => {
     witness = senderOf(subject);
   });
   let quietSinceMs = clock.now();

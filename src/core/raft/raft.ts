@@ -95,6 +95,7 @@ export class Raft {
     s.nowMs = nowMs;
     if (!admit(s, message)) return void s.refused++;
     const { body, from, term } = message;
+    if (term > 0 && s.rejoin !== undefined) s.rejoin.hasHeardOfTerm = true;
     if (term > s.term && body.kind !== 'vote-request' && body.kind !== 'rejoin-request') {
       const isFromLeader = body.kind === 'append' || body.kind === 'snapshot';
       becomeFollower(s, term, isFromLeader ? from : '');

@@ -10,7 +10,7 @@
  * A new replica catches up in the same way.
  *
  *   RJ6  if every other founder has answered in term 0, no vote and no entry exists that it could have forgotten. It may then take its
- *        vote without a leader, which starts a new cluster.
+ *        vote without a leader, which starts a new cluster. A message with a term forbids that: a later member may have the data.
  *
  * After `recover --force` the members use a higher epoch, and an empty replica learns it from them. One that
  * holds a log of the old epoch does not: an entry of that log may bear the index and term of another one now.
@@ -26,6 +26,7 @@ export function beginRejoin(s: RaftState, nonce: number): void {
     nonce,
     answered: new Set(),
     highestTerm: s.term,
+    hasHeardOfTerm: false,
     confirmedCommit: 0,
     artifactsUpTo: 0,
     nextAskMs: s.nowMs,
@@ -116,7 +117,7 @@ export function awaitedBy({ rejoin, isElectable, otherVoters }: RaftState): Repl
 /** RJ6. */
 export function mayFound(s: RaftState): boolean {
   const isUnused = s.term === 0 && s.epoch === 1 && s.log.lastIndex === 0;
-  return isUnused && s.rejoin?.highestTerm === 0 && s.isElectable && awaitedBy(s).length === 0;
+  return isUnused && s.rejoin?.hasHeardOfTerm === false && s.isElectable && awaitedBy(s).length === 0;
 }
 
 export function found(s: RaftState): void {

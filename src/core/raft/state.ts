@@ -48,6 +48,8 @@ export interface Rejoin {
   readonly nonce: number;
   readonly answered: Set<ReplicaId>;
   highestTerm: number;
+  /** RJ6. Unlike a reply, a request does not raise the own term. */
+  hasHeardOfTerm: boolean;
   /** 0: not yet. */
   confirmedCommit: number;
   /** Every artifact that the state as of this index names is here. */
