@@ -1,10 +1,11 @@
 /** The certificates in a deployment's folder. `certificates.json` lists them, so that they can be renewed, also with further names. */
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import * as z from 'zod';
 import { load } from '../../src/config/parse.ts';
 import { BatonError } from '../../src/lib/errors.ts';
+import { writeAtomically } from '../../src/os/atomic-file.ts';
 import { filesIn } from '../../src/tls/files.ts';
 import { authorityIn, issueInto, readAuthority } from '../tls/directories.ts';
 import { secretManifest } from './kubernetes/secrets.ts';
@@ -63,7 +64,7 @@ async function issueAll(folder: string, { layout, certificates }: List): Promise
   const written = certificates.map(({ directory }) => directory);
   if (layout !== 'kubernetes') return written;
   const secrets = certificates.filter(({ role }) => role !== 'client').map((one) => secretOf(folder, one));
-  writeFileSync(join(folder, MANIFEST), secrets.join('---\n'), { mode: 0o600 });
+  writeAtomically(join(folder, MANIFEST), secrets.join('---\n'), { mode: 0o600 });
   return [...written, MANIFEST];
 }
 
@@ -104,5 +105,5 @@ function readList(folder: string): List {
 }
 
 function writeList(folder: string, list: List): void {
-  writeFileSync(join(folder, LIST), `${JSON.stringify(list, null, 2)}\n`);
+  writeAtomically(join(folder, LIST), `${JSON.stringify(list, null, 2)}\n`);
 }

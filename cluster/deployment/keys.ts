@@ -1,5 +1,5 @@
 /** The key file for secrets in a deployment's folder, and its copies for the replicas (docs/operate/secrets-key.md). */
-import { existsSync, readdirSync, writeFileSync } from 'node:fs';
+import { existsSync, readdirSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import {
   addKey,
@@ -9,10 +9,11 @@ import {
   writeKeyFile,
 } from '../../src/config/key-file.ts';
 import { BatonError } from '../../src/lib/errors.ts';
+import { writeAtomically } from '../../src/os/atomic-file.ts';
 import { secretManifest } from './kubernetes/secrets.ts';
 
 /** For Kubernetes, beside `secrets.yaml`. */
-const MANIFEST = 'secrets-key.yaml';
+export const KEY_MANIFEST = 'secrets-key.yaml';
 
 /**
  * Creates the key file if there is none, and writes its copies. The layout is recognized by its files, so the folder may be from a release
@@ -37,6 +38,6 @@ export function writeKeys(folder: string, isRotation: boolean): string[] {
   for (const copy of copies) writeKeyFile(join(folder, copy), keys);
   if (!isKubernetes) return [DEFAULT_KEY_FILE, ...copies];
   const manifest = secretManifest('secrets-key', 'Opaque', { [basename(file)]: keyFileText(keys) });
-  writeFileSync(join(folder, MANIFEST), manifest, { mode: 0o600 });
-  return [DEFAULT_KEY_FILE, MANIFEST];
+  writeAtomically(join(folder, KEY_MANIFEST), manifest, { mode: 0o600 });
+  return [DEFAULT_KEY_FILE, KEY_MANIFEST];
 }

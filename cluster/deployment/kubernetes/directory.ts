@@ -6,11 +6,11 @@ import { BatonError } from '../../../src/lib/errors.ts';
 import { writeAtomically } from '../../../src/os/atomic-file.ts';
 import { addHostNames, makeCertificates } from '../certificates.ts';
 import { siteFiles, type SiteFiles } from '../files.ts';
-import { writeKeys } from '../keys.ts';
+import { KEY_MANIFEST, writeKeys } from '../keys.ts';
 import { kubernetesSite, type Site } from '../site.ts';
 import { extended, factsOf } from './extend.ts';
 import { copyManifests, KUSTOMIZATION, kustomizationText, type Image } from './kustomization.ts';
-import { readSecrets, SECRETS, secretsText } from './secrets.ts';
+import { filesOf, readManifests, SECRETS, secretsText, type Manifest } from './secrets.ts';
 import { withSettings, type Setting } from './settings.ts';
 
 /** How far `kubectl scale` can go. */
@@ -41,15 +41,17 @@ export async function createDirectory(
   const site = kubernetesSite(cluster, { dataPlanes, workers }, options.tls, options.url);
   const files = siteFiles(site);
   writeAtomically(join(directory, 'api-token'), `${files.apiToken}\n`, { mode: 0o600 });
-  write(directory, site, files, options);
   const { certificates } = site;
   if (certificates.length > 0)
     await makeCertificates(directory, cluster, { layout: 'kubernetes', certificates });
+  // Last: once the Secrets exist, a repetition completes an interrupted run.
+  write(directory, site, files, options);
 }
 
 /** The bounds never fall: a pod above them may be running. @returns the names in the directory */
 export async function updateDirectory(directory: string, options: KubernetesOptions): Promise<string[]> {
-  const existing = readSecrets(join(directory, SECRETS));
+  const manifests = readManifests(join(directory, SECRETS));
+  const existing = filesOf(manifests);
   const { cluster, hasTls } = factsOf(existing);
   if ((options.cluster ?? cluster) !== cluster) throw unchangeable('--cluster', `is named ${cluster}`);
   if (hasTls && options.tls === false) throw unchangeable('--no-tls', 'uses TLS');
@@ -58,7 +60,7 @@ export async function updateDirectory(directory: string, options: KubernetesOpti
     workers: Math.max(options.workers ?? 0, Object.keys(existing.worker).length),
   };
   const site = kubernetesSite(cluster, size, hasTls, options.url);
-  write(directory, site, extended(existing, site), options);
+  write(directory, site, extended(existing, site), options, manifests);
   if (hasTls) await addHostNames(directory, site.certificates);
   return readdirSync(directory);
 }
@@ -71,7 +73,13 @@ function unchangeable(flag: string, fact: string): BatonError {
 }
 
 /** Wrong options are refused before the first write. */
-function write(directory: string, site: Site, files: SiteFiles, options: KubernetesOptions): void {
+function write(
+  directory: string,
+  site: Site,
+  files: SiteFiles,
+  options: KubernetesOptions,
+  manifests?: readonly Manifest[],
+): void {
   const { url, isolation, image, oneNode } = options;
   const hasTls = site.certificates.length > 0;
   const ofFlags: Setting[] = [
@@ -80,10 +88,10 @@ function write(directory: string, site: Site, files: SiteFiles, options: Kuberne
   ];
   const given = ofFlags.filter(({ value }) => value !== undefined);
   const changed = withSettings(files, [...given, ...options.settings]);
-  const secrets = secretsText(changed);
+  const secrets = secretsText(changed, manifests);
   const hasJails = factsOf(changed).isolation === 'jail';
   const kustomization = kustomizationText(directory, {
-    resources: [SECRETS, 'secrets-key.yaml', ...(hasTls ? ['certificates.yaml'] : [])],
+    resources: [SECRETS, KEY_MANIFEST, ...(hasTls ? ['certificates.yaml'] : [])],
     components: {
       // With `auto`, the operator's choice stays.
       jails: hasJails || (isolation === 'none' ? false : undefined),
@@ -96,7 +104,8 @@ function write(directory: string, site: Site, files: SiteFiles, options: Kuberne
   const previous = existsSync(path) ? readFileSync(path, 'utf8') : secrets;
   if (previous !== secrets) writeAtomically(`${path}.previous`, previous, { mode: 0o600 });
   writeAtomically(path, secrets, { mode: 0o600, isDurable: true });
-  writeKeys(directory, false);
+  // The manifest may be the only copy of the key.
+  if (!existsSync(join(directory, KEY_MANIFEST))) writeKeys(directory, false);
   writeAtomically(join(directory, KUSTOMIZATION), kustomization);
   copyManifests(directory);
 }

@@ -11,7 +11,7 @@ export const SECRETS = 'secrets.yaml';
 /** The users, which are the same for all NATS servers. */
 const ACCOUNTS = 'accounts.conf';
 const INCLUDE = `include ${ACCOUNTS}\n`;
-const START_OF_ACCOUNTS = /^(?:accounts \{|include accounts\.conf$)/m;
+const ACCOUNTS_BLOCK = /^(?:accounts \{[^]*?^\}|include accounts\.conf$)\n?/m;
 /** `kubectl apply` copies an object into an annotation, and the annotations of an object may have 256 KiB. */
 const MAX_BYTES = 250_000;
 
@@ -20,22 +20,30 @@ type Texts = Readonly<Record<string, string>>;
 const mapTexts = (texts: Texts, map: (name: string, text: string) => [string, string]): Texts =>
   Object.fromEntries(Object.entries(texts).map(([name, text]) => map(name, text)));
 
-/** A NATS configuration without its accounts, which are its last block. */
-export const serverPartOf = (conf: string): string => conf.split(START_OF_ACCOUNTS, 1)[0] ?? '';
+/** A NATS configuration without its accounts. */
+export const serverPartOf = (conf: string): string => conf.replace(ACCOUNTS_BLOCK, '');
 
-export const accountsOf = (conf: string): string => conf.slice(serverPartOf(conf).length);
+export const accountsOf = (conf: string): string => ACCOUNTS_BLOCK.exec(conf)?.[0] ?? '';
+
+const manifestSchema = z.looseObject({ metadata: z.looseObject({ name: z.string() }) });
+export type Manifest = z.infer<typeof manifestSchema>;
+
+const manifestText = (manifest: Manifest): string => stringify(manifest, { lineWidth: 0 });
 
 export function secretManifest(name: string, type: string, stringData: Texts): string {
   const metadata = { name, namespace: 'baton', labels: { 'app.kubernetes.io/name': 'baton' } };
-  return stringify({ apiVersion: 'v1', kind: 'Secret', metadata, type, stringData }, { lineWidth: 0 });
+  return manifestText({ apiVersion: 'v1', kind: 'Secret', metadata, type, stringData });
 }
 
-/** @throws BatonError `too-large` */
-export function secretsText(files: SiteFiles): string {
+/**
+ * @param existing of the file; only the contents of baton's Secrets change in them
+ * @throws BatonError `too-large`
+ */
+export function secretsText(files: SiteFiles, existing?: readonly Manifest[]): string {
   const [anyConf = ''] = Object.values(files.nats);
   const configs = (texts: Texts): Texts =>
     mapTexts(texts, (id, text) => [`${id}.json`, `${JSON.stringify(JSON.parse(text))}\n`]);
-  const secrets = {
+  const secrets: Readonly<Record<string, Texts>> = {
     nats: {
       ...mapTexts(files.nats, (id, conf) => [`${id}.conf`, serverPartOf(conf) + INCLUDE]),
       [ACCOUNTS]: accountsOf(anyConf).replaceAll(/^ *(?:#.*\n)?/gm, ''),
@@ -51,9 +59,12 @@ export function secretsText(files: SiteFiles): string {
         fields: { path: name === 'data-plane' ? '--data-planes' : '--workers' },
         hint: 'give a lower --workers or --data-planes',
       });
-  return Object.entries(secrets)
-    .map(([name, texts]) => secretManifest(name, 'Opaque', texts))
-    .join('---\n');
+  const updated = existing?.map((one) =>
+    manifestText({ ...one, stringData: secrets[one.metadata.name] ?? one['stringData'] }),
+  );
+  return (
+    updated ?? Object.entries(secrets).map(([name, texts]) => secretManifest(name, 'Opaque', texts))
+  ).join('---\n');
 }
 
 const isJson = (text: string): boolean => {
@@ -72,15 +83,26 @@ const secretsSchema = z.object({
   worker: configTexts,
   'api-token': z.object({ token: z.string() }),
 });
-const manifestsSchema = z.array(
-  z.object({ metadata: z.object({ name: z.string() }), stringData: z.unknown() }),
-);
+
+/** @throws BatonError `invalid-argument` */
+export function readManifests(path: string): Manifest[] {
+  const documents = parseAllDocuments(readFileSync(path, 'utf8'));
+  const [error] = documents.flatMap(({ errors }) => errors);
+  if (error !== undefined)
+    throw new BatonError('invalid-argument', `${path}, line ${error.linePos?.[0].line}: not valid YAML`, {
+      fields: { path },
+      hint: 'correct that line',
+    });
+  const values = documents.map((one): unknown => one.toJS()).filter((value) => value !== null);
+  check(z.array(manifestSchema), values, path);
+  // The checked copies would have their keys in another order.
+  return values as Manifest[];
+}
 
 /** Also those of release 0.4. The NATS configurations lack their accounts. @throws BatonError `invalid-argument` */
-export function readSecrets(path: string): SiteFiles {
-  const documents = parseAllDocuments(readFileSync(path, 'utf8')).map((one): unknown => one.toJS());
-  const named = check(manifestsSchema, documents, path).map((one) => [one.metadata.name, one.stringData]);
-  const secrets = check(secretsSchema, Object.fromEntries(named), path);
+export function filesOf(manifests: readonly Manifest[]): SiteFiles {
+  const named = manifests.map((one) => [one.metadata.name, one['stringData']]);
+  const secrets = check(secretsSchema, Object.fromEntries(named), SECRETS);
   const byId = (texts: Texts): Texts => mapTexts(texts, (name, text) => [name.replace(/\.\w+$/, ''), text]);
   const confs = Object.entries(secrets.nats).filter(([name]) => name !== ACCOUNTS);
   return {

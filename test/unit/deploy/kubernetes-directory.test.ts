@@ -104,6 +104,57 @@ it('extends the Secrets of release 0.4, and keeps what was edited in them', asyn
   expect(kustomization()['components']).toEqual(['deploy/kustomize/components/no-tls']);
 });
 
+const edit = (name: string, change: (text: string) => string): void =>
+  writeFileSync(join(out, name), change(read(name)));
+const SMALL = { tls: false, workers: '2', dataPlanes: '1' };
+
+it('reads Secrets that were saved on Windows, or end with a separator', async () => {
+  await generate(SMALL);
+  const before = read('secrets.yaml');
+  edit('secrets.yaml', (text) => `\uFEFF${text}---\n`.replaceAll('\n', '\r\n'));
+  await generate();
+  expect(read('secrets.yaml')).toBe(before);
+});
+
+it('keeps further Secrets, edited metadata, and lines after the accounts of NATS', async () => {
+  await generate(SMALL);
+  edit('secrets.yaml', (text) =>
+    `${text}---\n${secretManifest('registry', 'Opaque', { password: 'ours' })}`
+      .replace('  namespace: baton\n', '  namespace: baton\n  annotations: { team: platform }\n')
+      .replace('include accounts.conf\n', 'include accounts.conf\n    debug: true\n'),
+  );
+  await generate({ workers: '3' });
+  expect(secret('registry')).toEqual({ password: 'ours' });
+  expect(read('secrets.yaml')).toContain('team: platform');
+  expect(secret('nats')['control-plane-0.conf']).toMatch(/\ndebug: true\ninclude accounts\.conf\n$/);
+});
+
+it('refuses Secrets with a YAML error, instead of replacing the credentials that it cannot read', async () => {
+  await generate(SMALL);
+  edit('secrets.yaml', (text) => text.replace('  worker-1.json:', '  worker-0.json:'));
+  const before = read('secrets.yaml');
+  await expect(generate({ workers: '2' })).rejects.toThrow(/secrets\.yaml, line \d+: not valid YAML/);
+  expect(read('secrets.yaml')).toBe(before);
+});
+
+it('does not replace the key for secrets when its file is missing', async () => {
+  await generate(SMALL);
+  const before = read('secrets-key.yaml');
+  rmSync(join(out, 'keys'), { recursive: true });
+  await generate({ workers: '3' });
+  expect(read('secrets-key.yaml')).toBe(before);
+});
+
+it('writes the Secrets after the certificates, so that a repetition can complete an interrupted run', async () => {
+  const generated = generate({ workers: '2' });
+  expect(existsSync(join(out, 'secrets.yaml'))).toBe(existsSync(join(out, 'certificates.yaml')));
+  await generated;
+  for (const name of ['keys', 'secrets-key.yaml', 'kustomization.yaml', 'deploy'])
+    rmSync(join(out, name), { recursive: true });
+  await generate();
+  expect(kustomization()['resources']?.filter((path) => !existsSync(join(out, path)))).toEqual([]);
+});
+
 it('sets and removes a key in every pod of a set', async () => {
   const proxies = (): unknown[] =>
     Object.values(secret('data-plane')).map((text) => (JSON.parse(text) as Texts)['trustedProxies']);
