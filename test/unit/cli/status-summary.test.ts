@@ -191,6 +191,16 @@ it('shows the stored version, and a failed check at a terminal, in a pipe and in
 });
 
 describe('a problem', () => {
+  it('of a cluster that has not started names the replicas that are missing', () => {
+    const empty = (id: string): Replica => replica(id, { role: 'follower', term: 0, voter: false });
+    const first = (...replicas: Replica[]): string | undefined => problems({ ...NO_LEADER, replicas })[0];
+    expect(first(empty('r1'), empty('r2'), replica('r3', { role: 'unreachable' }))).toBe(
+      'bad: no leader: the running replicas have no data, and wait for r3',
+    );
+    expect(first(empty('r1'), empty('r2'), empty('r3'))).toBe('bad: no leader: no replica has any data');
+    expect(first(empty('r1'), empty('r2'), replica('r3'))).toContain('running sandboxes keep serving');
+  });
+
   it('is a clock of the cluster that differs from this machine’s', () => {
     expect(problems({ wallMs: 7_200_000 })).toEqual([
       "warning: the clock of the cluster is 2h ahead of this machine's",

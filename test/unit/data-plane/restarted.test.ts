@@ -37,6 +37,7 @@ class Run {
   readonly #leader: Bus = this.#broker.connect('replica-r1');
   readonly dataPlane: DataPlane;
   readonly #writer: EndpointWriter = new EndpointWriter(FENCE);
+  readonly #front: SimFront = new SimFront();
   losesEndpointPulls = false;
 
   constructor() {
@@ -54,7 +55,7 @@ class Run {
         clock: this.clock,
         random: prng(1),
         bus: this.#broker.connect('data-plane-dp-1'),
-        front: new SimFront(),
+        front: this.#front,
         peerFront: new SimFront(),
         upstream: {
           send: () => ({ cancel: () => undefined }),
@@ -62,6 +63,7 @@ class Run {
           close: () => Promise.resolve(),
         },
         tableFile: new FileTable(path, { boot, now: () => upMs }),
+        joinRecord: { hasJoined, record: () => void (hasJoined = true) },
         logger: quiet,
       },
     );
@@ -104,6 +106,13 @@ class Run {
     this.#leader.publish(names.beacon(replicaId('r1')), beacon);
   }
 
+  /** The statuses of `/readyz` and `/readyz?joined`. */
+  readiness(): Promise<number[]> {
+    const statusOf = (target: string): Promise<number> =>
+      new Promise((resolve) => this.#front.send(target, [], ({ status }) => resolve(status)));
+    return Promise.all(['/readyz', '/readyz?joined'].map(statusOf));
+  }
+
   get serves(): string[] {
     return this.dataPlane.endpoints.map(({ sandbox }) => sandbox);
   }
@@ -114,6 +123,7 @@ let path: string;
 let boot: string | undefined;
 let upMs: number;
 let runs: Run[];
+let hasJoined: boolean;
 
 async function start(): Promise<Run> {
   const run = new Run();
@@ -134,6 +144,7 @@ beforeEach(async () => {
   boot = '5d8a4c1e-0000-4000-8000-000000000001';
   upMs = 9_000_000;
   runs = [];
+  hasJoined = false;
 });
 
 afterEach(async () => {
@@ -147,6 +158,18 @@ describe('a data plane that is started again, without a leader and without a bus
     first = await start();
     await first.fill();
     expect(first.serves).toEqual(['port', 'socket']);
+  });
+
+  it('is ready for a rollout only if its configuration has reached a leader', async () => {
+    await away(first, 0);
+    const same = await start();
+    expect(await same.readiness()).toEqual([200, 200]);
+    await away(same, 0);
+    hasJoined = false;
+    const changed = await start();
+    expect(await changed.readiness()).toEqual([200, 503]);
+    await changed.fill();
+    expect(await changed.readiness()).toEqual([200, 200]);
   });
 
   it('serves what it served', async () => {
