@@ -26,7 +26,11 @@ export const serverPartOf = (conf: string): string => conf.replace(ACCOUNTS_BLOC
 export const accountsOf = (conf: string): string => ACCOUNTS_BLOCK.exec(conf)?.[0] ?? '';
 
 const manifestSchema = z.looseObject({ metadata: z.looseObject({ name: z.string() }) });
-export type Manifest = z.infer<typeof manifestSchema>;
+
+export interface Manifest {
+  readonly metadata: { readonly name: string };
+  readonly [key: string]: unknown;
+}
 
 const manifestText = (manifest: Manifest): string => stringify(manifest, { lineWidth: 0 });
 

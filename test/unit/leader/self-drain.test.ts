@@ -52,7 +52,7 @@ it('workers that leave together take turns under a full quota', () => {
   expect(stage.spread()).toEqual({ w1: 0, w2: 0, w3: 2 });
 });
 
-it('it does not wait for a background process that fits nowhere else', () => {
+it('a worker does not wait for a background process that fits nowhere else', () => {
   const stage = staged('w1');
   stage.put('shop', 0, { scaling: { processes: { jobs: { command: 'work', count: 1 } } } });
   stage.run(20_000);
@@ -62,7 +62,7 @@ it('it does not wait for a background process that fits nowhere else', () => {
   expect(stage.spread()).toEqual({ w1: 1, w2: 0 });
 });
 
-it('it does not wait for a replacement that keeps failing', () => {
+it('a worker does not wait for a replacement that keeps failing', () => {
   const stage = staged('w1');
   stage.put('shop', 1);
   stage.run(2_000);
