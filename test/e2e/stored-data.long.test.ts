@@ -1,25 +1,29 @@
-/** The data directory, the backup and the queued calls of release 0.3 (fixtures/format-3), opened by a cluster of this one. */
-import { cpSync, readFileSync, writeFileSync } from 'node:fs';
+/** The data directory, the backup and the queued calls of releases 0.3 and 0.4 (fixtures/format-*), opened by a cluster of this one. */
+import { once } from 'node:events';
+import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { connect as connectTls } from 'node:tls';
 import { jetstreamManager } from '@nats-io/jetstream';
 import { connect, headers } from 'nats';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { loadLocalCluster } from '../../src/config/cluster.ts';
-import { BACKUP, CLUSTER, queue, reported, type CallName } from '../fixtures/format-3/written.ts';
-import { http, moveToFreePorts, TestCluster, type Answer } from './harness.ts';
+import { FORMAT_3 } from '../fixtures/format-3/written.ts';
+import { DATA_PLANE, FORMAT_4, UPLOADED } from '../fixtures/format-4/written.ts';
+import { isPreview, type CallName, type Format } from '../fixtures/formats/written.ts';
+import { http, moveToFreePorts, TestCluster, until, type Answer } from './harness.ts';
 
-/** Calls that were delayed by an hour are due then, and results have not expired. */
-const NOW_MS = reported.writtenMs + 2 * 3_600_000;
+/** Calls that were delayed by an hour are due then, and no result, log line, preview, token or certificate has expired. */
+const AGE_MS = 2 * 3_600_000;
 const LONG_MS = 300_000;
 
-/** The clocks of its processes start at NOW_MS. `baton up` drops NODE_OPTIONS, so the preloaded file passes itself on. */
-function clusterInThePast(): TestCluster {
+/** The clocks of its processes start AGE_MS after the fixture's last write. `baton up` drops NODE_OPTIONS, so the preloaded file passes itself on. */
+function clusterInThePast({ reported }: Format): TestCluster {
   const cluster = new TestCluster();
   const preload = join(cluster.dir, 'clock.cjs');
   writeFileSync(
     preload,
     `const { now } = Date;
-     Date.now = () => now() + ${NOW_MS - Date.now()};
+     Date.now = () => now() + ${reported.writtenMs + AGE_MS - Date.now()};
      const processes = require('node:child_process');
      const { spawn } = processes;
      processes.spawn = (file, args, options) =>
@@ -35,7 +39,7 @@ function clusterInThePast(): TestCluster {
 }
 
 /** Records refer to each other by sequence number, so the gaps between them are kept. */
-async function loadQueue({ dir }: TestCluster): Promise<void> {
+async function loadQueue({ dir }: TestCluster, { queue }: Format): Promise<void> {
   const { nats, passwords } = loadLocalCluster(dir);
   const connection = await connect({
     servers: `127.0.0.1:${nats[0]?.port}`,
@@ -62,71 +66,135 @@ async function loadQueue({ dir }: TestCluster): Promise<void> {
   await connection.close();
 }
 
-/** The cluster has the functions, tokens, key and secret of the fixture. */
-async function expectFormat3(cluster: TestCluster): Promise<void> {
+function callShop(cluster: TestCluster, key: string): Promise<Answer> {
+  return http(`${cluster.view.dataPlanes[0]?.url}/api/orders`, {
+    headers: { host: 'shop.example.com', 'x-api-key': key },
+  });
+}
+
+/** The cluster has these functions, and the tokens, key and secret of the fixture. */
+async function assertFunctions(
+  cluster: TestCluster,
+  { reported }: Format,
+  functions = reported.functions,
+): Promise<void> {
   expect(await cluster.json('token', 'list')).toMatchObject(reported.tokens);
-  const specs = reported.functions.map(({ name, spec }) => ({ name, spec }));
+  const specs = functions.map(({ name, spec }) => ({ name, spec }));
   expect(await cluster.json('get', 'functions')).toMatchObject(specs);
-  const shop = (key: string): Promise<Answer> =>
-    http(`${cluster.view.dataPlanes[0]?.url}/api/orders`, {
-      headers: { host: 'shop.example.com', 'x-api-key': key },
-    });
-  expect((await shop('wrong')).status).toBe(401);
-  expect(JSON.parse((await shop(reported.key)).body)).toMatchObject({
+  expect((await callShop(cluster, 'wrong')).status).toBe(401);
+  expect(JSON.parse((await callShop(cluster, reported.key)).body)).toMatchObject({
     path: '/api/orders',
     password: 'second',
   });
 }
 
+/** Starts a cluster on the fixture's directory, and compares its state hash, its functions and its backup. */
+async function open(format: Format): Promise<TestCluster> {
+  const cluster = clusterInThePast(format);
+  cpSync(format.cluster, cluster.dir, { recursive: true });
+  await moveToFreePorts(join(cluster.dir, 'cluster.json'));
+  await cluster.start('n1');
+  await loadQueue(cluster, format);
+  await cluster.up();
+  expect((await cluster.status()).replicas).toMatchObject([{ stateHash: format.reported.cluster.stateHash }]);
+  await assertFunctions(cluster, format);
+  const file = join(cluster.dir, 'backup');
+  await cluster.json('backup', file);
+  expect(readFileSync(file)).toEqual(readFileSync(format.backup));
+  return cluster;
+}
+
+async function assertCallsRun(cluster: TestCluster, { reported }: Format): Promise<void> {
+  const { calls } = reported;
+  const plane = cluster.view.dataPlanes[0]?.url;
+  const read = async (name: CallName, suffix = ''): Promise<unknown> =>
+    JSON.parse((await http(`${plane}/.baton/calls/${calls[name].id}${suffix}`, { timeoutMs: LONG_MS })).body);
+  const result = (name: CallName): Promise<unknown> => read(name, '/result?wait=60s');
+
+  expect(await result('delayed')).toEqual({ path: '/soon', body: 'delayed', attempt: 1 });
+  expect(await result('retrying')).toEqual({ path: '/fail/503', body: 'retrying', attempt: 2 });
+  expect(await result('succeeded')).toEqual({ path: '/done', body: 'succeeded', attempt: 1 });
+  for (const name of ['waiting', 'distant', 'succeeded', 'dead', 'canceled'] as const)
+    expect(await read(name)).toEqual(calls[name]);
+
+  const repeated = await http(`${plane}/async-function/jobs/done`, {
+    method: 'POST',
+    body: 'succeeded',
+    headers: { 'idempotency-key': 'order-7' },
+  });
+  expect(JSON.parse(repeated.body)).toEqual({ id: calls.succeeded.id });
+
+  await cluster.json('calls', 'resume', 'held');
+  expect(await result('waiting')).toEqual({ path: '/held', body: 'waiting', attempt: 1 });
+  await cluster.json('calls', 'retry', calls.dead.id);
+  expect(await result('dead')).toEqual({ path: '/fail/400', body: 'dead', attempt: 2 });
+  expect(await cluster.json('status')).toMatchObject({ queue: { state: 'ok' } });
+}
+
+/** The certificate may have expired by this process's clock, so it is compared instead of verified. */
+async function assertUploadedCertificate(cluster: TestCluster): Promise<void> {
+  const { hostname, port } = new URL(cluster.view.dataPlanes[0]?.httpsUrl ?? '');
+  const served = await until('a handshake', async () => {
+    const options = { servername: 'shop.example.com', rejectUnauthorized: false };
+    const socket = connectTls(Number(port), hostname, options);
+    return once(socket, 'secureConnect')
+      .then(() => socket.getPeerCertificate().fingerprint256)
+      .catch(() => undefined)
+      .finally(() => socket.destroy());
+  });
+  expect(served).toBe(UPLOADED.fingerprint256);
+}
+
 it(
-  'opens the data directory with the same state hash, and runs its calls',
+  'opens the data directory of 0.3 with the same state hash, and runs its calls',
   { timeout: LONG_MS },
   async () => {
-    const cluster = clusterInThePast();
-    cpSync(CLUSTER, cluster.dir, { recursive: true });
-    await moveToFreePorts(join(cluster.dir, 'cluster.json'));
-    await cluster.start('n1');
-    await loadQueue(cluster);
-    await cluster.up();
-    expect((await cluster.status()).replicas).toMatchObject([{ stateHash: reported.cluster.stateHash }]);
-    await expectFormat3(cluster);
-    const file = join(cluster.dir, 'backup');
-    await cluster.json('backup', file);
-    expect(readFileSync(file)).toEqual(readFileSync(BACKUP));
-
-    const { calls } = reported;
-    const plane = cluster.view.dataPlanes[0]?.url;
-    const read = async (name: CallName, suffix = ''): Promise<unknown> =>
-      JSON.parse(
-        (await http(`${plane}/.baton/calls/${calls[name].id}${suffix}`, { timeoutMs: LONG_MS })).body,
-      );
-    const result = (name: CallName): Promise<unknown> => read(name, '/result?wait=60s');
-
-    expect(await result('delayed')).toEqual({ path: '/soon', body: 'delayed', attempt: 1 });
-    expect(await result('retrying')).toEqual({ path: '/fail/503', body: 'retrying', attempt: 2 });
-    expect(await result('succeeded')).toEqual({ path: '/done', body: 'succeeded', attempt: 1 });
-    for (const name of ['waiting', 'distant', 'succeeded', 'dead', 'canceled'] as const)
-      expect(await read(name)).toEqual(calls[name]);
-
-    const repeated = await http(`${plane}/async-function/jobs/done`, {
-      method: 'POST',
-      body: 'succeeded',
-      headers: { 'idempotency-key': 'order-7' },
-    });
-    expect(JSON.parse(repeated.body)).toEqual({ id: calls.succeeded.id });
-
-    await cluster.json('calls', 'resume', 'held');
-    expect(await result('waiting')).toEqual({ path: '/held', body: 'waiting', attempt: 1 });
-    await cluster.json('calls', 'retry', calls.dead.id);
-    expect(await result('dead')).toEqual({ path: '/fail/400', body: 'dead', attempt: 2 });
-    expect(await cluster.json('status')).toMatchObject({ queue: { state: 'ok' } });
+    await assertCallsRun(await open(FORMAT_3), FORMAT_3);
   },
 );
 
-it('restores the backup into a new cluster that has the key for secrets', { timeout: LONG_MS }, async () => {
-  const cluster = clusterInThePast();
-  await cluster.up('--replicas', '1', '--data-planes', '1', '--workers', '1');
-  cpSync(join(CLUSTER, 'secrets.key'), join(cluster.dir, 'secrets.key'));
-  expect(await cluster.json('restore', BACKUP)).toMatchObject({ functions: reported.functions.length });
-  await expectFormat3(cluster);
-});
+it(
+  'opens the data directory of 0.4, and also has its lists, log lines and certificate',
+  { timeout: LONG_MS },
+  async () => {
+    const { reported } = FORMAT_4;
+    const cluster = await open(FORMAT_4);
+    expect(await cluster.json('audit')).toMatchObject(reported.audit);
+    expect(await cluster.json('preview', 'list')).toMatchObject(reported.previews);
+    expect(await cluster.json('cert', 'list')).toMatchObject(reported.certificates);
+    expect(await cluster.json('calls', 'show', reported.calls.dead.id)).toMatchObject(reported.deadLetter);
+    await assertUploadedCertificate(cluster);
+    await assertCallsRun(cluster, FORMAT_4);
+
+    const { stdout } = await cluster.run('logs', 'jobs', '--json');
+    const lines = stdout
+      .trimEnd()
+      .split('\n')
+      .map((line): unknown => JSON.parse(line));
+    const old = reported.lines.filter((line) => line.function === 'jobs');
+    expect(lines.slice(0, old.length)).toMatchObject(old);
+    expect(lines.slice(old.length)).toContainEqual(expect.objectContaining({ text: 'request for /soon' }));
+
+    // Without a leader, the data plane has only the files of 0.4.
+    await cluster.json('stop', 'dp1', 'r1');
+    rmSync(join(cluster.dir, 'dp1', 'state'), { recursive: true });
+    cpSync(DATA_PLANE, join(cluster.dir, 'dp1', 'state'), { recursive: true });
+    await cluster.start('dp1');
+    await assertUploadedCertificate(cluster);
+    expect((await callShop(cluster, 'wrong')).status).toBe(401);
+  },
+);
+
+it.each([FORMAT_3, FORMAT_4])(
+  'restores the backup of $release into a new cluster that has the key for secrets',
+  { timeout: LONG_MS },
+  async (format) => {
+    const cluster = clusterInThePast(format);
+    await cluster.up('--replicas', '1', '--data-planes', '1', '--workers', '1');
+    cpSync(join(format.cluster, 'secrets.key'), join(cluster.dir, 'secrets.key'));
+    const functions = format.reported.functions.filter(({ name }) => !isPreview(name));
+    expect(await cluster.json('restore', format.backup)).toMatchObject({ functions: functions.length });
+    await assertFunctions(cluster, format, functions);
+    if (format === FORMAT_4) await assertUploadedCertificate(cluster);
+  },
+);

@@ -52,13 +52,18 @@ export async function openLog(dataDir: string): Promise<OpenedLog> {
 export async function openBackup(path: string): Promise<OpenedBackup> {
   const file = openSync(path, 'r');
   onTestFinished(() => closeSync(file));
-  const { tokens, functions, dataKeys, secrets, keys, artifacts } = await readBackup(
-    file,
-    path,
-    () => undefined,
-  );
+  const backup = await readBackup(file, path, () => undefined);
+  const { tokens, functions, dataKeys, secrets, keys, certificates, acme, quotas, audit, artifacts } = backup;
   const parts = [...functions.values(), dataKeys ?? [], ...secrets.values()].flat();
-  const extents = [...tokens.values(), ...parts.map(({ entry }) => entry), ...keys];
+  const extents = [
+    ...tokens.values(),
+    ...parts.map(({ entry }) => entry),
+    ...keys,
+    ...certificates,
+    ...acme,
+    ...quotas.values(),
+    ...audit,
+  ];
   return {
     entries: extents.map((extent) => decodeEntry(extent.subarray())),
     artifacts: new Map([...artifacts].map(([digest, extent]) => [digest, extent.subarray()])),

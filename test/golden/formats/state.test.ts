@@ -1,20 +1,20 @@
-/** The data directories and the backup of release 0.3 (test/fixtures/format-3) give the state that the release reported. */
+/** The data directories and the backup of releases 0.3 and 0.4 (test/fixtures/format-*) give the state that each release reported. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { MetadataState } from '../../../src/core/metadata/metadata-state.ts';
 import { membershipCodec } from '../../../src/wire/membership-codec.ts';
 import { decodeMetadataSnapshot, encodeMetadataSnapshot } from '../../../src/wire/metadata-codec.ts';
-import { BACKUP, CLUSTER, HOSTS, reported } from '../../fixtures/format-3/written.ts';
+import { FORMAT_3, HOSTS } from '../../fixtures/format-3/written.ts';
+import { FORMAT_4 } from '../../fixtures/format-4/written.ts';
+import { isPreview } from '../../fixtures/formats/written.ts';
 import { openBackup, openLog, restoredHash } from '../stored.ts';
-
-const DATA = join(CLUSTER, 'r1', 'data');
 
 describe.each([
   {
-    name: 'a local cluster',
-    dataDir: DATA,
-    applied: reported.cluster,
+    name: 'a local cluster of 0.3',
+    dataDir: FORMAT_3.dataDir,
+    applied: FORMAT_3.reported.cluster,
     kinds: [
       'create-key',
       'create-token',
@@ -28,10 +28,31 @@ describe.each([
     ],
   },
   {
-    name: 'a replica host',
+    name: 'a replica host of 0.3',
     dataDir: join(HOSTS, 'replica', 'state', 'control-plane'),
-    applied: reported.hosts,
+    applied: FORMAT_3.reported.hosts,
     kinds: ['create-token', 'edit-hosts'],
+  },
+  {
+    name: 'a local cluster of 0.4',
+    dataDir: FORMAT_4.dataDir,
+    applied: FORMAT_4.reported.cluster,
+    kinds: [
+      'add-audit',
+      'create-key',
+      'create-token',
+      'delete-function',
+      'delete-quota',
+      'edit-https',
+      'note-call-store',
+      'put-function',
+      'put-processes',
+      'put-quota',
+      'put-secrets',
+      'revoke-key',
+      'revoke-token',
+      'route-function',
+    ],
   },
 ])('the data directory of $name', ({ dataDir, applied, kinds }) => {
   it('has the same state hash after its snapshot and its log', async () => {
@@ -51,24 +72,27 @@ describe.each([
   });
 });
 
-it('finds three replicas in the snapshot, and the removal of two in the log', async () => {
-  const { snapshot, entries } = await openLog(DATA);
+it('finds three replicas in the snapshot of 0.3, and the removal of two in its log', async () => {
+  const { snapshot, entries } = await openLog(FORMAT_3.dataDir);
   const [first, ...later] = [snapshot, ...entries].flatMap((data) => membershipCodec.find(data) ?? []);
   expect(first).toMatchObject({ members: ['r1', 'r2', 'r3'].map((id) => ({ id, isLearner: false })) });
   expect(later.at(-1)).toMatchObject({ members: [{ id: 'r1' }] });
   expect(later.at(-1)?.removed.toSorted()).toEqual(['r2', 'r3']);
 });
 
-it('computes the same state hash from the backup', async () => {
-  expect(restoredHash(await openBackup(BACKUP))).toBe(reported.restoredHash);
-});
+describe.each([FORMAT_3, FORMAT_4])('the backup of $release', ({ dataDir, backup, reported }) => {
+  it('gives the same state hash', async () => {
+    expect(restoredHash(await openBackup(backup))).toBe(reported.restoredHash);
+  });
 
-it('makes a backup of the data directory with the same entries and artifacts', async () => {
-  const { state } = await openLog(DATA);
-  const { entries, artifacts } = await openBackup(BACKUP);
-  expect(new Set(state.backup())).toEqual(new Set(entries));
-  const stored = [...state.artifacts()].map(
-    (digest) => [digest, readFileSync(join(DATA, 'artifacts', digest))] as const,
-  );
-  expect(new Map(stored)).toEqual(artifacts);
+  it('has the same entries and artifacts as a backup of the data directory', async () => {
+    const { state } = await openLog(dataDir);
+    const { entries, artifacts } = await openBackup(backup);
+    const kept = [...state.backup()].filter((entry) => !('name' in entry && isPreview(entry.name)));
+    expect(new Set(kept)).toEqual(new Set(entries));
+    const stored = [...state.artifacts()].map(
+      (digest) => [digest, readFileSync(join(dataDir, 'artifacts', digest))] as const,
+    );
+    expect(new Map(stored)).toEqual(artifacts);
+  });
 });
