@@ -30,6 +30,7 @@ const COMMAND_GROUPS: Readonly<Record<string, readonly string[]>> = {
     'cordon',
     'uncordon',
     'drain',
+    'forget',
     'replica',
     'transfer-leadership',
     'backup',

@@ -434,6 +434,21 @@ describe('the command line', () => {
     await until('another leader', async () => ![to, ''].includes((await cluster.status()).leader));
   });
 
+  it('forget takes a stopped worker off the list, until it returns', async () => {
+    onTestFinished(restoreCluster);
+    const states = async (): Promise<string[]> =>
+      (await cluster.status()).workers.filter(({ id }) => id === 'w2').map(({ state }) => state);
+    await until('w2', async () => (await states()).includes('alive'));
+    expect((await cluster.run('forget', 'w2')).stderr).toContain('w2 is running');
+    expect((await cluster.run('forget', 'w9')).stderr).toContain('no worker or data plane "w9"');
+    await cluster.baton('stop', 'w2');
+    await until('its death', async () => (await states()).includes('dead'));
+    await cluster.json('forget', 'w2');
+    expect(await states()).toEqual([]);
+    await restoreCluster();
+    await until('its return', async () => (await states()).includes('alive'));
+  });
+
   it('delete takes functions away, and their sandboxes', async () => {
     for (const name of ['first', 'second']) {
       await register(name);

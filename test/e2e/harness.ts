@@ -70,6 +70,7 @@ const API_COMMANDS: ReadonlySet<string> = new Set([
   'cordon',
   'uncordon',
   'drain',
+  'forget',
   'transfer-leadership',
 ]);
 

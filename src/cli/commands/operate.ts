@@ -1,6 +1,7 @@
-/** Commands for operators: cordon, uncordon, drain, transfer-leadership and replica. */
+/** Commands for operators: cordon, uncordon, drain, forget, transfer-leadership and replica. */
 import type { UserCommand } from '../user-command.ts';
 import { addDrainCommand } from './drain.ts';
+import { addForgetCommand } from './forget.ts';
 import { addReplicaCommands } from './replica.ts';
 
 export function addOperateCommands(program: UserCommand): void {
@@ -19,6 +20,7 @@ export function addOperateCommands(program: UserCommand): void {
   }
 
   addDrainCommand(program);
+  addForgetCommand(program);
 
   program
     .command('transfer-leadership')

@@ -123,6 +123,7 @@ const POSITION_VALUES: Readonly<Record<string, Values>> = {
   'cordon worker': 'workers',
   'uncordon worker': 'workers',
   'drain worker': 'workers',
+  'forget id': 'workers',
   'transfer-leadership replica': 'replicas',
   'logout name': 'contexts',
   'context use name': 'contexts',

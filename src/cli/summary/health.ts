@@ -36,6 +36,8 @@ const MAX_LAG_ENTRIES = 32;
 /** Longer than the status of a large cluster takes to arrive. */
 const MAX_SKEW_MS = 60_000;
 
+const IF_GONE = 'if it is gone for good: baton forget ID';
+
 /** @returns the most severe problems first */
 export function problemsOf(
   status: ClusterStatus,
@@ -199,7 +201,7 @@ function dataPlaneProblems(status: ClusterStatus, local: LocalProcesses | undefi
       'data plane',
       missing,
       'not reporting to the leader',
-      'check the process and its connection to NATS',
+      `check the process and its connection to NATS; ${IF_GONE}`,
     ),
   ];
 }
@@ -219,7 +221,7 @@ function workerProblems(status: ClusterStatus, local: LocalProcesses | undefined
   return [
     ...(alive.some(({ cordoned }) => !cordoned) ? [] : [none]),
     ...down,
-    ...warning('worker', inState('dead'), 'dead', check),
+    ...warning('worker', inState('dead'), 'dead', `${check}; ${IF_GONE}`),
     ...warning('worker', inState('silent'), 'missing heartbeats', check),
     ...warning('worker', unknownTo(workers, local?.workers), 'not reporting to the leader', check),
     ...warning(
