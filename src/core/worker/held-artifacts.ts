@@ -17,7 +17,7 @@ export class HeldArtifacts {
   readonly #held: Set<Digest>;
   /** Changes since the last report. */
   #unsent = new Map<Digest, 'added' | 'removed'>();
-  /** Beyond the bound and still on the disk. */
+  /** Given up, and still on the disk. */
   readonly #superfluous: Set<Digest>;
 
   /** @param held the most recently used last */
@@ -38,11 +38,14 @@ export class HeldArtifacts {
     if (!isNew) return false;
     this.#unsent.set(digest, 'added');
     const [oldest] = this.#held;
-    if (this.#held.size > limits.artifactsPerWorker && oldest !== undefined) {
-      this.drop(oldest);
-      this.#superfluous.add(oldest);
-    }
+    if (this.#held.size > limits.artifactsPerWorker && oldest !== undefined) this.giveUp(oldest);
     return true;
+  }
+
+  /** It is no longer reported, and is deleted once no sandbox runs from it. @returns whether there is something to report */
+  giveUp(digest: Digest): boolean {
+    this.#superfluous.add(digest);
+    return this.drop(digest);
   }
 
   get hasSuperfluous(): boolean {

@@ -389,9 +389,8 @@ export class WorkerCore {
         return this.#persist();
       case 'forget-artifacts':
         for (const digest of command.digests)
-          if (this.#artifacts.drop(digest)) this.#reporter.onArtifactsChanged();
-        this.#effects.push({ kind: 'forget-artifacts', digests: command.digests });
-        return;
+          if (this.#artifacts.giveUp(digest)) this.#reporter.onArtifactsChanged();
+        return this.#forgetArtifacts();
       default:
         return unreachable(command, 'command');
     }

@@ -4,7 +4,7 @@ import type { CreateSandbox, WorkerCommand } from '../../../src/core/model/comma
 import type { SandboxSpec } from '../../../src/core/model/function.ts';
 import { workerVersionOf } from '../../../src/core/model/revision-keys.ts';
 import { WorkerCore } from '../../../src/core/worker/worker-core.ts';
-import { functionName, functionUid, revisionId, sandboxId } from '../../../src/lib/ids.ts';
+import { functionName, functionUid, revisionId, sandboxId, type Digest } from '../../../src/lib/ids.ts';
 import { statusFrom, statusTo } from '../../../src/wire/common-codec.ts';
 import { SandboxState } from '../../../src/wire/gen/baton/v1/common.ts';
 import { functionSpec } from '../../fixtures/functions.ts';
@@ -88,15 +88,30 @@ class Holder {
     this.#command({ kind: 'adopt', sandbox, revision, uid, owner: undefined });
   }
 
+  forget(digest: Digest): void {
+    this.#command({ kind: 'forget-artifacts', digests: [digest] });
+  }
+
   effects(): string[] {
     this.core.tick(this.nowMs);
     return this.core.takeEffects().flatMap((effect) => {
       if (effect.kind === 'resume') return `resume ${effect.paused} as ${effect.create.sandbox}`;
       if (effect.kind === 'start') return `start ${effect.create.sandbox}`;
+      if (effect.kind === 'forget-artifacts') return 'remove the code';
       return 'sandbox' in effect ? `${effect.kind} ${effect.sandbox}` : [];
     });
   }
 }
+
+it('code that the leader gives up stays for a starting and a paused sandbox, and goes with the last one', () => {
+  const holder = new Holder().use('a', 1);
+  const { spec } = holder.create('b', 2);
+  holder.forget(spec.artifact);
+  holder.core.onGone(sandboxId('b'), 'exited', '');
+  expect(holder.effects()).toEqual(['start b']);
+  holder.core.onGone(sandboxId('a'), 'exited', '');
+  expect(holder.effects()).toEqual(['remove the code']);
+});
 
 describe('a template', () => {
   const TEMPLATE = sandboxId('t');
