@@ -42,6 +42,8 @@ export interface HostOptions {
   readonly isolation?: 'jail' | 'none';
   /** The `baton` that runs its commands. Default: this build. */
   readonly program?: string;
+  /** Default: this one. */
+  readonly node?: string;
 }
 
 export class TestHost {
@@ -131,8 +133,8 @@ export class TestHost {
   }
 
   #argv(args: readonly string[]): string[] {
-    const { prefix = [], program = batonProgram() } = this.#options;
-    return [...prefix, process.execPath, '--no-warnings', program, '--dir', this.dir, ...args];
+    const { prefix = [], program = batonProgram(), node = process.execPath } = this.#options;
+    return [...prefix, node, '--no-warnings', program, '--dir', this.dir, ...args];
   }
 
   /** Without the login of the user who runs the tests. */
