@@ -8,6 +8,7 @@ import {
   type ReplicaId,
   type WorkerId,
 } from '../lib/ids.ts';
+import { CAPABILITIES } from '../core/model/capabilities.ts';
 import { limits } from '../lib/limits.ts';
 import type { DrainRow } from '../core/leader/types.ts';
 import type { RequestId } from '../core/model/metadata.ts';
@@ -72,7 +73,7 @@ import { ProcessNames } from './monitoring/process-names.ts';
 import { functionLogs } from './monitoring/function-logs.ts';
 
 const ARTIFACT_TIMEOUT_MS = 30_000;
-const CONFIRMED_ARTIFACTS = { digests: 10_000, keepMs: 300_000 } as const;
+const CONFIRMED_ARTIFACTS = { digests: 10_000, keepMs: 10_000 } as const;
 
 export class ControlPlane implements ControlPlaneBackend {
   readonly cluster: string;
@@ -112,6 +113,7 @@ export class ControlPlane implements ControlPlaneBackend {
         self,
         pullTimeoutMs: ARTIFACT_TIMEOUT_MS,
         keepUnnamedMs: limits.unusedArtifactMs,
+        keepRetiredMs: limits.retiredArtifactMs,
         sweepEveryMs: 600_000,
         confirmations: CONFIRMED_ARTIFACTS,
       },
@@ -119,6 +121,11 @@ export class ControlPlane implements ControlPlaneBackend {
       {
         named: () => replica.driver().state.artifacts(),
         isNamed: (digest) => replica.driver().state.names(digest),
+        specIndex: () => replica.driver().state.specIndex,
+        mayRemoveEarly: () => {
+          const { applied, lastIndex } = replica.driver().status();
+          return applied === lastIndex && this.clusterVersion() >= CAPABILITIES.shortRetention.replica;
+        },
         term: () => replica.driver().status().term,
         members: () => this.replicas.holders(),
         electorates: () => this.replicas.electorates(),

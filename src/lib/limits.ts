@@ -99,6 +99,8 @@ export const limits = {
   smallArtifactBytes: 67_108_864,
   /** Replicas delete an artifact that no revision has used for this long. */
   unusedArtifactMs: 3_600_000,
+  /** Instead of that on a short disk, for the artifact of a revision that is gone. */
+  retiredArtifactMs: 30_000,
   /** The leader looks this often for code on workers that no revision uses. */
   codeSweepMs: 1_800_000,
   imageNameChars: 255,

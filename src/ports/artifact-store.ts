@@ -1,4 +1,5 @@
 /** Content-addressed files of one replica (durable) or of one worker (a cache). */
+import type { DiskSpace } from '../core/worker/cache-policy.ts';
 import type { Digest } from '../lib/ids.ts';
 
 export interface StoredArtifact {
@@ -19,5 +20,8 @@ export interface ArtifactStore {
   /** @throws BatonError `not-found` or `damaged` */
   read(digest: Digest): AsyncIterable<Uint8Array>;
   list(): readonly StoredArtifact[];
+  /** `has` is false as soon as this is called. */
   remove(digest: Digest): Promise<void>;
+  /** Of its file system. Undefined: unknown. */
+  space(): DiskSpace | undefined;
 }

@@ -1,4 +1,5 @@
 /** Artifacts of a simulated replica, and how replicas hand them to one another. */
+import type { DiskSpace } from '../../src/core/worker/cache-policy.ts';
 import type { Digest } from '../../src/lib/ids.ts';
 import { BatonError } from '../../src/lib/errors.ts';
 import type { ArtifactStore, StoredArtifact } from '../../src/ports/artifact-store.ts';
@@ -38,6 +39,11 @@ export class SimArtifactStore implements ArtifactStore {
 
   list(): readonly StoredArtifact[] {
     return [...this.#disk.artifacts.values()];
+  }
+
+  /** Always short, so that the simulator covers the early removal too. */
+  space(): DiskSpace {
+    return { freeBytes: 0, totalBytes: 2 ** 40 };
   }
 
   remove(digest: Digest): Promise<void> {

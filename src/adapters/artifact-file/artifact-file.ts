@@ -6,12 +6,14 @@
  *   AF2  what is read is verified again: a file that rotted is reported, never served whole.
  */
 import { createHash, randomBytes } from 'node:crypto';
-import { createReadStream, existsSync, mkdirSync, readdirSync, rmSync, statSync } from 'node:fs';
+import { createReadStream, existsSync, mkdirSync, readdirSync, renameSync, rmSync, statSync } from 'node:fs';
 import { open, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import type { DiskSpace } from '../../core/worker/cache-policy.ts';
 import { BatonError } from '../../lib/errors.ts';
 import { digest as parseDigest, type Digest } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
+import { diskSpace } from '../../os/disk.ts';
 import type { ArtifactStore, StoredArtifact } from '../../ports/artifact-store.ts';
 import { nodeFiles } from '../system/node-files.ts';
 
@@ -33,8 +35,13 @@ export class FileArtifactStore implements ArtifactStore {
     return join(this.#directory, digest);
   }
 
+  /** A restart removes such files. */
+  #temporary(): string {
+    return join(this.#directory, `${randomBytes(8).toString('hex')}.tmp`);
+  }
+
   async put(content: AsyncIterable<Uint8Array>, expected?: Digest): Promise<StoredArtifact> {
-    const temporary = join(this.#directory, `${randomBytes(8).toString('hex')}.tmp`);
+    const temporary = this.#temporary();
     try {
       const { digest, bytes } = await writeDurably(temporary, content, this.#maxBytes);
       if (expected !== undefined && expected !== digest) {
@@ -96,7 +103,23 @@ export class FileArtifactStore implements ArtifactStore {
   }
 
   async remove(digest: Digest): Promise<void> {
-    await rm(this.#path(digest), { force: true });
+    if (!this.has(digest)) return;
+    const leaving = this.#temporary();
+    try {
+      renameSync(this.#path(digest), leaving);
+    } catch {
+      // A full disk may have no room for the new name.
+      rmSync(this.#path(digest), { force: true });
+    }
+    await rm(leaving, { force: true });
+  }
+
+  space(): DiskSpace | undefined {
+    try {
+      return diskSpace(this.#directory);
+    } catch {
+      return undefined;
+    }
   }
 }
 

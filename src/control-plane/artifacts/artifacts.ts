@@ -4,19 +4,19 @@
  *
  *   AR1  nothing is proposed that names an artifact which fewer than a majority hold;
  *   AR2  a replica takes an artifact only with a matching SHA-256, fsynced, under its final name;
- *   AR3  an artifact is removed only when for an hour no function has named it and nobody has stored it or asked for it. The hour begins
- *        anew when this process starts, so that a majority that was just counted stays one. It also begins anew when this replica could not
- *        know which functions exist;
  *   AR4  during a change of the membership, "a majority" means one of the voters before it and one of those after it.
+ *
+ * {@link ./sweeper.ts} removes artifacts.
  */
 import { assert } from '../../lib/assert.ts';
 import { majorityOf } from '../../core/raft/membership.ts';
 import { BatonError, explain, isBatonError } from '../../lib/errors.ts';
 import type { Digest, ReplicaId } from '../../lib/ids.ts';
 import type { ArtifactPeers } from '../../ports/artifact-peers.ts';
-import type { ArtifactStore, StoredArtifact } from '../../ports/artifact-store.ts';
-import type { Clock, Logger, Timer } from '../../ports/system.ts';
+import type { StoredArtifact } from '../../ports/artifact-store.ts';
+import type { Timer } from '../../ports/system.ts';
 import { ArtifactConfirmations, type ConfirmationLimits } from './confirmations.ts';
+import { ArtifactSweeper, type SweeperOptions, type SweeperPorts, type SweeperView } from './sweeper.ts';
 
 export interface Member {
   readonly id: ReplicaId;
@@ -25,38 +25,29 @@ export interface Member {
   readonly isLearner?: boolean;
 }
 
-export interface ArtifactsOptions {
+export interface ArtifactsOptions extends SweeperOptions {
   readonly self: Member;
   readonly pullTimeoutMs: number;
-  readonly keepUnnamedMs: number;
   readonly sweepEveryMs: number;
   readonly confirmations: ConfirmationLimits;
 }
 
-/** What decides whether an artifact is kept. */
-export interface ArtifactsView {
-  /** The digests that the applied state names. */
-  readonly named: () => ReadonlySet<Digest>;
-  readonly isNamed: (digest: Digest) => boolean;
+export interface ArtifactsView extends SweeperView {
   readonly term: () => number;
   readonly members: () => readonly Member[];
   /** The sets of voters of which each needs a majority (AR4). */
   readonly electorates: () => readonly (readonly ReplicaId[])[];
-  /** This replica has a vote and a leader, so its state is recent. */
-  readonly isCurrent: () => boolean;
 }
 
-export interface ArtifactsPorts {
-  readonly clock: Clock;
-  readonly store: ArtifactStore;
+export interface ArtifactsPorts extends SweeperPorts {
   readonly peers: ArtifactPeers;
-  readonly logger: Logger;
 }
 
 /** 1 MB a second: all followers fetch from the leader at once. A transfer that stalls fails earlier. */
 const SLOWEST_BYTES_PER_MS = 1_000;
 /** Digests named in one log line. */
 const MAX_NAMED = 100;
+const WATCH_EVERY_MS = 2_000;
 
 interface Failure {
   readonly member: Member;
@@ -70,42 +61,47 @@ export class Artifacts {
   readonly #confirmations: ArtifactConfirmations;
   /** One pull per digest at a time, shared by all who ask for it. */
   readonly #pulls = new Map<Digest, Promise<void>>();
-  /** AR3: when each stored artifact was last named, stored or requested; monotonic ms. */
-  readonly #touchedMs = new Map<Digest, number>();
-  /** Monotonic ms: the earliest time from which the hour of AR3 counts. */
-  #bornMs: number;
-  #sweepTimer: Timer | undefined;
+  readonly #sweeper: ArtifactSweeper;
+  readonly #timers = new Set<Timer>();
   #isStopped = false;
   /** The last list of lost artifacts that was logged. */
   #reportedLost = '';
 
   constructor(options: ArtifactsOptions, ports: ArtifactsPorts, view: ArtifactsView) {
     assert(
-      options.confirmations.keepMs + options.sweepEveryMs < options.keepUnnamedMs,
-      'what is believed to be on a majority is not swept there',
+      2 * options.confirmations.keepMs < Math.min(options.keepRetiredMs, options.keepUnnamedMs),
+      'a counted majority is not swept while the count is valid',
     );
     this.#options = options;
     this.#ports = ports;
     this.#view = view;
     this.#confirmations = new ArtifactConfirmations(options.confirmations);
-    this.#bornMs = ports.clock.now();
+    this.#sweeper = new ArtifactSweeper(options, ports, view);
   }
 
   start(): void {
-    this.#sweepTimer = this.#ports.clock.after(this.#options.sweepEveryMs, () => {
-      void this.#sweep().finally(() => {
-        if (!this.#isStopped) this.start();
-      });
-    });
+    this.#repeat(WATCH_EVERY_MS, () => this.#sweeper.watch());
+    // A majority holds each named artifact. This replica may not belong to it, or its copy was damaged.
+    this.#repeat(this.#options.sweepEveryMs, async () => this.holdAll(await this.#sweeper.sweep()));
   }
 
-  #touch(digest: Digest): void {
-    this.#touchedMs.set(digest, this.#ports.clock.now());
+  #repeat(everyMs: number, work: () => Promise<unknown>): void {
+    if (this.#isStopped) return;
+    const timer = this.#ports.clock.after(everyMs, () => {
+      this.#timers.delete(timer);
+      void work().finally(() => this.#repeat(everyMs, work));
+    });
+    this.#timers.add(timer);
   }
 
   stop(): void {
     this.#isStopped = true;
-    this.#sweepTimer?.cancel();
+    for (const timer of this.#timers) timer.cancel();
+  }
+
+  /** Whether the function with these artifacts must give up old revisions, because they fill this replica's disk. */
+  isCrowding(digests: ReadonlySet<Digest>): boolean {
+    return this.#sweeper.isCrowding(digests);
   }
 
   has(digest: Digest): boolean {
@@ -125,9 +121,10 @@ export class Artifacts {
   }
 
   async put(content: AsyncIterable<Uint8Array>, expected?: Digest): Promise<StoredArtifact> {
+    if (expected !== undefined) this.#sweeper.onRequested(expected);
     try {
       const stored = await this.#ports.store.put(content, expected);
-      this.#touch(stored.digest);
+      this.#sweeper.onRequested(stored.digest);
       return stored;
     } catch (error) {
       if (isBatonError(error, 'io'))
@@ -138,7 +135,7 @@ export class Artifacts {
 
   /** Holds the artifact durably, pulling it from `sourceHttp` when it is not here (AR2). */
   async hold(digest: Digest, sourceHttp: string): Promise<void> {
-    this.#touch(digest);
+    this.#sweeper.onRequested(digest);
     if (this.#ports.store.has(digest)) return;
     const running = this.#pulls.get(digest);
     if (running !== undefined) return running;
@@ -263,48 +260,6 @@ export class Artifacts {
 
   #voters(): readonly Member[] {
     return this.#view.members().filter(({ isLearner }) => isLearner !== true);
-  }
-
-  /** Undefined: the folder cannot be read now, for example because descriptors ran out. The next sweep tries again. */
-  #stored(): ReadonlySet<Digest> | undefined {
-    const { clock, store, logger } = this.#ports;
-    try {
-      return new Set(store.list().map(({ digest }) => digest));
-    } catch (error) {
-      logger.warn({ error: explain(error) }, 'cannot remove unused artifacts');
-      // Which artifacts functions named meanwhile was not recorded.
-      this.#touchedMs.clear();
-      this.#bornMs = clock.now();
-      return undefined;
-    }
-  }
-
-  /** AR3. */
-  async #sweep(): Promise<void> {
-    const { clock, store, logger } = this.#ports;
-    const stored = this.#stored();
-    if (stored === undefined) return;
-    if (!this.#view.isCurrent()) {
-      for (const digest of stored) this.#touch(digest);
-      return;
-    }
-    const named = this.#view.named();
-    for (const digest of named) this.#touch(digest);
-    for (const digest of this.#touchedMs.keys()) if (!stored.has(digest)) this.#touchedMs.delete(digest);
-    for (const digest of stored) {
-      // Read for each artifact: it may have been requested while the one before was removed.
-      const touchedMs = this.#touchedMs.get(digest) ?? this.#bornMs;
-      if (clock.now() - touchedMs < this.#options.keepUnnamedMs) continue;
-      try {
-        await store.remove(digest);
-        this.#touchedMs.delete(digest);
-        logger.info({ digest }, 'removed unused artifact');
-      } catch (error) {
-        logger.warn({ digest, error: explain(error) }, 'cannot remove artifact');
-      }
-    }
-    // A majority holds each named artifact. This replica may not belong to it, or its copy was damaged.
-    await this.holdAll([...named].filter((digest) => !stored.has(digest)));
   }
 }
 

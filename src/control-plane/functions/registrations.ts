@@ -54,6 +54,8 @@ import {
 
 /** Of deployments that never take over. */
 const MOST_KEPT = 100;
+/** The new revision, and the target of a rollback. */
+const LEAST_KEPT = 2;
 
 /** A deployment waits this long for the next sandbox with staged secrets. Its client gives up after a minute. */
 const SECRETS_STALL_MS = 30_000;
@@ -110,7 +112,7 @@ export class Registrations {
     const deployment = {
       epoch: leadership.fence.epoch,
       createdMs: this.#clock.wall(),
-      keep: this.#revisionsToKeep(leadership, request.name),
+      keep: this.#revisionsToKeep(leadership, request),
       ...(author && { author }),
     };
     const before = this.#replica.driver().state.get(request.name);
@@ -221,11 +223,24 @@ export class Registrations {
   }
 
   /** What serves is not pruned, however many deployments wait to take over. */
-  #revisionsToKeep({ leader }: Leadership, name: FunctionName): number {
+  #revisionsToKeep({ leader, ports }: Leadership, request: PutRequest): number {
+    const { name } = request;
     const record = this.#replica.driver().state.get(name);
     const inUse = record === undefined ? 0 : leader.revisionsInUse(record.uid);
-    const wanted = inUse + (this.#proposed.get(name) ?? 0);
-    return Math.max(this.#options.keptRevisions, Math.min(wanted, MOST_KEPT));
+    const needed = Math.min(inUse + (this.#proposed.get(name) ?? 0), MOST_KEPT);
+    const usual = Math.max(this.#options.keptRevisions, needed);
+    if (record === undefined || !this.#isCrowding(record, request)) return usual;
+    const keep = Math.min(usual, Math.max(LEAST_KEPT, needed, record.revisions.length - 1));
+    ports.logger.warn({ function: name, keep }, 'the disk is short, so fewer revisions are kept');
+    return keep;
+  }
+
+  /** Whether it adds an artifact to a function whose revisions fill the disk. */
+  #isCrowding({ revisions }: FunctionRecord, { spec }: PutRequest): boolean {
+    const added = keptArtifact(spec.sandbox);
+    if (added === undefined || this.#replica.driver().state.names(added)) return false;
+    const own = revisions.flatMap((revision) => keptArtifact(revision.spec.sandbox) ?? []);
+    return this.#replica.artifacts.isCrowding(new Set([added, ...own]));
   }
 
   #count(name: FunctionName, change: 1 | -1): void {
@@ -292,8 +307,19 @@ export class Registrations {
     const plan = request.trial ? await this.#planOf(request) : undefined;
     // Read now: another term may have begun while members were asked.
     const leadership = this.#replica.leading();
-    if (plan === undefined) return { leadership, sandbox: undefined, skipped: '' };
-    return this.trial(leadership, plan);
+    const prepared =
+      plan === undefined
+        ? { leadership, sandbox: undefined, skipped: '' }
+        : await this.trial(leadership, plan);
+    try {
+      // AR5: the first count may be too old by now.
+      await this.#secure(request);
+      leadership.demandLeading();
+    } catch (error) {
+      if (prepared.sandbox !== undefined) leadership.endTrial(prepared.sandbox);
+      throw error;
+    }
+    return prepared;
   }
 
   /**

@@ -51,6 +51,7 @@ export const CAPABILITIES = {
   packagingKey: { release: '0.5', replica: 9, worker: 9, dataPlane: 9 }, // a revision stores the kind and the build keys of its deployment
   tasks: { release: '0.5', replica: 9, worker: 9, dataPlane: 9 }, // sandboxes without a port: runs, release commands and processes
   earlyRenewal: { release: '0.5', replica: 9, worker: 9, dataPlane: 9 }, // a certificate is renewed on request
+  shortRetention: { release: '0.5', replica: 9, worker: 9, dataPlane: 9 }, // a leader counts an artifact's holders right before it proposes, so replicas may free a short disk early
   codeSweep: { release: '0.5', replica: 9, worker: 9, dataPlane: 9 }, // workers remove the code that no revision uses, unless a sandbox runs from it
 } as const;
 

@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { FileArtifactStore } from '../../../src/adapters/artifact-file/artifact-file.ts';
 import { Artifacts } from '../../../src/control-plane/artifacts/artifacts.ts';
 import { BatonError } from '../../../src/lib/errors.ts';
@@ -15,6 +15,7 @@ import { ManualClock } from '../turn-loop/manual-clock.ts';
 
 const HOUR_MS = 3_600_000;
 const MINUTE_MS = 60_000;
+const DISK_BYTES = 1_000;
 const members = ['r1', 'r2', 'r3'].map((id) => ({ id: replicaId(id), http: `http://${id}` }));
 
 interface Replica {
@@ -31,6 +32,8 @@ let asked: string[];
 let named: Set<Digest>;
 let term: number;
 let isCurrent: boolean;
+let mayRemoveEarly: boolean;
+let freeBytes: number;
 /** Of all replicas. */
 let logged: { readonly fields: LogFields; readonly message: string }[];
 
@@ -77,22 +80,28 @@ beforeEach(() => {
   named = new Set();
   term = 1;
   isCurrent = true;
+  mayRemoveEarly = true;
+  freeBytes = DISK_BYTES;
   logged = [];
   replicas = new Map();
   for (const self of members) {
     const store = new FileArtifactStore(join(directory, self.id));
+    store.space = () => ({ freeBytes, totalBytes: DISK_BYTES });
     const artifacts = new Artifacts(
       {
         self,
         pullTimeoutMs: 1_000,
         keepUnnamedMs: HOUR_MS,
+        keepRetiredMs: 30_000,
         sweepEveryMs: 10 * MINUTE_MS,
-        confirmations: { digests: 2, keepMs: 5 * MINUTE_MS },
+        confirmations: { digests: 2, keepMs: 10_000 },
       },
       { clock, store, peers, logger },
       {
         named: () => named,
         isNamed: (digest) => named.has(digest),
+        specIndex: () => named.size,
+        mayRemoveEarly: () => mayRemoveEarly,
         term: () => term,
         members: () => members,
         electorates: () => [members.map(({ id }) => id)],
@@ -141,7 +150,7 @@ it('asks nobody right after the upload, but again in another term, after a while
   term = 2;
   expect(await asksAgain()).toBe(true);
   expect(await asksAgain()).toBe(false);
-  clock.advance(5 * MINUTE_MS);
+  clock.advance(10_000);
   expect(await asksAgain()).toBe(true);
   for (const text of ['b', 'c']) {
     const stored = await leader().artifacts.put(content(text));
@@ -267,9 +276,70 @@ it('tells a member that refuses from one that is silent, and logs the refusal wh
 });
 
 /** Sweep by sweep, each to its end: a replica's sweep ends by setting the timer of its next. */
-async function pass(ms: number): Promise<void> {
-  for (let left = ms; left > 0; left -= 10 * MINUTE_MS) {
-    clock.advance(10 * MINUTE_MS);
-    await expect.poll(() => clock.timers, { interval: 1 }).toBe(members.length);
+async function pass(ms: number, stepMs = 10 * MINUTE_MS): Promise<void> {
+  for (let left = ms; left > 0; left -= stepMs) {
+    clock.advance(stepMs);
+    await expect.poll(() => clock.timers, { interval: 1 }).toBe(2 * members.length);
   }
 }
+
+describe('the artifact of a revision that is gone', () => {
+  const seconds = (count: number): Promise<void> => pass(count * 1_000, 2_000);
+  const isKept = (): boolean => leader().store.has(ARTIFACT);
+
+  beforeEach(async () => {
+    await uploadTo('http://r1');
+    named.add(ARTIFACT);
+    await seconds(60);
+    named.delete(ARTIFACT);
+    freeBytes = 0;
+  });
+
+  it('leaves a short disk after half a minute, unlike an upload that awaits its registration', async () => {
+    const upload = await leader().artifacts.put(content('another function'));
+    await seconds(28);
+    expect(isKept()).toBe(true);
+    await seconds(6);
+    expect([isKept(), leader().store.has(upload.digest)]).toEqual([false, true]);
+  });
+
+  it.each<[string, () => unknown]>([
+    ['the disk has room', () => (freeBytes = DISK_BYTES)],
+    ['a leader has asked for it again', () => leader().artifacts.hold(ARTIFACT, 'http://r2')],
+    ['a revision names it again', () => named.add(ARTIFACT)],
+    ['a replica of 0.4 may lead', () => (mayRemoveEarly = false)],
+    ['this replica has no leader', () => (isCurrent = false)],
+  ])('stays if %s', async (_case, change) => {
+    await seconds(20);
+    await change();
+    await seconds(60);
+    expect(isKept()).toBe(true);
+  });
+
+  it('gets its half minute again after an election', async () => {
+    await seconds(20);
+    isCurrent = false;
+    await seconds(20);
+    isCurrent = true;
+    await seconds(20);
+    expect(isKept()).toBe(true);
+  });
+});
+
+it('a function must give up revisions only if they fill a short disk, and it has a part in that', async () => {
+  const { artifacts } = leader();
+  const isCrowding = (one: Digest): boolean => artifacts.isCrowding(new Set([one]));
+  const add = async (bytes: number): Promise<Digest> => {
+    const stored = await artifacts.put(content('x'.repeat(bytes)));
+    named.add(stored.digest);
+    await pass(2_000, 2_000);
+    return stored.digest;
+  };
+  freeBytes = 0;
+  const [small, large] = [await add(5), await add(200)];
+  expect(isCrowding(large)).toBe(false);
+  await add(201);
+  expect([isCrowding(small), isCrowding(large)]).toEqual([false, true]);
+  freeBytes = DISK_BYTES;
+  expect(isCrowding(large)).toBe(false);
+});

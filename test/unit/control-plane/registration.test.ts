@@ -108,6 +108,18 @@ describe('an acknowledged registration', () => {
   });
 });
 
+it('a registration counts the holders again after its trial, and is refused if the artifact is gone (AR5)', async () => {
+  await start({ startMs: 5_000 });
+  store(world.replicas);
+  await ended(leader().replicateArtifact(ARTIFACT, ''));
+  await world.scheduler.runUntil(world.nowMs + 8_000, () => false);
+  const refused = leader().put(request('1', 'a', { trial: true }));
+  await world.scheduler.runUntil(world.nowMs + 1_000, () => false);
+  for (const { disk } of world.replicas) disk.artifacts.delete(ARTIFACT);
+  expect(await refusal(refused)).toMatchObject({ code: 'not-found', fields: { path: 'artifact' } });
+  expect(await registered()).toBeUndefined();
+});
+
 describe('while a replica is down since the election', () => {
   const buffering = (version: string, name: string): PutRequest => {
     const asked = request(version, `${name}${version}`, { name: functionName(name) });

@@ -65,6 +65,11 @@ export const LIMIT_ENTRIES: Readonly<Record<keyof typeof limits, LimitEntry>> = 
     'A file or directory that is packaged because the code might read it',
     'It is left out, and `baton deploy` names it.',
   ],
+  retiredArtifactMs: [
+    FUNCTIONS,
+    'Retention of the artifact of a removed revision, on a short disk',
+    'It is deleted; upload it again.',
+  ],
   unusedArtifactMs: [
     FUNCTIONS,
     'Retention of an artifact that no revision uses',

@@ -1,0 +1,131 @@
+/**
+ * Removes the artifacts that no revision names from a replica's disk.
+ *
+ *   AR3  an artifact is removed only when for an hour no function has named it and nobody has stored it or asked for it. The hour begins
+ *        anew when this process starts, so that a majority that was just counted stays one. It also begins anew when this replica could not
+ *        know which functions exist;
+ *   AR5  on a short disk, `keepRetiredMs` replaces the hour for an artifact that a revision has named since it was last stored or asked
+ *        for. Right before a leader proposes a registration, the artifact is named, or was counted within a far shorter time (AC2).
+ */
+import { ArtifactRetention, isCrowding, isDiskShort } from '../../core/metadata/artifact-retention.ts';
+import { explain } from '../../lib/errors.ts';
+import type { Digest } from '../../lib/ids.ts';
+import type { ArtifactStore, StoredArtifact } from '../../ports/artifact-store.ts';
+import type { Clock, Logger } from '../../ports/system.ts';
+
+export interface SweeperOptions {
+  readonly keepUnnamedMs: number;
+  readonly keepRetiredMs: number;
+}
+
+export interface SweeperPorts {
+  readonly clock: Clock;
+  readonly store: ArtifactStore;
+  readonly logger: Logger;
+}
+
+export interface SweeperView {
+  /** The digests that the applied state names. */
+  readonly named: () => ReadonlySet<Digest>;
+  readonly isNamed: (digest: Digest) => boolean;
+  /** Changes whenever a function does. */
+  readonly specIndex: () => number;
+  /** This replica has a vote and a leader, so its state is recent. */
+  readonly isCurrent: () => boolean;
+  /** Every possible leader keeps to AR5, and this replica has applied its whole log. */
+  readonly mayRemoveEarly: () => boolean;
+}
+
+export class ArtifactSweeper {
+  readonly #options: SweeperOptions;
+  readonly #ports: SweeperPorts;
+  readonly #view: SweeperView;
+  readonly #retention: ArtifactRetention;
+  /** As of the last sweep. */
+  #specIndex = -1;
+  #namedBytes = 0;
+  /** Monotonic ms. */
+  #currentSinceMs: number;
+
+  constructor(options: SweeperOptions, ports: SweeperPorts, view: SweeperView) {
+    this.#options = options;
+    this.#ports = ports;
+    this.#view = view;
+    this.#currentSinceMs = ports.clock.now();
+    this.#retention = new ArtifactRetention(this.#currentSinceMs);
+  }
+
+  onRequested(digest: Digest): void {
+    this.#retention.onRequested(digest, this.#ports.clock.now());
+  }
+
+  /** Whether the function with these artifacts must give up old revisions. */
+  isCrowding(digests: ReadonlySet<Digest>): boolean {
+    const { store } = this.#ports;
+    const space = store.space();
+    if (space === undefined || !isDiskShort(space)) return false;
+    const ownBytes = [...digests].reduce((sum, digest) => sum + store.bytesOf(digest), 0);
+    return isCrowding(space, this.#namedBytes, ownBytes);
+  }
+
+  /** Runs every few seconds, and sweeps if the disk is short. */
+  async watch(): Promise<void> {
+    if (!this.#view.isCurrent()) return void (this.#currentSinceMs = this.#ports.clock.now());
+    this.#retention.checkUnnamed(this.#view.isNamed);
+    const hasWork = this.#retention.hasRetired || this.#view.specIndex() !== this.#specIndex;
+    if (hasWork && this.#isShort()) await this.sweep();
+  }
+
+  /** @returns the named artifacts that this replica lacks */
+  async sweep(): Promise<readonly Digest[]> {
+    const { clock } = this.#ports;
+    const list = this.#list();
+    if (list === undefined || !this.#view.isCurrent()) {
+      this.#retention.restart(clock.now());
+      return [];
+    }
+    const stored = new Set(list.map(({ digest }) => digest));
+    const named = this.#view.named();
+    this.#specIndex = this.#view.specIndex();
+    this.#namedBytes = list.reduce((sum, { digest, bytes }) => sum + (named.has(digest) ? bytes : 0), 0);
+    this.#retention.onSweep(stored, named, clock.now());
+    // Decided for each artifact: it may have been requested while the one before was removed.
+    for (const digest of stored) if (this.#isDue(digest)) await this.#remove(digest);
+    return [...named].filter((digest) => !stored.has(digest));
+  }
+
+  #isDue(digest: Digest): boolean {
+    if (this.#view.isNamed(digest)) return false;
+    const nowMs = this.#ports.clock.now();
+    const idleMs = this.#retention.idleMs(digest, nowMs);
+    if (idleMs >= this.#options.keepUnnamedMs) return true;
+    const isOld = Math.min(idleMs, nowMs - this.#currentSinceMs) >= this.#options.keepRetiredMs;
+    return isOld && this.#retention.isRetired(digest) && this.#view.mayRemoveEarly() && this.#isShort();
+  }
+
+  #isShort(): boolean {
+    const space = this.#ports.store.space();
+    return space !== undefined && isDiskShort(space);
+  }
+
+  async #remove(digest: Digest): Promise<void> {
+    const { store, logger } = this.#ports;
+    this.#retention.forget(digest);
+    try {
+      await store.remove(digest);
+      logger.info({ digest }, 'removed unused artifact');
+    } catch (error) {
+      logger.warn({ digest, error: explain(error) }, 'cannot remove artifact');
+    }
+  }
+
+  /** Undefined: the folder cannot be read now, for example because descriptors ran out. The next sweep tries again. */
+  #list(): readonly StoredArtifact[] | undefined {
+    try {
+      return this.#ports.store.list();
+    } catch (error) {
+      this.#ports.logger.warn({ error: explain(error) }, 'cannot remove unused artifacts');
+      return undefined;
+    }
+  }
+}

@@ -1,0 +1,92 @@
+/** Decides how long a replica keeps an artifact that no revision names (AR3 and AR5 in control-plane/artifacts). Times are monotonic ms. */
+import type { Digest } from '../../lib/ids.ts';
+import { limits } from '../../lib/limits.ts';
+import type { DiskSpace } from '../worker/cache-policy.ts';
+
+/** Twice the free space at which workers on the same disk drop their cache, so that dead artifacts go first. */
+const SHORT_BYTES = 2 * 2 ** 30;
+
+export function isDiskShort({ freeBytes, totalBytes }: DiskSpace): boolean {
+  return freeBytes < Math.min(totalBytes / 2, Math.max(SHORT_BYTES, totalBytes / 10));
+}
+
+/**
+ * Whether a function must give up old revisions: the disk is short, revisions are a main cause, and the function has a part in that.
+ * @param namedBytes of the artifacts of all revisions @param ownBytes of those of this function
+ */
+export function isCrowding(space: DiskSpace, namedBytes: number, ownBytes: number): boolean {
+  return isDiskShort(space) && namedBytes > space.totalBytes / 3 && ownBytes > space.totalBytes / 100;
+}
+
+export class ArtifactRetention {
+  /** When each artifact was last stored, requested or named. */
+  readonly #usedMs = new Map<Digest, number>();
+  /** Stored or requested, and not named since: a registration may be on its way. */
+  readonly #awaited = new Set<Digest>();
+  readonly #named = new Set<Digest>();
+  /** Their revisions are gone, and nobody has requested them since. */
+  readonly #retired = new Set<Digest>();
+  /** No time before this counts. */
+  #sinceMs: number;
+
+  constructor(nowMs: number) {
+    this.#sinceMs = nowMs;
+  }
+
+  get hasRetired(): boolean {
+    return this.#retired.size > 0;
+  }
+
+  onRequested(digest: Digest, nowMs: number): void {
+    this.#usedMs.set(digest, nowMs);
+    this.#awaited.add(digest);
+    this.#named.delete(digest);
+    this.#retired.delete(digest);
+  }
+
+  /** This replica cannot know which artifacts are named. */
+  restart(nowMs: number): void {
+    this.#sinceMs = nowMs;
+  }
+
+  /** Cheap enough for short intervals, so that a revision is noticed even if it is gone before the next sweep. */
+  checkUnnamed(isNamed: (digest: Digest) => boolean): void {
+    for (const digest of [...this.#awaited, ...this.#retired]) if (isNamed(digest)) this.#onNamed(digest);
+  }
+
+  onSweep(stored: ReadonlySet<Digest>, named: ReadonlySet<Digest>, nowMs: number): void {
+    for (const digest of this.#named) {
+      if (named.has(digest)) continue;
+      this.#named.delete(digest);
+      this.#retired.add(digest);
+      this.#usedMs.set(digest, nowMs);
+    }
+    for (const digest of named) this.#onNamed(digest);
+    // One that is awaited may still be in transfer.
+    for (const digest of this.#usedMs.keys())
+      if (
+        !stored.has(digest) &&
+        (!this.#awaited.has(digest) || this.idleMs(digest, nowMs) > limits.unusedArtifactMs)
+      )
+        this.forget(digest);
+  }
+
+  idleMs(digest: Digest, nowMs: number): number {
+    if (this.#named.has(digest)) return 0;
+    return nowMs - Math.max(this.#sinceMs, this.#usedMs.get(digest) ?? this.#sinceMs);
+  }
+
+  isRetired(digest: Digest): boolean {
+    return this.#retired.has(digest);
+  }
+
+  forget(digest: Digest): void {
+    for (const known of [this.#usedMs, this.#awaited, this.#retired]) known.delete(digest);
+  }
+
+  #onNamed(digest: Digest): void {
+    this.#named.add(digest);
+    this.#awaited.delete(digest);
+    this.#retired.delete(digest);
+  }
+}
