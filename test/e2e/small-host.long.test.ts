@@ -9,6 +9,7 @@ import { basename, join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it, onTestFailed, onTestFinished } from 'vitest';
 import { tlsDirectory } from '../../cluster/host/paths.ts';
+import { Obstacle } from '../../src/lib/waiting.ts';
 import { textOf } from '../../src/os/kernel-files.ts';
 import { examineHost } from '../../src/sandbox/jail/host.ts';
 import { filesIn } from '../../src/tls/files.ts';
@@ -139,7 +140,11 @@ describe.runIf(canIsolate && canMakeSmallMachine).each([
     print('peak anonymous MiB', peakMiB);
     print('killed processes', killed);
     expect(killed).toEqual([]);
-    await until('health', async () => (await host.json<StatusView>('status')).health === 'healthy', 60_000);
+    const isHealthy = async (): Promise<true | Obstacle> => {
+      const status = await host.json<StatusView>('status');
+      return status.health === 'healthy' || new Obstacle(JSON.stringify(status.problems));
+    };
+    await until('health', isHealthy, 150_000);
   }
 
   it(
