@@ -47,6 +47,18 @@ export function isGivingRoom(s: LeaderState, { percent, record }: RevisionNode):
   });
 }
 
+/** The revision that replaces this one has no sandbox, and waits for room on a worker that this one's sandboxes would give. */
+export function isStuckBehind(s: LeaderState, { percent, record, placed }: RevisionNode): boolean {
+  if (percent > 0) return false;
+  const own = [...placed];
+  return record.routes.some(({ revision }) => {
+    const next = s.revisions.get(revision);
+    if (next?.obstacle?.kind !== 'room' || next.obstacle.quota !== undefined || next.placed.size > 0)
+      return false;
+    return own.some(({ worker }) => wouldFit(next, worker, own));
+  });
+}
+
 /** Sandboxes of the revisions that it replaces are about to end. */
 export function isRoomToCome(s: LeaderState, { record }: RevisionNode): boolean {
   return s.revisions

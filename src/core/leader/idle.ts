@@ -1,17 +1,20 @@
 /**
  * Withdraws idle sandboxes when a request waits for room in a pool: on the workers, or in a quota.
  *
- *   ID1  a revision keeps its minimum, and a sandbox for each request that it has; one in a rollout keeps all;
+ *   ID1  a revision keeps its minimum, and a sandbox for each request that it has; one in a rollout keeps all, unless that rollout waits for
+ *        room itself: otherwise a full worker whose functions were all deployed again would never change;
  *   ID2  the longest-idle sandboxes go first, and only if that lets the waiting revision fit in their pool;
  *   ID3  a revision that gives up a sandbox forgets its past load, so that it does not start the sandbox again;
  *   ID4  a sandbox that was used lately goes only after the request has waited a while. Otherwise functions in light use would evict each
  *        other at every request;
  *   ID5  a revision that has sandboxes takes none that preemption.ts would soon take back: none that was used lately for a backlog of
- *        asynchronous calls, not the last one of a revision in use, and no fair share that was just won.
+ *        asynchronous calls, not the last one of a revision in use, and no fair share that was just won;
+ *   ID6  the first sandbox of a rollout gets room from other functions without a request, because its requests go to the previous revision.
  */
-import type { SandboxId } from '../../lib/ids.ts';
+import type { FunctionUid, SandboxId } from '../../lib/ids.ts';
 import { capacityOf } from '../autoscaler/kpa.ts';
 import type { FitRequest } from '../placement/filter.ts';
+import { isRoomToCome, isStuckBehind } from './handover.ts';
 import {
   fitRequestOf,
   groupByPool,
@@ -21,7 +24,7 @@ import {
   type RevisionNode,
 } from './nodes.ts';
 import { take } from './room.ts';
-import { holdersOf } from './quotas.ts';
+import { holdersOf, takesOver } from './quotas.ts';
 import { scaleOf } from './scale.ts';
 import type { LeaderState } from './state.ts';
 import { withdraw } from './withdrawal.ts';
@@ -46,6 +49,8 @@ interface Taker {
   /** ID4. */
   readonly usedBeforeMs: number;
   readonly idle: ReadonlyMap<Pool, readonly Placed[]>;
+  /** RO3 decides about the sandboxes of its own function during a rollout. */
+  readonly rollout?: FunctionUid | undefined;
 }
 
 /** Makes room for `missing` sandboxes of a revision, including the room that is being made already. @param quota undefined: on a worker */
@@ -55,17 +60,27 @@ export function evictIdle(
   missing: number,
   quota: QuotaNode | undefined,
 ): void {
-  if (!s.closed || node.queuedSinceMs === undefined) return;
+  const rollout = takesOver(s, node) || s.rollouts.has(node.record.uid) ? node.record.uid : undefined;
+  const isOwed =
+    quota === undefined && node.placed.size === 0 && takesOver(s, node) && !isRoomToCome(s, node);
+  if (!s.closed || (node.queuedSinceMs === undefined && !isOwed)) return;
   node.evictions = node.evictions.filter(
     ({ atMs, sandboxes }) => s.nowMs - atMs < EXIT_MS && sandboxes.some(({ id }) => s.placed.has(id)),
   );
   const { ready, starting } = scaleOf(s, node);
   const has = ready + starting;
-  const sinceMs = has === 0 ? node.queuedSinceMs : (node.requestsSinceMs ?? s.nowMs);
+  const sinceMs = (has === 0 ? node.queuedSinceMs : node.requestsSinceMs) ?? s.nowMs;
   const usedBeforeMs = s.nowMs - (s.nowMs - sinceMs < PATIENCE_MS ? LATELY_MS : 0);
-  const taker: Taker = { request: fitRequestOf(node.spec), has, usedBeforeMs, idle: idleSandboxes(s, quota) };
+  const taker: Taker = {
+    request: fitRequestOf(node.spec),
+    has,
+    usedBeforeMs,
+    idle: idleSandboxes(s, quota),
+    rollout,
+  };
+  const wanted = node.queuedSinceMs === undefined ? 1 : Math.min(missing, MAX_STARTS);
   const paused = new Set(Array.from(s.paused.of(node.id).values(), ({ worker }) => worker));
-  while (node.evictions.length < Math.min(missing, MAX_STARTS)) {
+  while (node.evictions.length < wanted) {
     // A worker with a paused sandbox of the revision need not boot one.
     const sandboxes = choose(s, taker, paused) ?? choose(s, taker, taker.idle.keys());
     if (sandboxes === undefined) return;
@@ -100,9 +115,14 @@ function evict(
     s,
     placed,
     node.spec.routing.timeoutMs,
-    `it is idle, and ${waiting === undefined ? 'a command' : 'a request to another function'} waits for ${quota === undefined ? 'capacity' : `the quota of ${quota.prefix}`}`,
+    `it is idle, and ${takerText(waiting)} waits for ${quota === undefined ? 'capacity' : `the quota of ${quota.prefix}`}`,
     'pause',
   );
+}
+
+function takerText(waiting: RevisionNode | undefined): string {
+  if (waiting === undefined) return 'a command';
+  return `a ${waiting.queuedSinceMs === undefined ? 'deployment of' : 'request to'} another function`;
 }
 
 /** ID2: of each pool's first sandboxes that give enough room, those whose last one has been idle longest. */
@@ -122,14 +142,15 @@ function choose(s: LeaderState, taker: Taker, pools: Iterable<Pool>): readonly P
 }
 
 /** Empty: all idle sandboxes of the pool are not enough, or it has room already. */
-function enoughOf(s: LeaderState, pool: Pool, { request, has, idle }: Taker): Placed[] {
+function enoughOf(s: LeaderState, pool: Pool, { request, has, idle, rollout }: Taker): Placed[] {
   const rest = { ...pool.used };
   const chosen: Placed[] = [];
   for (const placed of idle.get(pool) ?? []) {
     if (pool.wouldFit(request, rest)) break;
     if (placed.state !== 'ready' || !s.placed.has(placed.id)) continue;
     const taken = chosen.filter(({ revision }) => revision === placed.revision).length;
-    if (taken >= spareOf(s, s.revisions.get(placed.revision), has)) continue;
+    const giver = s.revisions.get(placed.revision);
+    if (giver?.record.uid === rollout || taken >= spareOf(s, giver, has)) continue;
     chosen.push(placed);
     take(rest, placed.resources, -1);
   }
@@ -151,7 +172,8 @@ function idleSandboxes(s: LeaderState, quota: QuotaNode | undefined): ReadonlyMa
 
 /** ID1, ID5. */
 function spareOf(s: LeaderState, node: RevisionNode | undefined, takerHas: number): number {
-  if (node === undefined || node.queuedSinceMs !== undefined || s.rollouts.has(node.record.uid)) return 0;
+  if (node === undefined || node.queuedSinceMs !== undefined) return 0;
+  if (s.rollouts.has(node.record.uid) && !isStuckBehind(s, node)) return 0;
   const { load, spec, min, rolloutFloor } = node;
   let ready = 0;
   let finishing = 0;

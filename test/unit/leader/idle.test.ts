@@ -1,6 +1,7 @@
 /** Idle sandboxes make room for a request that waits for capacity. */
 import { expect, it } from 'vitest';
 import type { SpecParts } from '../../fixtures/functions.ts';
+import { NEXT } from './serving.ts';
 import { Stage, type Deployed } from './stage.ts';
 
 const ELASTIC = { min: 0, max: 0, stableWindowMs: 60_000 };
@@ -125,5 +126,46 @@ it('the idle one goes too if the one that was withdrawn first still has a reques
   waitFor(stage, put(stage, 'new'));
   expect(running(stage)).toEqual(['a']);
   stage.run(2_500);
+  expect(running(stage)).toEqual(['new']);
+});
+
+/** Data planes keep its previous revision until the new one has a sandbox. */
+function deployAgain(stage: Stage, name: string): Deployed {
+  stage.unfollowed = [...stage.unfollowed, stage.record(name).uid];
+  return put(stage, name, NEXT);
+}
+
+it('the first sandbox of a rollout gets the room of another function without a request (ID6)', () => {
+  const stage = stageWith({ sandboxes: 3 });
+  for (const name of ['a', 'b', 'c']) used(stage, name, 1);
+  stage.run(7_000);
+  deployAgain(stage, 'a');
+  stage.run(3_000);
+  expect(running(stage)).toEqual(['a', 'a', 'c']);
+});
+
+it('rollouts that fill a worker and wait for room do not block each other', () => {
+  const stage = stageWith({ sandboxes: 2 });
+  for (const name of ['a', 'b']) used(stage, name, 1);
+  const next = ['a', 'b'].map((name) => deployAgain(stage, name).revision);
+  stage.run(10_000);
+  stage.unfollowed = [];
+  stage.run(3_000);
+  expect(
+    stage.leader
+      .sandboxes()
+      .map(({ revision }) => revision)
+      .toSorted((a, b) => a - b),
+  ).toEqual(next);
+});
+
+it('a request gets the room of an idle sandbox whose rollout waits for room', () => {
+  const stage = stageWith({ sandboxes: 1 });
+  used(stage, 'a', 1);
+  deployAgain(stage, 'a');
+  stage.run(7_000);
+  expect(running(stage)).toEqual(['a']);
+  waitFor(stage, put(stage, 'new'));
+  stage.run(3_000);
   expect(running(stage)).toEqual(['new']);
 });
