@@ -1,5 +1,6 @@
 /** Selects the base URLs that `baton invoke` calls, and tries them in turn. */
-import type { DataPlane } from '../wire/gen/baton/api/v1/api.ts';
+import type { buildConnector } from 'undici';
+import type { DataPlane } from '../api/client/client.ts';
 import { urlOf } from '../config/cluster.ts';
 import { BatonError } from '../lib/errors.ts';
 import { ORIGIN_HINT, originOf } from '../config/origin.ts';
@@ -70,11 +71,16 @@ export function listedUrls(
   return [...new Set(isInside ? [...internal, ...advertised] : [...advertised, ...internal])];
 }
 
-/** Then no data plane has seen the request. */
-function isUnconnected(error: unknown): boolean {
-  if (error instanceof AggregateError) return error.errors.every(isUnconnected);
-  const { code, syscall } = error as NodeJS.ErrnoException;
-  return syscall === 'connect' || syscall === 'getaddrinfo' || code === 'UND_ERR_CONNECT_TIMEOUT';
+/** Errors before a connection was ready for the request. */
+const unsent = new WeakSet<object>();
+
+/** Notes the errors after which {@link firstAnswer} may try another URL. Docker accepts a connection for a port that is closed, and only the handshake fails. */
+export function notingFailures(connect: buildConnector.connector): buildConnector.connector {
+  return (options, done) =>
+    connect(options, (...result) => {
+      if (result[0] !== null) unsent.add(result[0]);
+      done(...result);
+    });
 }
 
 /** Tries the next URL only if no connection was made. If none connects, the error is that of the first. */
@@ -88,7 +94,7 @@ export async function firstAnswer<T>(
       return await ask(base);
     } catch (cause) {
       const message = `no response from the data plane at ${base}`;
-      if (!isUnconnected(cause))
+      if (!(cause instanceof Error && unsent.has(cause)))
         throw new BatonError('unavailable', message, { cause, hint: 'check the cluster with baton status' });
       first ??= new BatonError('unavailable', message, {
         cause,

@@ -8,7 +8,7 @@ import { VOUCHER_HEADER } from '../../lib/voucher-header.ts';
 import type { Context } from '../context.ts';
 import { collect, usage } from '../flags.ts';
 import { readInput } from '../input.ts';
-import { baseUrls, firstAnswer, type BaseFlags } from '../invoke-urls.ts';
+import { baseUrls, firstAnswer, notingFailures, type BaseFlags } from '../invoke-urls.ts';
 import type { UserCommand } from '../user-command.ts';
 
 interface InvokeFlags extends BaseFlags {
@@ -108,7 +108,7 @@ function printAccepted(context: Context, status: number, text: string): void {
 /** The option `ca` replaces these, including the file of NODE_EXTRA_CA_CERTS (https://nodejs.org/api/cli.html#node_extra_ca_certsfile). */
 function defaultAuthorities(): readonly string[] {
   const extra = process.env['NODE_EXTRA_CA_CERTS'] ?? '';
-  return existsSync(extra) ? [...rootCertificates, readFileSync(extra, 'utf8')] : rootCertificates;
+  return existsSync(extra) ? [...defaultAuthorities(), readFileSync(extra, 'utf8')] : rootCertificates;
 }
 
 async function invoke(context: Context, name: string, path: string, flags: InvokeFlags): Promise<void> {
@@ -118,10 +118,11 @@ async function invoke(context: Context, name: string, path: string, flags: Invok
   const body = await bodyOf([...(flags.data ?? []), ...(flags.dataBinary ?? [])]);
   const target = `/${isAsync ? 'async-' : ''}function/${functionName(name)}${path.startsWith('/') || path.startsWith('?') ? path : `/${path}`}`;
   const method = (flags.method ?? (body === undefined && !isAsync ? 'GET' : 'POST')).toUpperCase() as 'GET';
-  const { request, Agent } = await import('undici');
+  const { request, Agent, buildConnector } = await import('undici');
   // Data planes may show callers a public certificate.
   const ca = context.identity()?.authorities;
-  const dispatcher = new Agent(ca === undefined ? {} : { connect: { ca: [ca, ...defaultAuthorities()] } });
+  const connect = buildConnector(ca === undefined ? {} : { ca: [ca, ...defaultAuthorities()] });
+  const dispatcher = new Agent({ connect: notingFailures(connect) });
   const send = (own: readonly string[]): Promise<Dispatcher.ResponseData> =>
     firstAnswer(bases, (base) =>
       request(`${base}${target}`, {

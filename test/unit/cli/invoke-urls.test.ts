@@ -1,5 +1,9 @@
-import { expect, it } from 'vitest';
-import { firstAnswer, listedUrls } from '../../../src/cli/invoke-urls.ts';
+import { once } from 'node:events';
+import { createServer as createHttpServer } from 'node:http';
+import { createServer, type AddressInfo, type Server } from 'node:net';
+import { Agent, buildConnector, request } from 'undici';
+import { expect, it, onTestFinished } from 'vitest';
+import { firstAnswer, listedUrls, notingFailures } from '../../../src/cli/invoke-urls.ts';
 
 const SHARED = 'https://fn.example';
 const PLANES = [
@@ -25,25 +29,35 @@ it('calls one data plane only at a URL that no other has', () => {
   expect(listedUrls(PLANES, 'dp2', false)).toEqual(['https://b:8080']);
 });
 
-const failure = (code: string, syscall: string): Error => Object.assign(new Error(code), { code, syscall });
-const FAILURES: Readonly<Record<string, Error>> = {
-  unresolved: failure('EAI_AGAIN', 'getaddrinfo'),
-  refused: new AggregateError([failure('ECONNREFUSED', 'connect'), failure('ENETUNREACH', 'connect')]),
-  reset: failure('ECONNRESET', 'read'),
-};
-const ask = (base: string): Promise<string> =>
-  FAILURES[base] ? Promise.reject(FAILURES[base]) : Promise.resolve(base);
+const dispatcher = new Agent({ connect: notingFailures(buildConnector({})) });
+const ask = async (base: string): Promise<string> => (await request(base, { dispatcher })).body.text();
+
+async function addressOf(server: Server): Promise<string> {
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => void server.close());
+  return `127.0.0.1:${(server.address() as AddressInfo).port}`;
+}
 
 it('moves on only while no data plane can have seen the request', async () => {
-  expect(await firstAnswer(['unresolved', 'refused', 'good'], ask)).toBe('good');
-  await expect(firstAnswer(['reset', 'good'], ask)).rejects.toThrow(
-    'no response from the data plane at reset',
+  const good = `http://${await addressOf(createHttpServer((_, response) => response.end('served')))}`;
+  const closing = await addressOf(createServer((socket) => socket.once('data', () => socket.destroy())));
+  const gone = createServer();
+  const refused = `http://${await addressOf(gone)}`;
+  gone.close();
+  expect(await firstAnswer([refused, `https://${closing}`, good], ask)).toBe('served');
+  await expect(firstAnswer([`http://${closing}`, good], ask)).rejects.toThrow(
+    `data plane at http://${closing}`,
   );
 });
 
 it('names the flag and the variable if no URL connects', async () => {
-  await expect(firstAnswer(['unresolved', 'refused'], ask)).rejects.toMatchObject({
-    message: 'no response from the data plane at unresolved',
-    hint: expect.stringContaining('--url URL or set BATON_INVOKE_URL') as string,
-  });
+  const error = Object.assign(new Error('getaddrinfo EAI_AGAIN dp1'), { code: 'EAI_AGAIN' });
+  const unresolved = new Agent({ connect: notingFailures((_, done) => done(error, null)) });
+  const bases = ['https://dp1:8080', 'https://dp2:8080'];
+  await expect(firstAnswer(bases, (base) => request(base, { dispatcher: unresolved }))).rejects.toMatchObject(
+    {
+      message: 'no response from the data plane at https://dp1:8080',
+      hint: expect.stringContaining('--url URL or set BATON_INVOKE_URL') as string,
+    },
+  );
 });
