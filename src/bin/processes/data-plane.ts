@@ -26,6 +26,9 @@ import { publicFrontOf } from './public-front.ts';
 import { callStoreOf } from './queue.ts';
 import { identityOf, warnOfPlain } from './tls.ts';
 
+/** Callers may be far away, behind proxies, or slow. */
+const LAST_CALL_MS = 1_000;
+
 export async function runDataPlane(path: string, isEphemeral = false): Promise<void> {
   const file = loadDataPlaneFile(path);
   const { logger, untilStopped } = beginProcess(file.log.level, {
@@ -45,7 +48,11 @@ export async function runDataPlane(path: string, isEphemeral = false): Promise<v
   const certificates = tls.length === 0 ? undefined : new Certificates(tls, logger);
   if (certificates === undefined) warnOfPlain({ caller: file.caller.host }, 'caller.tls', logger);
   const callerScheme = certificates === undefined ? 'http' : 'https';
-  const forCallers = { bodyIdleMs: callerIdleMs, idleTimeoutMs: file.callerKeepAliveMs };
+  const forCallers = {
+    bodyIdleMs: callerIdleMs,
+    idleTimeoutMs: file.callerKeepAliveMs,
+    lastCallMs: LAST_CALL_MS,
+  };
   const dataPlane = new DataPlane(
     {
       ...DATA_PLANE_DEFAULTS,

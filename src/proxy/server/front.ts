@@ -5,8 +5,8 @@
  *
  *   HC1  requests that had arrived when closing began are served;
  *   HC2  once no new connection is accepted, each answer is the last on its connection and says so;
- *   HC3  a recently used connection waits for its next request; any other is closed at once, as callers prefer recently used ones (the
- *        `keepalive_min_timeout` of nginx);
+ *   HC3  a recently used connection waits for its next request (the `keepalive_min_timeout` of nginx). Some callers use their
+ *        connections in turn, so the others wait too while connections keep ending, for half of the grace at most;
  *   HC4  when the grace is over, all connections are closed.
  */
 import { createServer, type AddressInfo, type Server, type ServerOpts, type Socket } from 'node:net';
@@ -37,7 +37,7 @@ export interface FrontOptions extends CallerOptions {
   readonly publicCertificates?: PublicCertificates | undefined;
   /** Instead of them, for TLS with other data planes and nobody else. */
   readonly identity?: Identity | undefined;
-  /** When the front closes: how long a connection that was used lately waits for its last request. */
+  /** When the front closes: how long an idle connection waits for its last request. */
   readonly lastCallMs: number;
 }
 
@@ -75,6 +75,8 @@ export class SocketFront implements HttpFront {
   #listening: { readonly server: Server; readonly callers: Callers } | undefined = undefined;
   #sweeping: NodeJS.Timeout | undefined = undefined;
   #accepted = 0;
+  /** When a connection last ended. */
+  #endedMs = 0;
   #closed: Promise<void> | undefined = undefined;
   /** The grace is over. */
   #isOver = false;
@@ -187,7 +189,10 @@ export class SocketFront implements HttpFront {
   #accept(callers: Callers, socket: Socket): void {
     this.#accepted++;
     if (this.#isOver) return void socket.destroy();
-    socket.once('close', () => this.#connections.delete(socket));
+    socket.once('close', () => {
+      this.#connections.delete(socket);
+      this.#endedMs = performance.now();
+    });
     if (socket instanceof TLSSocket && socket.alpnProtocol === 'h2') callers.onHttp2(socket);
     else this.#connections.set(socket, new CallerConnection(callers, socket));
   }
@@ -207,19 +212,22 @@ export class SocketFront implements HttpFront {
   /** A second call may shorten the grace of the first. */
   async close(graceMs: number): Promise<void> {
     const limit = setTimeout(() => this.#breakOff(), graceMs);
-    await (this.#closed ??= this.#close());
+    await (this.#closed ??= this.#close(performance.now() + graceMs / 2));
     clearTimeout(limit);
   }
 
-  async #close(): Promise<void> {
+  async #close(patientUntilMs: number): Promise<void> {
     if (this.#listening === undefined) return;
     const { server, callers } = this.#listening;
     await this.#untilQuiet();
     const closed = new Promise<void>((resolve) => server.close(() => resolve()));
     callers.isShut = true;
+    this.#endedMs = performance.now();
+    const { lastCallMs } = this.#options;
     this.#sweep(Math.min(CLOSING_SWEEP_MS, this.#sweepMs), (connection) => {
       connection.check();
-      connection.closeIfIdle(this.#options.lastCallMs);
+      const isPatient = performance.now() < Math.min(this.#endedMs + lastCallMs, patientUntilMs);
+      connection.closeIfIdle(isPatient ? Infinity : lastCallMs);
     });
     await closed;
     clearInterval(this.#sweeping);

@@ -1,7 +1,7 @@
 /** A listener that ends in good order: nothing that had reached it is lost, and nobody is kept. */
 import { connect, type Socket } from 'node:net';
 import { setImmediate as turn } from 'node:timers/promises';
-import { afterEach, expect, it } from 'vitest';
+import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
 import { SocketFront } from '../../../src/proxy/server/front.ts';
 import type { ByteSink } from '../../../src/ports/byte-stream.ts';
 import type { InboundRequest } from '../../../src/ports/http-front.ts';
@@ -117,6 +117,30 @@ it('serves one more request on a connection that was used just before', async ()
   await caller.answered(2);
   await closed;
   expect([caller.end, caller.isToldToLeave]).toEqual(['ended', true]);
+});
+
+it('keeps idle connections open while a caller uses one after the other', async () => {
+  // The time passes only between two requests, so a slow machine changes nothing.
+  let nowMs = performance.now();
+  const clock = vi.spyOn(performance, 'now').mockImplementation(() => nowMs);
+  onTestFinished(() => clock.mockRestore());
+  const { front, port } = await serve(yes, 100);
+  const pool = Array.from({ length: 3 }, () => call(port));
+  for (const caller of pool) caller.ask();
+  for (const caller of pool) await caller.answered(1);
+  nowMs += 200;
+  const closed = front.close(GRACE_MS);
+  await shut(port);
+  for (const [used, caller] of pool.entries()) {
+    nowMs += 60;
+    const sweeps = clock.mock.calls.length;
+    await eventually('a sweep', LONG_MS, () => clock.mock.calls.length > sweeps + 20);
+    caller.ask();
+    await caller.answered(2);
+    await eventually('its end', LONG_MS, () => front.connections === pool.length - used - 1);
+  }
+  await closed;
+  expect(pool.map(({ isToldToLeave }) => isToldToLeave)).toEqual([true, true, true]);
 });
 
 it('keeps nobody who is silent: not one that was just used, not one that never asked', async () => {
