@@ -1,7 +1,7 @@
 # Workers that start each sandbox in a jail (docs/operate/isolation.md). They have root privileges on the host.
 #
 #   npx baton generate compose --isolation jail
-#   docker compose -f deploy/compose.yaml -f deploy/compose.jails.yaml up -d
+#   export COMPOSE_FILE=deploy/compose.yaml:deploy/compose.jails.yaml
 #
 # In older configuration files, add "isolation": "jail". Without it, a worker whose jails do not work runs functions with the worker's own privileges.
 #

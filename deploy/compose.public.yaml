@@ -1,6 +1,6 @@
 # Publishes ports 443 and 80 on all addresses of this machine, for HTTPS with your own domains (docs/operate/https.md).
 #
-#   docker compose -f deploy/compose.yaml -f deploy/compose.public.yaml up -d
+#   export COMPOSE_FILE=deploy/compose.yaml:deploy/compose.public.yaml
 #
 # A port of a machine leads to one container. To use both data planes, put a TCP load balancer in front of their ports 8443 and 8000.
 services:

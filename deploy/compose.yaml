@@ -1,57 +1,66 @@
 # Three replicas, each with its own NATS server, two data planes and two workers. This single-host setup shows how the parts
 # fit together. It survives the loss of a container, but not of the host.
 #
-#   npx baton generate compose     once: writes files and secrets to .baton/compose
-#   docker compose -f deploy/compose.yaml build
-#   docker compose -f deploy/compose.yaml --profile bootstrap up bootstrap-r1 bootstrap-r2 bootstrap-r3     once
-#   docker compose -f deploy/compose.yaml up -d
-#   export BATON_TOKEN=$(cat .baton/compose/api-token) BATON_CERTS=.baton/compose/clients/operator
-#   npx baton --server 127.0.0.1:7101 status
+# docs/operate/containers.md has the commands to install and upgrade it. compose.jails.yaml isolates functions.
 #
-# Certificates are mounted as directories, so that containers see renewals. Without TLS the directories are empty: omit BATON_CERTS.
-# compose.jails.yaml isolates functions.
-#
-# Never bootstrap a replica of a running cluster. If a replica lost its volume, just start it: it rejoins as a non-voter and
-# becomes a voter again once it has caught up.
+# Certificates are mounted as directories, so that containers see renewals. Without TLS the directories are empty.
 name: baton
 
-x-hardened: &hardened
+x-common: &common
   read_only: true
   tmpfs: ['/tmp']
   cap_drop: [ALL]
   security_opt: ['no-new-privileges:true']
-
-x-baton: &baton
-  <<: *hardened
-  image: baton:0.5.0
   restart: unless-stopped
-  # Time for a leader to transfer leadership, a data plane to finish its requests, and a worker to drain its sandboxes.
+  # Time for a leader to transfer leadership, and for the clients of a NATS server to move.
   stop_grace_period: 30s
+  # By default, Docker keeps all output of a container.
+  logging:
+    driver: json-file
+    options: { max-size: 10m, max-file: '3' }
+
+x-health: &health
+  interval: 5s
+  timeout: 5s
+  retries: 3
+  start_period: 2m
+
+# Its arguments are a port, a path, and the certificate that exists if the port has TLS. `docker inspect` shows the response.
+x-probe: &probe >-
+  const [, port, path, certificate = ''] = process.argv;
+  require(fs.existsSync(certificate) ? 'https' : 'http').get(
+  { host: '127.0.0.1', port, path, rejectUnauthorized: false, agent: false },
+  (response) => { process.exitCode = response.statusCode === 200 ? 0 : 1; response.pipe(process.stdout) })
 
 x-nats: &nats
-  <<: *hardened
+  <<: *common
   image: nats:2.15.0-alpine3.22
-  command: [sh, /opt/baton/run-nats.sh, --config, /etc/nats/nats-server.conf]
-  restart: unless-stopped
-  stop_grace_period: 30s
+  # The monitoring port has no authentication, so it is open only on loopback, for the health check. Unless a server advertises its
+  # name, the others also try its IP address without end, because its certificate lacks that.
+  command:
+    - sh
+    - -c
+    - |
+      echo 'include ../etc/nats/nats-server.conf' >/tmp/nats.conf
+      echo 'http: "127.0.0.1:8222"' >>/tmp/nats.conf
+      exec sh /opt/baton/run-nats.sh --config /tmp/nats.conf --cluster_advertise "$$HOSTNAME:6222"
+  # Healthy once its copy of the queue is current, so that restarts in turn leave the queue a majority.
+  healthcheck:
+    <<: *health
+    test: [CMD, wget, -q, -Y, 'off', -O, '-', 'http://127.0.0.1:8222/healthz']
+
+x-baton: &baton
+  <<: *common
+  image: baton:0.5.0
 
 x-control-plane: &control-plane
   <<: *baton
-  command: [control-plane, --config, /etc/baton/control-plane.json]
-  environment: { NODE_OPTIONS: --max-semi-space-size=32 }
+  # An empty replica rejoins the others. Only if all three are empty do they start a new cluster.
+  command: [control-plane, --config, /etc/baton/control-plane.json, --bootstrap-if-new]
+  environment: &node { NODE_OPTIONS: --max-semi-space-size=32 }
   healthcheck:
-    test:
-      - CMD
-      - node
-      - -e
-      - >-
-        (fs.existsSync('/etc/baton/tls/control-plane/tls.crt') ? https : http).get(
-        { host: '127.0.0.1', port: 7200, path: '/readyz', rejectUnauthorized: false },
-        (answer) => process.exit(answer.statusCode === 200 ? 0 : 1))
-    interval: 5s
-    timeout: 3s
-    retries: 3
-    start_period: 15s
+    <<: *health
+    test: [CMD, node, -e, *probe, '7200', '/readyz?joined', /etc/baton/tls/control-plane/tls.crt]
 
 x-data-plane: &data-plane
   <<: *baton
@@ -59,20 +68,9 @@ x-data-plane: &data-plane
   # A stop waits for running asynchronous calls, for up to callGraceMs.
   stop_grace_period: 61m
   networks: { default: { aliases: [functions] } }
-  environment: { NODE_OPTIONS: --max-semi-space-size=32 }
   healthcheck:
-    test:
-      - CMD
-      - node
-      - -e
-      - >-
-        (fs.existsSync('/etc/baton/tls/data-plane/tls.crt') ? https : http).get(
-        { host: '127.0.0.1', port: 8080, path: '/readyz', rejectUnauthorized: false },
-        (answer) => process.exit(answer.statusCode === 200 ? 0 : 1))
-    interval: 5s
-    timeout: 3s
-    retries: 3
-    start_period: 15s
+    <<: *health
+    test: [CMD, node, -e, *probe, '8080', '/readyz?joined', /etc/baton/tls/data-plane/tls.crt]
 
 x-worker: &worker
   <<: *baton
@@ -83,15 +81,14 @@ x-worker: &worker
   cpus: 2
   mem_limit: 4g
   pids_limit: 4096
-
-x-bootstrap: &bootstrap
-  <<: *baton
-  profiles: [bootstrap]
-  restart: 'no'
+  healthcheck:
+    <<: *health
+    test: [CMD, node, -e, *probe, '7401', /readyz]
 
 services:
   n1:
     <<: *nats
+    hostname: n1
     secrets: [{ source: n1, target: /etc/nats/nats-server.conf }]
     volumes:
       - ./run-nats.sh:/opt/baton/run-nats.sh:ro
@@ -99,6 +96,7 @@ services:
       - ${BATON_FILES:-../.baton/compose}/tls/n1:/etc/baton/tls/nats:ro
   n2:
     <<: *nats
+    hostname: n2
     secrets: [{ source: n2, target: /etc/nats/nats-server.conf }]
     volumes:
       - ./run-nats.sh:/opt/baton/run-nats.sh:ro
@@ -106,6 +104,7 @@ services:
       - ${BATON_FILES:-../.baton/compose}/tls/n2:/etc/baton/tls/nats:ro
   n3:
     <<: *nats
+    hostname: n3
     secrets: [{ source: n3, target: /etc/nats/nats-server.conf }]
     volumes:
       - ./run-nats.sh:/opt/baton/run-nats.sh:ro
@@ -141,16 +140,19 @@ services:
       - ${BATON_FILES:-../.baton/compose}/keys:/etc/baton/keys:ro
     ports: ['127.0.0.1:7103:7100', '127.0.0.1:7203:7200']
 
+  # Commands print and call BATON_PUBLISHED_ADDRESS, unless the data plane's file has the key advertiseUrl.
   dp1:
     <<: *data-plane
     secrets: [{ source: dp1, target: /etc/baton/data-plane.json }]
     volumes: ['dp1:/var/lib/baton', '${BATON_FILES:-../.baton/compose}/tls/dp1:/etc/baton/tls/data-plane:ro']
     ports: ['127.0.0.1:8081:8080']
+    environment: { <<: *node, BATON_PUBLISHED_ADDRESS: '127.0.0.1:8081' }
   dp2:
     <<: *data-plane
     secrets: [{ source: dp2, target: /etc/baton/data-plane.json }]
     volumes: ['dp2:/var/lib/baton', '${BATON_FILES:-../.baton/compose}/tls/dp2:/etc/baton/tls/data-plane:ro']
     ports: ['127.0.0.1:8082:8080']
+    environment: { <<: *node, BATON_PUBLISHED_ADDRESS: '127.0.0.1:8082' }
 
   w1:
     <<: *worker
@@ -160,22 +162,6 @@ services:
     <<: *worker
     secrets: [{ source: w2, target: /etc/baton/worker.json }]
     volumes: ['w2:/var/lib/baton', '${BATON_FILES:-../.baton/compose}/tls/w2:/etc/baton/tls/worker:ro']
-
-  bootstrap-r1:
-    <<: *bootstrap
-    command: [bootstrap, --replica, r1, --config, /etc/baton/control-plane.json]
-    secrets: [{ source: r1, target: /etc/baton/control-plane.json }]
-    volumes: ['r1:/var/lib/baton']
-  bootstrap-r2:
-    <<: *bootstrap
-    command: [bootstrap, --replica, r2, --config, /etc/baton/control-plane.json]
-    secrets: [{ source: r2, target: /etc/baton/control-plane.json }]
-    volumes: ['r2:/var/lib/baton']
-  bootstrap-r3:
-    <<: *bootstrap
-    command: [bootstrap, --replica, r3, --config, /etc/baton/control-plane.json]
-    secrets: [{ source: r3, target: /etc/baton/control-plane.json }]
-    volumes: ['r3:/var/lib/baton']
 
 volumes:
   n1:

@@ -44,7 +44,7 @@ describe('compose', () => {
   });
 
   it('runs commands that exist, on the configuration that is mounted', () => {
-    for (const role of ['control-plane', 'data-plane', 'worker', 'bootstrap']) {
+    for (const role of ['control-plane', 'data-plane', 'worker']) {
       const known = flagsOf(role);
       expect(ofRole(role).length).toBeGreaterThan(1);
       for (const [, { command, secrets }] of ofRole(role)) {
@@ -53,8 +53,9 @@ describe('compose', () => {
       }
     }
     for (const [, { command, secrets, volumes }] of ofRole('nats')) {
-      expect(command).toEqual(['sh', '/opt/baton/run-nats.sh', '--config', secrets[0]?.target]);
-      expect(volumes).toContain(`./run-nats.sh:${command[1]}:ro`);
+      const [, script] = /^exec sh (\S+)/m.exec(command.at(-1) ?? '') ?? [];
+      expect(command.at(-1)).toContain(`include ..${secrets[0]?.target}`);
+      expect(volumes).toContain(`./run-nats.sh:${script}:ro`);
     }
   });
 
@@ -111,16 +112,11 @@ describe('compose', () => {
       expect(configOf(service)).toContain('store_dir: "/var/lib/baton"');
   });
 
-  it('bootstraps each replica in its own volume, and only when asked', () => {
-    const jobs = ofRole('bootstrap');
-    expect(jobs.map(([name]) => name)).toEqual(['bootstrap-r1', 'bootstrap-r2', 'bootstrap-r3']);
-    for (const [name, job] of jobs) {
-      const replica = name.slice('bootstrap-'.length);
-      expect(job.command[job.command.indexOf('--replica') + 1]).toBe(replica);
-      expect(job.profiles).toEqual(['bootstrap']);
-      expect(job.restart).toBe('no');
-      expect(job.volumes).toEqual([`${replica}:/var/lib/baton`]);
-      expect(job.secrets).toEqual(services[replica]?.secrets);
+  it('tells each data plane the port that it publishes, as the generated files do', () => {
+    for (const [, service] of ofRole('data-plane')) {
+      const address = service.environment?.['BATON_PUBLISHED_ADDRESS'];
+      expect(service.ports).toEqual([`${address}:8080`]);
+      expect(dataPlaneOf(configOf(service)).advertiseUrl).toBe(`https://${address}`);
     }
   });
 
@@ -142,11 +138,19 @@ describe('compose', () => {
     }
   });
 
-  it('asks for health where the process answers', () => {
-    const port = { 'control-plane': 7200, 'data-plane': 8080 };
-    for (const role of ['control-plane', 'data-plane'] as const)
-      for (const [, { healthcheck }] of ofRole(role))
-        expect(healthcheck?.test.join(' ')).toContain(`port: ${port[role]}, path: '/readyz'`);
+  it('checks the health of each process at a port on which it listens', () => {
+    const portOf = {
+      'control-plane': (text: string) => controlPlaneOf(text).http.port,
+      'data-plane': (text: string) => dataPlaneOf(text).caller.port,
+      worker: (text: string) => workerOf(text).admin?.port,
+    };
+    for (const [role, port] of Object.entries(portOf))
+      for (const [, service] of ofRole(role))
+        expect(service.healthcheck?.test.join(' ')).toContain(` ${port(configOf(service))} /readyz`);
+  });
+
+  it('limits the log of each container', () => {
+    for (const service of Object.values(services)) expect(service).toHaveProperty('logging.options.max-size');
   });
 
   it('gives no container more than it needs', () => {

@@ -66,7 +66,6 @@ export const workerOf = (text: string): WorkerFile => load(text, loadWorkerFile)
 export interface Service {
   readonly image: string;
   readonly command: readonly string[];
-  readonly profiles?: readonly string[];
   readonly restart: string;
   readonly depends_on?: readonly string[];
   readonly secrets: readonly { readonly source: string; readonly target: string }[];
@@ -74,9 +73,6 @@ export interface Service {
   readonly volumes?: readonly string[];
   readonly ports?: readonly string[];
   readonly environment?: Readonly<Record<string, string>>;
-  readonly user?: string;
-  readonly privileged?: boolean;
-  readonly tmpfs: readonly string[];
   readonly read_only: boolean;
   readonly cap_drop: readonly string[];
   readonly healthcheck?: { readonly test: readonly string[] };
