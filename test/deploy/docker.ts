@@ -23,12 +23,24 @@ interface DockerOptions {
   /** Archives to load, from the functions below. */
   readonly images: readonly string[];
   readonly mounts?: readonly Mount[];
+  /** `engineLayers` with further programs. */
+  readonly layers?: Layers;
 }
 
 /** A machine whose engine runs and has the images. Published ports are on the machine's own addresses. */
-export async function dockerMachine({ network, images, mounts = [] }: DockerOptions): Promise<Machine> {
+export async function dockerMachine({
+  network,
+  images,
+  mounts = [],
+  layers,
+}: DockerOptions): Promise<Machine> {
   const archives = images.map((source, index) => ({ source, target: `/images/${index}.tar` }));
-  const machine = await startEngine(mkdtempSync(join(FOLDER, 'docker-')), [...mounts, ...archives], network);
+  const machine = await startEngine(
+    mkdtempSync(join(FOLDER, 'docker-')),
+    [...mounts, ...archives],
+    network,
+    layers,
+  );
   for (const { target } of archives) await machine.sh(`docker load --input ${target}`);
   return machine;
 }
@@ -112,10 +124,15 @@ async function saved(
   return join(folder, 'image.tar');
 }
 
-async function startEngine(state: string, mounts: readonly Mount[], network?: string): Promise<Machine> {
+async function startEngine(
+  state: string,
+  mounts: readonly Mount[],
+  network?: string,
+  layers?: Layers,
+): Promise<Machine> {
   const dockerd = ['dockerd', '--oom-score-adjust=0', ...(network === undefined ? NO_NETWORK : [])];
   const machine = new Machine({
-    root: (await rootOn(await engineLayers())).path,
+    root: (await rootOn(layers ?? (await engineLayers()))).path,
     argv: ['sh', '-c', 'mount --make-rshared / && exec tini -- "$@"', 'sh', ...dockerd],
     ...(network !== undefined && { network }),
     mounts: [{ source: state, target: '/var/lib/docker', isWritable: true }, ...mounts],

@@ -24,9 +24,7 @@ export interface MachineOptions {
   readonly mounts?: readonly Mount[];
   readonly tmpfs?: readonly string[];
   readonly env?: Readonly<Record<string, string>>;
-  readonly user?: string;
   readonly isReadOnly?: boolean;
-  readonly hasNoCapabilities?: boolean;
   /** It keeps CAP_AUDIT_WRITE, which engines give to each container by default. */
   readonly runsContainers?: boolean;
 }
@@ -42,7 +40,7 @@ export class Machine {
   constructor(options: MachineOptions) {
     this.#options = options;
     const { network = '/proc/self/ns/net', argv } = options;
-    const inside = `${enterRoot(options)}\nexec ${asUser(options, argv)}`;
+    const inside = `${enterRoot(options)}\nexec ${asRoot(options, argv)}`;
     const outside = `${makeCgroups(`${basename(dirname(FOLDER))}-${basename(FOLDER)}-${++made}`)}
       exec nsenter --net=${network} unshare --mount --uts --ipc --cgroup sh -ec "$0"`;
     this.#child = spawn('unshare', ['--pid', '--kill-child', 'sh', '-ec', outside, inside], {
@@ -56,7 +54,7 @@ export class Machine {
   readonly sh: Shell = (commands) => this.exec(bash(commands));
 
   async exec(argv: readonly string[]): Promise<string> {
-    return sh(`nsenter --all --target ${await this.#pid()} ${asUser(this.#options, argv)}`);
+    return sh(`nsenter --all --target ${await this.#pid()} ${asRoot(this.#options, argv)}`);
   }
 
   /** To its first process. Returns when all have ended. */
@@ -100,14 +98,13 @@ function bind({ source, target, isWritable }: Mount): string {
   return `${make} .${target}; mount -o bind,${isWritable === true ? 'rw' : 'ro'} ${words(source)} .${target}`;
 }
 
-function asUser(options: MachineOptions, argv: readonly string[]): string {
-  const { user = 'root', env, hasNoCapabilities, runsContainers } = options;
+function asRoot({ env, runsContainers }: MachineOptions, argv: readonly string[]): string {
   const dropped = runsContainers === true ? NEVER : `${NEVER},-audit_write`;
-  const variables = { PATH, HOME: user === 'root' ? '/root' : `/home/${user}`, ...env };
+  const variables = { PATH, HOME: '/root', ...env };
   return words(
     ...['env', '-i', ...Object.entries(variables).map((pair) => pair.join('='))],
-    ...['setpriv', `--reuid=${user}`, `--regid=${user}`, '--clear-groups', '--no-new-privs'],
-    `--bounding-set=${hasNoCapabilities === true ? '-all' : dropped}`,
+    ...['setpriv', '--reuid=root', '--regid=root', '--clear-groups', '--no-new-privs'],
+    `--bounding-set=${dropped}`,
     ...argv,
   );
 }

@@ -13,17 +13,23 @@ export class ServiceLoad {
     this.#child = child;
   }
 
-  /** Deploys the function first. @param network the file of a namespace @param addresses `HOST:PORT`, separated by commas */
+  /**
+   * Deploys the function first.
+   * @param network the file of a namespace
+   * @param addresses `HOST:PORT`, separated by commas
+   * @param scheduling of kept connections. A data plane of 0.4 that stops waits only for recently used ones, so it needs `lifo`
+   */
   static async start(
     network: string,
     operator: Shell,
     addresses: string,
     servername: string,
+    scheduling: 'fifo' | 'lifo' = 'fifo',
   ): Promise<ServiceLoad> {
     await operator('baton deploy test/deploy/inside/echo.mjs --name echo');
     const ca = await operator('cat $BATON_CERTS/ca.crt');
     const script = fileURLToPath(new URL('inside/service-load.ts', import.meta.url));
-    const node = [process.execPath, ...process.execArgv, script, addresses, servername, ca];
+    const node = [process.execPath, ...process.execArgv, script, addresses, servername, ca, scheduling];
     const child = spawn('nsenter', [`--net=${network}`, ...node], {
       stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
     });
@@ -62,7 +68,7 @@ export class ServiceLoad {
 function byReason(failures: readonly Failure[]): string[] {
   const groups = new Map<string, number[]>();
   for (const { kind, reason, sentAtMs } of failures) {
-    const key = `${kind}: ${reason.replace(/"requestId":".*?"/, '').slice(0, 200)}`;
+    const key = `${kind}: ${reason.replace(/"callId":".*?"/, '').slice(0, 200)}`;
     groups.set(key, [...(groups.get(key) ?? []), sentAtMs]);
   }
   const time = (ms = 0): string => new Date(ms).toISOString().slice(11, 23);
