@@ -13,6 +13,7 @@ import { composeFiles, siteFiles } from './files.ts';
 import { hostsFiles, hostsSite } from './hosts.ts';
 import { writeKeys } from './keys.ts';
 import {
+  boundsText,
   createDirectory,
   isGenerated,
   updateDirectory,
@@ -48,6 +49,7 @@ export interface Generated {
   readonly directory: string;
   /** Relative to the directory. */
   readonly files: string[];
+  readonly notes?: readonly string[];
 }
 
 export function wrong(path: string, hint: string): BatonError {
@@ -154,20 +156,27 @@ async function writeInto(
   }
 }
 
+/** It says whether the credentials are new: in the wrong working directory, a command that should change a cluster creates another. */
+async function generateKubernetes(out: string, options: KubernetesOptions): Promise<Generated> {
+  const isNew = !isGenerated(out);
+  const generated = await writeInto(out, (directory) =>
+    isNew
+      ? create(directory, () => createDirectory(directory, options.cluster ?? randomName(), options))
+      : updateDirectory(directory, options),
+  );
+  const outcome = isNew
+    ? 'these are the credentials of a new cluster; to change a running one, set --out to its directory instead'
+    : 'updated, with the same credentials';
+  return { ...generated, notes: [outcome, boundsText(out)] };
+}
+
 export function generateSite(layout: Layout, hosts: readonly string[], flags: SiteFlags): Promise<Generated> {
   const { cluster, replicas = '3', out = join('.baton', layout) } = flags;
   if (cluster !== undefined && !isLabel(cluster)) throw wrong('--cluster', LABEL_HINT);
   if (layout !== 'hosts' && hosts.length > 0) throw wrong('LAYOUT', 'give only one layout');
   if (layout !== 'hosts' && replicas !== '3')
     throw wrong('--replicas', `the ${layout} layout always has three replicas`);
-  if (layout === 'kubernetes') {
-    const options = kubernetesOptionsOf(flags);
-    return writeInto(out, (directory) =>
-      isGenerated(directory)
-        ? updateDirectory(directory, options)
-        : create(directory, () => createDirectory(directory, cluster ?? randomName(), options)),
-    );
-  }
+  if (layout === 'kubernetes') return generateKubernetes(out, kubernetesOptionsOf(flags));
   const site = siteOf(layout, hosts, flags);
   const isolation = isolationOf(flags) ?? site.isolation;
   return writeInto(out, (directory) =>
@@ -188,5 +197,5 @@ export function generateKey(isRotation: boolean, out = '.'): Promise<Generated> 
   return writeInto(out, (directory) => writeKeys(directory, isRotation));
 }
 
-export const generatedText = ({ directory, files }: Generated): string =>
-  `${directory}: ${files.join(', ')}\n`;
+export const generatedText = ({ directory, files, notes = [] }: Generated): string =>
+  [`${directory}: ${files.join(', ')}`, ...notes, ''].join('\n');

@@ -124,7 +124,7 @@ export function load<T>(schema: (context: ParseContext) => z.ZodType<T>, file: s
   if (existsSync(absolute) && statSync(absolute).isDirectory())
     throw new BatonError('invalid-argument', `${file} is a directory: this process has no configuration`, {
       fields: { path: file },
-      hint: 'name a file; for a pod above the generated number, raise --workers or --data-planes of baton generate kubernetes, apply, and delete the pod',
+      hint: 'name a file; for a pod above the generated number, raise --workers or --data-planes of baton generate kubernetes, apply secrets.yaml and certificates.yaml, and delete the pod',
     });
   return check(schema({ baseDir: dirname(absolute) }), readDocument(absolute), file);
 }

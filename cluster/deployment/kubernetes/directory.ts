@@ -31,6 +31,12 @@ export interface KubernetesOptions {
 
 export const isGenerated = (directory: string): boolean => existsSync(join(directory, SECRETS));
 
+export function boundsText(directory: string): string {
+  const { worker, dataPlane } = filesOf(readManifests(join(directory, SECRETS)));
+  const [workers, dataPlanes] = [worker, dataPlane].map((pods) => Object.keys(pods).length);
+  return `bounds for kubectl scale: workers ${workers}, data planes ${dataPlanes}`;
+}
+
 /** The directory exists, and is empty. */
 export async function createDirectory(
   directory: string,

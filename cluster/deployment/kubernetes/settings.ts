@@ -24,6 +24,7 @@ export interface Setting {
 const RESERVED = [
   ...IDENTITY_KEYS,
   ...'cluster replica members tokens tls dataDir stateDir nats.user nats.password nats.system'.split(' '),
+  ...'grpc.port http.port caller.port peer.port admin.port entryPort'.split(' '),
 ];
 
 const refusal = (message: string, hint: string): BatonError =>
@@ -43,7 +44,10 @@ export function parseSetting(text: string): Setting {
   if (RESERVED.some((one) => inner.startsWith(`${one}.`) || one.startsWith(inner)))
     throw refusal(`baton generate sets ${key}`, 'remove it');
   try {
-    return { set, path, value: value === undefined ? undefined : (parse(value) as unknown) };
+    const parsed: unknown = value === undefined ? undefined : parse(value);
+    // As in kubectl label, `gpu=true` and `zone=1` are text.
+    const isLabel = path[0] === 'labels' && path.length === 2;
+    return { set, path, value: isLabel && typeof parsed !== 'string' ? value : parsed };
   } catch {
     throw refusal(`the value of ${key} is not YAML`, 'write a list as [a, b], and quote other text');
   }
@@ -54,6 +58,13 @@ function withValue(document: unknown, [key, ...rest]: readonly string[], value: 
   if (!isMap(document) && value === undefined) return document;
   const map = isMap(document) ? document : {};
   return { ...map, [key]: withValue(map[key], rest, value) };
+}
+
+/** A misspelt removal would leave a valid configuration, so the key is tried with a value. */
+function checkRemoval(schema: z.ZodType, document: unknown, { set, path }: Setting): void {
+  const issues = schema.safeParse(withValue(document, path, null)).error?.issues ?? [];
+  if (issues.some(({ code }) => code === 'unrecognized_keys'))
+    throw refusal(`${set}.${path.join('.')}: unknown key`, 'docs/reference/configuration.md lists the keys');
 }
 
 /** @throws BatonError `invalid-argument` if a process would refuse its configuration */
@@ -71,6 +82,7 @@ export function withSettings(files: SiteFiles, settings: readonly Setting[]): Si
       for (const { path, value } of own) document = withValue(document, path, value);
       const text = `${JSON.stringify(document, null, 2)}\n`;
       check(schema, JSON.parse(text), `--set ${name}`);
+      for (const one of own) if (one.value === undefined) checkRemoval(schema, JSON.parse(text), one);
       return [id, text] as const;
     });
     return Object.fromEntries(changed);

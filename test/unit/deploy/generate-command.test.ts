@@ -30,9 +30,19 @@ it.each([
   ['hosts', 'a', 'b', 'c', 'd', 'e', '--replicas', '5', '--no-tls'],
 ])('%s writes the same files as the earlier path, and lists them as JSON', async (...argv) => {
   const directory = join(root, argv[0]);
-  const { files } = await makeFiles([...argv, '--out', `${directory}-earlier`]);
+  const earlier = await makeFiles([...argv, '--out', `${directory}-earlier`]);
   const { code, out } = await generate(...argv, '--out', directory, '--json');
-  expect([code, JSON.parse(out)]).toEqual([0, { directory, files }]);
+  expect([code, JSON.parse(out)]).toEqual([0, { ...earlier, directory }]);
+});
+
+it('kubernetes says whether the credentials are new, and which bounds apply', async () => {
+  const notes = async (...flags: readonly string[]): Promise<string[]> =>
+    (await generate('kubernetes', '--no-tls', '--out', join(root, 'twice'), ...flags)).out
+      .split('\n')
+      .slice(1, -1);
+  const bounds = 'bounds for kubectl scale: workers 5, data planes 16';
+  expect(await notes('--workers', '5')).toEqual([expect.stringContaining('of a new cluster'), bounds]);
+  expect(await notes('--workers', '3')).toEqual(['updated, with the same credentials', bounds]);
 });
 
 it('renews certificates, issues a client certificate and adds a key', async () => {

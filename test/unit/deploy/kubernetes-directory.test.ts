@@ -164,6 +164,16 @@ it('sets and removes a key in every pod of a set', async () => {
   expect(proxies()).toEqual([undefined, undefined]);
 });
 
+it('takes a label as text, and the removal of one that is not set', async () => {
+  const labels = ['gpu=true', 'zone=01', 'rack="7"', 'disk-'];
+  await generate({ ...SMALL, set: labels.map((label) => `worker.labels.${label}`) });
+  expect(JSON.parse(secret('worker')['worker-1.json'] ?? '')).toHaveProperty('labels', {
+    gpu: 'true',
+    zone: '01',
+    rack: '7',
+  });
+});
+
 it.each<[Partial<SiteFlags>, string]>([
   [{ cluster: 'another' }, '--cluster: the cluster of this directory is named mine'],
   [{ tls: false }, '--no-tls'],
@@ -172,6 +182,8 @@ it.each<[Partial<SiteFlags>, string]>([
   [{ set: ['labels.disk=ssd'] }, 'is not a setting'],
   [{ set: ['worker.nats={}'] }, 'baton generate sets worker.nats'],
   [{ set: ['worker.lables.disk=ssd'] }, 'lables: unknown key'],
+  [{ set: ['worker.lables.disk-'] }, 'worker.lables.disk: unknown key'],
+  [{ set: ['data-plane.caller.port=9000'] }, 'baton generate sets data-plane.caller.port'],
   [{ workers: '256', dataPlanes: '256' }, 'too large for kubectl apply'],
 ])('%j is refused, and changes nothing', async (flags, message) => {
   await generate({ cluster: 'mine', workers: '2', dataPlanes: '2' });
