@@ -71,8 +71,8 @@ spec:
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
-      # A stop waits for running asynchronous calls, for up to callGraceMs.
-      terminationGracePeriodSeconds: 3660
+      # A stop waits for running asynchronous calls, for up to callGraceMs, and then for requests, for up to drainGraceMs.
+      terminationGracePeriodSeconds: 4260
       affinity:
         podAntiAffinity:
           preferredDuringSchedulingIgnoredDuringExecution:

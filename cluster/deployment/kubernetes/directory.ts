@@ -16,6 +16,9 @@ import { withSettings, type Setting } from './settings.ts';
 /** How far `kubectl scale` can go. */
 const DEFAULT_BOUNDS = { dataPlanes: 16, workers: 64 } as const;
 
+/** An autoscaler removes data planes at any time, so a request must be able to wait for a sandbox and then use its default timeout. */
+const DRAIN_GRACE: Setting = { set: 'data-plane', path: ['drainGraceMs'], value: 120_000 };
+
 /** Undefined: the default in a new directory, and no change in an existing one. */
 export interface KubernetesOptions {
   readonly cluster: string | undefined;
@@ -51,7 +54,7 @@ export async function createDirectory(
   if (certificates.length > 0)
     await makeCertificates(directory, cluster, { layout: 'kubernetes', certificates });
   // Last: once the Secrets exist, a repetition completes an interrupted run.
-  write(directory, site, files, options);
+  write(directory, site, files, { ...options, settings: [DRAIN_GRACE, ...options.settings] });
 }
 
 /** The bounds never fall: a pod above them may be running. @returns the names in the directory */

@@ -50,6 +50,11 @@ it('has identities for many pods, and a kustomization whose parts exist', async 
   );
 });
 
+it('lets a leaving data plane finish a request that waits for a sandbox and then uses its default timeout', async () => {
+  await generate({ tls: false });
+  expect(dataPlaneOf(secret('data-plane')['data-plane-0.json'] ?? '').drainGraceMs).toBeGreaterThan(90_000);
+});
+
 it('changes nothing when it is repeated, also with lower bounds', async () => {
   await generate({ url: 'https://functions.test', set: ['worker.labels.disk=ssd'] });
   writeFileSync(join(out, 'kustomization.yaml'), `${read('kustomization.yaml')}# Ours.\nnamePrefix: a-\n`);
