@@ -1,6 +1,7 @@
 /** The operations of docs/operate/kubernetes.md. Each begins and ends with a healthy cluster, and no request may fail in it. */
 import assert from 'node:assert/strict';
 import { PORTS } from '../../../cluster/deployment/site.ts';
+import { list } from '../operator.ts';
 import { eventually, type Shell } from '../steps.ts';
 import { ofPods, rolledOut, SETTLE_MS, statusOf, untilHealthy } from './checks.ts';
 import type { Cluster } from './cluster.ts';
@@ -47,7 +48,7 @@ async function roll(operator: Shell, set: string, commands: string): Promise<voi
 
 async function changeSetting(operator: Shell): Promise<void> {
   await roll(operator, 'worker', manual('Change a setting'));
-  for (const { labels } of (await statusOf(operator)).workers) assert.equal(labels['disk'], 'ssd');
+  for (const { labels } of await list(operator, 'workers')) assert.equal(labels['disk'], 'ssd');
 }
 
 async function scaleUp(operator: Shell): Promise<void> {
