@@ -1,15 +1,11 @@
-/** An operator's looks at baton on Kubernetes. */
+/** Connects to baton on Kubernetes, and checks its state. */
 import assert from 'node:assert/strict';
-import type { ClusterStatus } from '../../../src/wire/gen/baton/api/v1/api.ts';
+import type { StatusView } from '../../../src/cli/commands/status.ts';
 import { eventually, type Shell } from '../steps.ts';
 import { block } from './manual.ts';
 
 export const SETTLE_MS = 180_000;
-export const SETS = ['control-plane', 'data-plane', 'worker'] as const;
-
-export interface Status extends ClusterStatus {
-  readonly health: string;
-}
+const SETS = ['control-plane', 'data-plane', 'worker'] as const;
 
 export interface Size {
   readonly workers: number;
@@ -35,13 +31,16 @@ export async function connect(operator: Shell): Promise<void> {
 }
 
 /** Connects again if no replica responds. */
-export async function statusOf(operator: Shell): Promise<Status> {
+export async function statusOf(operator: Shell): Promise<StatusView> {
   const ask = (): Promise<string> => operator('baton status --json');
-  return JSON.parse(await ask().catch(() => connect(operator).then(ask))) as Status;
+  return JSON.parse(await ask().catch(() => connect(operator).then(ask))) as StatusView;
 }
 
 /** `baton status` is healthy, with three voters and exactly these pods. */
-export function untilHealthy(operator: Shell, size: Size = { workers: 2, dataPlanes: 2 }): Promise<Status> {
+export function untilHealthy(
+  operator: Shell,
+  size: Size = { workers: 2, dataPlanes: 2 },
+): Promise<StatusView> {
   const pods = (set: string, count: number): string[] =>
     Array.from({ length: count }, (_, i) => `${set}-${i}`);
   const ids = (rows: readonly { readonly id: string }[]): string[] => rows.map(({ id }) => id).sort();

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { deployAndCall } from '../operator.ts';
 import { bash, eventually, step, words, type Shell } from '../steps.ts';
-import { connect, firstCommands, ofPods, rolledOut, SETTLE_MS, statusOf, untilHealthy } from './checks.ts';
+import { connect, firstCommands, ofPods, rolledOut, SETTLE_MS, untilHealthy } from './checks.ts';
 import { block, replaced } from './manual.ts';
 
 const OTHER_NODES = 'node-2 node-3';
@@ -63,8 +63,9 @@ async function untilExplained(operator: Shell): Promise<void> {
     assert.ok(of('data-plane').includes('Running'));
   }, SETTLE_MS);
   await eventually(async () => {
+    await connect(operator);
     assert.match(
-      JSON.stringify((await statusOf(operator)).problems),
+      await operator('baton status'),
       /wait for control-plane-\d.*control-plane-\d.*needs its own node/s,
     );
   }, SETTLE_MS);

@@ -56,19 +56,13 @@ async function scaleUp(operator: Shell): Promise<void> {
   await operator(manual('Scale'));
   await rolledOut(operator);
   await untilHealthy(operator, { workers: 5, dataPlanes: 3 });
-  // The workers that will leave have sandboxes.
-  await operator(`${DEPLOY} --min 5`);
-  await eventually(async () => {
-    const { workers } = await statusOf(operator);
-    assert.ok(workers.some(({ id, sandboxes }) => id > 'worker-1' && sandboxes > 0));
-  });
+  await spread(operator, 5);
 }
 
 async function scaleDown(operator: Shell): Promise<void> {
   await operator('kubectl -n baton scale statefulset/worker statefulset/data-plane --replicas 1');
   await eventually(async () => assert.equal(Object.keys(await uids(operator)).length, 5), SETTLE_MS);
   await untilHealthy(operator, { workers: 1, dataPlanes: 1 });
-  await operator(`${DEPLOY} --min 0`);
 }
 
 /** It also sets the numbers of pods back. */
@@ -79,11 +73,24 @@ async function applyAgain(operator: Shell): Promise<void> {
   for (const [pod, uid] of Object.entries(pods)) assert.equal(after[pod], uid, `${pod} was replaced`);
 }
 
-/** The node of a data plane, and of a worker too if one has both. */
+/** Chooses the node of a data plane, and of a worker too if one has both. Gives it the leader, and each worker a sandbox. */
 export async function busiestNode(operator: Shell): Promise<string> {
   const nodes = await ofPods(operator, '.spec.nodeName');
   const workers = new Set([nodes['worker-0'], nodes['worker-1']]);
-  return (workers.has(nodes['data-plane-0']) ? nodes['data-plane-0'] : nodes['data-plane-1']) ?? '';
+  const node = (workers.has(nodes['data-plane-0']) ? nodes['data-plane-0'] : nodes['data-plane-1']) ?? '';
+  const replica = Object.keys(nodes).find((pod) => pod.startsWith('control-plane') && nodes[pod] === node);
+  if ((await statusOf(operator)).leader !== replica) await operator(`baton transfer-leadership ${replica}`);
+  await spread(operator, 2);
+  return node;
+}
+
+/** A new revision places its sandboxes anew. */
+async function spread(operator: Shell, workers: number): Promise<void> {
+  await operator(`${DEPLOY} --min ${workers} --env AT=${Date.now()}`);
+  await eventually(async () => {
+    const busy = (await statusOf(operator)).workers.filter(({ sandboxes }) => sandboxes > 0);
+    assert.equal(busy.length, workers);
+  });
 }
 
 async function drain(operator: Shell): Promise<void> {

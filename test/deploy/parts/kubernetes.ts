@@ -3,9 +3,9 @@ import { batonImage, engineLayers, natsImage } from '../docker.ts';
 import { describePods } from '../kubernetes/checks.ts';
 import { startCluster } from '../kubernetes/cluster.ts';
 import { install, installOnOneNode, switchToJails, uninstall } from '../kubernetes/installation.ts';
+import { killNode, loseVolumes } from '../kubernetes/losses.ts';
 import { programs } from '../kubernetes/machines.ts';
 import { addIngress, addPrometheus } from '../kubernetes/neighbours.ts';
-import { killNode } from '../kubernetes/node-loss.ts';
 import { OPERATIONS } from '../kubernetes/operations.ts';
 import { installPrevious, startLoad, upgrade } from '../kubernetes/upgrade.ts';
 import { startWorkstation } from '../kubernetes/workstation.ts';
@@ -35,6 +35,8 @@ try {
   for (const [title, operation] of Object.entries(OPERATIONS))
     await load.without(title, () => operation(operator, cluster));
   await killNode(cluster, operator, load);
+  load.stop();
+  await loseVolumes(operator);
 } catch (error) {
   process.stderr.write(`\n${await describePods(operator).catch(String)}\n`);
   throw error;
