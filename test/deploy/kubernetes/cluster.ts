@@ -1,8 +1,8 @@
 /** Kubernetes with three nodes and local volumes. Network policies are stored, but nothing enforces them. */
 import { randomBytes } from 'node:crypto';
-import { busyboxImage } from '../docker.ts';
 import type { Machine } from '../machine.ts';
 import { eventually, type Shell } from '../steps.ts';
+import { unpack } from './images.ts';
 import {
   boot,
   CONTROL,
@@ -14,7 +14,7 @@ import {
   share,
   type Computer,
 } from './machines.ts';
-import { Node, PAUSE_IMAGE, VOLUMES } from './node.ts';
+import { Node, VOLUMES } from './node.ts';
 
 const START_MS = 180_000;
 /** A volume serves one claim, and is not used again. */
@@ -41,17 +41,13 @@ export interface Cluster {
 
 /** @param images archives, which every node gets */
 export async function startCluster(images: readonly string[]): Promise<Cluster> {
-  const pause = await busyboxImage(
-    PAUSE_IMAGE,
-    'ENTRYPOINT ["sh", "-c", "trap exit TERM INT; sleep 9999999 & wait"]',
-  );
   const token = randomBytes(16).toString('hex');
   share('tokens.csv', `${token},admin,admin,system:masters\n`);
   share('kubeconfig', kubeconfig(token));
   const control = await boot(CONTROL);
-  await startControlPlane(control.machine);
+  const [store] = await Promise.all([unpack(images), startControlPlane(control.machine)]);
   const nodes = NODES.map((place) => new Node(place));
-  await Promise.all(nodes.map((node) => node.boot([pause, ...images])));
+  await Promise.all(nodes.map((node) => node.install(store)));
   await control.machine.sh(joinNetwork(CONTROL, 'node-1'));
   await addVolumes(control.machine.sh, nodes);
   const ready = `kubectl wait --for=condition=Ready ${NODES.map(({ name }) => `node/${name}`).join(' ')}`;

@@ -52,9 +52,10 @@ export function loseVolumes(operator: Shell): Promise<void> {
   return step('all replicas lose their volumes, and a backup is restored', async () => {
     await connect(operator);
     await operator(`baton backup baton.backup\n${block('kubernetes.md', 'Nodes and volumes', 2)}`);
-    assert.deepEqual((await untilHealthy(operator)).functions, []);
-    await operator('baton restore baton.backup');
     await connect(operator);
+    assert.deepEqual(JSON.parse(await operator('baton get functions --json')), []);
+    await operator('baton restore baton.backup');
+    await untilHealthy(operator);
     await eventually(async () => assert.equal(await operator("baton invoke echo '/?text=back'"), 'back'));
   });
 }

@@ -5,16 +5,13 @@ import { join } from 'node:path';
 import type { Machine, Mount } from '../machine.ts';
 import { unplug } from '../network.ts';
 import { eventually, FOLDER, type Shell } from '../steps.ts';
+import { copyStore, PAUSE_IMAGE, STORE } from './images.ts';
 import { boot, CONTROL, daemon, joinNetwork, KUBECONFIG, share, type NodePlace } from './machines.ts';
 
-export const PAUSE_IMAGE = 'pause:1';
 export const VOLUMES = '/var/lib/volumes';
 
 /** For pods, on a machine with 2 CPUs and 4 GiB. */
 const ALLOCATABLE = { cpuMillis: 1_900, memoryMiB: 3_500 };
-/** The manual's example. Nodes have the image under this name too, so they never pull it. */
-const REGISTRY = 'registry.example.com';
-const CTR = 'ctr --namespace k8s.io';
 const EVICTION_MIB = 100;
 /** The kubelet insists on these values. It reads them from plain files, and the kernel keeps its own. */
 const KERNEL = {
@@ -43,11 +40,15 @@ export class Node {
 
   readonly sh: Shell = (commands) => this.#machine.sh(commands);
 
-  /** @param images archives to import */
-  async boot(images: readonly string[] = []): Promise<void> {
+  /** @param store from `unpack` */
+  async install(store: string): Promise<void> {
+    await copyStore(store, join(FOLDER, this.place.name, STORE));
+    await this.boot();
+  }
+
+  async boot(): Promise<void> {
     const { name, address } = this.place;
-    const archives = images.map((source, index) => ({ source, target: `/images/${index}.tar` }));
-    this.#machine = (await boot(address, [...this.#disk(), ...archives])).machine;
+    this.#machine = (await boot(address, this.#disk())).machine;
     const settings = Object.entries(KERNEL).map(([key, value]) => {
       const file = `/run/${key.replaceAll('/', '.')}`;
       return `echo ${value} >${file}; mount --bind ${file} /proc/sys/${key}`;
@@ -59,9 +60,6 @@ export class Node {
       install -D ${share(`cni-${name}.json`, this.#network())} /etc/cni/net.d/pods.conflist
       ${daemon(`containerd-${name}`, 'containerd', `--config=${share('containerd.toml', CONTAINERD)}`)}`);
     await eventually(() => this.sh('ctr version'));
-    for (const { target } of archives) await this.sh(`${CTR} images import ${target}`);
-    await this.sh(`for name in $(${CTR} images list --quiet | grep library/baton:); do
-      ${CTR} images tag --force $name ${REGISTRY}/$(basename $name); done`);
     const kubelet = [
       `--config=${share('kubelet.json', kubeletConfig())}`,
       `--kubeconfig=${KUBECONFIG}`,
@@ -76,7 +74,7 @@ export class Node {
   }
 
   #disk(): Mount[] {
-    return ['/var/lib/containerd', '/var/lib/kubelet', '/var/log/pods', VOLUMES].map((target) => {
+    return [STORE, '/var/lib/kubelet', '/var/log/pods', VOLUMES].map((target) => {
       const source = join(FOLDER, this.place.name, target);
       mkdirSync(source, { recursive: true });
       return { source, target, isWritable: true };

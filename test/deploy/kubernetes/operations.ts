@@ -9,8 +9,6 @@ import { block, replaced } from './manual.ts';
 
 type Operation = (operator: Shell, cluster: Cluster) => Promise<unknown>;
 
-const DEPLOY = 'baton deploy test/deploy/inside/echo.mjs --name echo';
-
 const manual = (heading: string, index = 0): string => block('kubernetes.md', heading, index);
 const uids = (operator: Shell): Promise<Record<string, string>> => ofPods(operator, '.metadata.uid');
 const restart = (set: string): string => `kubectl -n baton rollout restart statefulset/${set}`;
@@ -56,7 +54,8 @@ async function scaleUp(operator: Shell): Promise<void> {
   await operator(manual('Scale'));
   await rolledOut(operator);
   await untilHealthy(operator, { workers: 5, dataPlanes: 3 });
-  await spread(operator, 5);
+  // All sandboxes are on the workers that will leave.
+  await empty(operator, 'worker-0');
 }
 
 async function scaleDown(operator: Shell): Promise<void> {
@@ -73,24 +72,25 @@ async function applyAgain(operator: Shell): Promise<void> {
   for (const [pod, uid] of Object.entries(pods)) assert.equal(after[pod], uid, `${pod} was replaced`);
 }
 
-/** Chooses the node of a data plane, and of a worker too if one has both. Gives it the leader, and each worker a sandbox. */
+/** Chooses the node of a data plane, and of a worker too if one has both. Gives it the leader and all sandboxes. */
 export async function busiestNode(operator: Shell): Promise<string> {
   const nodes = await ofPods(operator, '.spec.nodeName');
   const workers = new Set([nodes['worker-0'], nodes['worker-1']]);
   const node = (workers.has(nodes['data-plane-0']) ? nodes['data-plane-0'] : nodes['data-plane-1']) ?? '';
   const replica = Object.keys(nodes).find((pod) => pod.startsWith('control-plane') && nodes[pod] === node);
   if ((await statusOf(operator)).leader !== replica) await operator(`baton transfer-leadership ${replica}`);
-  await spread(operator, 2);
+  await empty(operator, nodes['worker-0'] === node ? 'worker-1' : 'worker-0');
   return node;
 }
 
-/** A new revision places its sandboxes anew. */
-async function spread(operator: Shell, workers: number): Promise<void> {
-  await operator(`${DEPLOY} --min ${workers} --env AT=${Date.now()}`);
+/** Moves a worker's sandboxes to the others. */
+async function empty(operator: Shell, worker: string): Promise<void> {
+  await operator(`baton drain ${worker}`);
   await eventually(async () => {
-    const busy = (await statusOf(operator)).workers.filter(({ sandboxes }) => sandboxes > 0);
-    assert.equal(busy.length, workers);
+    const { workers } = await statusOf(operator);
+    assert.equal(workers.find(({ id }) => id === worker)?.sandboxes, 0);
   });
+  await operator(`baton uncordon ${worker}`);
 }
 
 async function drain(operator: Shell): Promise<void> {
