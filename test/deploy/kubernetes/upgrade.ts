@@ -21,9 +21,13 @@ export function installPrevious(previous: Shell): Promise<void> {
   });
 }
 
-export async function startLoad({ control }: Cluster, operator: Shell): Promise<ServiceLoad> {
+export async function startLoad(
+  { control }: Cluster,
+  operator: Shell,
+  scheduling?: 'lifo',
+): Promise<ServiceLoad> {
   const address = await operator("kubectl -n baton get service functions -o jsonpath='{.spec.clusterIP}'");
-  return ServiceLoad.start(control.network, operator, `${address}:443`, 'functions.baton.svc');
+  return ServiceLoad.start(control.network, operator, `${address}:443`, 'functions.baton.svc', scheduling);
 }
 
 export function upgrade(operator: Shell, load: ServiceLoad): Promise<void> {

@@ -30,8 +30,10 @@ try {
   await uninstall(operator);
 
   await installPrevious(previous);
-  const load = await startLoad(cluster, previous);
-  await upgrade(operator, load);
+  const first = await startLoad(cluster, previous, 'lifo');
+  await upgrade(operator, first);
+  first.stop();
+  const load = await startLoad(cluster, operator);
   for (const [title, operation] of Object.entries(OPERATIONS))
     await load.without(title, () => operation(operator, cluster));
   await killNode(cluster, operator, load);
