@@ -7,7 +7,8 @@ import type { Cluster } from './cluster.ts';
 import { block, blocksIn, replaced } from './manual.ts';
 
 /** From the changelog. The bound of workers is raised in a step of its own. */
-const FLAGS = '--data-planes 16 --url https://127.0.0.1:8080 --set worker.capacity.memoryMiB-';
+const FLAGS =
+  '--data-planes 16 --url https://127.0.0.1:8080 --set worker.capacity.memoryMiB- --set data-plane.drainGraceMs=120000';
 const DELETE_JOBS = 'kubectl -n baton delete job -l app.kubernetes.io/component=bootstrap';
 
 export function installPrevious(previous: Shell): Promise<void> {

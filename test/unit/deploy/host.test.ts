@@ -11,11 +11,12 @@ const fromRoot = (path: string): string => fileURLToPath(new URL(`../../../${pat
 const read = (path: string): string => readFileSync(fromRoot(path), 'utf8');
 
 describe('the container file', () => {
-  const [build, image, ...more] = stages(deployed('Containerfile'));
+  const [nats, build, image, ...more] = stages(deployed('Containerfile'));
   const lines = (stage: Stage | undefined, instruction: string): string[] =>
     (stage?.lines ?? []).filter(([word]) => word === instruction).map((words) => words.slice(1).join(' '));
 
-  it('has two stages on the same base: what builds is not what runs', () => {
+  it('has a stage for NATS, and two on the same base: what builds is not what runs', () => {
+    expect(nats?.base).toMatch(/^nats:/);
     expect(more).toEqual([]);
     expect(build?.name).toBe('build');
     expect(image?.base).toBe(build?.base);
@@ -42,7 +43,7 @@ describe('the container file', () => {
   it('copies sources that exist, and everything that it runs comes from the build', () => {
     for (const copied of [...lines(build, 'COPY'), ...lines(image, 'COPY')]) {
       const words = copied.split(' ');
-      if (words[0] === '--from=build') continue;
+      if (words[0] === '--from=build' || words[0] === '--from=nats') continue;
       for (const source of words.slice(0, -1))
         expect({ source, there: existsSync(fromRoot(source)) }).toEqual({ source, there: true });
     }
