@@ -106,9 +106,9 @@ function printAccepted(context: Context, status: number, text: string): void {
 }
 
 /** The option `ca` replaces these, including the file of NODE_EXTRA_CA_CERTS (https://nodejs.org/api/cli.html#node_extra_ca_certsfile). */
-function defaultAuthorities(): readonly string[] {
+export function defaultAuthorities(): readonly string[] {
   const extra = process.env['NODE_EXTRA_CA_CERTS'] ?? '';
-  return existsSync(extra) ? [...defaultAuthorities(), readFileSync(extra, 'utf8')] : rootCertificates;
+  return existsSync(extra) ? [...rootCertificates, readFileSync(extra, 'utf8')] : rootCertificates;
 }
 
 async function invoke(context: Context, name: string, path: string, flags: InvokeFlags): Promise<void> {

@@ -1,8 +1,11 @@
 import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
 import { createServer as createHttpServer } from 'node:http';
 import { createServer, type AddressInfo, type Server } from 'node:net';
+import { rootCertificates } from 'node:tls';
 import { Agent, buildConnector, request } from 'undici';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { defaultAuthorities } from '../../../src/cli/commands/invoke.ts';
 import { firstAnswer, listedUrls, notingFailures } from '../../../src/cli/invoke-urls.ts';
 
 const SHARED = 'https://fn.example';
@@ -60,4 +63,13 @@ it('names the flag and the variable if no URL connects', async () => {
       hint: expect.stringContaining('--url URL or set BATON_INVOKE_URL') as string,
     },
   );
+});
+
+it('trusts the public authorities, and those of NODE_EXTRA_CA_CERTS', () => {
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const file = import.meta.filename;
+  vi.stubEnv('NODE_EXTRA_CA_CERTS', file);
+  expect(defaultAuthorities()).toEqual([...rootCertificates, readFileSync(file, 'utf8')]);
+  vi.stubEnv('NODE_EXTRA_CA_CERTS', `${file}.missing`);
+  expect(defaultAuthorities()).toEqual(rootCertificates);
 });
