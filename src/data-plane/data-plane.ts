@@ -337,6 +337,7 @@ export class DataPlane {
     const closed = Promise.all([front.close(drainGraceMs), this.#public?.close(drainGraceMs)]);
     // Peers forward requests to the owner while it is reachable, so the peer listener closes later and lets them finish.
     await within(this.#ports.clock, drainGraceMs / 2, closed);
+    this.#reporter?.onPeerListenerClosed();
     await Promise.all([closed, drained, peerFront.close(endMs - clock.now())]);
     lastWord.cancel();
     this.#effects.stop();

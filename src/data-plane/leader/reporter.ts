@@ -24,6 +24,8 @@ const MIN_GAP_MS = 20;
 /** After this many empty reports in a row, the leader needs further ones only to renew the lease. */
 const IDLE_AFTER_REPORTS = 12;
 const IDLE_REPORTS_PER_LEASE = 4;
+/** Well below the default `queueTimeoutMs`, for which requests wait for the next owner. */
+const UNREACHABLE_OWNER_MS = 10_000;
 
 export interface ReporterOptions {
   readonly clock: Clock;
@@ -60,6 +62,7 @@ export class Reporter {
   #pending: Timer | undefined = undefined;
   /** Consecutive reports without load or anything else to act on. */
   #emptyReports = 0;
+  #resignAtMs = Number.POSITIVE_INFINITY;
   #scheduled = false;
   #stopped = false;
 
@@ -70,7 +73,9 @@ export class Reporter {
   }
 
   start(): void {
-    this.#interval = this.#options.clock.after(this.#options.intervalMs, () => {
+    const { clock, dispatcher, intervalMs } = this.#options;
+    this.#interval = clock.after(intervalMs, () => {
+      if (clock.now() >= this.#resignAtMs && dispatcher.owned().length > 0) return this.stop();
       this.#send(true);
       if (!this.#stopped) this.start();
     });
@@ -109,6 +114,11 @@ export class Reporter {
     this.#info.announceLeaving();
     this.#emptyReports = 0;
     this.#send(false);
+  }
+
+  /** Other data planes cannot forward requests any more. If the stop takes long, an owner lets its lease lapse, so the leader names another (OW2). */
+  onPeerListenerClosed(): void {
+    this.#resignAtMs = this.#options.clock.now() + UNREACHABLE_OWNER_MS;
   }
 
   /** Call this for a new leader, or if the leader may have missed a message. */

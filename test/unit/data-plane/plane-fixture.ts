@@ -259,6 +259,12 @@ export class Plane {
     this.#change({ kind: 'owner', revision: revisionId(revision), owner: owner('dp-2') });
   }
 
+  /** This data plane dispatches for this revision. */
+  appoint(revision: number): void {
+    const self = { ...owner(ID), incarnation: this.reports[0]?.incarnation ?? owner(ID).incarnation };
+    this.#change({ kind: 'owner', revision: revisionId(revision), owner: self });
+  }
+
   #change(change: EndpointChange): void {
     const batch = encodeEndpointBatch({ fence: FENCE, seq: ++this.#seq, changes: [change] });
     this.#leader.publish(names.endpoints(replicaId('r1')), batch);
