@@ -73,6 +73,19 @@ spec:
       enableServiceLinks: false
       # A stop waits for running asynchronous calls, for up to callGraceMs, and then for requests, for up to drainGraceMs.
       terminationGracePeriodSeconds: 4260
+      # The first two pods never share a node: their volumes could bind them to it for good. Further pods may.
+      topologySpreadConstraints:
+        - topologyKey: kubernetes.io/hostname
+          maxSkew: 1
+          minDomains: 2
+          whenUnsatisfiable: DoNotSchedule
+          labelSelector:
+            matchExpressions:
+              - {
+                  key: statefulset.kubernetes.io/pod-name,
+                  operator: In,
+                  values: [data-plane-0, data-plane-1],
+                }
       affinity:
         podAntiAffinity:
           preferredDuringSchedulingIgnoredDuringExecution:

@@ -47,6 +47,15 @@ spec:
       enableServiceLinks: false
       # A stop moves the sandboxes, and waits for running asynchronous calls, for up to an hour.
       terminationGracePeriodSeconds: 3660
+      # The first two pods never share a node: their volumes could bind them to it for good. Further pods may.
+      topologySpreadConstraints:
+        - topologyKey: kubernetes.io/hostname
+          maxSkew: 1
+          minDomains: 2
+          whenUnsatisfiable: DoNotSchedule
+          labelSelector:
+            matchExpressions:
+              - { key: statefulset.kubernetes.io/pod-name, operator: In, values: [worker-0, worker-1] }
       affinity:
         podAntiAffinity:
           preferredDuringSchedulingIgnoredDuringExecution:

@@ -13,9 +13,11 @@ export async function install(operator: Shell): Promise<void> {
   await step('with one node, the installation waits, and baton status explains why', () =>
     Promise.race([untilExplained(operator), installed.then(() => assert.fail('it did not wait'))]),
   );
-  await step('with three nodes, it completes by itself', async () => {
+  await step('with three nodes, it completes by itself, and no set is on one node', async () => {
     await operator(`kubectl uncordon ${OTHER_NODES}`);
     await installed;
+    const nodes = await ofPods(operator, '.spec.nodeName');
+    for (const set of ['data-plane', 'worker']) assert.notEqual(nodes[`${set}-0`], nodes[`${set}-1`]);
   });
   await step('baton status, deploy and invoke work, and the printed URL can be called', async () => {
     await connect(operator);

@@ -12,4 +12,5 @@ patches:
       - { op: replace, path: /spec/template/spec/containers/0/resources/requests, value: { cpu: 100m, memory: 192Mi } }
   - target: { kind: StatefulSet, name: data-plane|worker }
     patch: |
+      - { op: remove, path: /spec/template/spec/topologySpreadConstraints }
       - { op: replace, path: /spec/template/spec/containers/0/resources/requests/cpu, value: 100m }
