@@ -173,8 +173,11 @@ function idleSandboxes(s: LeaderState, quota: QuotaNode | undefined): ReadonlyMa
 /** ID1, ID5. */
 function spareOf(s: LeaderState, node: RevisionNode | undefined, takerHas: number): number {
   if (node === undefined || node.queuedSinceMs !== undefined) return 0;
-  if (s.rollouts.has(node.record.uid) && !isStuckBehind(s, node)) return 0;
-  const { load, spec, min, rolloutFloor } = node;
+  const isRollout = s.rollouts.has(node.record.uid);
+  if (isRollout && !isStuckBehind(s, node)) return 0;
+  const { load, spec, rolloutFloor } = node;
+  // A replaced revision still serves, and RO3 may have cleared its floor.
+  const min = isRollout ? spec.scaling.min : node.min;
   let ready = 0;
   let finishing = 0;
   for (const { id, state, roomFor } of node.placed) {

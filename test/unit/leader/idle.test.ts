@@ -169,3 +169,19 @@ it('a request gets the room of an idle sandbox whose rollout waits for room', ()
   stage.run(3_000);
   expect(running(stage)).toEqual(['new']);
 });
+
+it('a function with a minimum keeps its last sandbox while its rollout waits for room (ID1)', () => {
+  const stage = stageWith({ sandboxes: 2 });
+  const scaling = { min: 2 };
+  const { uid } = used(stage, 'a', 1, { scaling });
+  stage.run(7_000);
+  waitFor(stage, put(stage, 'new'));
+  expect(running(stage)).toEqual(['a', 'a']);
+  // The sandbox that makes room for the next revision does not end at once.
+  for (const { id } of stage.leader.sandboxes()) stage.inFlight.set(id, 1);
+  stage.unfollowed = [uid];
+  stage.run(100);
+  put(stage, 'a', { ...NEXT, scaling });
+  stage.run(1_000);
+  expect(running(stage)).toEqual(['a']);
+});
