@@ -437,7 +437,9 @@ describe('the command line', () => {
   it('forget takes a stopped worker off the list, until it returns', async () => {
     onTestFinished(restoreCluster);
     const states = async (): Promise<string[]> =>
-      (await cluster.status()).workers.filter(({ id }) => id === 'w2').map(({ state }) => state);
+      (await cluster.json<{ id: string; state: string }[]>('get', 'workers'))
+        .filter(({ id }) => id === 'w2')
+        .map(({ state }) => state);
     await until('w2', async () => (await states()).includes('alive'));
     expect((await cluster.run('forget', 'w2')).stderr).toContain('w2 is running');
     expect((await cluster.run('forget', 'w9')).stderr).toContain('no worker or data plane "w9"');
