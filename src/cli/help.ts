@@ -74,6 +74,9 @@ const GLOBAL_FLAGS: Readonly<Record<string, readonly string[]>> = {
   recover: [],
 };
 
+/** Any other word after these groups is an argument of their subcommand `list`. */
+const GROUPS_THAT_LIST = new Set(['calls', 'runs']);
+
 const isTopLevel = (command: Command): boolean => command.parent?.parent === null;
 
 const LAYOUT: HelpConfiguration = {
@@ -113,6 +116,26 @@ export function configureHelp(program: Command, terminal: Terminal): void {
 /** Commander prints added text as it is. Indented lines are examples, which must stay on one line. */
 function wrapNotes(text: string, width: number): string {
   return text.replaceAll(/^\S.*$/gm, (line) => new Help().boxWrap(line, width));
+}
+
+/**
+ * For `help secret set` and `secret sett --help`, commander would print the help of `secret`.
+ * @returns arguments that print the help of the named command, or that report it as unknown
+ */
+export function resolveHelp(program: Command, argv: readonly string[]): readonly string[] {
+  const isHelpCommand = argv[0] === 'help';
+  if (!isHelpCommand && !argv.includes('--help') && !argv.includes('-h')) return argv;
+  const path: string[] = [];
+  let command = program;
+  for (const word of isHelpCommand ? argv.slice(1) : argv) {
+    if (word.startsWith('-') || word === 'help' || command.commands.length === 0) break;
+    const child = command.commands.find((one) => [one.name(), ...one.aliases()].includes(word));
+    if (child === undefined && GROUPS_THAT_LIST.has(command.name())) break;
+    path.push(word);
+    if (child === undefined) return path;
+    command = child;
+  }
+  return isHelpCommand ? [...path, '--help'] : argv;
 }
 
 /** Call it after all commands are added. */

@@ -3,7 +3,7 @@ import { Command, CommanderError } from 'commander';
 import { isBatonError } from '../lib/errors.ts';
 import { ExitStatus } from './exit-status.ts';
 import { collect, usage } from './flags.ts';
-import { configureHelp, groupCommands } from './help.ts';
+import { configureHelp, groupCommands, resolveHelp } from './help.ts';
 import { refuseFlagsInCommand } from './run-words.ts';
 import { renderError, type Terminal } from './terminal.ts';
 
@@ -26,6 +26,7 @@ Examples:
   baton down                             # stop the cluster
 
 Run baton COMMAND --help for the arguments and flags of a command.
+The manual (docs/) and examples/ are in baton’s directory: the checkout, or node_modules/baton.
 `;
 
 /** @param argv the arguments; if they start a process of a cluster, the other commands are not loaded */
@@ -98,7 +99,7 @@ export async function run(options: ProgramOptions, argv: readonly string[]): Pro
   try {
     refuseDashes(argv);
     refuseFlagsInCommand(program, argv);
-    await program.parseAsync([...argv], { from: 'user' });
+    await program.parseAsync([...resolveHelp(program, argv)], { from: 'user' });
     return 0;
   } catch (error) {
     if (error instanceof CommanderError) return error.exitCode === 0 ? 0 : 2;

@@ -70,7 +70,7 @@ export function addContextCommands(program: UserCommand): void {
     .runs((context, name: string) => remove(context, namedContext(name)));
   group
     .command('authority')
-    .description('print the certificate authority of a context, for curl --cacert or a browser')
+    .description('print the cluster CA of a context, for curl --cacert or a browser')
     .argument('[name]', 'context name (default: the current context)')
     .runs((context, name: string | undefined) => {
       const { saved } = chosen(name, context.flags);

@@ -65,7 +65,7 @@ export function addGenerateCommands(program: UserCommand): void {
   )
     .argument('<host...>', 'names or IP addresses; each host runs a data plane and a worker')
     .option('--replicas <n>', 'the first 3 or 5 hosts also run a replica and a NATS server (default: 3)');
-  add('renew', 'renew all certificates with the same certificate authority', (it, { out }) =>
+  add('renew', 'renew all certificates with the same cluster CA', (it, { out }) =>
     it.generateRenewal(out),
   ).option('--out <dir>', EXISTING);
   add('client', 'issue another client certificate for the API', (it, { out }, [name = '']) =>

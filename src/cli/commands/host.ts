@@ -81,7 +81,7 @@ export function addHostCommands(program: UserCommand): void {
     );
   host
     .command('rotate-authority')
-    .description('replace the certificate authority without downtime')
+    .description('replace the cluster CA without downtime')
     .runs(rotateAuthority);
 }
 

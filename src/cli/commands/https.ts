@@ -106,17 +106,15 @@ export function addHttpsCommands(program: UserCommand): void {
     .addHelpText('afterAll', HTTPS_HELP);
   https
     .command('enable')
-    .description(
-      'register at a certificate authority and agree to its terms; run it again to change the options',
-    )
-    .option('--email <address>', 'the authority’s contact for this cluster')
-    .option('--directory <url>', 'ACME directory of the authority (default: Let’s Encrypt)')
+    .description('register at an ACME CA and agree to its terms; run it again to change the options')
+    .option('--email <address>', 'your contact address for the ACME CA')
+    .option('--directory <url>', 'directory of the ACME CA (default: Let’s Encrypt)')
     .option('--ca <file>', 'root certificate that verifies a private directory')
     .option('--eab-key-id <id>', 'key id of an external account binding')
     .option('--eab-hmac-key <key>', 'HMAC key of that binding (default: $BATON_EAB_HMAC_KEY)')
     .option('--resolver <address>', 'name server for the check before an order, as IP or IP:PORT')
     .option('--skip-check', 'order without that check, if replicas cannot reach the public address')
-    .option('--ignore-rate-limits', 'for an authority without Let’s Encrypt’s rate limits')
+    .option('--ignore-rate-limits', 'for an ACME CA without Let’s Encrypt’s rate limits')
     .runs(enable);
   https
     .command('disable')

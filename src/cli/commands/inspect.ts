@@ -70,7 +70,7 @@ async function get(context: Context, client: ApiClient, kind: Kind, name: string
       return context.rows(
         rows.map(functionRow),
         functionColumns(rows),
-        'no functions; deploy one: baton deploy examples/hello.ts',
+        'no functions; deploy one: baton deploy PATH',
       );
     }
     case 'routes':

@@ -1,4 +1,6 @@
 /** Commands of other products. Each fails with the name of baton's command for the same task. */
+import { join } from 'node:path';
+import { packageRoot } from '../../../cluster/package-root.ts';
 import { usage } from '../flags.ts';
 import type { UserCommand } from '../user-command.ts';
 
@@ -33,6 +35,9 @@ const HINTS: readonly (readonly [words: readonly string[], hint: string])[] = [
   [['releases', 'history', 'deployments'], 'run baton revisions NAME'],
   [['domains', 'routes'], 'run baton get routes; add one with baton deploy --set routes=HOST'],
   [['nodes'], 'run baton get workers or baton host list'],
+  [['function', 'functions', 'apps', 'service', 'services'], 'run baton list, or baton deploy PATH'],
+  [['whoami', 'auth'], 'baton context list shows your logins, and baton login adds one'],
+  [['docs', 'manual'], `the manual begins at ${join(packageRoot(), 'docs', 'README.md')}`],
   [['version'], 'run baton --version'],
 ];
 

@@ -2,6 +2,7 @@
 import type { Command, Option } from 'commander';
 import { EVENT_KINDS } from '../../api/client/client.ts';
 import { ISOLATIONS } from '../../config/worker.ts';
+import { KINDS } from '../../packaging/kinds/names.ts';
 import { KIND_WORDS } from '../commands/kinds.ts';
 import { OUTPUT_FORMATS } from '../output.ts';
 
@@ -29,6 +30,7 @@ export type Values =
   | 'kinds-or-functions'
   | 'of-kind'
   | 'event-kinds'
+  | 'project-kinds'
   | 'runtimes'
   | 'isolations'
   | 'shells'
@@ -40,6 +42,7 @@ export const WORDS: Readonly<Partial<Record<Values, readonly string[]>>> = {
   formats: OUTPUT_FORMATS,
   kinds: KIND_WORDS,
   'event-kinds': EVENT_KINDS,
+  'project-kinds': [...Object.keys(KINDS), 'auto'],
   runtimes: ['process', 'simulated'],
   isolations: ISOLATIONS,
   shells: SHELLS,
@@ -70,23 +73,21 @@ export interface Model {
   readonly commands: readonly CommandModel[];
 }
 
-/** By long name: an option takes the same values in every command. */
+/** By the option's long name, or else by the name of its value. */
 const OPTION_VALUES: Readonly<Record<string, Values>> = {
-  '--dir': 'directories',
-  '--certs': 'directories',
   '--context': 'contexts',
-  '--out': 'directories',
   '--output': 'formats',
   '--file': 'files',
-  '--config': 'files',
-  '--env-file': 'files',
   '--replica': 'replicas',
   '--data-plane': 'data-planes',
   '--sandbox': 'sandboxes',
   '--function': 'functions',
-  '--kind': 'event-kinds',
   '--runtime': 'runtimes',
   '--isolation': 'isolations',
+  '<dir>': 'directories',
+  '<file>': 'files',
+  '<kind>': 'project-kinds',
+  '<kind[,kind]>': 'event-kinds',
 };
 
 /** By command and argument name. Other arguments are not completed. */
@@ -154,28 +155,30 @@ function commandsOf(
   return help
     .visibleCommands(parent)
     .filter((command) => command.name() !== 'help')
-    .map((command): CommandModel => {
+    .flatMap((command): CommandModel[] => {
       const { registeredArguments: given } = command;
-      const name = group === undefined ? command.name() : `${group.name} ${command.name()}`;
+      const nameOf = (word: string): string => (group === undefined ? word : `${group.name} ${word}`);
+      const name = nameOf(command.name());
       const own = help.visibleOptions(command).map(optionOf);
       const inherited = (group?.options ?? []).filter(
         ({ names }) => !own.some((one) => one.names[0] === names[0]),
       );
       const options = [...own, ...inherited];
-      return {
-        name,
+      return [command.name(), ...command.aliases()].map((word) => ({
+        name: nameOf(word),
         description: command.description(),
         options,
         positions: given.map((argument) => POSITION_VALUES[`${name} ${argument.name()}`] ?? 'anything'),
         repeats: given.at(-1)?.variadic ?? false,
         subcommands: commandsOf(command, { name, options }),
-      };
+      }));
     });
 }
 
 function optionOf(option: Option): OptionModel {
-  const { long, short, description, required, optional } = option;
+  const { flags, long, short, description, required, optional } = option;
   const names = [long, short].filter((name) => name !== undefined && name !== null);
   const takesValue = required || optional;
-  return { names, description, value: takesValue ? (OPTION_VALUES[long ?? ''] ?? 'anything') : undefined };
+  const values = OPTION_VALUES[long ?? ''] ?? OPTION_VALUES[flags.split(' ').at(-1) ?? ''] ?? 'anything';
+  return { names, description, value: takesValue ? values : undefined };
 }

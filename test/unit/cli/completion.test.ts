@@ -112,6 +112,12 @@ describe('bash', () => {
     expect(bash('--dir', 'somewhere', 'un')).toEqual(['uncordon']);
   });
 
+  it('completes an alias like its command', () => {
+    expect(bash('li')).toEqual(['list']);
+    expect(bash('ls', 'workers', '')).toEqual(['w1', 'w2']);
+    expect(bash('token', 'ls', '--js')).toEqual(['--json']);
+  });
+
   it('completes the options of a command, and those that every command has', () => {
     expect(bash('deploy', 'x.ts', '--mi')).toEqual(['--min']);
     expect(bash('events', '--f')).toEqual(['--follow', '--function']);
@@ -142,6 +148,7 @@ describe('bash', () => {
     expect(bash('events', '--function', '=', 'p')).toEqual(['py']);
     expect(bash('events', '--kind', 'scaled,no')).toEqual(['scaled,no-capacity']);
     expect(bash('events', '--kind', '')).toEqual([...EVENT_KINDS]);
+    expect(bash('deploy', '--kind', 'p')).toEqual(['python', 'procfile', 'program']);
     expect(bash('apply', '-f', 'hel'), 'here -f takes a file').toEqual(['hello world.ts']);
     expect(bash('logs', '-f', 'hel'), 'and here it takes nothing').toEqual(['hello', 'help']);
   });
@@ -159,6 +166,7 @@ describe('bash', () => {
 
   it('completes files where files are meant', () => {
     expect(bash('deploy', '')).toEqual(expect.arrayContaining(['hello world.ts', 'my functions']));
+    expect(bash('secret', 'set', 'py', 'KEY', '--from-file', 'hel')).toEqual(['hello world.ts']);
     expect(bash('--dir', 'm')).toEqual(['my functions']);
     expect(bash('deploy', 'x', '--', 'hel')).toEqual(['hello world.ts']);
   });
@@ -172,7 +180,7 @@ describe('bash', () => {
 
 describe.runIf(isThere('zsh'))('zsh', () => {
   it('completes as bash does, and describes what it offers', () => {
-    expect(zsh('')).toContain('deploy:deploy a module, a program or a directory as a function');
+    expect(zsh('')).toContain('delete:delete functions');
     expect(zsh('events', '-')).toContain('--follow:print new events as they happen');
     expect(zsh('generate', '')).toContain('client:issue another client certificate for the API');
     expect(zsh('generate', 'compose', '--isolation', '')).toContain('jail');

@@ -109,6 +109,29 @@ describe('--help', () => {
     expect(help.match(/(?<=^ {2})--(dir|context|server|token|certs)\b/gm) ?? []).toEqual(flags);
   });
 
+  it.each([
+    ['help', 'Usage: baton [options]'],
+    ['help help', 'Usage: baton [options]'],
+    ['help secret set', 'Usage: baton secret set'],
+    ['secret help set', 'Usage: baton secret set'],
+    ['help ls', 'Usage: baton get'],
+    ['help run shop -- ls', 'Usage: baton run'],
+    ['calls shop --help', 'Usage: baton calls'],
+  ])('is printed by %s', async (words, usage) => {
+    const { code, text } = await baton(words.split(' '));
+    expect([code, text.slice(0, usage.length)]).toEqual([0, usage]);
+  });
+
+  it.each([
+    ['deplyo --help', 'deploy'],
+    ['help deplyo', 'deploy'],
+    ['secret lsit -h', 'list'],
+  ])('reports the unknown command in %s', async (words, meant) => {
+    const { code, text } = await baton(words.split(' '));
+    expect(code).toBe(2);
+    expect(text).toMatch(new RegExp(`^error: unknown command .*\\n.*Did you mean ${meant}`));
+  });
+
   it('omits flags that a command still accepts', async () => {
     expect(await baton(['completion', 'bash', '--token', 'unused'])).toMatchObject({ code: 0 });
   });
@@ -132,6 +155,9 @@ describe('a command from another product', () => {
     ['scale web --replicas=3', 'baton deploy --min N --max N'],
     ['exec -it web -- sh', 'baton run NAME'],
     ['rm web', 'baton delete NAME'],
+    ['functions list', 'baton list'],
+    ['whoami', 'baton context list'],
+    ['docs', '/docs/README.md'],
     ['list secrets', 'baton secret list'],
   ])('names the right one: %s', async (words, hint) => {
     const { code, text } = await baton(words.split(' '));
