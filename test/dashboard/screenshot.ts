@@ -55,7 +55,7 @@ async function deploy(): Promise<void> {
   await cluster.json('deploy', folder.at('baton.yaml'), '--no-trial');
   const canary = [
     '--env',
-    'FAILURES=0.2',
+    'FAILURES=0.4',
     '--env',
     'LATENCY_MS=70',
     '--traffic',
