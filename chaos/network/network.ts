@@ -4,8 +4,8 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { LocalCluster } from '../../src/config/cluster.ts';
 import { BatonError } from '../../src/lib/errors.ts';
-import { membersOf, type Member } from '../../cluster/local/members.ts';
-import { freePorts } from '../../cluster/ports.ts';
+import type { Member } from '../../cluster/local/members.ts';
+import { unusedPorts } from '../../cluster/local/resize/processes.ts';
 import { isAtLeast, type Progress, type Provisioned } from '../../cluster/provision/provision.ts';
 import { Probes, type NatsTls } from './probes.ts';
 import { doorsOf, type Doors } from './doors.ts';
@@ -69,8 +69,7 @@ export class Network {
   ): Promise<Network> {
     const { host } = cluster;
     const bare = proxied.includes('bus') ? wiresOf(cluster) : [];
-    const own = new Set(membersOf(directory, cluster).flatMap((member) => member.ports));
-    const [apiPort = 0, ...ports] = await freePorts(host, bare.length + 1, own);
+    const [apiPort = 0, ...ports] = await unusedPorts(directory, cluster, bare.length + 1);
     const wires = bare.map((wire, i) => ({ ...wire, proxyPort: ports[i] ?? 0 }));
     const doors = proxied.includes('sandboxes') ? doorsOf(cluster) : undefined;
     const plan = wires.map((wire) => ({

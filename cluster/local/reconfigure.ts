@@ -3,11 +3,10 @@ import { isDeepStrictEqual } from 'node:util';
 import { join } from 'node:path';
 import { loadLocalCluster, type LocalCluster } from '../../src/config/cluster.ts';
 import type { Progress } from '../provision/provision.ts';
-import { changedHostAccess, loadHostAccess, writeHostAccess } from './host-access.ts';
+import { changedHostAccess, loadHostAccess, ownPorts, writeHostAccess } from './host-access.ts';
 import { freePorts, isPortFree, USUAL_PORT } from '../ports.ts';
 import { processOf } from '../processes.ts';
 import { checkTopology, topologyDefaults, writeTopology, type TopologyOptions } from './topology.ts';
-import { membersOf } from './members.ts';
 
 /** @returns a function that restores the previous settings; undefined: no file has changed */
 export async function reconfigure(
@@ -46,7 +45,7 @@ async function withFreePort(
   const [first, ...others] = dataPlanes;
   if (first?.caller !== USUAL_PORT || processOf(join(directory, first.id)) !== undefined) return dataPlanes;
   if (await isPortFree(host, USUAL_PORT)) return dataPlanes;
-  const taken = new Set(membersOf(directory, cluster).flatMap(({ ports }) => ports));
+  const taken = new Set(ownPorts(cluster, loadHostAccess(directory, cluster)));
   const [caller = 0] = await freePorts(host, 1, taken);
   progress(`port ${USUAL_PORT} is in use by another process; ${first.id} moves to port ${caller}`);
   return [{ ...first, caller }, ...others];
