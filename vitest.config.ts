@@ -44,20 +44,24 @@ const SHARED = e2e(
 const EXCLUSIVE = [
   // Chromium aborts its connects with ERR_NETWORK_CHANGED whenever a jail of another test gets an address.
   ...e2e('dashboard'),
-  ...e2e('first-call', 'hanging', 'host-commands', 'hosts', 'isolation', 'partitions'),
+  ...e2e('draining', 'first-call', 'hanging', 'host-commands', 'hosts', 'isolation', 'partitions', 'updates'),
   'test/integration/drivers/programs.test.ts',
   'test/integration/jail/doctor.test.ts',
   'test/integration/nats-moves.test.ts',
 ];
 
-const logic: Options = {
-  // Node reads these authorities at the start of each file's process, and no test here downloads anything.
-  env: { NODE_EXTRA_CA_CERTS: '' },
-  maxWorkers: 2,
+/** Every start of Node would read these certificates, which only downloads need. */
+const NO_AUTHORITIES = { NODE_EXTRA_CA_CERTS: '' };
+const BUILD = 'test/setup/build.ts';
+const SERVERS = 'test/setup/servers.ts';
+
+const logic: Options = { env: NO_AUTHORITIES, maxWorkers: 2 };
+const processes: Options = { globalSetup: [BUILD] };
+const system: Options = {
+  globalSetup: [BUILD, SERVERS],
+  // See `TestCluster.run`. The other tiers start a process for every command.
+  env: { ...NO_AUTHORITIES, BATON_TEST_IN_PROCESS: '1' },
 };
-const processes: Options = { globalSetup: ['test/setup/build.ts'] };
-/** See `TestCluster.run`. The other tiers start a process for every command. */
-const system: Options = { ...processes, env: { BATON_TEST_IN_PROCESS: '1' } };
 
 /** Projects run in this order, one after the other. package.json groups them into tiers (docs/internals/testing.md). */
 const PROJECTS: Readonly<Record<string, Options>> = {
@@ -80,7 +84,7 @@ const PROJECTS: Readonly<Record<string, Options>> = {
     ...system,
     maxWorkers: 3,
     include: SHARED,
-    globalSetup: ['test/setup/build.ts', 'test/setup/shared-cluster.ts'],
+    globalSetup: [BUILD, SERVERS, 'test/setup/shared-cluster.ts'],
   },
   'long-logic': { ...logic, include: LONG },
   'long-system': { ...processes, maxWorkers: 1, include: LONG_SYSTEM },

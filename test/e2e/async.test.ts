@@ -39,7 +39,7 @@ const located = ({ headers }: Answer, rest: string, sent: Record<string, string>
   http(`${plane(1)}${String(headers['location'])}${rest}`, { headers: sent, timeoutMs: 60_000 });
 
 async function run(...args: string[]): Promise<string> {
-  const { code, stdout, stderr } = await cluster.baton(...args);
+  const { code, stdout, stderr } = await cluster.run(...args);
   expect(code, stderr).toBe(0);
   return stdout;
 }

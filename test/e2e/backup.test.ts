@@ -92,7 +92,7 @@ describe('a backup of a running cluster', () => {
 });
 
 describe('a backup of a cluster that is gone', () => {
-  beforeAll(async () => void (await old.baton('down')));
+  beforeAll(async () => void (await old.run('down')));
   afterEach(async () => {
     // A client caches the commit index for its request ids, and a test may have erased the log.
     to.close();
@@ -103,7 +103,7 @@ describe('a backup of a cluster that is gone', () => {
 
   it('that fails leaves the earlier file and nothing else', async () => {
     const before = [readdirSync(old.dir), statSync(file).size];
-    expect((await old.baton('backup', file)).code).toBe(1);
+    expect((await old.run('backup', file)).code).toBe(1);
     expect([readdirSync(old.dir), statSync(file).size]).toEqual(before);
   });
 

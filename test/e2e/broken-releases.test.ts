@@ -7,7 +7,7 @@ import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, it } from 'vitest';
 import { Folder } from '../unit/cli/folder.ts';
-import { baton, http, until, type Ran } from './harness.ts';
+import { http, until, type Ran } from './harness.ts';
 import { sharedCluster } from './shared.ts';
 
 const SOURCES = fileURLToPath(new URL('../fixtures/pre-fork', import.meta.url));
@@ -48,9 +48,9 @@ it.concurrent.for([
   '%s: a release that fails in its import is refused with its stack, and no request is lost',
   { timeout: 120_000 },
   async ([name, command], { expect }) => {
-    const common = ['deploy', folder.at('site'), '--name', name, '--dir', cluster.dir, '--json'];
+    const common = ['deploy', folder.at('site'), '--name', name, '--json'];
     const deploy = (...flags: string[]): Promise<Ran> =>
-      baton(...common, ...flags, '--', ...command.split(' '));
+      cluster.run(...common, ...flags, '--', ...command.split(' '));
     const first = await deploy('--start-timeout', '60s');
     expect(first.code, first.stderr).toBe(0);
     const [url = ''] = (JSON.parse(first.stdout) as { urls: string[] }).urls;
@@ -72,15 +72,15 @@ it.concurrent.for([
     expect(stdout + stderr).toMatch(/in read_settings|at readSettings/);
     expect([...responses]).toEqual(['200 served']);
     expect(await cluster.json('describe', 'function', name)).toMatchObject({ revision: 1 });
-    await cluster.baton('delete', name);
+    await cluster.run('delete', name);
   },
 );
 
 it.concurrent(
   'gunicorn: a caller that leaves an endless stream frees its slot, and the sandbox stays',
   async ({ expect }) => {
-    const flags = ['--name', 'events', '--concurrency', '1', '--max', '1', '--dir', cluster.dir, '--json'];
-    const deployed = await baton('deploy', folder.at('site'), ...flags, '--', ...GUNICORN.split(' '));
+    const flags = ['--name', 'events', '--concurrency', '1', '--max', '1', '--json'];
+    const deployed = await cluster.run('deploy', folder.at('site'), ...flags, '--', ...GUNICORN.split(' '));
     const [url = ''] = (JSON.parse(deployed.stdout) as { urls: string[] }).urls;
     const firstEvent = async (): Promise<string | undefined> => {
       const { body, status } = await fetch(`${url}/events`);
@@ -91,6 +91,6 @@ it.concurrent(
     const sandbox = await firstEvent();
     expect(sandbox).toBeDefined();
     expect([await firstEvent(), await firstEvent()]).toEqual([sandbox, sandbox]);
-    await cluster.baton('delete', 'events');
+    await cluster.run('delete', 'events');
   },
 );

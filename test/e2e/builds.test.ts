@@ -30,7 +30,7 @@ const filesOf = (name: string): string[] =>
 /** Deploys the directory, checks that it is unchanged, and calls the function. */
 async function deployed(name: string): Promise<{ readonly body: string; readonly progress: string }> {
   const before = filesOf(name);
-  const { code, stdout, stderr } = await cluster.baton('deploy', folder.at(name), '--json');
+  const { code, stdout, stderr } = await cluster.run('deploy', folder.at(name), '--json');
   expect(code, stderr).toBe(0);
   expect(filesOf(name)).toEqual(before);
   const { urls } = JSON.parse(stdout) as { readonly urls: readonly string[] };

@@ -76,7 +76,7 @@ beforeAll(async () => {
   ] as const)
     tokens[name] = (await client.createToken({ name: `whose-${name}`, role, prefix })).token;
   const keyOf = async (name: string): Promise<string> =>
-    (await cluster.baton('key', 'create', nameOf('key'), name)).stdout.trim();
+    (await cluster.run('key', 'create', nameOf('key'), name)).stdout.trim();
   const voucherOf = async (token: string): Promise<Fields> => ({
     'x-baton-voucher': (JSON.parse((await api(token, 'POST', 'vouchers')).body) as { voucher: string })
       .voucher,

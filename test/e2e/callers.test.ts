@@ -169,7 +169,7 @@ it('admits the right ones, and passes on the caller’s identity and no other', 
 it('baton invoke reaches an internal function with a token that may deploy it, and with no other', async () => {
   const invoke = async (name: string, role: string, prefix: string): Promise<string> => {
     const { token } = await client.createToken({ name, role, prefix });
-    const { stdout } = await cluster.baton('invoke', 'internal--stable', '-i', '--token', token);
+    const { stdout } = await cluster.run('invoke', 'internal--stable', '-i', '--token', token);
     return /x-(?:seen|baton-error): (.*)/.exec(stdout)?.[1] ?? stdout;
   };
   const outcomes = [
@@ -222,7 +222,7 @@ it('gives a handler its caller in ctx, and keeps the access through a deployment
   await cluster.json('deploy', file);
   await cluster.json('deploy', file, '--access', 'key', '--env', 'VERSION=2');
   await cluster.json('rollback', 'hook');
-  const key = (await cluster.baton('key', 'create', 'hook', 'billing')).stdout.trim();
+  const key = (await cluster.run('key', 'create', 'hook', 'billing')).stdout.trim();
   expect((await get('hook')).status).toBe(401);
   expect(JSON.parse((await get('hook', bearer(key))).body)).toEqual({ kind: 'key', name: 'billing' });
   await deploy('other');

@@ -37,7 +37,6 @@ interface Times {
 
 describe('the command line', () => {
   const cluster = new TestCluster();
-  cluster.isInProcess = false;
   const scratch = mkdtempSync(join(tmpdir(), 'baton-cli-'));
 
   beforeAll(async () => {

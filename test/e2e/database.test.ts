@@ -23,7 +23,7 @@ describe.runIf(canRun)('a Django project with Debian’s postgresql', { timeout:
 
   function deploy(): Promise<Ran> {
     vi.stubEnv('BATON_BUILD_CACHE', folder.at('cache'));
-    return cluster.baton('deploy', folder.at('notes'));
+    return cluster.run('deploy', folder.at('notes'));
   }
 
   beforeAll(async () => {

@@ -127,6 +127,6 @@ describe('registration, first call, update', () => {
       waitedMs.push(performance.now() - beganMs - startMs);
     }
     expect(waitedMs.at(-1)).toBeLessThan(1_000);
-    expect((await cluster.baton('events')).stdout).toContain('it is idle, and a request to another function');
+    expect((await cluster.run('events')).stdout).toContain('it is idle, and a request to another function');
   });
 });

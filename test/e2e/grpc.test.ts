@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { Metadata, status } from '@grpc/grpc-js';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { antClient, ask, closeAll, outcomeOf, writeGrpcProgram } from '../fixtures/grpc-service.ts';
-import { baton, until } from './harness.ts';
+import { until } from './harness.ts';
 import { sharedCluster } from './shared.ts';
 
 const PROGRAM = `
@@ -36,8 +36,8 @@ beforeAll(async () => {
   writeGrpcProgram(join(directory, 'main.cjs'), PROGRAM);
   const { dataPlanes } = cluster.view;
   const limits = ['--set', 'concurrency=1', '--max', '2'];
-  const flags = ['--dir', cluster.dir, '--name', 'ant', ...limits];
-  const deployed = await baton('deploy', directory, ...flags, '--', process.execPath, 'main.cjs');
+  const flags = ['--name', 'ant', ...limits];
+  const deployed = await cluster.run('deploy', directory, ...flags, '--', process.execPath, 'main.cjs');
   expect(deployed.code, deployed.stderr).toBe(0);
   clients = dataPlanes.map(({ url }) => antClient(Number(new URL(url).port)));
 });

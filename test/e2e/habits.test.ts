@@ -52,7 +52,7 @@ it('each file that is named is applied', async () => {
     '-f',
     write(`${name}.yaml`, `name: ${name}\npath: any.js\n`),
   ]);
-  const { stdout } = await cluster.baton('apply', ...files);
+  const { stdout } = await cluster.run('apply', ...files);
   expect(stdout.match(/^\w+, .*$/gm)).toEqual(['one, generation 1', 'two, generation 1']);
 });
 

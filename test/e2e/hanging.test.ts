@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { FunctionMetrics } from '../../src/api/client/client.ts';
-import { baton, http, TestCluster, until } from './harness.ts';
+import { http, TestCluster, until } from './harness.ts';
 
 const cluster = new TestCluster();
 const scratch = mkdtempSync(join(tmpdir(), 'baton-hanging-'));
@@ -27,8 +27,8 @@ async function deploy(name: string, source: string, command: string[]): Promise<
   const folder = join(scratch, name);
   mkdirSync(folder);
   writeFileSync(join(folder, 'index.js'), source);
-  const flags = ['--timeout', '500', '--dir', cluster.dir, '-o', 'json', ...command];
-  const { urls } = JSON.parse((await baton('deploy', folder, ...flags)).stdout) as { urls: string[] };
+  const flags = ['--timeout', '500', '-o', 'json', ...command];
+  const { urls } = JSON.parse((await cluster.run('deploy', folder, ...flags)).stdout) as { urls: string[] };
   return urls[0] ?? '';
 }
 

@@ -45,8 +45,11 @@ export function baton(...args: string[]): Promise<Ran> {
   });
 }
 
-/** These commands only call the API: they start no process of a cluster, and wait for no signal. */
-const API_COMMANDS: ReadonlySet<string> = new Set([
+/** vitest.config.ts sets the variable for `test:system`. */
+const IS_IN_PROCESS = process.env['BATON_TEST_IN_PROCESS'] === '1';
+
+/** These commands end by themselves, and leave no listener for signals behind. */
+const IN_PROCESS_COMMANDS: ReadonlySet<string> = new Set([
   'status',
   'get',
   'describe',
@@ -72,6 +75,17 @@ const API_COMMANDS: ReadonlySet<string> = new Set([
   'drain',
   'forget',
   'transfer-leadership',
+  'apply',
+  'restart',
+  'runs',
+  'secret',
+  'audit',
+  'backup',
+  'https',
+  'cert',
+  'start',
+  'stop',
+  'down',
 ]);
 
 /** Runs the built command line in this process, which saves the CPU time of a start. */
@@ -126,13 +140,17 @@ export function http(
   });
 }
 
-/** The product's `until`, with the defaults of tests. */
+const POLL_MS = 20;
+const SLOWEST_POLL_MS = 250;
+
+/** The product's `until`, with the defaults of tests. A long wait polls less often, and leaves the CPU to what it waits for. */
 export function until<T>(
   what: string,
   look: () => Attempt<T> | Promise<Attempt<T>>,
   timeoutMs = 20_000,
 ): Promise<T> {
-  return untilResult(systemClock, look, { everyMs: 20, timeoutMs, what });
+  const everyMs = (waitedMs: number): number => Math.min(POLL_MS + waitedMs / 4, SLOWEST_POLL_MS);
+  return untilResult(systemClock, look, { everyMs, timeoutMs, what });
 }
 
 /** Calls each URL in a loop, from before `work` until after it. @returns the responses as `STATUS BODY`, in order */
@@ -143,14 +161,14 @@ export async function responsesDuring<T>(
   const responses: string[] = [];
   let isOver = false;
   const callers = urls.map((url) =>
-    until(
-      `the calls of ${url}`,
+    untilResult(
+      systemClock,
       async () => {
         const isLast = isOver;
         responses.push(await http(url).then(({ status, body }) => `${status} ${body}`, String));
         return isLast;
       },
-      600_000,
+      { everyMs: POLL_MS, timeoutMs: 600_000, what: `the calls of ${url}` },
     ),
   );
   try {
@@ -167,8 +185,6 @@ export class TestCluster {
   upOutput = '';
   readonly dir: string;
   view!: ClusterView;
-  /** Whether {@link run} may avoid a process. vitest.config.ts sets the variable for `test:system`. */
-  isInProcess: boolean = process.env['BATON_TEST_IN_PROCESS'] === '1';
 
   constructor(dir: string = mkdtempSync(join(tmpdir(), 'baton-e2e-'))) {
     this.dir = dir;
@@ -188,8 +204,9 @@ export class TestCluster {
 
   /** Like {@link baton}, but cheap enough for a poll. The command must end by itself, and not read the standard input. */
   run(...args: string[]): Promise<Ran> {
-    const needsProcess = !this.isInProcess || !API_COMMANDS.has(args[0] ?? '');
-    return needsProcess ? this.baton(...args) : batonInProcess(...args, '--dir', this.dir);
+    const [command = '', ...rest] = args;
+    const start = IS_IN_PROCESS && IN_PROCESS_COMMANDS.has(command) ? batonInProcess : baton;
+    return start(command, '--dir', this.dir, ...rest);
   }
 
   /** Runs a command that must succeed, and reads its JSON. */
@@ -248,7 +265,7 @@ export class TestCluster {
   }
 
   async close(): Promise<void> {
-    await this.baton('down');
+    await this.run('down');
     rmSync(this.dir, { recursive: true, force: true });
   }
 }

@@ -24,7 +24,7 @@ describe.runIf(hasPebble)('HTTPS', () => {
     expect((await site.enable()).stdout).toContain('terms: data:text/plain');
 
     const routes = ['--set', 'routes=shop.example.com', '--set', 'hsts=180d'];
-    const { stdout } = await site.cluster.baton('deploy', 'examples/hello.ts', ...routes);
+    const { stdout } = await site.cluster.run('deploy', 'examples/hello.ts', ...routes);
     expect(stdout).toContain(`https://shop.example.com:${site.portOf('httpsUrl')}\n`);
     expect((await site.untilState('shop.example.com', 'waiting-for-dns')).reason).toContain(
       'shop.example.com A 127.0.0.1',
@@ -66,7 +66,7 @@ describe.runIf(hasPebble)('HTTPS', () => {
 
   it('renews on request without a gap', async () => {
     const { serial } = await site.visit('shop.example.com');
-    const { stdout } = await site.cluster.baton('cert', 'renew', 'shop.example.com');
+    const { stdout } = await site.cluster.run('cert', 'renew', 'shop.example.com');
     expect(stdout).toMatch(/^callers of shop\.example\.com get the ordered certificate /m);
     const serials = new Set([serial]);
     const failures: unknown[] = [];
@@ -91,12 +91,12 @@ describe.runIf(hasPebble)('HTTPS', () => {
       `${privateKey.export({ type: 'pkcs1', format: 'pem' }).toString()}${authority.cert}${cert}`,
     );
 
-    const { stdout } = await site.cluster.baton('cert', 'set', '--cert', file);
+    const { stdout } = await site.cluster.run('cert', 'set', '--cert', file);
     expect(stdout).toMatch(
       /^callers of \*\.apps\.example\.com get the uploaded certificate \w+ from company/m,
     );
     expect((await site.visit('a.apps.example.com', 0, [authority.cert])).body).toBe('hello');
-    expect((await site.cluster.baton('cert', 'delete', '*.apps.example.com')).stdout).toContain(
+    expect((await site.cluster.run('cert', 'delete', '*.apps.example.com')).stdout).toContain(
       'callers of *.apps.example.com get no certificate',
     );
     await expect(site.visit('a.apps.example.com', 0, [authority.cert])).rejects.toThrow('handshake failure');

@@ -43,7 +43,7 @@ describe.skipIf(missing !== '')(`an image${missing && `: ${missing}`}`, () => {
   };
   const described = (): Promise<Described> => cluster.json<Described>('describe', 'function', 'app');
   const refusal = async (image: string): Promise<string> =>
-    withoutProgress((await cluster.baton('deploy', '--image', image)).stderr).replaceAll(
+    withoutProgress((await cluster.run('deploy', '--image', image)).stderr).replaceAll(
       /127\.0\.0\.1:\d+/g,
       'HOST',
     );
@@ -98,7 +98,7 @@ describe.skipIf(missing !== '')(`an image${missing && `: ${missing}`}`, () => {
     const image = `${registry.address}/team/app`;
     const says = async (): Promise<string> => (await cluster.run('invoke', 'app')).stdout;
     const first = await registry.push('team/app:1', { says: 'one' });
-    const { stderr } = await cluster.baton('deploy', '--image', `${image}:1`);
+    const { stderr } = await cluster.run('deploy', '--image', `${image}:1`);
     expect(withoutProgress(stderr)).toBe(`app: ${image}:1 is ${first.slice(0, 12)}\n`);
     const second = await registry.push('team/app:1', { says: 'two' });
     expect(await described()).toMatchObject({
@@ -108,7 +108,7 @@ describe.skipIf(missing !== '')(`an image${missing && `: ${missing}`}`, () => {
     });
     expect(await says()).toBe('one');
     const command = ['/usr/bin/perl', '/srv/server.pl'];
-    await baton('--dir', cluster.dir, 'deploy', '--image', `${image}:1`, '--', ...command);
+    await cluster.run('deploy', '--image', `${image}:1`, '--', ...command);
     expect(await described()).toMatchObject({ spec: { image: `${image}@sha256:${second}`, command } });
     expect(await says()).toBe('two');
     await cluster.run('rollback', 'app');
@@ -119,7 +119,7 @@ describe.skipIf(missing !== '')(`an image${missing && `: ${missing}`}`, () => {
     const script = 'mkdir "/tmp/own" or die; $ENV{PORT} = 80; do "/srv/server.pl"';
     const config = { ExposedPorts: { '80/tcp': {} }, User: 'web', Cmd: ['-e', script] };
     await registry.push('web:1', { says: 'exposed', config }, 'zstd');
-    expect(await cluster.baton('deploy', '--image', `${registry.address}/web:1`)).toMatchObject({ code: 0 });
+    expect(await cluster.run('deploy', '--image', `${registry.address}/web:1`)).toMatchObject({ code: 0 });
     expect((await cluster.run('invoke', 'web')).stdout).toBe('exposed');
   });
 
@@ -134,17 +134,17 @@ describe.skipIf(missing !== '')(`an image${missing && `: ${missing}`}`, () => {
         close($caller);
       }`;
     await registry.push('fixed:1', { config: { Entrypoint: ['perl', '-e', script, '--'], Cmd: ['unused'] } });
-    const deploy = ['--dir', cluster.dir, 'deploy', '--image', `${registry.address}/fixed:1`];
-    await baton(...deploy, '--port', '8080', '--arg', 'one', '--arg', '--two');
+    const deploy = ['deploy', '--image', `${registry.address}/fixed:1`];
+    await cluster.run(...deploy, '--port', '8080', '--arg', 'one', '--arg', '--two');
     expect((await cluster.run('invoke', 'fixed')).stdout).toBe('one --two');
-    await baton(...deploy, '--set', 'port-', '--env', 'PORT=8080', '--', '--host', '$HOST');
+    await cluster.run(...deploy, '--set', 'port-', '--env', 'PORT=8080', '--', '--host', '$HOST');
     expect((await cluster.run('invoke', 'fixed')).stdout).toBe('--host 0.0.0.0');
   });
 
   it('that exposes another port than its PORT is served on $PORT, with a warning', async () => {
     const config = { ExposedPorts: { '80/tcp': {} }, Env: ['PATH=/usr/bin', 'PORT=3000'] };
     await registry.push('unsure:1', { says: 'assigned', config });
-    const { stderr } = await cluster.baton('deploy', '--image', `${registry.address}/unsure:1`);
+    const { stderr } = await cluster.run('deploy', '--image', `${registry.address}/unsure:1`);
     expect(stderr).toContain('unsure: warning: the image exposes 80 but sets PORT=3000');
     expect((await cluster.run('invoke', 'unsure')).stdout).toBe('assigned');
   });
@@ -157,7 +157,7 @@ describe.skipIf(missing !== '')(`an image${missing && `: ${missing}`}`, () => {
       my (undef, $size, $blocks) = unpack('q3', $buffer); open(my $says, '>', '/srv/says') or die;
       print {$says} $size * $blocks / 2**20; close $says; do "/srv/server.pl"`;
     await registry.push('roomy:1', { config: { Cmd: ['-e', script] } });
-    await cluster.baton('deploy', '--image', `${registry.address}/roomy:1`, ...flags);
+    await cluster.run('deploy', '--image', `${registry.address}/roomy:1`, ...flags);
     expect((await cluster.run('invoke', 'roomy')).stdout).toBe(sizeMiB);
   });
 
@@ -166,7 +166,7 @@ describe.skipIf(missing !== '')(`an image${missing && `: ${missing}`}`, () => {
       open(my $limit, '<', $file) or die; open(my $says, '>', '/srv/says') or die;
       print {$says} readline($limit) / 2**20, open(my $change, '>', $file) ? ' writable' : ''; close $says; do "/srv/server.pl"`;
     await registry.push('sized:1', { config: { Cmd: ['-e', script] } });
-    await cluster.baton('deploy', '--image', `${registry.address}/sized:1`, '--set', 'memoryLimitMiB=200');
+    await cluster.run('deploy', '--image', `${registry.address}/sized:1`, '--set', 'memoryLimitMiB=200');
     expect((await cluster.run('invoke', 'sized')).stdout).toBe('225');
   });
 
@@ -179,7 +179,7 @@ describe.skipIf(missing !== '')(`an image${missing && `: ${missing}`}`, () => {
       do "/srv/server.pl"`;
     await registry.push('steps:1', { owner: 70_000, config: { Cmd: ['-e', script] } });
     const idWith = async (...flags: readonly string[]): Promise<string> => {
-      await cluster.baton('deploy', '--image', `${registry.address}/steps:1`, ...flags);
+      await cluster.run('deploy', '--image', `${registry.address}/steps:1`, ...flags);
       return (await http(`${cluster.view.dataPlanes[0]?.url}/function/steps/id`)).body;
     };
     expect(await idWith()).toMatch(/^1000 0/);
@@ -188,9 +188,7 @@ describe.skipIf(missing !== '')(`an image${missing && `: ${missing}`}`, () => {
 
   it('names the ENTRYPOINT that a failing command has replaced', async () => {
     await registry.push('replaced:1');
-    const { stderr } = await baton(
-      '--dir',
-      cluster.dir,
+    const { stderr } = await cluster.run(
       'deploy',
       '--image',
       `${registry.address}/replaced:1`,
@@ -204,7 +202,7 @@ describe.skipIf(missing !== '')(`an image${missing && `: ${missing}`}`, () => {
     const digest = await registry.push('shop:2');
     const file = join(directory, 'shop.yaml');
     writeFileSync(file, `image: ${registry.address}/shop:2\negress: none\n`);
-    const applied = await cluster.baton('apply', '-f', file);
+    const applied = await cluster.run('apply', '-f', file);
     expect(applied).toMatchObject({
       code: 0,
       stdout: expect.stringContaining('shop, generation 1') as string,
@@ -216,7 +214,7 @@ describe.skipIf(missing !== '')(`an image${missing && `: ${missing}`}`, () => {
   it('can lie in a directory or an archive, and the same one changes nothing', async () => {
     const layout = join(directory, 'layout');
     await writeImage(layout);
-    const deploy = (): Promise<Ran> => cluster.baton('deploy', '--image', `oci:${layout}`, '--name', 'local');
+    const deploy = (): Promise<Ran> => cluster.run('deploy', '--image', `oci:${layout}`, '--name', 'local');
     expect((await deploy()).stdout).toContain('local, generation 1');
     expect((await deploy()).stdout).toContain('local, unchanged');
     expect(await refusal(`docker-archive:${layout}/index.json`)).toMatch(
@@ -250,7 +248,7 @@ describe.skipIf(missing !== '')(`an image${missing && `: ${missing}`}`, () => {
     );
     logIn('secret');
     expect(
-      (await cluster.baton('deploy', '--image', `${guarded.address}/app:1`, '--name', 'private')).code,
+      (await cluster.run('deploy', '--image', `${guarded.address}/app:1`, '--name', 'private')).code,
     ).toBe(0);
   });
 });

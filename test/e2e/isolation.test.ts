@@ -1,4 +1,4 @@
-/** The table of docs/operate/isolation.md. `npm run test:neighbours` also times the neighbour, which needs a quiet machine. */
+/** The table of docs/reference/jails.md. `npm run test:neighbours` also times the neighbour, which needs a quiet machine. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { examineHost } from '../../src/sandbox/jail/host.ts';
 import { ATTEMPTS, LIMIT_MIB } from '../jails/attempts.ts';
@@ -47,7 +47,7 @@ describe.runIf(canIsolate)('a function in a jail', () => {
       'cannot $what: its neighbour answers meanwhile, and an event names the limit',
       async ({ code, outcome }) => {
         const limitEvents = async (): Promise<number> =>
-          (await scene.cluster.baton('events')).stdout.split(`memoryLimitMiB is ${LIMIT_MIB}`).length;
+          (await scene.cluster.run('events')).stdout.split(`memoryLimitMiB is ${LIMIT_MIB}`).length;
         const before = await limitEvents();
         const attempt = scene.attempt(code);
         await scene.neighbourDuring(attempt);

@@ -34,7 +34,7 @@ const folder = new Folder();
 const urls = (): string[] => cluster.view.dataPlanes.map(({ url }) => url);
 
 const deploy = (failEvery: number, ...flags: string[]): Promise<Ran> =>
-  cluster.baton('deploy', folder.at('f.js'), '--name', NAME, '--env', `FAIL_EVERY=${failEvery}`, ...flags);
+  cluster.run('deploy', folder.at('f.js'), '--name', NAME, '--env', `FAIL_EVERY=${failEvery}`, ...flags);
 
 async function underTraffic<T>(work: () => Promise<T>): Promise<T> {
   const state = { isOver: false };

@@ -16,7 +16,7 @@ env: { TILES: "https://atlas.example.org/tiles" }`,
     'worker/wrangler.json': '{ "main": "main.js", "vars": { "HOME_PAGE": "https://atlas.example.org" } }',
     'worker/main.js': 'export default { fetch: (_, env) => Response.json([env.TILES, env.HOME_PAGE]) };',
   });
-  const deployed = await cluster.baton('deploy', directory, '--preview', 'draft');
+  const deployed = await cluster.run('deploy', directory, '--preview', 'draft');
   expect(deployed.code, deployed.stderr).toBe(0);
   const origin = 'https://draft.atlas.example.org';
   const response = await until('the route', async () => {
@@ -30,13 +30,13 @@ env: { TILES: "https://atlas.example.org/tiles" }`,
     'x-robots-tag': 'noindex',
   });
 
-  const created = await cluster.baton('token', 'create', 'atlas', '--role', 'deploy', '--prefix', 'atlas-');
+  const created = await cluster.run('token', 'create', 'atlas', '--role', 'deploy', '--prefix', 'atlas-');
   const token = ['--token', created.stdout.trim()];
   for (const command of ['get function atlas--draft', 'key create atlas--draft mine', 'delete atlas--draft'])
-    expect((await cluster.baton(...command.split(' '), ...token)).stderr).toContain(
+    expect((await cluster.run(...command.split(' '), ...token)).stderr).toContain(
       'belongs to the function atlas',
     );
-  expect((await cluster.baton('preview', 'delete', 'draft', ...token)).code).not.toBe(0);
+  expect((await cluster.run('preview', 'delete', 'draft', ...token)).code).not.toBe(0);
   await cluster.json('token', 'revoke', 'atlas');
   expect(await cluster.json('preview', 'delete', 'draft')).toMatchObject({ functions: ['atlas--draft'] });
 });

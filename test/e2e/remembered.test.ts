@@ -17,14 +17,14 @@ afterAll(() => {
 const handler = (text: string): string => `export default () => new Response('${text}');`;
 
 async function served(name: string, ...flags: readonly string[]): Promise<string> {
-  const { code, stdout, stderr } = await cluster.baton('deploy', folder.at(name), '--json', ...flags);
+  const { code, stdout, stderr } = await cluster.run('deploy', folder.at(name), '--json', ...flags);
   expect(code, stderr).toBe(0);
   const { urls } = JSON.parse(stdout) as { readonly urls: readonly string[] };
   return (await http(`${urls[0]}/`)).body;
 }
 
 async function refusal(name: string): Promise<string> {
-  const { code, stderr } = await cluster.baton('deploy', folder.at(name), '--yes');
+  const { code, stderr } = await cluster.run('deploy', folder.at(name), '--yes');
   expect(code).not.toBe(0);
   return stderr;
 }

@@ -7,7 +7,7 @@ import { WebSocket } from 'ws';
 import { antClient, ask, closeAll, writeGrpcProgram } from '../fixtures/grpc-service.ts';
 import { Folder } from '../unit/cli/folder.ts';
 import { DevProcess } from './dev-process.ts';
-import { baton, until } from './harness.ts';
+import { until } from './harness.ts';
 import { sharedCluster } from './shared.ts';
 
 const ECHO = `export default (request, env, ctx) => {
@@ -52,7 +52,7 @@ function call(port: number, host: string, path: string): Promise<string | number
 }
 
 async function deploy(...args: string[]): Promise<string> {
-  const { code, stdout, stderr } = await cluster.baton('deploy', ...args);
+  const { code, stdout, stderr } = await cluster.run('deploy', ...args);
   expect(code, stderr).toBe(0);
   // On a busy machine a data plane may confirm late.
   if (stderr.includes('did not confirm'))
@@ -110,8 +110,15 @@ it('deploy prints the URLs, and get routes lists them', async () => {
 it('a WebSocket and a gRPC call follow routes', async () => {
   folder.write({ 'grpc/README': '' });
   writeGrpcProgram(folder.at('grpc/main.cjs'), GRPC);
-  const flags = ['--dir', cluster.dir, '--name', 'routed-grpc', '--set', 'routes=rpc.example.com/test.Ant'];
-  const deployed = await baton('deploy', folder.at('grpc'), ...flags, '--', process.execPath, 'main.cjs');
+  const flags = ['--name', 'routed-grpc', '--set', 'routes=rpc.example.com/test.Ant'];
+  const deployed = await cluster.run(
+    'deploy',
+    folder.at('grpc'),
+    ...flags,
+    '--',
+    process.execPath,
+    'main.cjs',
+  );
   expect(deployed.code, deployed.stderr).toBe(0);
   for (const port of ports()) {
     const client = antClient(port, 'rpc.example.com');
@@ -130,7 +137,7 @@ it.each([
   ['store.example.com/api', 'belongs to routed-api'],
   ['a.baton.localhost', "under the cluster's domain"],
 ])('the route %s is refused', async (route, reason) => {
-  const { code, stderr } = await cluster.baton(
+  const { code, stderr } = await cluster.run(
     'deploy',
     folder.at('echo.js'),
     '--name',

@@ -83,7 +83,7 @@ describe('baton run', () => {
       { function: NAME, state: 'running' },
     ]);
     expect(await cluster.json('describe', NAME)).toMatchObject({ runs: [{ id }] });
-    expect((await cluster.baton('runs', 'stop', id)).stdout).toMatch(/ ended: /);
+    expect((await cluster.run('runs', 'stop', id)).stdout).toMatch(/ ended: /);
     expect(await logged(NAME, 'terminated')).not.toContain('confidential');
 
     const { rows } = await cluster.json<{ rows: AuditRow[] }>('audit', NAME);
@@ -179,7 +179,7 @@ it('baton restart replaces the sandboxes of a program under load, and loses no r
     const ids = await sandboxes();
     return ids.length === 2 && ids;
   });
-  const { result, responses } = await responsesDuring(urls, () => cluster.baton('restart', NAME));
+  const { result, responses } = await responsesDuring(urls, () => cluster.run('restart', NAME));
   expect(result.code, result.stderr).toBe(0);
   expect(responses.filter((response) => !response.startsWith('200 '))).toEqual([]);
   expect(before).toContain(responses[0]?.slice(4));

@@ -243,7 +243,7 @@ it('delivers secrets up to the limits, and refuses more', async () => {
 it('refuses a project whose secrets are not set, and names the commands', async () => {
   const project = join(cluster.dir, 'project.yaml');
   writeFileSync(project, JSON.stringify({ name: 'needy', ...code, secrets: ['A', 'B'] }));
-  const ran = await cluster.baton('apply', '-f', project);
+  const ran = await cluster.run('apply', '-f', project);
   expect(ran.stderr).toContain('run baton secret set needy A && baton secret set needy B');
   await set('needy', { A: 'a' });
   await expect(deploy('needy', { secrets: ['A', 'B'] })).rejects.toMatchObject({

@@ -41,10 +41,10 @@ async function assertShopWorks(origin: string, key: string, provider: string): P
 
 it('one deployment serves the domain, retries the webhook and schedules the nightly job', async () => {
   await cluster.json('secret', 'set', 'shop-api', '--from-env-file', `${SHOP}/.env`);
-  const deployed = await cluster.baton('deploy', SHOP);
+  const deployed = await cluster.run('deploy', SHOP);
   expect(deployed.code, deployed.stderr).toBe(0);
   expect(deployed.stdout).toContain('cron 0 3 * * * Europe/Berlin');
-  const key = (await cluster.baton('key', 'create', 'shop-hook', 'payments')).stdout.trim();
+  const key = (await cluster.run('key', 'create', 'shop-hook', 'payments')).stdout.trim();
   await assertShopWorks(cluster.view.dataPlanes[0]?.url ?? '', key, 'payments');
 
   await cluster.json('trigger', 'shop-worker');
@@ -56,8 +56,8 @@ it('one deployment serves the domain, retries the webhook and schedules the nigh
 it('a preview has its own host, secret and calls, and no schedule', async () => {
   await cluster.json('secret', 'set', 'shop-api', '--from-env-file', `${SHOP}/.env`);
   const deploy = ['deploy', SHOP, '--preview', 'pr-12', '--no-trial'];
-  expect((await cluster.baton(...deploy)).stderr).toContain('not set: DB_PASSWORD of shop-api--pr-12');
-  const deployed = await cluster.baton(...deploy, '--env', 'DB_PASSWORD=only-for-the-preview');
+  expect((await cluster.run(...deploy)).stderr).toContain('not set: DB_PASSWORD of shop-api--pr-12');
+  const deployed = await cluster.run(...deploy, '--env', 'DB_PASSWORD=only-for-the-preview');
   expect(deployed.code, deployed.stderr).toBe(0);
   expect(deployed.stdout).not.toContain('cron');
 
@@ -72,7 +72,7 @@ it('a preview has its own host, secret and calls, and no schedule', async () => 
     name: 'pr-12',
     functions: ['api', 'hook', 'web', 'worker'].map((name) => `shop-${name}--pr-12`),
   });
-  expect((await cluster.baton('secret', 'list')).stdout).not.toContain('pr-12');
+  expect((await cluster.run('secret', 'list')).stdout).not.toContain('pr-12');
 });
 
 it('runs under baton dev', async () => {

@@ -53,7 +53,7 @@ it(
     expect(status.term).toBeGreaterThan(STORED_TERM);
     expect(status.workers).toMatchObject([{ id: 'w1', cordoned: true }]);
 
-    expect((await cluster.baton('uncordon', 'w1')).code).toBe(0);
+    expect((await cluster.run('uncordon', 'w1')).code).toBe(0);
     const call = (name: string): Promise<Answer> => http(`${plane}/function/${name}/path`);
     const greetingOf = async (name: string): Promise<unknown> => {
       const { status, body } = await call(name);

@@ -10,7 +10,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { WebSocket } from 'ws';
 import { batonProgram } from '../../cluster/package-root.ts';
 import { antClient, closeAll, outcomeOf, writeGrpcProgram } from '../fixtures/grpc-service.ts';
-import { baton, http, TestCluster, until } from './harness.ts';
+import { http, TestCluster, until } from './harness.ts';
 
 const GRACE_MS = 1_000;
 const SLOW_MS = 3 * GRACE_MS;
@@ -69,7 +69,7 @@ describe('a stream of a sandbox that is withdrawn', () => {
     await cluster.up('--replicas', '1', '--data-planes', '1', '--workers', '2');
     const [own] = cluster.view.dataPlanes;
     if (own === undefined) throw new Error('there is a data plane');
-    await cluster.baton('stop', own.id);
+    await cluster.run('stop', own.id);
     const config = join(own.dir, 'short-grace.json');
     const settings = JSON.parse(readFileSync(join(own.dir, 'config.json'), 'utf8')) as object;
     writeFileSync(config, JSON.stringify({ ...settings, streamGraceMs: GRACE_MS }));
@@ -150,10 +150,9 @@ describe('a stream of a sandbox that is withdrawn', () => {
 
   it('is UNAVAILABLE to a caller of gRPC, also if it has no answer yet', async () => {
     writeGrpcProgram(join(directory, 'main.cjs'), GRPC_PROGRAM);
-    const flags = ['--dir', cluster.dir, '--name', 'ant'];
     const version = async (n: number): Promise<void> => {
       const program = ['--env', `N=${n}`, '--', process.execPath, 'main.cjs'];
-      expect(await baton('deploy', directory, ...flags, ...program)).toMatchObject({ code: 0 });
+      expect(await cluster.run('deploy', directory, '--name', 'ant', ...program)).toMatchObject({ code: 0 });
     };
     await version(1);
     const chat = antClient(Number(new URL(url).port)).chat(new Metadata(), {});

@@ -55,12 +55,12 @@ afterAll(() => cluster.close());
 
 it('serves a function with a limit through its owner and through the other data plane', async () => {
   for (const id of ['dp1', 'dp2'])
-    expect((await cluster.baton('invoke', 'inner', '--data-plane', id)).stdout).toBe('inner');
+    expect((await cluster.run('invoke', 'inner', '--data-plane', id)).stdout).toBe('inner');
 });
 
 it('lets functions call each other without knowing the authority', async () => {
   await deploy('outer', `export default () => fetch(process.env.BATON_URL + '/function/inner');`);
-  expect((await cluster.baton('invoke', 'outer')).stdout).toBe('inner');
+  expect((await cluster.run('invoke', 'outer')).stdout).toBe('inner');
 });
 
 async function overHttp(pem: SecureContextOptions, port: number | undefined, path: string): Promise<string> {
@@ -206,7 +206,7 @@ it('takes up a new authority in every process, and none is restarted', async () 
   for (const id of ['r1', 'r2', 'r3', 'dp1', 'dp2', 'w1'])
     await until(`the new certificate of ${id}`, () => /ca\.crt.*certificates reloaded/.test(logOf(id)));
   await deploy('later', `export default () => 'later';`);
-  expect((await cluster.baton('invoke', 'later')).stdout).toBe('later');
+  expect((await cluster.run('invoke', 'later')).stdout).toBe('later');
   expect(await atNats(await issue(ours, EVE), 'port')).toBe('served');
   expect(cluster.pids()).toEqual(pids);
 }, 60_000);

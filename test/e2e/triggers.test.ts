@@ -90,7 +90,7 @@ afterAll(async () => {
 
 it('runs the schedules of an internal function, and fires one by hand', async () => {
   const triggers = [{ cron: '0 3 1 1 *', timeZone: 'Europe/Berlin', path: '/yearly' }, { every: '1s' }];
-  const { stdout } = await cluster.baton(
+  const { stdout } = await cluster.run(
     'deploy',
     ...witness.flags('job', triggers),
     '--set',
@@ -116,7 +116,7 @@ it('runs the schedules of an internal function, and fires one by hand', async ()
 });
 
 it('refuses an unknown source', async () => {
-  const { code, stderr } = await cluster.baton(
+  const { code, stderr } = await cluster.run(
     'deploy',
     ...witness.flags('lost', [{ source: 'mall', stream: 'S' }]),
   );

@@ -48,7 +48,7 @@ export class Site {
       '--resolver',
       this.pebble.resolver,
     ];
-    return this.cluster.baton('https', 'enable', '--email', 'ops@example.com', ...authority, ...flags);
+    return this.cluster.run('https', 'enable', '--email', 'ops@example.com', ...authority, ...flags);
   }
 
   /** Deploys a function that responds with `hello`. */

@@ -5,7 +5,7 @@ import { Agent } from 'node:http';
 import { createServer, type AddressInfo, type Server } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { baton, http, TestCluster, until } from '../e2e/harness.ts';
+import { http, TestCluster, until } from '../e2e/harness.ts';
 import { isAlive } from '../integration/drivers/harness.ts';
 import { LIMIT_MIB, OBEDIENT, type Aims } from './attempts.ts';
 
@@ -80,16 +80,7 @@ export class Scene {
   }
 
   async #deploy(...words: readonly string[]): Promise<void> {
-    const { code, stderr } = await baton(
-      '--dir',
-      this.cluster.dir,
-      'deploy',
-      '--min',
-      '1',
-      '--max',
-      '1',
-      ...words,
-    );
+    const { code, stderr } = await this.cluster.run('deploy', '--min', '1', '--max', '1', ...words);
     if (code !== 0 || stderr.includes('not cloned')) throw new Error(stderr);
   }
 

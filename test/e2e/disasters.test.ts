@@ -50,11 +50,11 @@ describe('power loss and a lost disk', () => {
     const { nats, replicas } = cluster.view;
     await cluster.start(...[...nats, ...replicas, ...workers].map(({ id }) => id));
     await until('the logs name it', async () =>
-      (await cluster.baton('logs', 'alpha')).stderr.includes(`worker ${lost?.id} does not answer`),
+      (await cluster.run('logs', 'alpha')).stderr.includes(`worker ${lost?.id} does not answer`),
     );
     await cluster.start(lost?.id ?? '');
     const { code } = await until('its lines are back', async () => {
-      const ran = await cluster.baton('logs', 'alpha');
+      const ran = await cluster.run('logs', 'alpha');
       return !ran.stderr.includes('does not answer') && ran;
     });
     expect(code).toBe(0);
@@ -97,7 +97,7 @@ describe('power loss and a lost disk', () => {
     // Another replica goes, and a worker that has never seen the artifact starts a function that has never run.
     const other = cluster.view.replicas.find(({ id }) => id !== victim.id);
     const [worker] = cluster.view.workers;
-    await cluster.baton('stop', other?.id ?? '', ...cluster.view.workers.map(({ id }) => id));
+    await cluster.run('stop', other?.id ?? '', ...cluster.view.workers.map(({ id }) => id));
     for (const { dir } of cluster.view.workers) rmSync(join(dir, 'state'), { recursive: true, force: true });
     await cluster.start(worker?.id ?? '');
     const { status, body } = await http(`${cluster.view.dataPlanes[0]?.url}/function/alpha`);
@@ -109,8 +109,8 @@ describe('power loss and a lost disk', () => {
     // One of its own: a leader that has not stepped down yet logs the deletion, and the next one commits it.
     expect((await cluster.put('spare', spec(await cluster.upload(VERSIONED)))).status).toBe(200);
     const [, second, third] = cluster.view.replicas;
-    await cluster.baton('stop', second?.id ?? '', third?.id ?? '');
-    const ran = await cluster.baton('delete', 'spare');
+    await cluster.run('stop', second?.id ?? '', third?.id ?? '');
+    const ran = await cluster.run('delete', 'spare');
     expect(ran.code).toBe(1);
     expect(ran.stderr.trim().split('\n')).toHaveLength(1);
     expect(ran.stderr).toContain(second?.id);
@@ -126,7 +126,7 @@ describe('power loss and a lost disk', () => {
       const { replicas } = await cluster.status();
       return new Set(replicas.map(({ stateHash }) => stateHash)).size === 1;
     });
-    await cluster.baton('stop', kept.id, copy.id, empty.id);
+    await cluster.run('stop', kept.id, copy.id, empty.id);
     for (const { dir } of [copy, empty]) rmSync(join(dir, 'data'), { recursive: true });
     cpSync(join(kept.dir, 'data'), join(copy.dir, 'data'), { recursive: true });
     for (const { dir } of [kept, copy]) {

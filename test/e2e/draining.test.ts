@@ -41,7 +41,7 @@ describe('a worker', () => {
 
   /** Waits for the old process' death first: until then the leader shows that one's state. */
   async function restartW1(): Promise<void> {
-    await cluster.baton('stop', 'w1');
+    await cluster.run('stop', 'w1');
     await until('the death of w1', async () =>
       (await cluster.status()).workers.some(({ id, state }) => id === 'w1' && state === 'dead'),
     );
@@ -123,7 +123,7 @@ describe('a worker', () => {
 
     await restartW1();
     const stateOf = async (id: string): Promise<string> => {
-      const { stdout } = await cluster.baton('get', 'workers');
+      const { stdout } = await cluster.run('get', 'workers');
       return stdout.split('\n').find((line) => line.startsWith(`${id} `)) ?? '';
     };
     await until('the worker', async () => (await stateOf('w1')).includes('alive, draining'));
@@ -133,7 +133,7 @@ describe('a worker', () => {
     await deployOnW1();
     // Once w1 is drained, the leader has its report, and so counts it as cordoned.
     await cluster.json('drain', 'w1');
-    const { code, stderr } = await cluster.baton('drain', 'w2', '--timeout', '1s');
+    const { code, stderr } = await cluster.run('drain', 'w2', '--timeout', '1s');
     expect(code).toBe(1);
     expect(stderr).toMatch(
       /baton: w2 is not drained after 1 s: \d+ left; .*no capacity on other workers for moving \(0 of 2 workers: 2 cordoned\) — the drain continues/,
@@ -145,6 +145,6 @@ describe('a worker', () => {
       false,
       false,
     ]);
-    expect((await cluster.baton('drain', 'w9')).stderr).toContain('no worker w9');
+    expect((await cluster.run('drain', 'w9')).stderr).toContain('no worker w9');
   });
 });
