@@ -33,7 +33,7 @@ const ON_DEMAND = ['adapters/acme/acme', 'adapters/otel/exporters', 'tls/authori
 /** Directories that packages read at run time. */
 const PACKAGE_FILES = ['@grpc/reflection/build/proto', 'grpc-health-check/proto'];
 
-/** Packaging uses the last three. Workers give the others to Python functions that are cloned or paused. */
+/** Workers give the first four to Python functions that are cloned or paused. Packaging uses the others. */
 export const PYTHON_MODULES: readonly string[] = [
   'src/runtime/sitecustomize.py',
   'src/runtime/baton_clones.py',
@@ -41,6 +41,9 @@ export const PYTHON_MODULES: readonly string[] = [
   'src/runtime/baton_randomness.py',
   'src/runtime/formats/lambda.py',
   'src/runtime/formats/wsgi_server.py',
+  'src/packaging/python/collect_static.py',
+  'src/packaging/python/interpreter.py',
+  'src/packaging/python/missing.py',
   'src/packaging/python/probe.py',
 ];
 

@@ -3,6 +3,7 @@ import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { ownFiles } from '../files/own-files.ts';
 import { GUNICORN } from '../python/gunicorn.ts';
+import { scriptSource } from '../python/scripts.ts';
 import type { CollectStaticStep, Step, Steps, WorkCopy } from './step.ts';
 
 const SERVER = 'baton_wsgi';
@@ -16,32 +17,6 @@ export interface HostSettings {
   readonly trustedOrigins: readonly string[];
   readonly hasProxyHeader: boolean;
 }
-
-/** Collects the files, also without a STATIC_ROOT, and writes a module that serves them with WhiteNoise in front of the application. */
-const COLLECT = `
-import json
-import os
-from django.apps import apps
-from django.conf import settings
-from django.core.management import call_command
-with open(os.environ["HOSTS_FILE"], "w") as file:
-    json.dump({
-        "allowedHosts": [str(host) for host in settings.ALLOWED_HOSTS or ([".localhost", "127.0.0.1", "[::1]"] if settings.DEBUG else [])],
-        "trustedOrigins": [str(origin) for origin in settings.CSRF_TRUSTED_ORIGINS],
-        "hasProxyHeader": bool(settings.SECURE_PROXY_SSL_HEADER),
-    }, file)
-if apps.is_installed("django.contrib.staticfiles") and settings.STATIC_URL:
-    settings.STATIC_ROOT = settings.STATIC_ROOT or os.path.abspath("staticfiles")
-    root = os.path.relpath(settings.STATIC_ROOT)
-    if root.startswith(".."):
-        settings.STATIC_ROOT = os.path.abspath(root := "staticfiles")
-    call_command("collectstatic", interactive=False)
-    if settings.WSGI_APPLICATION and settings.STATIC_URL.startswith("/"):
-        module, name = settings.WSGI_APPLICATION.rsplit(".", 1)
-        with open("${SERVER}.py", "w") as file:
-            file.write(f"from {module} import {name} as inner\\nfrom whitenoise import WhiteNoise\\n")
-            file.write(f"application = WhiteNoise(inner, root={root!r}, prefix={settings.STATIC_URL!r})\\n")
-`;
 
 const HINT =
   'the settings must load on this machine; set a missing variable with --env or baton secret set, or skip this step with --build-command true';
@@ -101,7 +76,11 @@ async function collect({ shown, secrets }: CollectStaticStep, copy: WorkCopy): P
     '-c',
     'import os; exec(os.environ["COLLECT"], {})',
   ];
-  const env = { COLLECT, HOSTS_FILE: join(copy.scratch, HOSTS_FILE) };
+  const env = {
+    COLLECT: scriptSource('collect_static.py'),
+    HOSTS_FILE: join(copy.scratch, HOSTS_FILE),
+    SERVER_FILE: `${SERVER}.py`,
+  };
   try {
     await copy.run(command, { shown, env, hint: HINT });
   } catch (error) {

@@ -8,6 +8,7 @@ import { join, resolve } from 'node:path';
 import { BatonError, isBatonError } from '../../lib/errors.ts';
 import { OWN_PLATFORM } from '../../os/machine.ts';
 import { invalidPath, linesOf } from '../files/source.ts';
+import { scriptSource } from '../python/scripts.ts';
 import { PIP_ENV, pipSettingsForUv } from './pip-settings.ts';
 import { siteOf, writeEnvironment } from './python-environment.ts';
 import { distributionsIn, foreignDistribution } from './python-installed.ts';
@@ -90,7 +91,7 @@ class Installer implements Installation {
   }
 
   static async of(target: PythonTarget, copy: WorkCopy, hasLocals: boolean): Promise<Installer> {
-    const probe = 'import sys, importlib.util as u; print(sys.executable); print(bool(u.find_spec("pip")))';
+    const probe = scriptSource('interpreter.py');
     const facts = await outputOf(copy, [`python${target.version}`, '-c', probe], { cwd: '/' }).then(
       (output) => output.split('\n'),
       () => [],

@@ -6,6 +6,7 @@ import { OWN_PLATFORM } from '../../os/machine.ts';
 import { entriesOf } from '../files/own-files.ts';
 import { linesOf } from '../files/source.ts';
 import type { Project } from '../kinds/project.ts';
+import { scriptSource } from '../python/scripts.ts';
 import type { Requirements } from './python-requirements.ts';
 import { isInRange } from './python-versions.ts';
 
@@ -112,11 +113,12 @@ function pinMismatch(
 
 function hostSites(): readonly string[] {
   // In the project, a version manager would follow .python-version.
-  const { stdout } = spawnSync('python3', ['-c', 'import sys; print(*sys.path, sep="\\n")'], {
+  const { stdout } = spawnSync('python3', ['-c', scriptSource('interpreter.py')], {
     cwd: '/',
     encoding: 'utf8',
   });
-  return (stdout ?? '').split('\n').filter(Boolean);
+  const [_program, _hasPip, ...sites] = (stdout ?? '').split('\n');
+  return sites.filter(Boolean);
 }
 
 function normalized(name: string): string {

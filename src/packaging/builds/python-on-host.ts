@@ -6,15 +6,9 @@ import type { Project } from '../kinds/project.ts';
 import { ownFiles } from '../files/own-files.ts';
 import { isForDevelopment, isPython } from '../files/references.ts';
 import { PythonModules } from '../python/probe.ts';
+import { scriptSource } from '../python/scripts.ts';
 import { namesOf, type Requirements } from './python-requirements.ts';
 
-/** Prints the missing packages, and whether a module is missing. */
-const MISSING = `import json, sys
-from importlib.metadata import distributions
-from importlib.util import find_spec
-sys.path.insert(0, sys.argv[1])
-packages, modules = json.load(sys.stdin.buffer)
-print(json.dumps([[one for one in packages if not any(distributions(name=one))], not all(map(find_spec, modules))]))`;
 /** A fresh clone lacks a module in its first files, so the others need not be parsed. */
 const FILES_PER_PROBE = 50;
 
@@ -61,7 +55,7 @@ function missingOnHost(
     const probed = new PythonModules(directory, some);
     const modules = some.map((file) => probed.get(file));
     const names = modules.flatMap((one) => one?.[counted] ?? []).map((name) => name.replace(/\..*/, ''));
-    const { status, stdout } = spawnSync('python3', ['-c', MISSING, directory], {
+    const { status, stdout } = spawnSync('python3', ['-c', scriptSource('missing.py'), directory], {
       // In the project, a version manager would follow .python-version.
       cwd: '/',
       input: JSON.stringify([listed, names.filter((name) => !own.has(name))]),

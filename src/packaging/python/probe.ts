@@ -1,9 +1,8 @@
 /** Facts about a project's Python modules. ./probe.py reads them from the syntax trees, so comments and docstrings do not count. */
 import { spawnSync } from 'node:child_process';
-import { existsSync } from 'node:fs';
 import { join, normalize } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { statOf } from '../files/source.ts';
+import { scriptPath } from './scripts.ts';
 
 /** Imports are not followed beyond this many files. */
 const MAX_FILES = 100;
@@ -68,10 +67,7 @@ export class PythonModules {
 }
 
 function probe(directory: string, files: readonly string[]): Record<string, PythonModule> | undefined {
-  const at = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
-  // The second path is for code that runs from its sources.
-  const script = [at('../../../processes/probe.py'), at('./probe.py')].find(existsSync) ?? '';
-  const { status, stdout } = spawnSync('python3', ['-IS', script], {
+  const { status, stdout } = spawnSync('python3', ['-IS', scriptPath('probe.py')], {
     // In the project, a version manager would follow .python-version.
     cwd: '/',
     input: JSON.stringify([directory, files, MAX_FILES]),

@@ -1,0 +1,17 @@
+/** The Python programs of packaging. The build copies them beside the bundles. */
+import { existsSync, readFileSync } from 'node:fs';
+import { fileURLToPath } from 'node:url';
+
+type Script = 'collect_static.py' | 'interpreter.py' | 'missing.py' | 'probe.py';
+
+export function scriptPath(name: Script): string {
+  const at = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
+  const prebuilt = at(`../../../processes/${name}`);
+  // The second path is for code that runs from its sources.
+  return existsSync(prebuilt) ? prebuilt : at(`./${name}`);
+}
+
+/** For `python -c`, which keeps baton's other scripts off `sys.path`. */
+export function scriptSource(name: Script): string {
+  return readFileSync(scriptPath(name), 'utf8');
+}
