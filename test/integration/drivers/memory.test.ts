@@ -47,19 +47,22 @@ test.runIf(hasPython())(
 import os
 from http.server import HTTPServer, BaseHTTPRequestHandler
 shared = b'x' * 60_000_000
+called, calling = os.pipe()
 for _ in range(4):
     if os.fork() == 0:
         os.setsid()
+        os.read(called, 1)
         own = ${each}
         while True: os.pause() if hasattr(os, 'pause') else __import__('signal').pause()
 class Handler(BaseHTTPRequestHandler):
-    def do_GET(self): self.send_response(204); self.end_headers()
+    def do_GET(self): self.send_response(204); self.end_headers(); os.write(calling, b'1234')
 HTTPServer((os.environ['HOST'], int(os.environ['PORT'])), Handler).serve_forever()
 `,
     });
     const spec = { ...program('python3', 'main.py'), memoryLimitMiB: 200 };
     const sharing = await bench.start(server('None'), spec);
     const owning = await bench.start(server("b'y' * 60_000_000"), spec);
+    for (const { address } of [sharing, owning]) await call(address);
     await vi.waitFor(() => expect(bench.exitsOf(owning.id)).toHaveLength(1), WAIT);
     expect((await call(sharing.address)).status).toBe(204);
   },

@@ -21,9 +21,12 @@ function serve({ name, protocol, host, port }) {
       socket.on('message', (_, from) => socket.send(`${name} ${from.address}`, from.port, from.address));
       socket.bind(port, host, resolve);
     } else
-      createServer((socket) =>
-        protocol === 'echo' ? socket.pipe(socket) : socket.end(`${name} ${socket.remoteAddress}`),
-      ).listen(port, host, resolve);
+      createServer((socket) => {
+        // A client that gives up resets its connection.
+        socket.on('error', () => undefined);
+        if (protocol === 'echo') socket.pipe(socket);
+        else socket.end(`${name} ${socket.remoteAddress}`);
+      }).listen(port, host, resolve);
   });
 }
 
