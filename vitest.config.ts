@@ -62,6 +62,8 @@ const system: Options = {
   // See `TestCluster.run`. The other tiers start a process for every command.
   env: { ...NO_AUTHORITIES, BATON_TEST_IN_PROCESS: '1' },
 };
+/** End-to-end files are only clients of a cluster, so they share processes, and the command line is loaded and optimized once. */
+const clients: Options = { ...system, maxWorkers: 3, isolate: false };
 
 /** Projects run in this order, one after the other. package.json groups them into tiers (docs/internals/testing.md). */
 const PROJECTS: Readonly<Record<string, Options>> = {
@@ -74,15 +76,19 @@ const PROJECTS: Readonly<Record<string, Options>> = {
   'logic-isolated': { ...logic, include: ISOLATED },
   failover: { ...processes, include: FAILOVER },
   'system-exclusive': { ...system, maxWorkers: 1, include: EXCLUSIVE },
-  'system-parallel': {
+  'system-integration': {
     ...system,
     maxWorkers: 3,
-    include: ['test/{integration,e2e}/**/*.test.ts'],
+    include: ['test/integration/**/*.test.ts'],
+    exclude: [...LONG_SYSTEM, ...EXCLUSIVE],
+  },
+  'system-parallel': {
+    ...clients,
+    include: ['test/e2e/**/*.test.ts'],
     exclude: [...LONG_SYSTEM, ...FAILOVER, ...SHARED, ...EXCLUSIVE],
   },
   'system-shared': {
-    ...system,
-    maxWorkers: 3,
+    ...clients,
     include: SHARED,
     globalSetup: [BUILD, SERVERS, 'test/setup/shared-cluster.ts'],
   },

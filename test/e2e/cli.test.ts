@@ -128,7 +128,7 @@ describe('the command line', () => {
     });
     const late = await cluster.baton(...greeter, '--max', '4', '--if-generation', '1');
     expect([late.code, late.stderr]).toEqual([1, expect.stringContaining('greeter is at generation 2')]);
-    expect((await cluster.baton(...greeter, '--if-generation', '0')).code).toBe(1);
+    expect((await cluster.run(...greeter, '--if-generation', '0')).code).toBe(1);
   });
 
   it('a version is tried by itself, gets traffic, and gives it back; one that does not start changes nothing', async () => {
@@ -152,7 +152,7 @@ describe('the command line', () => {
     expect((await http(caller, { headers: { host: 'versions--next.baton.localhost' } })).body).toBe(
       'version 2',
     );
-    expect((await cluster.baton('invoke', 'versions--next')).stdout).toBe('version 2');
+    expect((await cluster.run('invoke', 'versions--next')).stdout).toBe('version 2');
 
     await cluster.json('traffic', 'versions', '1=50', 'next=50');
     const seen = new Set<string>();
@@ -181,10 +181,10 @@ describe('the command line', () => {
     const ran = await cluster.baton('invoke', 'python', '/where', '-d', 'posted');
     expect(JSON.parse(ran.stdout)).toMatchObject({ path: '/where', received: 'posted' });
     const hasLine = async (): Promise<boolean> =>
-      (await cluster.baton('logs', 'python')).stdout.includes('POST /where');
+      (await cluster.run('logs', 'python')).stdout.includes('POST /where');
     await until('the line', hasLine);
     const workers = cluster.view.workers.map(({ id }) => id);
-    await cluster.baton('stop', ...workers);
+    await cluster.run('stop', ...workers);
     await cluster.start(...workers);
     await until('the line again', hasLine);
   });
@@ -195,9 +195,9 @@ describe('the command line', () => {
       writeFileSync(join(scratch, name, 'index.js'), `export default () => '${name}';`);
       await cluster.json('deploy', join(scratch, name));
     }
-    expect((await cluster.baton('invoke', 'api')).stdout).toBe('api');
-    expect((await cluster.baton('invoke', 'api-v2')).stdout).toBe('api.v2');
-    await cluster.baton('delete', 'api', 'api-v2');
+    expect((await cluster.run('invoke', 'api')).stdout).toBe('api');
+    expect((await cluster.run('invoke', 'api-v2')).stdout).toBe('api.v2');
+    await cluster.run('delete', 'api', 'api-v2');
   });
 
   it('describe says where the time of a cold start and of warm requests went', async () => {
@@ -226,9 +226,7 @@ describe('the command line', () => {
     expect(stagesMs['start']).toBeGreaterThan(0);
     expect(totalMs).toBeLessThan(tookMs);
     expect(times.warm).toMatchObject({ requests: 1 });
-    expect((await cluster.baton('describe', 'timed')).stdout).toMatch(
-      /^ {2}last cold start: .* ms, .* ago$/m,
-    );
+    expect((await cluster.run('describe', 'timed')).stdout).toMatch(/^ {2}last cold start: .* ms, .* ago$/m);
     const metrics = await http(`${cluster.view.dataPlanes[0]?.url}/metrics`);
     expect(metrics.body).toContain('baton_data_plane_cold_start_seconds_count{stage="start"}');
   });
@@ -256,7 +254,7 @@ describe('the command line', () => {
       ]);
       let seen = '';
       follower.stdout.on('data', (chunk: Buffer) => (seen += chunk.toString()));
-      await cluster.baton('invoke', 'py', '/followed');
+      await cluster.run('invoke', 'py', '/followed');
       await until('the followed line', () => seen.includes('GET /followed'));
       follower.kill('SIGINT');
       const [code] = (await once(follower, 'exit')) as [number];
@@ -275,7 +273,7 @@ describe('the command line', () => {
       });
       expect(process.kill(row?.pid ?? 0, 0)).toBe(true);
       for (const kind of ['functions', 'workers', 'data-planes', 'replicas']) {
-        const { stdout } = await cluster.baton('get', kind, '--json');
+        const { stdout } = await cluster.run('get', kind, '--json');
         expect((JSON.parse(stdout) as unknown[]).length).toBeGreaterThan(0);
         expect(stdout, 'nothing of the wire’s own').not.toContain('_unknownFields');
       }
@@ -290,7 +288,7 @@ describe('the command line', () => {
         decision: { rule: expect.stringMatching(/^(idle|stable|panic)$/) as string },
         change: { to: expect.any(Number) as number, why: expect.any(String) as string },
       });
-      expect((await cluster.baton('describe', 'function', 'py')).stdout).toMatch(/^ {2}decided by: .* ago$/m);
+      expect((await cluster.run('describe', 'function', 'py')).stdout).toMatch(/^ {2}decided by: .* ago$/m);
       const worker = await cluster.json<{ events: object[]; runs: object[] }>('describe', 'worker', 'w1');
       expect(worker.events).toContainEqual(
         expect.objectContaining({ event: 'worker-joined', subject: 'w1' }),
@@ -325,7 +323,7 @@ describe('the command line', () => {
         allReportedMs: expect.any(Number) as number,
         reconciledMs: expect.any(Number) as number,
       });
-      const { stdout } = await cluster.baton('status');
+      const { stdout } = await cluster.run('status');
       expect(stdout).toMatch(
         /^term \d+ for \d+ s \(.*\): first worker after \d+ ms, 2 of 2 reported after \d+ ms, /m,
       );
@@ -389,7 +387,7 @@ describe('the command line', () => {
         placement: 'bin-packing',
       },
     });
-    await cluster.baton('delete', 'choosy');
+    await cluster.run('delete', 'choosy');
   });
 
   it('apply takes several documents, whole or not at all', async () => {
@@ -406,9 +404,9 @@ describe('the command line', () => {
     const { body } = await http(`${cluster.view.dataPlanes[0]?.url}/function/two`);
     expect(body).toBe('applied');
     writeFileSync(file, `name: three\npath: ./two.mjs\n---\nname: four\npath: ./two.mjs\nmaximum: 2\n`);
-    const ran = await cluster.baton('apply', '-f', file);
+    const ran = await cluster.run('apply', '-f', file);
     expect([ran.code, ran.stderr]).toEqual([1, expect.stringContaining('document 2: maximum: no such key')]);
-    expect((await cluster.baton('describe', 'three')).code).toBe(1);
+    expect((await cluster.run('describe', 'three')).code).toBe(1);
   });
 
   it('what get shows as YAML can be applied again', async () => {
@@ -416,7 +414,7 @@ describe('the command line', () => {
     const file = join(scratch, 'again.yaml');
     writeFileSync(file, 'name: again\npath: ./again.mjs\nmax: 2\n');
     await cluster.json('apply', '-f', file);
-    const shown = await cluster.baton('describe', 'again', '-o', 'json');
+    const shown = await cluster.run('describe', 'again', '-o', 'json');
     const { spec } = JSON.parse(shown.stdout) as { spec: object };
     writeFileSync(file, JSON.stringify(spec));
     expect(await cluster.json<unknown[]>('apply', '-f', file)).toMatchObject([
@@ -429,7 +427,7 @@ describe('the command line', () => {
     const before = (await cluster.status()).leader;
     const to = cluster.view.replicas.find(({ id }) => id !== before)?.id ?? '';
     expect(await cluster.json('transfer-leadership', to)).toMatchObject({ leader: to });
-    await cluster.baton('stop', to);
+    await cluster.run('stop', to);
     await until('another leader', async () => ![to, ''].includes((await cluster.status()).leader));
   });
 
@@ -442,7 +440,7 @@ describe('the command line', () => {
     await until('w2', async () => (await states()).includes('alive'));
     expect((await cluster.run('forget', 'w2')).stderr).toContain('w2 is running');
     expect((await cluster.run('forget', 'w9')).stderr).toContain('no worker or data plane "w9"');
-    await cluster.baton('stop', 'w2');
+    await cluster.run('stop', 'w2');
     await until('its death', async () => (await states()).includes('dead'));
     await cluster.json('forget', 'w2');
     expect(await states()).toEqual([]);
@@ -471,7 +469,7 @@ describe('the command line', () => {
     });
 
     it.each(MISTAKES)('says what is wrong with %s in one line', async (_what, code, args, message) => {
-      const ran = await cluster.baton(...args);
+      const ran = await cluster.run(...args);
       expect(ran.code).toBe(code);
       expect(ran.stderr.trim().split('\n')).toHaveLength(1);
       expect(ran.stderr).toMatch(message);
@@ -480,7 +478,7 @@ describe('the command line', () => {
 
   it('a module without a handler, and one that throws, are told with their own stack', async () => {
     writeFileSync(join(scratch, 'none.mjs'), 'export const nothing = 1;');
-    const none = await cluster.baton('deploy', join(scratch, 'none.mjs'));
+    const none = await cluster.run('deploy', join(scratch, 'none.mjs'));
     expect([none.code, none.stderr]).toEqual([1, expect.stringContaining('exports no handler')]);
     writeFileSync(join(scratch, 'thrower.mjs'), `function deep() { throw new Error('at load'); }\ndeep();`);
     const thrower = await cluster.baton('deploy', join(scratch, 'thrower.mjs'));

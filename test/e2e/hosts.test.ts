@@ -27,7 +27,7 @@ async function untilWhole(hosts: Hosts, count: number): Promise<string> {
     };
   };
   await expect
-    .poll(look, { timeout: 60_000, interval: 500 })
+    .poll(look, { timeout: 60_000, interval: 1_000 })
     .toEqual({ leads: true, replicas: count, dataPlanes: count, workers: count });
   return leader;
 }

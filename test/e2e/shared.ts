@@ -5,10 +5,14 @@ import { whileLocked } from '../../cluster/lock.ts';
 import { TestCluster } from './harness.ts';
 
 const START_MS = 120_000;
+/** These files test functions. api.test.ts sends every route through a follower. */
+const SIZE = ['--replicas', '1', '--workers', '1'];
 
 export function sharedCluster(): TestCluster {
   const cluster = new TestCluster(inject('sharedClusterDir'));
   // `up` on a running cluster only describes it, but refuses while another `up` is at work.
-  beforeAll(async () => void (await whileLocked(join(cluster.dir, 'tests'), () => cluster.up(), START_MS)));
+  beforeAll(
+    async () => void (await whileLocked(join(cluster.dir, 'tests'), () => cluster.up(...SIZE), START_MS)),
+  );
   return cluster;
 }
