@@ -61,12 +61,18 @@ export function memoryOf(pid: number): number {
   return Math.round(field(read(pid, 'status') ?? '', 'VmRSS') / 1_024);
 }
 
-/** Clock ticks of all cores since the boot (proc_stat(5)). A core that waits for the disk is idle. */
-export function cpuTicks(): { readonly busy: number; readonly idle: number } {
-  const [, ...columns] = readFileSync('/proc/stat', 'utf8').split(/\s+/, 9);
-  const [user = 0, nice = 0, system = 0, idle = 0, iowait = 0, irq = 0, softirq = 0, steal = 0] =
-    columns.map(Number);
-  return { busy: user + nice + system + irq + softirq + steal, idle: idle + iowait };
+/** The CPU time of a process and its descendants, including those that have ended (proc_pid_stat(5), proc_tid_children(5)). */
+export function familyCpuMs(pid: number): number {
+  const TICK_MS = 10;
+  const stat = read(pid, 'stat') ?? '';
+  // utime, stime, cutime and cstime.
+  const ticks = stat
+    .slice(stat.lastIndexOf(')') + 2)
+    .split(' ')
+    .slice(11, 15);
+  const children = read(pid, `task/${pid}/children`)?.match(/\d+/g) ?? [];
+  const ownMs = ticks.reduce((sum, count) => sum + Number(count) * TICK_MS, 0);
+  return children.reduce((sum, child) => sum + familyCpuMs(Number(child)), ownMs);
 }
 
 function field(status: string, name: string): number {

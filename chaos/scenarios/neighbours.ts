@@ -5,26 +5,28 @@
 import { readdirSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { NATS_MEMORY_MIB } from '../../src/lib/host-memory.ts';
-import { distribution, type Distribution } from '../../cluster/testbed/latencies.ts';
+import { distribution } from '../../cluster/testbed/latencies.ts';
 import { BatonError } from '../../src/lib/errors.ts';
 import { limits } from '../../src/lib/limits.ts';
-import { killLeader } from '../faults/outages.ts';
 import { judge } from '../judgement.ts';
 import { Play } from '../play.ts';
-import { cpuTicks, memoryOf } from '../proc.ts';
+import { memoryOf } from '../proc.ts';
 import type { Scenario, ScenarioResult } from '../scenario.ts';
 import {
-  busyShare,
   judgeFlood,
   judgeLevels,
+  judgeLoads,
   judgeMemory,
   judgeSlowdown,
-  type CpuSample,
-  type Span,
+  latenciesIn,
+  type Comparison,
+  type Turn,
 } from '../verifiers/neighbours.ts';
 import { verdict, type Verdict } from '../verifiers/verdict.ts';
 import { Flood, FLOODED, FLOODED_SOURCE, type FloodKind } from '../workloads/flood.ts';
-import { Neighbour } from '../workloads/neighbour.ts';
+import { Neighbour, type NeighbourLatencies } from '../workloads/neighbour.ts';
+import { OutsideLoad } from '../workloads/outside-load.ts';
+import { Turns } from '../workloads/turns.ts';
 
 const MIB = 1_048_576;
 const QUEUE = { maxMiB: 64, maxBacklog: 1_000 } as const;
@@ -34,12 +36,9 @@ const NEIGHBOUR = 'neighbour';
 const TICKER = 'ticker';
 const TICK_MS = 1_000;
 const CALM_MS = 5_000;
-const BETWEEN_KILLS_MS = 8_000;
-/** At the same interval as during the flood, and enough of them that the p99 of calls includes a failover there too. */
-const CALM_KILLS = 6;
+/** Of each phase, so that no single failover decides a p99. */
+const LEAST_TURNS = 3;
 const SAMPLE_MS = 500;
-/** Shorter than a failover, and five clock ticks of each core. */
-const CPU_SAMPLE_MS = 50;
 const TIMEOUT_MS = 60_000;
 /** The manual's bound: Go's limit does not count the program's code, and is exceeded for moments. */
 const NATS_BOUND_MIB = NATS_MEMORY_MIB * 1.25;
@@ -49,6 +48,8 @@ const REFUSALS = { delayed: 'backlog-full', large: 'backlog-full', synchronous: 
 interface Phase {
   readonly kinds: readonly FloodKind[];
   readonly until: readonly (readonly [kind: FloodKind, count: 'sent' | 'accepted', goal: number])[];
+  /** It ends at its goal instead of the end of a turn, and has no kill and no baseline. */
+  readonly isBrief?: boolean;
 }
 
 /** Delayed calls come last: they fill the function's share for good, and then no call is accepted and nothing is evicted. */
@@ -57,8 +58,8 @@ function phases(factor: number): readonly Phase[] {
     { kinds: ['failing'], until: [['failing', 'accepted', factor * KEPT.mib]] },
     { kinds: ['small'], until: [['small', 'accepted', factor * KEPT.calls]] },
     // Each of these two kinds would leave no room for the other.
-    { kinds: ['delayed'], until: [['delayed', 'accepted', 1]] },
-    { kinds: ['large'], until: [['large', 'accepted', QUEUE.maxMiB / 8]] },
+    { kinds: ['delayed'], until: [['delayed', 'accepted', 1]], isBrief: true },
+    { kinds: ['large'], until: [['large', 'accepted', QUEUE.maxMiB / 8]], isBrief: true },
     {
       kinds: ['delayed', 'large', 'failing', 'synchronous'],
       until: [
@@ -77,71 +78,53 @@ export const neighbours: Scenario = {
   async play(world) {
     const play = await Play.open(world, { functions: 1, sandboxes: 1, ratePerSecond: 10 });
     const [flood, neighbour] = [new Flood(play), new Neighbour(play, NEIGHBOUR)];
+    const outside = new OutsideLoad();
     try {
-      return await playFlood(play, flood, neighbour);
+      await outside.start();
+      return await playFlood(play, flood, neighbour, outside);
     } finally {
+      outside.close();
       await Promise.all([flood.close(), neighbour.close()]);
       await play.stop();
     }
   },
 };
 
-async function playFlood(play: Play, flood: Flood, neighbour: Neighbour): Promise<ScenarioResult> {
+async function playFlood(
+  play: Play,
+  flood: Flood,
+  neighbour: Neighbour,
+  outside: OutsideLoad,
+): Promise<ScenarioResult> {
   const { stage, world } = play;
   await deploy(play);
   const tickingMs = Date.now();
-  const random = world.random.fork('strikes');
-  play.say('measuring without a flood');
-  const calm = await neighbour.during(async () => {
-    for (let kill = 0; kill < CALM_KILLS; kill++) {
-      await stage.pause(BETWEEN_KILLS_MS);
-      await killLeader(play, random);
-    }
-  });
   const { count, faultsMs, isShort = false } = world.options;
   const isFull = count === undefined && faultsMs === undefined && !isShort;
   const levels = { disk: [] as number[], memory: [] as number[] };
-  let [kills, isOver] = [0, false];
-  const strike = async (): Promise<void> => {
-    do {
-      await stage.pause(BETWEEN_KILLS_MS);
-      await killLeader(play, random);
-      kills++;
-    } while (!isOver);
-  };
+  const turns = new Turns(play, flood, outside);
+  let isOver = false;
   const sample = async (): Promise<void> => {
     for (; !isOver; await stage.pause(SAMPLE_MS)) {
       levels.disk.push(diskMiB(play));
       levels.memory.push(memoryOf(stage.pid(stage.ids('nats')[0] ?? '') ?? 0));
     }
   };
-  const [flooded, cpu] = await withCpuSamples(
-    play,
-    neighbour.during(() =>
-      play.act(async () => {
-        const tasks = [sendFlood(play, flood, isFull ? 10 : 1, () => isOver), strike(), sample()];
-        await Promise.all(tasks.map((task) => task.finally(() => (isOver = true))));
-      }),
-    ),
+  const latencies = await neighbour.during(() =>
+    play.act(async () => {
+      const sending = sendFlood(play, flood, turns, isFull ? 10 : 1).finally(() => (isOver = true));
+      await Promise.all([sending, sample()]);
+    }),
   );
-  const latencyMs = (['requests', 'calls'] as const).map((what) => ({
-    what,
-    calm: latenciesOf(calm[what]),
-    flooded: latenciesOf(flooded[what]),
-  }));
-  const p99s = latencyMs.map((row) => ({
-    what: row.what,
-    calmMs: row.calm.p99,
-    floodedMs: row.flooded.p99,
-    spans: flooded[row.what],
-  }));
+  const kills = turns.flooded.length + turns.baseline.length;
   const verdicts = {
     neighbour: verdict(
       neighbour.wrong,
-      latencyMs.map((row) => `${row.flooded.n} ${row.what} succeeded`).join(', '),
+      `${latencies.requests.length} requests and ${latencies.calls.length} calls succeeded`,
     ),
     ticks: await judgeTicks(play, tickingMs),
-    slowdown: judgeSlowdown(p99s, cpu),
+    loads: judgeLoads(turns),
+    slowdown: judgeSlowdown(turns, latencies),
     flood: judgeFlood(flood.counts, REFUSALS),
     // A short flood ends when it reaches the limits, so disk and memory may grow until its end.
     ...(isFull && { levels: judgeLevels(levels) }),
@@ -150,10 +133,10 @@ async function playFlood(play: Play, flood: Flood, neighbour: Neighbour): Promis
   };
   await Promise.all([flood.close(), neighbour.close()]);
   const result = await judge(play, {
-    faults: kills + CALM_KILLS,
-    leaderChanges: kills + CALM_KILLS,
+    faults: kills,
+    leaderChanges: kills,
     verdicts: () => verdicts,
-    figures: { flood: flood.counts, neighbour: latencyMs, busyShare: busyShare(cpu), levelsMiB: levels },
+    figures: { flood: flood.counts, turns: figuresOf(turns, latencies), levelsMiB: levels },
     // NATS caches blocks, and the heaps that held large bodies shrink slowly.
     unbounded: () => ['rssMiB'],
   });
@@ -174,21 +157,22 @@ async function deploy(play: Play): Promise<void> {
   play.baseline = play.usage();
 }
 
-async function sendFlood(play: Play, flood: Flood, factor: number, isAborted: () => boolean): Promise<void> {
-  for (const { kinds, until } of phases(factor)) {
+async function sendFlood(play: Play, flood: Flood, turns: Turns, factor: number): Promise<void> {
+  for (const { kinds, until, isBrief = false } of phases(factor)) {
     const name = `flood of ${kinds.join(', ')}`;
     play.say(name);
     let last = { left: Infinity, atMs: 0 };
-    const isOver = (): boolean => {
+    const isReached = (): boolean => {
       const missing = until.map(([kind, count, goal]) => goal - (flood.counts[kind]?.[count] ?? 0));
       const left = missing.reduce((sum, count) => sum + Math.max(0, Math.ceil(count)), 0);
       if (left < last.left) last = { left, atMs: play.chronicle.now() };
       if (play.chronicle.now() - last.atMs > TIMEOUT_MS)
         throw new BatonError('unavailable', `the ${name} has stalled: ${JSON.stringify(flood.counts)}`);
       play.note(`${name}: ${left} to go`);
-      return isAborted() || left === 0;
+      return left === 0;
     };
-    await flood.send(kinds, isOver);
+    if (isBrief) await flood.send(kinds, isReached);
+    else for (let turn = 0; turn < LEAST_TURNS || !isReached(); turn++) await turns.playPair(kinds);
   }
 }
 
@@ -228,16 +212,12 @@ function diskMiB({ stage }: Play): number {
   return Math.round(sizes.reduce((sum, size) => sum + size, 0) / MIB);
 }
 
-const latenciesOf = (spans: readonly Span[]): Distribution =>
-  distribution(spans.map(({ fromMs, toMs }) => toMs - fromMs));
-
-async function withCpuSamples<T>({ chronicle }: Play, work: Promise<T>): Promise<[T, CpuSample[]]> {
-  const samples: CpuSample[] = [];
-  let [fromMs, before] = [chronicle.now(), cpuTicks()];
-  const timer = setInterval(() => {
-    const [toMs, after] = [chronicle.now(), cpuTicks()];
-    samples.push({ fromMs, toMs, busy: after.busy - before.busy, idle: after.idle - before.idle });
-    [fromMs, before] = [toMs, after];
-  }, CPU_SAMPLE_MS);
-  return [await work.finally(() => clearInterval(timer)), samples];
+/** Each turn, with the neighbour's latencies in it. */
+function figuresOf({ baseline, flooded }: Comparison, { requests, calls }: NeighbourLatencies): object {
+  const rowOf = (turn: Turn): object => ({
+    ...turn,
+    requestsMs: distribution(latenciesIn([turn], requests)),
+    callsMs: distribution(latenciesIn([turn], calls)),
+  });
+  return { baseline: baseline.map(rowOf), flooded: flooded.map(rowOf) };
 }

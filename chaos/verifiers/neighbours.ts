@@ -1,9 +1,12 @@
 /** The checks of the scenario `neighbours` that compare figures. */
+import { distribution } from '../../cluster/testbed/latencies.ts';
 import { verdict, type Verdict } from './verdict.ts';
 
 const MOST_SLOWDOWN = 3;
-/** From this share of busy CPU time on, the machine delays every process. */
-const SATURATED = 0.85;
+/** With fewer samples, a p99 is the maximum. */
+const LEAST_SAMPLES = 101;
+/** The load outside the cluster may differ from the flood by this share. */
+const LOAD_TOLERANCE = 0.2;
 /** The last third of a flood may exceed the peak before it by this much, since NATS frees blocks and memory in steps. */
 const GROWTH = { factor: 1.25, mib: 32 } as const;
 
@@ -37,46 +40,68 @@ export interface Span {
   readonly toMs: number;
 }
 
-/** The clock ticks of all cores during a span. */
-export interface CpuSample extends Span {
-  readonly busy: number;
-  readonly idle: number;
+/** A time under the flood, or under the load outside the cluster. */
+export interface Turn extends Span {
+  /** Of the cluster, the clients and the plain servers. */
+  readonly cpuMs: number;
+  /** The number of requests by kind. */
+  readonly sent: Readonly<Record<string, number>>;
 }
 
-export interface Slowdown {
-  readonly what: string;
-  readonly calmMs: number;
-  readonly floodedMs: number;
-  /** Of each request or call during the flood. */
-  readonly spans: readonly Span[];
+export interface Comparison {
+  readonly baseline: readonly Turn[];
+  readonly flooded: readonly Turn[];
 }
 
-/** 0 without samples. */
-export function busyShare(samples: readonly CpuSample[]): number {
-  const sum = (key: 'busy' | 'idle'): number => samples.reduce((total, sample) => total + sample[key], 0);
-  return sum('busy') / Math.max(1, sum('busy') + sum('idle'));
+const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0);
+
+/** A heavier baseline would hide a slowdown, and a lighter one would blame the cluster for the machine's limits. */
+export function judgeLoads({ baseline, flooded }: Comparison): Verdict {
+  const compare = (unit: string, digits: number, amountOf: (turn: Turn) => number): Verdict => {
+    const perSecond = (turns: readonly Turn[]): number =>
+      (1_000 * sum(turns.map(amountOf))) / sum(turns.map(({ fromMs, toMs }) => toMs - fromMs));
+    const outside = perSecond(baseline);
+    const inside = perSecond(flooded);
+    return {
+      ok: Math.abs(outside / inside - 1) <= LOAD_TOLERANCE,
+      what: `${outside.toFixed(digits)} ${unit} in the baseline, ${inside.toFixed(digits)} in the flood`,
+    };
+  };
+  return all([
+    compare('busy cores', 2, ({ cpuMs }) => cpuMs / 1_000),
+    compare('requests/s', 0, ({ sent }) => sum(Object.values(sent))),
+  ]);
 }
 
-/** A p99 above the limit is waived only if the cores were saturated while the slow requests waited. The flood's average does not show that. */
-export function judgeSlowdown(p99s: readonly Slowdown[], cpu: readonly CpuSample[]): Verdict {
-  const percent = (share: number): string => `${Math.floor(100 * share)} % busy`;
-  const rows = p99s.map(({ what, calmMs, floodedMs, spans }) => {
-    const text = `p99 of ${what} ${calmMs} → ${floodedMs} ms`;
-    const limitMs = MOST_SLOWDOWN * calmMs;
-    if (floodedMs <= limitMs) return { ok: true, text };
-    const slow = spans.filter(({ fromMs, toMs }) => toMs - fromMs > limitMs);
-    const share = busyShare(
-      cpu.filter((at) => slow.some((one) => one.fromMs < at.toMs && at.fromMs < one.toMs)),
-    );
-    const ok = share >= SATURATED;
-    const reason = `the cores were ${percent(share)} during the ${slow.length} slow ones`;
-    return { ok, text: `${text}, over ${MOST_SLOWDOWN} ×${ok ? ' but waived:' : ', and'} ${reason}` };
+/** The latencies of the requests or calls that were due in these turns. */
+export function latenciesIn(turns: readonly Span[], spans: readonly Span[]): number[] {
+  return spans
+    .filter((span) => turns.some(({ fromMs, toMs }) => fromMs <= span.fromMs && span.fromMs < toMs))
+    .map(({ fromMs, toMs }) => toMs - fromMs);
+}
+
+/** @param neighbour its requests and its calls */
+export function judgeSlowdown(
+  turns: Comparison,
+  neighbour: Readonly<Record<string, readonly Span[]>>,
+): Verdict {
+  const rows = Object.entries(neighbour).map(([what, spans]) => {
+    const baseline = distribution(latenciesIn(turns.baseline, spans));
+    const flooded = distribution(latenciesIn(turns.flooded, spans));
+    const samples = `${baseline.n} and ${flooded.n} samples`;
+    if (Math.min(baseline.n, flooded.n) < LEAST_SAMPLES)
+      return { ok: false, what: `too few ${what} for a p99: ${samples}` };
+    const factor = flooded.p99 / baseline.p99;
+    return {
+      ok: factor <= MOST_SLOWDOWN,
+      what: `p99 of ${what} ${baseline.p99} → ${flooded.p99} ms, ${factor.toFixed(2)} × (${samples})`,
+    };
   });
-  const texts = [
-    ...rows.map(({ text }) => text),
-    `the cores were ${percent(busyShare(cpu))} during the flood`,
-  ];
-  return { ok: rows.every(({ ok }) => ok), what: texts.join('; ') };
+  return all(rows);
+}
+
+function all(verdicts: readonly Verdict[]): Verdict {
+  return { ok: verdicts.every(({ ok }) => ok), what: verdicts.map(({ what }) => what).join('; ') };
 }
 
 /** @param series samples in MiB at even intervals, by what they measure */

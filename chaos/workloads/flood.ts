@@ -3,7 +3,7 @@ import { Agent, type Dispatcher } from 'undici';
 import { explain } from '../../src/lib/errors.ts';
 import { limits } from '../../src/lib/limits.ts';
 import type { Play } from '../play.ts';
-import type { FloodCount } from '../verifiers/neighbours.ts';
+import type { FloodCount, Turn } from '../verifiers/neighbours.ts';
 
 export const FLOODED = 'flood';
 /** A request with `x-fail` becomes a dead letter at once. */
@@ -35,6 +35,16 @@ const KINDS: Readonly<Record<FloodKind, Clients>> = {
   synchronous: { clients: 160, everyMs: 100, request: { path: `/function/${FLOODED}` } },
 };
 
+/** The clients of one kind. */
+interface Stream {
+  readonly kind: FloodKind;
+  readonly origins: readonly string[];
+  readonly everyMs: number;
+  readonly count: FloodCount;
+}
+
+const emptyCount = (): FloodCount => ({ sent: 0, accepted: 0, refused: {} });
+
 export class Flood {
   readonly counts: Partial<Record<FloodKind, FloodCount>> = {};
   readonly #play: Play;
@@ -44,23 +54,50 @@ export class Flood {
     this.#play = play;
   }
 
-  /** Resolves when `isOver` holds and the last request has ended. */
-  async send(kinds: readonly FloodKind[], isOver: () => boolean): Promise<void> {
-    const clients = kinds.flatMap((kind) =>
-      Array.from({ length: KINDS[kind].clients }, (_, client) => this.#client(kind, client, isOver)),
-    );
-    await Promise.all(clients);
+  /** Resolves when `isOver` holds and the last request has ended. @returns the number of requests by kind */
+  send(kinds: readonly FloodKind[], isOver: () => boolean): Promise<Turn['sent']> {
+    const origins = this.#play.stage.dataPlanes.map(({ url }) => url);
+    const streams = kinds.map((kind) => ({
+      kind,
+      origins,
+      everyMs: KINDS[kind].everyMs,
+      count: (this.counts[kind] ??= emptyCount()),
+    }));
+    return this.#run(streams, isOver);
+  }
+
+  /** Like {@link send}, but to other servers, and at the rates that the clients reached in that turn. */
+  repeat(turn: Turn, origins: readonly string[], isOver: () => boolean): Promise<Turn['sent']> {
+    const streams = (Object.entries(turn.sent) as [FloodKind, number][]).map(([kind, sent]) => ({
+      kind,
+      origins,
+      everyMs: (KINDS[kind].clients * (turn.toMs - turn.fromMs)) / sent,
+      count: emptyCount(),
+    }));
+    return this.#run(streams, isOver);
   }
 
   close(): Promise<void> {
     return this.#agent.destroy();
   }
 
-  async #client(kind: FloodKind, client: number, isOver: () => boolean): Promise<void> {
+  async #run(streams: readonly Stream[], isOver: () => boolean): Promise<Turn['sent']> {
+    const sent = streams.map(async (stream) => {
+      const { kind, count } = stream;
+      const before = count.sent;
+      await Promise.all(
+        Array.from({ length: KINDS[kind].clients }, (_, client) => this.#client(stream, client, isOver)),
+      );
+      return [kind, count.sent - before] as const;
+    });
+    return Object.fromEntries(await Promise.all(sent));
+  }
+
+  async #client(stream: Stream, client: number, isOver: () => boolean): Promise<void> {
     const { stage, chronicle } = this.#play;
-    const { clients, everyMs, request } = KINDS[kind];
-    const count = (this.counts[kind] ??= { sent: 0, accepted: 0, refused: {} });
-    const origin = stage.dataPlaneInTurn(client).url;
+    const { kind, origins, everyMs, count } = stream;
+    const { clients, request } = KINDS[kind];
+    const origin = origins[client % origins.length] ?? '';
     await stage.pause((client * everyMs) / clients);
     while (!isOver()) {
       const beganMs = chronicle.now();

@@ -6,15 +6,11 @@ import type { Span } from '../verifiers/neighbours.ts';
 
 const EVERY_MS = 50;
 /** Few enough for the neighbour's results to stay within their share. */
-const REQUESTS_PER_CALL = 10;
+const REQUESTS_PER_CALL = 4;
 const TIMEOUT_MS = 30_000;
 
-/** From the time at which each was due. */
-export interface NeighbourLatencies {
-  readonly requests: Span[];
-  /** Until the call has succeeded. */
-  readonly calls: Span[];
-}
+/** From the time at which each was due; for a call, until it has succeeded. */
+export type NeighbourLatencies = Readonly<Record<'requests' | 'calls', Span[]>>;
 
 export class Neighbour {
   readonly wrong: string[] = [];

@@ -29,8 +29,11 @@ for (const folder of ['integration', 'e2e'])
         `test/${folder}/${file}`,
       ]);
 COMMANDS.set('frameworks', ['run', 'test:frameworks']);
-for (const { name } of scenarios)
-  COMMANDS.set(`chaos/${name}`, ['run', 'chaos', '--', '--scenario', name, '--seeds', '1']);
+// `--seeds` shortens a run, and the short flood of `neighbours` has no check `levels`.
+for (const { name } of scenarios) {
+  const seedFlag = name === 'neighbours' ? '--seed' : '--seeds';
+  COMMANDS.set(`chaos/${name}`, ['run', 'chaos', '--', '--scenario', name, seedFlag, '1']);
+}
 
 const interrupted = new AbortController();
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => interrupted.abort());
