@@ -8,6 +8,7 @@ import { dataPlaneSchema } from '../../src/config/data-plane.ts';
 import { check, readDocument } from '../../src/config/parse.ts';
 import { workerSchema } from '../../src/config/worker.ts';
 import { BatonError } from '../../src/lib/errors.ts';
+import { isMap } from '../../src/lib/objects.ts';
 import { readKeyPair } from '../../src/tls/files.ts';
 import { PORTS } from '../deployment/site.ts';
 import { documentsOf, type Documents, type Listening, type Section } from './documents.ts';
@@ -34,9 +35,6 @@ const REPLACEABLE =
 const APPENDED = 'data-plane.caller.tls';
 /** Absent from the generated files, since the processes' defaults are needed. */
 const RESERVED = /^(?:control-plane\.secretsKeyFile|worker\.listenHost)$/;
-
-export const isMap = (value: unknown): value is Record<string, unknown> =>
-  typeof value === 'object' && value !== null && !Array.isArray(value);
 
 const section = z.record(z.string(), z.unknown(), 'not a map of keys').nullish();
 const sections = z.strictObject({ 'control-plane': section, 'data-plane': section, worker: section });

@@ -7,6 +7,7 @@ import type { HostConfig, InitHostsRequest, PerProcess } from '../../src/api/cli
 import { hostAddress, parseInitialHosts } from '../../src/api/client/credentials.ts';
 import { readDocument } from '../../src/config/parse.ts';
 import { BatonError, isBatonError } from '../../src/lib/errors.ts';
+import { isMap } from '../../src/lib/objects.ts';
 import { DEFAULT_DOMAIN, hostAndPort } from '../../src/lib/host-port.ts';
 import { certificatesIn, filesIn, readKeyPair, readPem } from '../../src/tls/files.ts';
 import { PORTS, type Unit } from '../deployment/site.ts';
@@ -16,7 +17,7 @@ import { documentsOf, natsConfOf, type Documents, type Listening, type Section }
 import { namesIn, textOf } from './files.ts';
 import { FIELD_OF } from './keys.ts';
 import { configFile, settingsFile, tlsDirectory, unitsOf, type HostPaths } from './paths.ts';
-import { checkSettings, isMap } from './settings.ts';
+import { checkSettings } from './settings.ts';
 
 export const ADOPTION_PAGE = 'docs/operate/manual-install.md';
 
