@@ -1,10 +1,21 @@
-/** Downloads the servers before the system tests, whose processes run without `NODE_EXTRA_CA_CERTS`. */
+/** Prepares the programs of a cluster once, before the system tests. */
+import { spawnSync } from 'node:child_process';
+import { batonProgram } from '../../cluster/package-root.ts';
 import { provision } from '../../cluster/provision/provision.ts';
+import { NODE_FLAGS } from '../../src/config/cluster.ts';
+
+/** Each project loads this module anew. */
+const PREPARED = Symbol.for('baton.test.prepared');
 
 export async function setup(): Promise<void> {
-  // A test that needs a missing server reports that itself.
+  if (PREPARED in globalThis) return;
+  Object.assign(globalThis, { [PREPARED]: true });
+  // The tests' processes run without NODE_EXTRA_CA_CERTS. A test that needs a missing server reports that itself.
   await Promise.allSettled([
     provision('nats-server', console.log),
     provision('toxiproxy-server', console.log),
   ]);
+  // Each stores its compiled code, and then fails for lack of a configuration. Otherwise all processes of the first cluster would compile it.
+  for (const role of ['control-plane', 'data-plane', 'worker'])
+    spawnSync(process.execPath, [...NODE_FLAGS, batonProgram(), role, '--config', '']);
 }
