@@ -1,6 +1,6 @@
 /**
  * Anonymous callers flood one function while leaders are killed, and another function's requests, calls and ticks must not suffer. The queue
- * has its smallest size, so that a flood far beyond its limits takes minutes.
+ * has its smallest size, so that ten times each of its limits takes minutes.
  */
 import { readdirSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -32,8 +32,6 @@ const MIB = 1_048_576;
 const QUEUE = { maxMiB: 64, maxBacklog: 1_000 } as const;
 /** The retention limits of that queue, from the manual. */
 const KEPT = { mib: QUEUE.maxMiB * 0.4, calls: QUEUE.maxMiB * limits.keptCallsPerMebibyte } as const;
-/** Small calls are the slowest way to a limit, and the levels are steady once the first ones are evicted. */
-const MOST_KEPT_FACTOR = 3;
 const NEIGHBOUR = 'neighbour';
 const TICKER = 'ticker';
 const TICK_MS = 1_000;
@@ -58,7 +56,7 @@ interface Phase {
 function phases(factor: number): readonly Phase[] {
   return [
     { kinds: ['failing'], until: [['failing', 'accepted', factor * KEPT.mib]] },
-    { kinds: ['small'], until: [['small', 'accepted', Math.min(factor, MOST_KEPT_FACTOR) * KEPT.calls]] },
+    { kinds: ['small'], until: [['small', 'accepted', factor * KEPT.calls]] },
     // Each of these two kinds would leave no room for the other.
     { kinds: ['delayed'], until: [['delayed', 'accepted', 1]], isBrief: true },
     { kinds: ['large'], until: [['large', 'accepted', QUEUE.maxMiB / 8]], isBrief: true },

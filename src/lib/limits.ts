@@ -236,6 +236,9 @@ export const limits = {
   /** Simulated workers in one process. */
   fleet: 8_192,
 
+  /** Writes, and also reads, of one function's calls that a process has in flight, while other functions use the queue too. */
+  queueOperationsPerFunction: 16,
+
   /** Commands sent to one worker and not yet acknowledged; more wait in the leader. */
   commandWindow: 256,
   /** Commands waiting behind the window of one worker. */

@@ -15,10 +15,12 @@ import type {
 } from '../../ports/call-store.ts';
 import type { Logger } from '../../ports/system.ts';
 import type { LinkOptions } from '../nats/link.ts';
-import { codeOf, CODES, QueueConnection } from './connection.ts';
+import { codeOf, CODES, QueueConnection, type Session } from './connection.ts';
+import { FairShare } from './fair-share.ts';
 import { Following } from './following.ts';
 import { REQUEST_TIMEOUT_MS } from './requests.ts';
 import { IDENTITY_KEY, QueueStream, type StreamSettings } from './stream.ts';
+import { Windows } from './windows.ts';
 
 const META_HEADER = 'Baton-Meta';
 /** Five of JetStream's heartbeats. */
@@ -45,8 +47,10 @@ interface StoredMessage {
 export class JetStreamCallStore implements CallStore {
   readonly #connection: QueueConnection;
   readonly #stream: QueueStream;
-  readonly #waitingReads = new Set<() => void>();
-  #reads = 0;
+  readonly #writeShare = new FairShare();
+  /** Separate, because reads also wait for `#reads`, which anonymous callers can fill. */
+  readonly #readShare = new FairShare();
+  readonly #reads = new Windows(() => MAX_READS);
 
   constructor(link: LinkOptions, settings: StreamSettings, logger: Logger) {
     this.#connection = new QueueConnection(link);
@@ -76,39 +80,36 @@ export class JetStreamCallStore implements CallStore {
       'Nats-Expected-Last-Subject-Sequence-Subject',
       `${subject.slice(0, subject.lastIndexOf('.'))}.*`,
     );
-    return this.#connection.use(({ requests }) =>
-      requests
-        .send<{ seq: number }>(subject, body, fields)
-        .then(({ seq }): WriteResult => ({ kind: 'written', seq }), refusalOf),
+    const sinceMs = performance.now();
+    return this.#writeShare.run(key, () =>
+      this.#unlessLate(sinceMs, ({ requests }) =>
+        requests
+          .send<{ seq: number }>(subject, body, fields)
+          .then(({ seq }): WriteResult => ({ kind: 'written', seq }), refusalOf),
+      ),
     );
   }
 
   async read(filter: string): Promise<StoredRecord | undefined> {
     const { name, prefix } = this.#stream;
     const sinceMs = performance.now();
-    if (++this.#reads > MAX_READS) await new Promise<void>((resolve) => this.#waitingReads.add(resolve));
-    try {
-      if (performance.now() - sinceMs > REQUEST_TIMEOUT_MS)
-        throw new BatonError('unavailable', 'the queue is unavailable: too many reads are waiting');
-      const query = JSON.stringify({ last_by_subj: prefix + filter });
-      const found = await this.#connection.use(({ requests }) =>
-        requests
-          .send<{ message: StoredMessage }>(`$JS.API.STREAM.MSG.GET.${name}`, query)
-          .catch((error: unknown) => {
-            if (codeOf(error) !== CODES.messageNotFound) throw error;
-          }),
-      );
-      if (!found) return undefined;
-      const { hdrs = '', data = '' } = found.message;
-      const fields = MsgHdrsImpl.decode(Buffer.from(hdrs, 'base64'));
-      return { body: Buffer.from(data, 'base64'), ...this.#headOf(found.message, fields) };
-    } finally {
-      this.#reads--;
-      const [next] = this.#waitingReads;
-      if (next !== undefined && this.#waitingReads.delete(next)) next();
-    }
+    const query = JSON.stringify({ last_by_subj: prefix + filter });
+    const ask = ({ requests }: Session): Promise<{ message: StoredMessage } | void> =>
+      requests
+        .send<{ message: StoredMessage }>(`$JS.API.STREAM.MSG.GET.${name}`, query)
+        .catch((error: unknown) => {
+          if (codeOf(error) !== CODES.messageNotFound) throw error;
+        });
+    const found = await this.#readShare.run(filter, () =>
+      this.#reads.run('', () => this.#unlessLate(sinceMs, ask)),
+    );
+    if (!found) return undefined;
+    const { hdrs = '', data = '' } = found.message;
+    const fields = MsgHdrsImpl.decode(Buffer.from(hdrs, 'base64'));
+    return { body: Buffer.from(data, 'base64'), ...this.#headOf(found.message, fields) };
   }
 
+  /** Not within a function's share: the leader removes records for all data planes. */
   async remove(seq: number): Promise<void> {
     const subject = `$JS.API.STREAM.MSG.DELETE.${this.#stream.name}`;
     await this.#connection.use(({ requests }) =>
@@ -151,6 +152,13 @@ export class JetStreamCallStore implements CallStore {
 
   close(): Promise<void> {
     return this.#connection.close();
+  }
+
+  /** So an operation ends within two timeouts, however many wait for a silent server. */
+  async #unlessLate<T>(sinceMs: number, operation: (session: Session) => Promise<T>): Promise<T> {
+    if (performance.now() - sinceMs > REQUEST_TIMEOUT_MS)
+      throw new BatonError('unavailable', 'the queue is unavailable: too many reads and writes are waiting');
+    return this.#connection.use(operation);
   }
 
   #headOf({ subject, seq }: { subject: string; seq: number }, fields: MsgHdrs | undefined): RecordHead {

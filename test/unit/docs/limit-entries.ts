@@ -219,6 +219,11 @@ export const LIMIT_ENTRIES: Readonly<Record<keyof typeof limits, LimitEntry>> = 
     'Size of a WebSocket message to a JavaScript handler',
     'The socket is closed with code 1009.',
   ],
+  queueOperationsPerFunction: [
+    CALLS,
+    'Writes, or reads, of one function in flight per process',
+    'While other functions use the queue, the rest wait. After 3 s the queue counts as unavailable.',
+  ],
   callBodyBytes: [
     CALLS,
     'Request body; also the result',
