@@ -48,7 +48,7 @@ export function baton(...args: string[]): Promise<Ran> {
 /** vitest.config.ts sets the variable for `test:system`. */
 const IS_IN_PROCESS = process.env['BATON_TEST_IN_PROCESS'] === '1';
 
-/** These commands end by themselves, and leave no listener for signals behind. */
+/** These commands end by themselves, and leave no listener for signals behind. `start` would find a process that was just killed alive. */
 const IN_PROCESS_COMMANDS: ReadonlySet<string> = new Set([
   'status',
   'get',
@@ -83,7 +83,6 @@ const IN_PROCESS_COMMANDS: ReadonlySet<string> = new Set([
   'backup',
   'https',
   'cert',
-  'start',
   'stop',
   'down',
 ]);
