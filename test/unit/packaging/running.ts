@@ -2,12 +2,13 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
-import { connect, createServer, type AddressInfo } from 'node:net';
+import { connect } from 'node:net';
 import { join } from 'node:path';
 import type { Writable } from 'node:stream';
 import { build } from 'esbuild';
 import { onTestFinished } from 'vitest';
 import { packageRoot } from '../../../cluster/package-root.ts';
+import { freePorts } from '../../../cluster/ports.ts';
 import { systemClock } from '../../../src/adapters/system/clock.ts';
 import { until } from '../../../src/lib/waiting.ts';
 import type { PackagedFunction } from '../../../src/packaging/package-function.ts';
@@ -28,8 +29,9 @@ export async function running(
   env: Readonly<Record<string, string>> = {},
 ): Promise<Running> {
   const directory = await unpack(folder(), packaged);
-  const port = await freePort();
   const host = '127.0.0.1';
+  // Not an ephemeral port: a server of another test could get that before the process listens.
+  const [port = 0] = await freePorts(host, 1);
   const isProgram = packaged.runtime !== 'javascript';
   const [program = '', ...args] = isProgram ? packaged.command : [process.execPath, await shimFile()];
   const child = spawn(program, args, {
@@ -79,14 +81,6 @@ async function shimFile(): Promise<string> {
   const file = join(folder(), 'shim.cjs');
   writeFileSync(file, await shim);
   return file;
-}
-
-async function freePort(): Promise<number> {
-  const probe = createServer().listen(0, '127.0.0.1');
-  await once(probe, 'listening');
-  const { port } = probe.address() as AddressInfo;
-  await once(probe.close(), 'close');
-  return port;
 }
 
 function isListening(port: number): Promise<boolean> {
