@@ -24,6 +24,8 @@ const PROCESS_FILE = 'process.json';
 const STOPPING_FILE = 'stopping';
 const LOG_FILE = 'log';
 const POLL_MS = 20;
+/** Runs its arguments after a line of input, and exits if the input ends before. */
+const AFTER_A_LINE = 'read -r line && exec "$@" </dev/null';
 
 export interface Command {
   readonly file: string;
@@ -47,15 +49,26 @@ export function wasStarted(directory: string): boolean {
   return existsSync(join(directory, PROCESS_FILE)) && !existsSync(join(directory, STOPPING_FILE));
 }
 
-/** Starts it in a session of its own, with its output in the directory's log. */
-export function startDetached(directory: string, command: Command): StartedProcess {
+/**
+ * Starts it in a session of its own, with its output in the directory's log.
+ * @param register if given, the command runs only after this has returned, and never if the caller is killed before
+ */
+export function startDetached(
+  directory: string,
+  command: Command,
+  register?: (started: StartedProcess) => void,
+): StartedProcess {
   mkdirSync(directory, { recursive: true });
   const log = openSync(join(directory, LOG_FILE), 'a', 0o600);
   // Certificates beside the system's cost tens of milliseconds at each start, and a cluster trusts only its own authority.
   const { NODE_EXTRA_CA_CERTS: _certificates, NODE_OPTIONS: _options, ...env } = process.env;
-  const child = spawn(command.file, command.args, {
+  const { file, args } =
+    register === undefined
+      ? command
+      : { file: '/bin/sh', args: ['-c', AFTER_A_LINE, 'sh', command.file, ...command.args] };
+  const child = spawn(file, args, {
     detached: true,
-    stdio: ['ignore', log, log],
+    stdio: [register === undefined ? 'ignore' : 'pipe', log, log],
     env: { ...command.env, ...env, [STOP_FILE_VARIABLE]: resolve(directory, STOPPING_FILE) },
     cwd: '/',
   });
@@ -74,6 +87,8 @@ export function startDetached(directory: string, command: Command): StartedProce
     sendSignal(started, 'SIGKILL');
     throw error;
   }
+  register?.(started);
+  child.stdin?.on('error', () => undefined).end('\n');
   return started;
 }
 

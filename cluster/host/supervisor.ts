@@ -138,9 +138,11 @@ export class Supervisor {
     service.isWanted = true;
     if (service.process !== undefined) return;
     try {
-      service.process = startDetached(serviceDirectory(this.#paths, name), commandOf(this.#paths, name));
+      startDetached(serviceDirectory(this.#paths, name), commandOf(this.#paths, name), (started) => {
+        service.process = started;
+        this.#updateGuardian();
+      });
       service.failure = undefined;
-      this.#updateGuardian();
     } catch (error) {
       service.failure = explain(error);
     }

@@ -1,5 +1,5 @@
 /** Processes that outlive the command that started them. */
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -43,6 +43,23 @@ it.runIf(hasPython())('are there until their last thread has ended, which may ho
   expect(processOf(directory)?.pid).toBe(pid);
   await stopProcess(directory, 10_000);
   expect(processOf(directory)).toBeUndefined();
+});
+
+it('that must be registered run afterwards, and never if their starter is killed before', async () => {
+  const [registered, abandoned] = [newDirectory(), newDirectory()];
+  const command = { file: 'echo', args: ['it ran'] };
+  const starter = `
+    import { startDetached } from ${JSON.stringify(new URL('../../../cluster/processes.ts', import.meta.url))};
+    const [registered, abandoned, command] = ${JSON.stringify([registered, abandoned, command])};
+    startDetached(registered, command, () => undefined);
+    startDetached(abandoned, command, () => process.kill(process.pid, 'SIGKILL'));`;
+  const { signal } = spawnSync(process.execPath, ['--import', 'tsx', '--input-type=module', '-e', starter]);
+  expect(signal).toBe('SIGKILL');
+  await vi.waitFor(
+    () => expect([registered, abandoned].map(processOf)).toEqual([undefined, undefined]),
+    10_000,
+  );
+  expect([logTail(registered, 1), logTail(abandoned, 1)]).toEqual(['it ran', '']);
 });
 
 it('are not killed while they ask for time, and their reason is reported', async () => {
