@@ -45,6 +45,7 @@ export const PYTHON_MODULES: readonly string[] = [
   'src/packaging/python/interpreter.py',
   'src/packaging/python/missing.py',
   'src/packaging/python/probe.py',
+  'src/packaging/python/without_other_sites.py',
 ];
 
 const ADAPTER = 'dist/processes/formats.cjs';

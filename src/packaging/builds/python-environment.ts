@@ -6,13 +6,11 @@ import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node
 import { join } from 'node:path';
 import { entriesOf, ownFiles } from '../files/own-files.ts';
 import { headOf } from '../files/source.ts';
+import { scriptSource } from '../python/scripts.ts';
 
 const OF_MACHINE = /^(?:(?:de)?activate(?:\.\w+|_this\.py)?|pydoc\.bat|python[\d.]*|\u{1D70B}thon)$/iu;
 /** pip writes the second form where the interpreter's path is long. */
 export const FIRST_LINE: RegExp = /^#!(?:.*python.*|\/bin\/sh\n'''exec'.*\n' ''')/;
-
-const WITHOUT_OTHER_SITES =
-  'import sys\nsys.path[:] = [at for at in sys.path if not at.endswith("-packages")]\n';
 
 export function siteOf(directory: string, version: string): string {
   return join(directory, `.venv/lib/python${version}/site-packages`);
@@ -57,7 +55,7 @@ PYTHONPATH="\${PYTHONPATH:+$PYTHONPATH:}$here/lib/python${version}/site-packages
   // Python reads .pth files only in site directories. The project's own package is not installed, so its src/ is added.
   writeFileSync(
     join(site, 'sitecustomize.py'),
-    `${isIsolated ? WITHOUT_OTHER_SITES : ''}import os, site\nsite.addsitedir(os.path.dirname(__file__))\n`,
+    `${isIsolated ? scriptSource('without_other_sites.py') : ''}import os, site\nsite.addsitedir(os.path.dirname(__file__))\n`,
   );
   if (existsSync(join(directory, 'src'))) writeFileSync(join(site, 'project.pth'), '../../../../src\n');
   writeFileSync(join(directory, '.venv/pyvenv.cfg'), `version = ${version}\n`);
