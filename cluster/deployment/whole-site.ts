@@ -31,7 +31,9 @@ function find<P extends Place>(places: readonly P[], id: string): { place: P; in
 
 export function natsConfIn(site: WholeSite, id: string): string {
   const { cluster, nats, password } = site;
-  const listener = { ...find(nats, id).place, host: site.listenHost };
+  const { place: own } = find(nats, id);
+  const listener = { ...own, host: site.listenHost };
+  const advertise = own.host === listener.host ? undefined : addressOf(own, 'route');
   const users = (role: string, places: readonly Place[]): NatsUser[] =>
     places.map((place) => ({ ...place, password: password(`${role}-${place.id}`) }));
   const others = nats.filter((server) => server.id !== id).map((server) => addressOf(server, 'route'));
@@ -45,7 +47,7 @@ export function natsConfIn(site: WholeSite, id: string): string {
     routes:
       others.length === 0
         ? undefined
-        : { listen: addressOf(listener, 'route'), password: password('route'), others },
+        : { listen: addressOf(listener, 'route'), password: password('route'), others, advertise },
     replicas: users('replica', site.replicas),
     dataPlanes: users('data-plane', site.dataPlanes),
     workers: users('worker', site.workers),

@@ -26,6 +26,8 @@ export interface NatsRoutes {
   readonly password: string;
   /** The other servers' addresses for routes. */
   readonly others: readonly string[];
+  /** This server's address as the others have it. Without it they also try its IP address, without end if its certificate lacks that. */
+  readonly advertise?: string | undefined;
   /** For a cluster whose number of servers changes, down to one: see lone-server.ts. */
   readonly elastic?:
     | {
@@ -68,6 +70,7 @@ export function natsConfTemplate(): string {
 
 export function renderNatsConf(conf: NatsConf, template: string = natsConfTemplate()): string {
   const { routes, tls } = conf;
+  const ownAddress = routes?.elastic?.self ?? routes?.advertise;
   const values: Values = {
     CLUSTER_ID: conf.cluster,
     SERVER_NAME: conf.serverName,
@@ -76,6 +79,7 @@ export function renderNatsConf(conf: NatsConf, template: string = natsConfTempla
     SYSTEM_PASSWORD: conf.systemPassword,
     ...(tls && { CA_FILE: tls.ca, CERT_FILE: tls.cert, KEY_FILE: tls.key }),
     ...(routes === undefined ? {} : { CLUSTER_LISTEN: routes.listen, ROUTE_PASSWORD: routes.password }),
+    ...(ownAddress === undefined ? {} : { OWN_ADDRESS: ownAddress }),
     ...(routes?.elastic && { ELASTIC_ADDRESS: routes.elastic.self }),
     ...pinsOf(conf),
   };

@@ -49,6 +49,8 @@ describe.each([
       expect(self?.grpc).toBe(`${hosts.get(replica)}:${grpc.port}`);
       expect(self?.http).toBe(`${hosts.get(replica)}:${http.port}`);
     }
+    for (const { nats } of site.replicas)
+      expect(files.nats[nats.id]).toContain(`advertise: "${nats.host}:6222"`);
     expect(planes.map(({ advertiseHost }) => advertiseHost)).toEqual(site.dataPlanes.map(({ host }) => host));
     expect(workers.map(({ host }) => host)).toEqual(site.workers.map(({ host }) => host));
   });
