@@ -8,6 +8,7 @@
 import type { ReplyOf, RequestOf, UnaryMethod } from '../../../src/api/methods.ts';
 import { writtenToWire } from '../../../src/api/resources/document.ts';
 import { explain, isBatonError, isTransient } from '../../../src/lib/errors.ts';
+import { limits } from '../../../src/lib/limits.ts';
 import type { Prng } from '../../../src/lib/prng.ts';
 import { within } from '../../../src/lib/waiting.ts';
 import type { Run } from '../../../src/wire/gen/baton/api/v1/api.ts';
@@ -181,7 +182,7 @@ export class TaskWorkload {
     const outcome = String(error.fields['outcome'] ?? error.code);
     this.#witness.count(outcome);
     if (error.hint?.startsWith('nothing has run') === true) this.#witness.denied.add(command);
-    if (outcome === 'unknown') this.#witness.abandoned.add(command);
+    if (outcome === 'unknown' || outcome === 'request-expired') this.#witness.abandoned.add(command);
     const isLost = begun === undefined || !begun.worker.alive || this.#mayBeLost(begun.worker.id);
     const agrees: Readonly<Record<string, boolean>> = {
       unknown: isLost,
@@ -192,6 +193,10 @@ export class TaskWorkload {
       'trial-failed':
         begun === undefined || (begun.reason === 'exit 0' && !error.message.includes('command')),
       'no-capacity': begun === undefined,
+      // The ids of these requests have the base 0, so they expire with the first eviction.
+      'request-expired': this.#world.replicas.some(
+        ({ controlPlane }) => (controlPlane?.appliedIndex() ?? 0) > limits.requestIds,
+      ),
     };
     if (agrees[outcome] !== true)
       this.#world.violation(`OUTPUT: ${command} (${begun?.reason ?? 'no end'}) got: ${explain(error)}`);
