@@ -195,7 +195,8 @@ export class TaskWorkload {
       'no-capacity': begun === undefined,
       // The ids of these requests have the base 0, so they expire with the first eviction.
       'request-expired': this.#world.replicas.some(
-        ({ controlPlane }) => (controlPlane?.appliedIndex() ?? 0) > limits.requestIds,
+        ({ controlPlane }) =>
+          controlPlane?.isReady() === true && controlPlane.appliedIndex() > limits.requestIds,
       ),
     };
     if (agrees[outcome] !== true)
