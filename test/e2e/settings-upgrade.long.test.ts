@@ -36,7 +36,7 @@ const addRoute = (name: string): Promise<Ran> =>
 
 async function statusOf(id: string, path: string, host = '127.0.0.1'): Promise<number> {
   const { url } = cluster.view.dataPlanes.find((plane) => plane.id === id) ?? {};
-  return (await http(`${url}${path}`, { headers: { host }, timeoutMs: WAIT_MS })).status;
+  return (await http(`${url}${path}`, { headers: { host } })).status;
 }
 
 async function expectOnlyDp1Serves(name: string): Promise<void> {
@@ -55,7 +55,7 @@ beforeAll(async () => {
 afterAll(() => cluster.close());
 
 it(
-  'is refused by name until all know it, and not served by an old data plane',
+  'is refused by name until all know it, and never served by an old data plane',
   { timeout: 300_000 },
   async () => {
     expect((await addRoute('shop')).stderr).toContain(
@@ -91,9 +91,8 @@ it(
     );
     const stale = Promise.all(['shop', 'limited'].map((name) => statusOf('dp2', `/function/${name}`)));
     expect(await statusOf('dp1', '/', 'shop.example.com')).toBe(200);
-    // They wait until their queue timeout. A leader that returned earlier could send endpoints before functions (ADR 34).
-    expect(await stale).not.toContain(200);
     await cluster.start('r1');
+    expect(await stale).not.toContain(200);
     await until(
       'dp2 to follow the leader',
       async () => (await statusOf('dp2', '/function/shop')) === 404,
