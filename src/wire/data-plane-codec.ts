@@ -217,10 +217,11 @@ export function encodePull(pull: Pull): Uint8Array {
 }
 
 export function decodePull(bytes: Uint8Array): Pull {
-  return unpack('pull', wire.Pull, bytes, ({ stream, bound, chunk }) => ({
+  return unpack('pull', wire.Pull, bytes, ({ stream, bound, chunk, settingsVersion }) => ({
     stream: pullStreams.from(stream),
     bound,
     chunk,
+    ...(settingsVersion !== undefined && { settingsVersion }),
   }));
 }
 

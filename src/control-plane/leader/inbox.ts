@@ -21,7 +21,7 @@ import type { CertificateFeed } from '../https/feed.ts';
 import type { Leadership } from './leadership.ts';
 import type { Publisher } from './publisher.ts';
 import type { LeaderService } from './service.ts';
-import { Snapshots } from './snapshots.ts';
+import { noChunks, Snapshots } from './snapshots.ts';
 
 const RETRY_MS = 20;
 
@@ -173,13 +173,15 @@ export class Inbox implements LeaderService {
 
   #servePull(message: BusMessage, pull: Pull): void {
     if (!this.#term.raft.mayAct()) return;
-    const from = senderOf(message.subject);
+    const { leader, ports, fence } = this.#term;
+    const from = dataPlaneId(senderOf(message.subject));
     // A pull that begins gets a snapshot as of the last batch, so pending changes are published first.
     if (pull.bound === 0) this.#publisher.publish();
     this.#calls.index?.greet();
-    this.#term.leader.expectReport(dataPlaneId(from), this.#term.ports.clock.now());
-    const heard = this.#term.leader.heardIncarnation(dataPlaneId(from));
-    const part = this.#snapshots.serve(pull, from, this.#term.ports.clock.now());
-    this.#reply(message, encodePullReply({ fence: this.#term.fence, ...part, heard }));
+    const now = ports.clock.now();
+    leader.expectReport(from, now);
+    const mayPull = pull.stream === 'specs' || leader.mayPullEndpoints(from, now, pull.settingsVersion);
+    const part = mayPull ? this.#snapshots.serve(pull, from, now) : noChunks(pull);
+    this.#reply(message, encodePullReply({ fence, ...part, heard: leader.heardIncarnation(from) }));
   }
 }

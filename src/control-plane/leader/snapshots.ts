@@ -29,6 +29,13 @@ interface EncodedSnapshot {
   askedMs: number;
 }
 
+type Part = Pick<PullReply, 'bound' | 'chunk' | 'chunks' | 'bytes'>;
+
+/** The data plane starts over a little later. */
+export function noChunks({ bound, chunk }: Pull): Part {
+  return { bound, chunk, chunks: 0, bytes: NO_BYTES };
+}
+
 export class Snapshots {
   readonly #sources: Readonly<Record<Pull['stream'], SnapshotSource>>;
   readonly #kept: Record<Pull['stream'], EncodedSnapshot[]> = { endpoints: [], specs: [] };
@@ -38,16 +45,13 @@ export class Snapshots {
     this.#sources = sources;
   }
 
-  /** No chunks: the encoding was dropped, or no further pull can begin. The data plane starts over a little later. */
-  serve(
-    { stream, bound, chunk }: Pull,
-    dataPlane: string,
-    nowMs: number,
-  ): Pick<PullReply, 'bound' | 'chunk' | 'chunks' | 'bytes'> {
+  /** No chunks: the encoding was dropped, or no further pull can begin. */
+  serve(pull: Pull, dataPlane: string, nowMs: number): Part {
+    const { stream, bound, chunk } = pull;
     if (bound === 0) for (const { pulling } of this.#kept[stream]) pulling.delete(dataPlane);
     const snapshot =
       bound === 0 ? this.#latest(stream, nowMs) : this.#kept[stream].find((kept) => kept.bound === bound);
-    if (snapshot === undefined) return { bound, chunk, chunks: 0, bytes: NO_BYTES };
+    if (snapshot === undefined) return noChunks(pull);
     const { bytes } = snapshot;
     const chunks = chunkCount(bytes);
     snapshot.askedMs = nowMs;

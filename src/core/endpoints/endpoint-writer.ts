@@ -2,7 +2,7 @@
  * The leader's side of the endpoint stream: one writer, one seq, changes coalesced into a batch per turn.
  *
  *   EW1  every entry here was confirmed by its worker under this term; the digest covers all of them;
- *   EW2  seq rises by one per batch, and a batch is not changed after it was taken.
+ *   EW2  seq rises by one per batch or skipped number, and a batch is not changed after it was taken.
  */
 import { assert } from '../../lib/assert.ts';
 import type { RevisionId, SandboxId } from '../../lib/ids.ts';
@@ -75,6 +75,11 @@ export class EndpointWriter {
     }
     if (!this.#complete) this.#withdrawn.set(sandbox, revision);
     this.#pending.push({ kind: 'withdraw', sandbox, revision, ...(why !== undefined && { why }) });
+  }
+
+  /** Leaves a gap, so that every data plane must pull a snapshot before it applies another batch. */
+  skipSeq(): void {
+    this.#seq++;
   }
 
   /** Reconciliation has closed: from now on snapshots are complete. */

@@ -31,7 +31,7 @@ import {
   onReport,
 } from './data-planes.ts';
 import { drainOf, tellDraining } from './draining.ts';
-import { shutOutOutdated } from './outdated-data-planes.ts';
+import { mayPullEndpoints, noteSettings, shutOutOutdated } from './outdated-data-planes.ts';
 import { countOutdated, dataPlanesBehind, restart, secretsChanged } from './outdated.ts';
 import { evictUnused, recheckPaused } from './pausing.ts';
 import { endPromises } from './preemption.ts';
@@ -81,7 +81,12 @@ export class Leader {
   constructor(options: LeaderOptions, functions: readonly FunctionRecord[], nowMs: number, bus: LeaderBus) {
     this.#s = new LeaderState(options, functions, nowMs, bus);
     for (const quota of options.quotas ?? []) changeQuota(this.#s, quota.prefix, quota);
-    for (const record of functions) noteFunction(this.#s, record);
+    for (const record of functions) {
+      noteFunction(this.#s, record);
+      noteSettings(this.#s, record);
+    }
+    // OD3.
+    if (this.#s.settingsIndex > 0) this.#s.writer.skipSeq();
   }
 
   #at(nowMs: number): LeaderState {
@@ -104,6 +109,7 @@ export class Leader {
     s.functionEvent('registered', record.name, `generation ${record.generation}`, token);
     noteCanary(s, before, record, token);
     putFunction(s, record);
+    noteSettings(s, record);
     shutOutOutdated(s, before, record);
   }
 
@@ -360,6 +366,10 @@ export class Leader {
   /** It may hold endpoints: it ran under an earlier leader, or has pulled a snapshot. */
   expectReport(dataPlane: DataPlaneId, nowMs: number): void {
     this.#s.unreported.set(dataPlane, nowMs);
+  }
+
+  mayPullEndpoints(dataPlane: DataPlaneId, nowMs: number, settingsVersion = 0): boolean {
+    return mayPullEndpoints(this.#at(nowMs), dataPlane, settingsVersion);
   }
 
   get isReconciled(): boolean {

@@ -79,6 +79,8 @@ export class LeaderState {
   readonly dataPlanes: Map<DataPlaneId, DataPlaneNode> = new Map();
   /** Data planes that may hold endpoints and have not reported since this time (stored-seq.ts). */
   readonly unreported: Map<DataPlaneId, number> = new Map();
+  /** The index of the last change to a function with settings for data planes; 0: there is none (outdated-data-planes.ts). */
+  settingsIndex = 0;
   readonly revisions: Revisions<RevisionNode>;
   readonly placed: Map<SandboxId, Placed> = new Map();
   readonly withdrawing: Set<Placed> = new Set();

@@ -122,12 +122,14 @@ export interface Pull {
   readonly stream: PullStream;
   readonly bound: number;
   readonly chunk: number;
+  /** As in the data plane's reports. Undefined: release 0.4 or earlier. */
+  readonly settingsVersion?: number | undefined;
 }
 
 /**
- * `bytes` is a piece of an encoded snapshot. `chunks` 0: the leader no longer has this snapshot, or too many data planes are pulling; start
- * again with bound 0. `heard`: the latest incarnation of the asking data plane that has reported to this leader. All zeroes: none has.
- * Undefined: the leader runs an older version without this field.
+ * `bytes` is a piece of an encoded snapshot. `chunks` 0: the leader no longer has this snapshot, too many data planes are pulling, or this one
+ * needs the functions first; start again with bound 0. `heard`: the latest incarnation of the asking data plane that has reported to this
+ * leader. All zeroes: none has. Undefined: the leader runs an older version without this field.
  */
 export interface PullReply {
   readonly fence: Fence;

@@ -4,6 +4,7 @@
  */
 import { decodePullReply, encodePull } from '../../wire/data-plane-codec.ts';
 import { Assembler } from '../../wire/chunks.ts';
+import { CURRENT_VERSION } from '../../core/model/capabilities.ts';
 import type { PullReply, PullStream } from '../../core/model/data-plane-report.ts';
 import { compareFence, NO_FENCE, type Fence, type Incarnation } from '../../core/model/fence.ts';
 import type { Clock, Timer } from '../../ports/system.ts';
@@ -75,7 +76,8 @@ export class Puller {
     const round = this.#round;
     const overdue = clock.after(link.timeoutMs, () => this.#retry());
     this.#timer = overdue;
-    link.ask('pull', encodePull({ stream, bound, chunk: next }), decodePullReply, LATE_REPLY_MS).then(
+    const pull = encodePull({ stream, bound, chunk: next, settingsVersion: CURRENT_VERSION });
+    link.ask('pull', pull, decodePullReply, LATE_REPLY_MS).then(
       (reply) => {
         if (round === this.#round) this.#onReply(reply);
       },

@@ -11,6 +11,7 @@ import type { ProcessInfo } from '../../../src/core/model/process-info.ts';
 import type { QuotaLimits } from '../../../src/core/model/quota.ts';
 import type { Label } from '../../../src/core/model/resources.ts';
 import type { FunctionCommand, ProposedCommand } from '../../../src/core/model/metadata.ts';
+import type { FunctionSettings } from '../../../src/core/model/settings.ts';
 import type { RevisionTimes } from '../../../src/core/model/timing.ts';
 import type { WorkerCapacity } from '../../../src/core/model/worker-report.ts';
 import { WorkerCore } from '../../../src/core/worker/worker-core.ts';
@@ -77,6 +78,8 @@ export class Stage {
   readonly conditions: Map<string, Condition> = new Map();
   /** The ids of processes that report `leaving`. */
   readonly leaving: Set<string> = new Set();
+  /** What the data plane reports. Undefined: it runs release 0.2. */
+  settingsVersion: number | undefined = undefined;
   /** The data plane is not heard. */
   isCutOff = false;
   /** The last endpoint batch in the data plane's table file. Undefined: the last one that was published. */
@@ -214,6 +217,15 @@ export class Stage {
     const revision = revisions.find((one) => one.spec === spec) ?? revisions.at(-1);
     if (revision === undefined) throw new Error('a deployment makes a revision');
     return { uid, revision: revision.id, spec };
+  }
+
+  /** Deploys the newest revision again, with these settings. */
+  settings(name: string, settings: FunctionSettings): void {
+    const { spec } = this.record(name).revisions.at(-1) ?? {};
+    if (spec === undefined) throw new Error('a function has a revision');
+    const deployment = { epoch: this.#epoch, createdMs: this.nowMs, keep: 3 };
+    const same = { name: functionName(name), spec, origin: '', percent: 100, tag: '', deployment };
+    this.#change({ kind: 'put-function', ...same, settings });
   }
 
   /** By numbers of revisions. */
@@ -359,6 +371,7 @@ export class Stage {
         natsServer: '',
         caller: 'http://dp1',
         peer: 'dp1:1',
+        settingsVersion: this.settingsVersion,
         fence: { epoch: this.#epoch, term: this.#term },
         endpointSeq: this.leader.endpointSeq,
         storedSeq: this.storedSeq ?? this.leader.endpointSeq,

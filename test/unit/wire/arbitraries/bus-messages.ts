@@ -214,11 +214,10 @@ export const lookupReply: Arbitrary<LookupReply> = fc.record({
   record: fc.option(routed, { nil: undefined }),
 });
 
-export const pull: Arbitrary<Pull> = fc.record({
-  stream: fc.constantFrom('endpoints', 'specs'),
-  bound: uint64,
-  chunk: uint32,
-});
+export const pull: Arbitrary<Pull> = fc.record(
+  { stream: fc.constantFrom('endpoints', 'specs'), bound: uint64, chunk: uint32, settingsVersion: uint32 },
+  { requiredKeys: ['stream', 'bound', 'chunk'] },
+);
 
 export const pullReply: Arbitrary<PullReply> = fc.record({
   fence,

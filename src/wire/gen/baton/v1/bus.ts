@@ -575,6 +575,10 @@ export interface Pull {
   readonly stream: PullStream;
   readonly bound: number;
   readonly chunk: number;
+  /** As in the data plane's reports. Absent: release 0.4 or earlier. */
+  readonly settingsVersion?:
+    | number
+    | undefined;
   /** Instead of the other fields. The reply is a CertificatePage. */
   readonly certificates?: CertificatePull | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
@@ -6134,7 +6138,7 @@ export const LookupReply: MessageFns<LookupReply> = {
 };
 
 function createBasePull(): Pull {
-  return { stream: 0, bound: 0, chunk: 0, certificates: undefined, _unknownFields: {} };
+  return { stream: 0, bound: 0, chunk: 0, settingsVersion: undefined, certificates: undefined, _unknownFields: {} };
 }
 
 export const Pull: MessageFns<Pull> = {
@@ -6147,6 +6151,9 @@ export const Pull: MessageFns<Pull> = {
     }
     if (message.chunk !== 0) {
       writer.uint32(24).uint32(message.chunk);
+    }
+    if (message.settingsVersion !== undefined) {
+      writer.uint32(32).uint32(message.settingsVersion);
     }
     if (message.certificates !== undefined) {
       CertificatePull.encode(message.certificates, writer.uint32(5202).fork()).join();
@@ -6197,6 +6204,14 @@ export const Pull: MessageFns<Pull> = {
             }
 
             message.chunk = reader.uint32();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.settingsVersion = reader.uint32();
             continue;
           }
           case 650: {
