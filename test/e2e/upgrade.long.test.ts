@@ -49,6 +49,8 @@ it.for<Release>(['0.2', '0.3', '0.4'])(
   async (release) => {
     const previous = previousProgram(release);
     await startCluster(previous);
+    // With a setting in the cluster, the earlier data planes must pull the endpoints from each new leader (ADR 34).
+    if (release !== '0.2') await deploy(previous, 'routed', 'before', '--set', 'routes=routed.example.com');
     await assertUpgrade(previous, release !== '0.2');
   },
 );

@@ -124,6 +124,7 @@ export class Clients {
       keepPausedMs: 60_000,
       min: 1,
       traffic: update.percent,
+      ...(this.#world.options.hasSettings && { routes: [`${name}.test`] }),
     });
     const trial = this.#random.below(3) === 0;
     const request = { ...asked, function: documentToWire(toFunctionDocument(document)), trial };

@@ -79,6 +79,8 @@ export interface SimOptions {
   readonly hasKeepAlives?: true;
   /** Clients also deploy with release commands and processes, and start runs (tasks/). `aimed`: faults also come at the steps of a start. */
   readonly tasks?: 'plain' | 'aimed';
+  /** The called functions have a route. With such a setting, each term begins with a pull of the endpoints (OD3). */
+  readonly hasSettings?: true;
 }
 
 const OTHERS: readonly FaultKind[] = [
@@ -207,6 +209,7 @@ export function drawOptions(seed: number, length: Length = 'quick'): SimOptions 
     delays: drawDelays(prng(`delays/${seed}`)),
     lyingDisks: false,
     ...(seed % 4 === 1 && { tasks: 'plain' }),
+    ...(isLong && seed % 3 === 0 && { hasSettings: true }),
   };
 }
 
