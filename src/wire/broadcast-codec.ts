@@ -116,14 +116,21 @@ export function encodeEndpointBatch(batch: EndpointBatch): Uint8Array {
   return pack(wire.EndpointBatch, {
     fence: batch.fence,
     seq: batch.seq,
+    prevSeq: batch.prevSeq,
     changes: batch.changes.map(changeTo),
   });
 }
 
+function prevSeqFrom(prevSeq: number, seq: number): number {
+  if (prevSeq >= seq) throw new WireError('malformed', 'prevSeq');
+  return prevSeq;
+}
+
 export function decodeEndpointBatch(bytes: Uint8Array): EndpointBatch {
-  return unpack('endpoint batch', wire.EndpointBatch, bytes, ({ fence, seq, changes }) => ({
+  return unpack('endpoint batch', wire.EndpointBatch, bytes, ({ fence, seq, prevSeq, changes }) => ({
     fence: fenceFrom(fence),
     seq,
+    ...(prevSeq !== undefined && { prevSeq: prevSeqFrom(prevSeq, seq) }),
     changes: changes.map(changeFrom),
   }));
 }

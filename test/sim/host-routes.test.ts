@@ -179,7 +179,7 @@ it('a new leader gives no endpoint to a data plane of release 0.2 that lacks the
   bus.subscribe(names.allEndpoints, ({ payload }) => {
     const batch = decodeEndpointBatch(payload);
     kinds.push(...batch.changes.map(({ kind }) => kind));
-    table.onBatch(batch, world.nowMs);
+    table.onBatch({ ...batch, prevSeq: undefined }, world.nowMs);
   });
   await run.until(() => kinds.includes('put'));
   expect(table.endpoints()).toEqual([]);
@@ -195,7 +195,7 @@ it('a new leader gives no endpoint to a data plane of release 0.2 that lacks the
   };
   expect([await chunksOf('endpoints'), await chunksOf('specs')]).toEqual([0, 1]);
 
-  // Data planes of this release pull past the gap, and find the sandbox of a new function.
+  // Data planes of this release follow across the gap, and find the sandbox of a new function.
   await run.deploy('bee', ['shop.x.test/api']);
   run.owners.set('shop.x.test/api', 'bee');
   await run.expectRouted();

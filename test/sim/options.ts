@@ -79,7 +79,7 @@ export interface SimOptions {
   readonly hasKeepAlives?: true;
   /** Clients also deploy with release commands and processes, and start runs (tasks/). `aimed`: faults also come at the steps of a start. */
   readonly tasks?: 'plain' | 'aimed';
-  /** The called functions have a route. With such a setting, each term begins with a pull of the endpoints (OD3). */
+  /** The called functions have a route. With such a setting, each term's endpoint stream begins with a skipped number (OD3). */
   readonly hasSettings?: true;
 }
 

@@ -1,7 +1,7 @@
 /**
  * A data plane's copy of the endpoint table.
  *
- *   ET1  only the next seq of the highest fence is applied; anything else is ignored, refused or answered with a pull;
+ *   ET1  only the next batch of the highest fence is applied; anything else is ignored, refused or answered with a pull;
  *   ET2  a new fence confirms nothing and removes nothing: entries stay in use, unconfirmed, until the leader puts or withdraws them;
  *   ET3  an entry leaves by an explicit withdrawal, by a complete snapshot that lacks it, or, for TCP addresses that stay
  *       unconfirmed for five minutes, by age (ports are reused, unix sockets are not: R7). A restart does not reset that age;
@@ -9,12 +9,13 @@
  *   ET5  a snapshot is applied together with the batches that came since it was asked for.
  */
 import type { RevisionId, SandboxId, WorkerId } from '../../lib/ids.ts';
-import type {
-  Beacon,
-  EndpointBatch,
-  EndpointChange,
-  EndpointSnapshot,
-  TableDigest,
+import {
+  prevSeqOf,
+  type Beacon,
+  type EndpointBatch,
+  type EndpointChange,
+  type EndpointSnapshot,
+  type TableDigest,
 } from '../model/broadcast.ts';
 import { compareFence, NO_FENCE, type Fence } from '../model/fence.ts';
 import { isSameOwner, type Endpoint, type RevisionOwner } from '../model/sandbox.ts';
@@ -180,10 +181,11 @@ export class EndpointReplica {
     if (order < 0) return { ...NOTHING, fenced: true };
     const newFence = order > 0;
     if (newFence) this.#adopt(batch.fence, nowMs);
-    if (batch.seq > this.#seq + 1) this.#later ??= new LaterBatches();
+    const isGap = prevSeqOf(batch) > this.#seq;
+    if (isGap) this.#later ??= new LaterBatches();
     this.#later?.add(batch);
     if (batch.seq <= this.#seq) return { ...NOTHING, newFence };
-    if (batch.seq > this.#seq + 1) return { ...NOTHING, newFence, pull: true };
+    if (isGap) return { ...NOTHING, newFence, pull: true };
     this.#seq = batch.seq;
     this.#period.saidMs = nowMs;
     const changes: EndpointChange[] = [];

@@ -2,7 +2,7 @@
  * The leader's side of the endpoint stream: one writer, one seq, changes coalesced into a batch per turn.
  *
  *   EW1  every entry here was confirmed by its worker under this term; the digest covers all of them;
- *   EW2  seq rises by one per batch or skipped number, and a batch is not changed after it was taken.
+ *   EW2  seq rises by one per batch, or by two after `skipSeq`, and a batch is not changed after it was taken.
  */
 import { assert } from '../../lib/assert.ts';
 import type { RevisionId, SandboxId } from '../../lib/ids.ts';
@@ -23,8 +23,9 @@ export class EndpointWriter {
   readonly #withdrawn = new Map<SandboxId, RevisionId>();
   readonly #digest = new RunningDigest();
   #complete = false;
-  #pending: EndpointChange[] = [];
+  readonly #pending: (EndpointBatch & { readonly changes: EndpointChange[] })[] = [];
   #seq = 0;
+  #skips = false;
 
   constructor(fence: Fence) {
     this.#fence = fence;
@@ -37,7 +38,7 @@ export class EndpointWriter {
 
   /** The seq that the pending changes will be published under. */
   get pendingSeq(): number {
-    return this.#seq + Math.ceil(this.#pending.length / CHANGES_PER_BATCH);
+    return this.#pending.at(-1)?.seq ?? this.#seq;
   }
 
   get size(): number {
@@ -60,7 +61,7 @@ export class EndpointWriter {
     this.#endpoints.set(endpoint.sandbox, endpoint);
     this.#digest.addEndpoint(endpoint);
     this.#withdrawn.delete(endpoint.sandbox);
-    this.#pending.push({ kind: 'put', endpoint, times });
+    this.#add({ kind: 'put', endpoint, times });
   }
 
   /**
@@ -74,12 +75,12 @@ export class EndpointWriter {
       this.#endpoints.delete(sandbox);
     }
     if (!this.#complete) this.#withdrawn.set(sandbox, revision);
-    this.#pending.push({ kind: 'withdraw', sandbox, revision, ...(why !== undefined && { why }) });
+    this.#add({ kind: 'withdraw', sandbox, revision, ...(why !== undefined && { why }) });
   }
 
-  /** Leaves a gap, so that every data plane must pull a snapshot before it applies another batch. */
+  /** The next batch that begins skips a number. Data planes up to release 0.4 then need a snapshot before they apply another batch. */
   skipSeq(): void {
-    this.#seq++;
+    this.#skips = true;
   }
 
   /** Reconciliation has closed: from now on snapshots are complete. */
@@ -100,20 +101,21 @@ export class EndpointWriter {
       this.#owners.set(revision, owner);
       this.#digest.addOwner(revision, owner);
     }
-    if (before !== undefined || owner !== undefined) this.#pending.push({ kind: 'owner', revision, owner });
+    if (before !== undefined || owner !== undefined) this.#add({ kind: 'owner', revision, owner });
+  }
+
+  #add(change: EndpointChange): void {
+    const last = this.#pending.at(-1);
+    if (last !== undefined && last.changes.length < CHANGES_PER_BATCH) return void last.changes.push(change);
+    const prevSeq = this.pendingSeq;
+    const numbers = this.#skips ? { seq: prevSeq + 2, prevSeq } : { seq: prevSeq + 1 };
+    this.#pending.push({ fence: this.#fence, ...numbers, changes: [change] });
+    this.#skips = false;
   }
 
   takeBatches(): EndpointBatch[] {
-    const batches: EndpointBatch[] = [];
-    for (let at = 0; at < this.#pending.length; at += CHANGES_PER_BATCH) {
-      batches.push({
-        fence: this.#fence,
-        seq: ++this.#seq,
-        changes: this.#pending.slice(at, at + CHANGES_PER_BATCH),
-      });
-    }
-    this.#pending = [];
-    return batches;
+    this.#seq = this.pendingSeq;
+    return this.#pending.splice(0);
   }
 
   snapshot(): EndpointSnapshot {

@@ -3,7 +3,12 @@
  * would be behind again after each snapshot.
  */
 import type { RevisionId, SandboxId } from '../../lib/ids.ts';
-import type { EndpointBatch, EndpointChange, EndpointSnapshot } from '../model/broadcast.ts';
+import {
+  prevSeqOf,
+  type EndpointBatch,
+  type EndpointChange,
+  type EndpointSnapshot,
+} from '../model/broadcast.ts';
 import type { Endpoint, RevisionOwner } from '../model/sandbox.ts';
 
 /** More than arrive during any pull that succeeds. Beyond it the oldest are dropped, and another snapshot is pulled. */
@@ -15,13 +20,14 @@ export type SnapshotSince = Omit<EndpointSnapshot, 'owners'> & {
 };
 
 export class LaterBatches {
+  /** By the seq that each follows. */
   readonly #batches = new Map<number, EndpointBatch>();
   #changes = 0;
 
   /** In any order, each once or more often. */
   add(batch: EndpointBatch): void {
-    if (this.#batches.has(batch.seq)) return;
-    this.#batches.set(batch.seq, batch);
+    if (this.#batches.has(prevSeqOf(batch))) return;
+    this.#batches.set(prevSeqOf(batch), batch);
     this.#changes += batch.changes.length;
     for (const [seq, oldest] of this.#batches) {
       if (this.#changes <= MOST_CHANGES) break;
@@ -31,20 +37,20 @@ export class LaterBatches {
   }
 
   hasBeyond(seq: number): boolean {
-    for (const later of this.#batches.keys()) if (later > seq) return true;
+    for (const later of this.#batches.values()) if (later.seq > seq) return true;
     return false;
   }
 
   /** Brings the snapshot up to the last batch that follows it without a gap, so that it puts nothing that was withdrawn since. */
   appliedTo(snapshot: EndpointSnapshot): SnapshotSince {
-    if (!this.#batches.has(snapshot.seq + 1)) return snapshot;
+    if (!this.#batches.has(snapshot.seq)) return snapshot;
     const endpoints = new Map(snapshot.endpoints.map((endpoint) => [endpoint.sandbox, endpoint]));
     const withdrawn = new Map(snapshot.withdrawn.map(({ sandbox, revision }) => [sandbox, revision]));
     const owners = new Map<RevisionId, RevisionOwner | undefined>(
       snapshot.owners.map(({ revision, owner }) => [revision, owner]),
     );
     let { seq } = snapshot;
-    for (let next = this.#batches.get(seq + 1); next !== undefined; next = this.#batches.get(seq + 1)) {
+    for (let next = this.#batches.get(seq); next !== undefined; next = this.#batches.get(seq)) {
       for (const change of next.changes) enter(change, endpoints, withdrawn, owners);
       seq = next.seq;
     }

@@ -5,8 +5,8 @@
  *   OD1  when a function gets settings that a known data plane cannot enforce, its sandboxes are replaced;
  *   OD2  a data plane of release 0.2 gets a snapshot of the endpoints only once it has reported the index of all functions with settings.
  *        It has then deleted them, and rejected their queued requests. Later releases keep that queue, so the order would not help;
- *   OD3  batches are broadcast, so the leader skips a seq to make all data planes pull: with OD1, and at the start of a term if any
- *        function has settings, because a new leader does not know the versions of the data planes.
+ *   OD3  batches are broadcast, so the leader skips a seq, which makes earlier releases pull: with OD1, and at the start of a term if any
+ *        function has settings, because a new leader does not know the versions of the data planes. This release follows across the gap.
  */
 import type { DataPlaneId } from '../../lib/ids.ts';
 import type { FunctionRecord } from '../model/function.ts';
@@ -17,7 +17,7 @@ import { withdraw } from './withdrawal.ts';
 
 /** With this many unfollowed functions, a report may name an earlier index, which rises only when endpoints arrive. */
 const FULL_UNFOLLOWED = 2_000;
-/** An older report may be from a process that has since restarted with an older table file. Release 0.2 holds requests this long after a start. */
+/** An older report may be from a process that has since restarted with an older table file. Release 0.2 reports twice in this time. */
 const RECENT_REPORT_MS = 500;
 
 export function canServe({ settingsVersion }: DataPlaneNode, { settings }: FunctionRecord): boolean {

@@ -61,7 +61,13 @@ export type EndpointChange =
 export interface EndpointBatch {
   readonly fence: Fence;
   readonly seq: number;
+  /** The seq of the batch before it, if the leader skipped a number. Releases up to 0.4 see a gap there (ADR 34). */
+  readonly prevSeq?: number | undefined;
   readonly changes: readonly EndpointChange[];
+}
+
+export function prevSeqOf({ seq, prevSeq }: EndpointBatch): number {
+  return prevSeq ?? seq - 1;
 }
 
 /**

@@ -91,7 +91,7 @@ export const followers: readonly Mutant[] = [
     edits: [
       {
         file: TABLE,
-        find: '    if (batch.seq > this.#seq + 1) return { ...NOTHING, newFence, pull: true };\n',
+        find: '    if (isGap) return { ...NOTHING, newFence, pull: true };\n',
         replace: '',
       },
     ],

@@ -6,7 +6,12 @@ import { deepStrictEqual, equal } from 'node:assert/strict';
 import fc from 'fast-check';
 import { EndpointReplica, type TableUpdate } from '../../../src/core/endpoints/endpoint-replica.ts';
 import { EndpointWriter } from '../../../src/core/endpoints/endpoint-writer.ts';
-import type { Beacon, EndpointBatch, EndpointSnapshot } from '../../../src/core/model/broadcast.ts';
+import {
+  prevSeqOf,
+  type Beacon,
+  type EndpointBatch,
+  type EndpointSnapshot,
+} from '../../../src/core/model/broadcast.ts';
 import { compareFence, type Fence } from '../../../src/core/model/fence.ts';
 import type { Endpoint, RevisionOwner } from '../../../src/core/model/sandbox.ts';
 import { revisionId, sandboxId } from '../../../src/lib/ids.ts';
@@ -28,6 +33,7 @@ export type Step =
   | { readonly do: 'owner'; readonly revision: number; readonly who: number }
   /** The leader's turn ends: what it changed is published. */
   | { readonly do: 'publish' }
+  | { readonly do: 'skip' }
   /** Any batch ever published, to one copy. */
   | { readonly do: 'deliver'; readonly copy: number; readonly pick: number }
   /** The batch that the copy waits for. */
@@ -51,6 +57,7 @@ export const step: fc.Arbitrary<Step> = fc.oneof(
   { weight: 4, arbitrary: fc.record({ do: of('withdraw'), sandbox }) },
   { weight: 2, arbitrary: fc.record({ do: of('owner'), revision: fc.nat(1), who: fc.nat(2) }) },
   { weight: 8, arbitrary: fc.record({ do: of('publish') }) },
+  { weight: 2, arbitrary: fc.record({ do: of('skip') }) },
   { weight: 4, arbitrary: fc.record({ do: of('deliver'), copy, pick }) },
   { weight: 10, arbitrary: fc.record({ do: of('next'), copy }) },
   { weight: 4, arbitrary: fc.record({ do: of('beacon'), copy }) },
@@ -116,12 +123,14 @@ export class World {
         return this.writer.setOwner(revisionId(s.revision), s.who === 0 ? undefined : owner(`dp-${s.who}`));
       case 'publish':
         return this.publish();
+      case 'skip':
+        return this.writer.skipSeq();
       case 'deliver':
         return this.#batch(s.copy, this.published[s.pick % Math.max(1, this.published.length)]);
       case 'next': {
         const { table } = this.#copy(s.copy);
         const isNext = (batch: EndpointBatch): boolean =>
-          compareFence(batch.fence, table.fence) === 0 && batch.seq === table.seq + 1;
+          compareFence(batch.fence, table.fence) === 0 && prevSeqOf(batch) === table.seq;
         return this.#batch(s.copy, this.published.find(isNext));
       }
       case 'beacon':

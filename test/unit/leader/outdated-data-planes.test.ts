@@ -84,16 +84,28 @@ it('OD2: an index counts no longer when its process may have restarted', () => {
   expect(mayPull(stage)).toBe(false);
 });
 
-it('OD3: the endpoint stream has a gap after such settings, although no sandbox was replaced', () => {
+function skippedNumbers(stage: Stage, before = 0): number {
+  return stage.leader.endpointSeq - (stage.batches.length - before);
+}
+
+it('OD3: a gap precedes the next endpoint after such settings, although no sandbox was replaced', () => {
   const stage = missedSettings();
-  expect({ seq: stage.leader.endpointSeq, batches: stage.batches }).toEqual({ seq: 1, batches: [] });
+  stage.put('shop', 1);
+  stage.run(500);
+  expect(stage.published).toHaveLength(1);
+  expect(skippedNumbers(stage)).toBe(1);
 });
 
 it('without settings for data planes, a new leader leaves no gap and refuses no pull', () => {
   const stage = new Stage();
-  stage.put('shop', 0, { scaling: { max: 1 } });
+  stage.worker('w1');
+  stage.put('shop', 1);
+  stage.run(OLD_LEASES_MS);
   stage.isCutOff = true;
+  const before = stage.batches.length;
   stage.failover();
-  expect(stage.leader.endpointSeq).toBe(0);
+  stage.run(500);
+  expect(stage.leader.endpointSnapshot().endpoints).toHaveLength(1);
+  expect(skippedNumbers(stage, before)).toBe(0);
   expect(mayPull(stage)).toBe(true);
 });

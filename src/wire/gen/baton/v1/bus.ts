@@ -736,6 +736,8 @@ export interface EndpointBatch {
   readonly fence: Fence | undefined;
   readonly seq: number;
   readonly changes: readonly EndpointChange[];
+  /** Only after a skipped number. Releases up to 0.4 ignore it, and so pull a snapshot. */
+  readonly prevSeq?: number | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -7579,7 +7581,7 @@ export const EndpointChange: MessageFns<EndpointChange> = {
 };
 
 function createBaseEndpointBatch(): EndpointBatch {
-  return { fence: undefined, seq: 0, changes: [], _unknownFields: {} };
+  return { fence: undefined, seq: 0, changes: [], prevSeq: undefined, _unknownFields: {} };
 }
 
 export const EndpointBatch: MessageFns<EndpointBatch> = {
@@ -7592,6 +7594,9 @@ export const EndpointBatch: MessageFns<EndpointBatch> = {
     }
     for (const v of message.changes) {
       EndpointChange.encode(v!, writer.uint32(26).fork()).join();
+    }
+    if (message.prevSeq !== undefined) {
+      writer.uint32(32).uint64(message.prevSeq);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -7639,6 +7644,14 @@ export const EndpointBatch: MessageFns<EndpointBatch> = {
             }
 
             message.changes.push(EndpointChange.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.prevSeq = longToNumber(reader.uint64());
             continue;
           }
         }
