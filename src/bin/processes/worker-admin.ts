@@ -5,6 +5,7 @@ import type { Listen } from '../../config/common.ts';
 import { expirySeries, type ProcessFacts } from '../../core/model/process-info.ts';
 import { BatonError } from '../../lib/errors.ts';
 import { METRICS_CONTENT_TYPE, processSeries } from '../../lib/exposition.ts';
+import { listenProblem } from '../../os/port-owner.ts';
 import { workerMetrics } from '../../worker/metrics.ts';
 import type { Worker } from '../../worker/worker.ts';
 
@@ -28,7 +29,8 @@ export async function listenAdmin(
   // Functions without jails can connect, and must not use up the worker's file descriptors.
   server.maxConnections = MAX_CONNECTIONS;
   await once(server.setTimeout(IDLE_MS).listen(port, host), 'listening').catch((cause: unknown) => {
-    throw new BatonError('io', `cannot listen on ${host}:${port}`, {
+    const problem = listenProblem(port, (cause as NodeJS.ErrnoException).code ?? '');
+    throw new BatonError('io', `cannot listen on ${host}:${port}, which ${problem}`, {
       fields: { path: 'admin.port' },
       hint: 'set admin.port to a free port',
       cause,
