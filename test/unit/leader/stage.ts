@@ -78,7 +78,7 @@ export class Stage {
   readonly conditions: Map<string, Condition> = new Map();
   /** The ids of processes that report `leaving`. */
   readonly leaving: Set<string> = new Set();
-  /** What the data plane reports. Undefined: it runs release 0.2. */
+  /** The settings version of the data plane. Undefined: release 0.2. */
   settingsVersion: number | undefined = undefined;
   /** The data plane is not heard. */
   isCutOff = false;
