@@ -44,6 +44,7 @@ async function send(client: ApiClient, call: RegistryCall, timeoutMs: number): P
         args: [],
         secrets: [],
         hostPorts: [],
+        parts: [],
         resources: undefined,
         selector: {},
         processes: {},

@@ -2,7 +2,7 @@
 import type { BackupBackend, BackupPart } from '../api/server/backend.ts';
 import { canonical } from '../core/metadata/canonical.ts';
 import { hasEntry, withoutAuthor } from '../core/metadata/restore.ts';
-import { keptArtifact } from '../core/model/function.ts';
+import { partsOf } from '../core/model/function.ts';
 import type {
   BackupEntry,
   EditHttps,
@@ -11,7 +11,7 @@ import type {
   SecretCommand,
 } from '../core/model/metadata.ts';
 import type { ApiToken } from '../core/model/token.ts';
-import { BatonError } from '../lib/errors.ts';
+import { BatonError, isBatonError } from '../lib/errors.ts';
 import type { Digest } from '../lib/ids.ts';
 import type { Artifacts } from './artifacts/artifacts.ts';
 import { restoreKey } from './access/keys.ts';
@@ -41,6 +41,17 @@ export class Backups implements BackupBackend {
       throw new BatonError('not-leader', 'this replica is behind the leader', {
         hint: 'use another replica',
       });
+    // Only this replica keeps the archives of a function that is deleted during the backup, so it needs them all first.
+    await this.#artifacts.holdAll(this.#replica.driver().state.artifacts());
+    const unpin = this.#artifacts.pin(this.#replica.driver().state.artifacts());
+    try {
+      yield* this.#contents(hasAudit);
+    } finally {
+      unpin();
+    }
+  }
+
+  async *#contents(hasAudit: boolean): AsyncGenerator<BackupPart> {
     const { state } = this.#replica.driver();
     const sent = new Set<Digest>();
     // A preview could expire in the middle of a restore, and release 0.3 could not restore it.
@@ -50,10 +61,9 @@ export class Backups implements BackupBackend {
     for (const entry of state.backup()) {
       if (previews.has(functionOf(entry)) || (entry.kind === 'add-audit' && !hasAudit)) continue;
       if (entry.kind === 'restore-revision') {
-        const digest = keptArtifact(entry.revision.spec.sandbox);
-        if (digest !== undefined && !sent.has(digest)) {
+        for (const digest of partsOf(entry.revision.spec.sandbox)) {
+          if (!sent.has(digest)) yield await this.#artifact(digest, entry);
           sent.add(digest);
-          yield await this.#artifact(digest, entry);
         }
       }
       yield hasAudit || entry.kind !== 'restore-revision' ? entry : withoutAuthor(entry);
@@ -62,16 +72,27 @@ export class Backups implements BackupBackend {
 
   async #artifact(digest: Digest, { name, revision }: RestoreRevision): Promise<BackupPart> {
     const artifacts = this.#artifacts;
-    if (!artifacts.has(digest)) await artifacts.holdAll([digest]);
+    if (!(await this.#isIntact(digest))) await artifacts.holdAll([digest]);
     if (!artifacts.has(digest))
       throw new BatonError(
         'not-found',
-        `no running replica has the artifact of ${name}, revision ${revision.number}`,
+        `no running replica has the artifact of ${name}, revision ${revision.number}: ${digest} is missing`,
         {
           hint: 'start the missing replicas, deploy that code again, or delete the function',
         },
       );
     return { kind: 'artifact', digest, bytes: artifacts.bytesOf(digest), content: artifacts.read(digest) };
+  }
+
+  /** Damage that is found while the archive is sent would end the backup. */
+  async #isIntact(digest: Digest): Promise<boolean> {
+    try {
+      for await (const piece of this.#artifacts.read(digest)) void piece;
+      return true;
+    } catch (error) {
+      if (isBatonError(error, 'damaged') || isBatonError(error, 'not-found')) return false;
+      throw error;
+    }
   }
 
   async restore(
@@ -97,8 +118,7 @@ export class Backups implements BackupBackend {
     if (this.#isThere(entry)) return;
     const after = entry.completes?.settings;
     await demandEffective(this.#replica.leading(), { name, before: undefined, after, prefix: '' });
-    const artifact = keptArtifact(entry.revision.spec.sandbox);
-    if (artifact !== undefined) await this.#artifacts.secure(artifact);
+    await this.#artifacts.secureAll(partsOf(entry.revision.spec.sandbox));
     const outcome = await this.#replica.commit({ ...entry, epoch, id: undefined }, by);
     if (outcome.kind !== 'done' && outcome.kind !== 'put' && !this.#isThere(entry))
       throw refusal(outcome, name);

@@ -38,6 +38,7 @@ import type { RequestPage, RequestsQuery } from '../api/server/requests-backend.
 import type { ReleaseStart } from '../api/server/runs-backend.ts';
 import type { StoredArtifact } from '../ports/artifact-store.ts';
 import { Artifacts, transferMs } from './artifacts/artifacts.ts';
+import { Parts } from './artifacts/parts.ts';
 import { Backups } from './backups.ts';
 import { LeaderCalls } from './calls/leader-calls.ts';
 import { CallOperations } from './calls/operations.ts';
@@ -81,6 +82,7 @@ export class ControlPlane implements ControlPlaneBackend {
   readonly self: MemberView;
   readonly replicas: Replicas;
   readonly tokens: Tokens;
+  readonly parts: Parts;
   readonly keys: Keys;
   readonly audit: Replica['audit'];
   readonly quotas: Quotas;
@@ -153,6 +155,7 @@ export class ControlPlane implements ControlPlaneBackend {
     this.secrets = new Secrets(replica, this.#registrations, ports);
     this.https = new Https(replica, ports);
     this.tokens = new Tokens(replica, ports.clock);
+    this.parts = new Parts(replica, this.#artifacts);
     this.audit = replica.audit;
     this.keys = new Keys(replica, ports);
     this.quotas = new Quotas(replica);

@@ -95,6 +95,9 @@ export const limits = {
   auditObjectBytes: 128,
   auditDetailBytes: 120,
   artifactBytes: 1_073_741_824,
+  artifactParts: 256,
+  /** Deployments in progress whose parts a replica keeps: the latest. */
+  reservedArtifacts: 1_000,
   /** The limit of release 8021aab, whose workers fetch no larger artifact. */
   smallArtifactBytes: 67_108_864,
   /** Replicas delete an artifact that no revision has used for this long. */

@@ -17,6 +17,8 @@ export interface ArtifactPeers extends ArtifactSource {
    * @param timeoutMs bound of the whole call
    */
   askToHold(replicaHttp: string, digest: Digest, sourceHttp: string, timeoutMs: number): Promise<void>;
+  /** Asks a replica to keep the parts of one artifact for a deployment. @returns those that it holds durably */
+  askToReserve(replicaHttp: string, parts: readonly Digest[]): Promise<readonly Digest[]>;
   /** All artifacts that a replica holds. */
   list(replicaHttp: string): Promise<readonly StoredArtifact[]>;
   /** Asks the leader to make a majority hold the artifact; resolves when a majority, the leader included, does. */

@@ -73,6 +73,9 @@ export function sandboxSpecTo(spec: SandboxSpec): wire.SandboxSpec {
 export function sandboxSpecFrom(message: wire.SandboxSpec | undefined): SandboxSpec {
   const spec = required(message, 'sandbox');
   if (spec.env.length > limits.envVars) throw new WireError('malformed', 'sandbox.env');
+  if (spec.parts.length > limits.artifactParts) throw new WireError('malformed', 'sandbox.parts');
+  // They become names of files.
+  for (const part of spec.parts) digest(part);
   return completed(SANDBOX, spec, {
     runtime: runtimeFrom(spec.runtime),
     artifact: digestFrom(spec.artifact),

@@ -85,6 +85,11 @@ export class SimArtifactPeers implements ArtifactPeers {
     this.#diskAt(replicaHttp).artifacts.set(digest, { digest, bytes: 1 });
   }
 
+  async askToReserve(replicaHttp: string, parts: readonly Digest[]): Promise<readonly Digest[]> {
+    await this.#delay?.();
+    return parts.filter((part) => this.#diskAt(replicaHttp).artifacts.has(part));
+  }
+
   async list(replicaHttp: string): Promise<readonly StoredArtifact[]> {
     const artifacts = [...this.#diskAt(replicaHttp).artifacts.values()];
     await this.#delay?.();

@@ -43,6 +43,8 @@ export function artifactHttp(token: string, identity?: Identity): ArtifactHttp {
   // A request to hold is answered only after a fetch: on the same connections, many of them would keep out what they wait for.
   const asking = agentOf(identity);
   const fetching = agentOf(identity);
+  // Its response is immediate, and must not wait behind transfers.
+  const reserving = agentOf(identity);
 
   /** Told by the origin that did not answer, or in its own words. */
   async function* send(
@@ -97,18 +99,25 @@ export function artifactHttp(token: string, identity?: Identity): ArtifactHttp {
       ask(replicaHttp, digest, 'hold', sourceHttp, timeoutMs),
     askToReplicate: (leaderHttp, digest, sourceHttp, timeoutMs) =>
       ask(leaderHttp, digest, 'replicate', sourceHttp, timeoutMs),
-    async list(replicaHttp) {
-      const parts: Uint8Array[] = [];
-      for await (const part of send(replicaHttp, 'list', { agent: fetching, timeouts: USUAL }))
-        parts.push(part);
-      return JSON.parse(Buffer.concat(parts).toString()) as StoredArtifact[];
-    },
+    askToReserve: (replicaHttp, parts) =>
+      jsonOf<Digest[]>(
+        send(replicaHttp, 'reserve', { agent: reserving, timeouts: USUAL, question: { parts } }),
+      ),
+    list: (replicaHttp) =>
+      jsonOf<StoredArtifact[]>(send(replicaHttp, 'list', { agent: fetching, timeouts: USUAL })),
     close() {
       asking.destroy();
       fetching.destroy();
+      reserving.destroy();
       return Promise.resolve();
     },
   };
+}
+
+async function jsonOf<Value>(body: AsyncIterable<Uint8Array>): Promise<Value> {
+  const pieces: Uint8Array[] = [];
+  for await (const piece of body) pieces.push(piece);
+  return JSON.parse(Buffer.concat(pieces).toString()) as Value;
 }
 
 /** An agent refuses URLs of the other scheme, so the token is never sent in the clear by a process with TLS. */

@@ -1,7 +1,9 @@
 /** API calls for artifacts. */
-import { digest } from '../../lib/ids.ts';
-import type { Call } from './call.ts';
-import { flag, text } from './http-input.ts';
+import { z } from 'zod';
+import { digest, type Digest } from '../../lib/ids.ts';
+import { parseParts } from '../resources/parts.ts';
+import type { Call, CallContext } from './call.ts';
+import { flag, jsonBody, text } from './http-input.ts';
 
 export const uploadArtifact: Call<'uploadArtifact'> = {
   role: 'deploy',
@@ -23,11 +25,43 @@ export const uploadArtifact: Call<'uploadArtifact'> = {
       },
     },
   ],
-  async upload({ expectedDigest }, { backend, by, call, untilRevoked }, content) {
+  async upload({ expectedDigest }, context, content) {
+    const { backend, by, untilRevoked } = context;
     const expected = expectedDigest === '' ? undefined : digest(expectedDigest, 'expectedDigest');
     const stored = await backend.uploadArtifact(untilRevoked(content), expected);
-    if (by.prefix !== '') await call('noteUpload', { digest: stored.digest, prefix: by.prefix });
+    if (by.prefix !== '') await reportUpload(context, stored.digest);
     return { digest: stored.digest, bytes: stored.bytes };
+  },
+};
+
+/** The leader must learn of it. The others are notified too, because one of them may lead when the deployment arrives. */
+async function reportUpload(
+  { backend, by, call, callReplica }: CallContext,
+  uploaded: Digest,
+): Promise<void> {
+  const note = { digest: uploaded, prefix: by.prefix };
+  backend.parts.noteUpload(by.prefix, uploaded);
+  for (const member of backend.members.filter(({ id }) => id !== backend.self.id))
+    void callReplica(member, 'noteUpload', { ...note, local: true }).catch(() => undefined);
+  await call('noteUpload', note);
+}
+
+export const findMissingParts: Call<'findMissingParts'> = {
+  role: 'deploy',
+  action: 'deploy',
+  isReadOnly: true,
+  http: [
+    {
+      route: 'POST /v1/artifacts/missing',
+      summary: 'Returns the parts of an artifact that must be uploaded, and reserves the others',
+      body: jsonBody('required', 'send {"digests": ["SHA-256 of a part", …]}', () => ({
+        digests: z.array(z.string()),
+      })),
+    },
+  ],
+  async handle({ digests }, { backend: { parts }, by }) {
+    const missing = await parts.findMissing(parseParts(digests, 'digests'), by);
+    return { missing, acceptsParts: await parts.areAccepted() };
   },
 };
 
@@ -37,8 +71,9 @@ export const noteUpload: Call<'noteUpload'> = {
   isBetweenReplicas: true,
   needsAllNames: true,
   http: [],
+  isLocal: ({ local }) => local === true,
   handle(request, { backend }) {
-    backend.tokens.noteUpload(request.prefix, digest(request.digest));
+    backend.parts.noteUpload(request.prefix, digest(request.digest));
     return {};
   },
 };

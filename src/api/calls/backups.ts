@@ -113,7 +113,7 @@ function demandValid({ name, revision, completes }: RestoreRevision): void {
   if (revision.author !== undefined) demandValidAuthor(revision.author);
   const settings = completes?.settings;
   const parsed = parseFunctionDocument(
-    toFunctionDocument({ name, spec: revision.spec, settings }),
+    { ...toFunctionDocument({ name, spec: revision.spec, settings }), parts: revision.spec.sandbox.parts },
     `${name}.`,
   );
   if (canonical(withoutDefaults(parsed.settings)) !== canonical(settings))

@@ -1,6 +1,6 @@
 /** Parses the request of a deployment. */
 import { splitAddress } from '../../core/model/address.ts';
-import type { Digest, FunctionName } from '../../lib/ids.ts';
+import type { FunctionName } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
 import type * as api from '../../wire/gen/baton/api/v1/api.ts';
 import { parseAuthor } from '../resources/audit.ts';
@@ -8,13 +8,13 @@ import { planOf } from '../resources/canary.ts';
 import { demandOnlySettings, documentFromWire } from '../resources/document.ts';
 import { invalidField } from '../resources/invalid.ts';
 import { parseRequestId } from '../resources/request-id.ts';
-import { forbidden, reachedName } from '../resources/rights.ts';
+import { reachedName } from '../resources/rights.ts';
 import { parseFunctionDocument } from '../resources/spec.ts';
 import type { PutRequest } from '../server/backend.ts';
 import type { CallContext } from './call.ts';
 
 export function putRequestOf(request: api.PutFunctionRequest, context: CallContext): PutRequest {
-  const { by } = context;
+  const { backend, by } = context;
   if (request.function === undefined)
     throw invalidField('function', 'missing', 'send a function document (docs/reference/function-keys.md)');
   const { origin = '' } = request;
@@ -30,13 +30,13 @@ export function putRequestOf(request: api.PutFunctionRequest, context: CallConte
     throw invalidField('canary', 'cannot be combined with traffic', 'remove one of the two');
   if (canary !== undefined && spec.routing.web === false)
     throw invalidField('canary', 'needs requests to judge, and web is false', 'remove one of the two');
-  if (by.prefix !== '') demandOwn(context, name, spec.sandbox.artifact);
+  if (by.prefix !== '') demandOwn(context, name);
   return {
     requestId: parseRequestId(request.requestId, by),
     ifGeneration: request.ifGeneration,
     ...(request.releaseId !== undefined && { releaseId: parseRequestId(request.releaseId, by) }),
     name,
-    spec,
+    spec: { ...spec, sandbox: backend.parts.resolve(spec.sandbox, by) },
     origin,
     author: parseAuthor(by.name, request),
     percent: canary?.steps[0] ?? traffic,
@@ -47,10 +47,8 @@ export function putRequestOf(request: api.PutFunctionRequest, context: CallConte
   };
 }
 
-function demandOwn({ backend, by }: CallContext, name: FunctionName, artifact: Digest): void {
+function demandOwn({ by }: CallContext, name: FunctionName): void {
   reachedName(by, name);
   // The prefix shop-- reaches shop--next, which would get the requests for the tag next of shop.
   reachedName(by, splitAddress(name)?.name ?? name);
-  if (backend.tokens.isOthersArtifact(by.prefix, artifact))
-    throw forbidden(by, `deploy an artifact of functions outside its prefix ${by.prefix}`, 'upload it first');
 }

@@ -50,7 +50,7 @@ export async function restoreBackup(
   const uploads = new Map<string, Promise<unknown>>();
   const upload = async (digest: string): Promise<void> => {
     const artifact = artifacts.get(digest);
-    // An image in a registry has none.
+    // The leader then refuses the entry, and names the digest.
     if (artifact === undefined) return;
     let counted = 0;
     const onSent = (sent: number): void => {
@@ -62,8 +62,8 @@ export async function restoreBackup(
     await uploads.get(digest);
   };
   const restoreFunction = async (name: string): Promise<void> => {
-    for (const { entry, artifact } of functions.get(name) ?? []) {
-      if (!old.has(name)) await upload(artifact);
+    for (const { entry, parts } of functions.get(name) ?? []) {
+      if (!old.has(name)) for (const part of parts) await upload(part);
       await client.restore(entry.subarray());
     }
     onProgress(++done, bytes);

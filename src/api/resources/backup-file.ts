@@ -5,6 +5,7 @@
 import { createHash } from 'node:crypto';
 import { fstatSync, readSync } from 'node:fs';
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { partsOf } from '../../core/model/function.ts';
 import type { BackupEntry } from '../../core/model/metadata.ts';
 import { isSchedule, type StreamTrigger } from '../../core/model/trigger.ts';
 import { assert } from '../../lib/assert.ts';
@@ -103,8 +104,8 @@ export interface BackupContents {
   readonly bytes: number;
   /** Entries by name. */
   readonly tokens: Map<string, Extent>;
-  /** Entries by name, in their order, each with the digest of its artifact. */
-  readonly functions: Map<string, { readonly entry: Extent; readonly artifact: string }[]>;
+  /** Entries by name, in their order, each with the digests of its archives. */
+  readonly functions: Map<string, { readonly entry: Extent; readonly parts: readonly string[] }[]>;
   /** By the name of their function. */
   readonly streamTriggers: Map<string, readonly StreamTrigger[]>;
   /** Entries by prefix. */
@@ -193,8 +194,8 @@ function addEntry(contents: BackupContents, content: Extent, path: string): void
   const triggers = entry.completes?.settings?.triggers ?? [];
   const streams = triggers.flatMap((trigger) => (isSchedule(trigger) ? [] : [trigger]));
   if (streams.length > 0) contents.streamTriggers.set(entry.name, streams);
-  const { artifact } = entry.revision.spec.sandbox;
-  functions.set(entry.name, [...(functions.get(entry.name) ?? []), { entry: content, artifact }]);
+  const parts = partsOf(entry.revision.spec.sandbox);
+  functions.set(entry.name, [...(functions.get(entry.name) ?? []), { entry: content, parts }]);
 }
 
 async function demandIntact(whole: Extent, path: string, onRead: (bytes: number) => void): Promise<void> {

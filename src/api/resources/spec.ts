@@ -21,6 +21,7 @@ import { parseImageName, pinnedImage } from '../../sandbox/images/image-name.ts'
 import type { Digest, FunctionName } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
 import { invalidField, invalidInput } from './invalid.ts';
+import { digestOfParts } from './parts.ts';
 import { commandLine, processes, processProblemOf } from './process-keys.ts';
 import { settingSchemas, settingsIn } from './settings.ts';
 import { demandTag } from './tags.ts';
@@ -71,13 +72,16 @@ const routing = {
   web: z.boolean().optional(),
 } satisfies Schemas<FunctionSpec['routing']>;
 
+const uploaded = z
+  .string()
+  .regex(/^[0-9a-f]{64}$/, 'give the SHA-256 of an uploaded artifact, 64 hexadecimal digits');
+
 /** The part for workers. */
 const sandbox = {
   runtime: z.enum(FUNCTION_RUNTIMES).default('javascript'),
-  artifact: z
-    .string()
-    .regex(/^[0-9a-f]{64}$/, 'give the SHA-256 of an uploaded artifact, 64 hexadecimal digits'),
+  artifact: uploaded,
   artifactBytes: whole(0, limits.artifactBytes).default(0),
+  parts: z.array(uploaded).min(2).max(limits.artifactParts).optional(),
   entry: z.string().max(limits.pathChars).default(''),
   command: z.array(z.string().max(limits.commandWordChars)).max(limits.commandWords).default([]),
   env: map(z.string().regex(/^[A-Za-z_][A-Za-z0-9_]*$/, 'use letters, digits and "_"'), z.string()),
@@ -224,14 +228,22 @@ export function parseFunctionDocument(document: unknown, where = ''): FunctionDe
     secrets: secrets.length === 0 ? undefined : [...new Set(secrets)].sort(),
   };
   const problem =
-    problemOf(parsed) ?? startProblemOf(parsed) ?? secretsProblemOf(parsed) ?? processProblemOf(parsed);
+    problemOf(parsed) ??
+    partsProblemOf(parsed) ??
+    startProblemOf(parsed) ??
+    secretsProblemOf(parsed) ??
+    processProblemOf(parsed);
   if (problem !== undefined) throw invalidField(`${where}${problem[0]}`, problem[1], problem[2]);
   const { tag, traffic } = parsed;
   const name = parsed.name as FunctionName;
   if (tag !== '') demandTag(name, tag, `${where}tag`);
   const spec: FunctionSpec = {
     routing: part(parsed, routing),
-    sandbox: { ...part(parsed, sandbox), artifact: parsed.artifact as Digest },
+    sandbox: {
+      ...part(parsed, sandbox),
+      artifact: parsed.artifact as Digest,
+      parts: parsed.parts?.toSorted() as Digest[] | undefined,
+    },
     scaling: { ...part(parsed, scaling), target: parsed.target ?? defaultTarget(parsed.concurrency) },
   };
   return { name, spec, settings: settingsIn(parsed, where), traffic, tag };
@@ -314,6 +326,16 @@ function problemOf(parsed: Parsed): Problem | undefined {
     : undefined;
 }
 
+function partsProblemOf({ parts, artifact, image }: Parsed): Problem | undefined {
+  if (parts === undefined) return undefined;
+  if (image !== undefined) return ['parts', 'an image in a registry has none', 'omit them'];
+  if (new Set(parts).size < parts.length) return ['parts', 'a digest is listed twice', 'list each part once'];
+  const expected = digestOfParts(parts);
+  return artifact === expected
+    ? undefined
+    : ['artifact', 'does not match the parts', `set it to ${expected}`];
+}
+
 function startProblemOf(parsed: Parsed): Problem | undefined {
   const { runtime, port, command, args, scratchMiB = 0, memoryLimitMiB = MEMORY_LIMIT_MIB } = parsed;
   if (runtime === 'javascript' && port !== undefined)
@@ -355,9 +377,11 @@ export function toFunctionDocument(
     DeploymentKeys & { readonly settings?: FunctionSettings | undefined },
 ): FunctionDocument {
   const { name, spec, settings, ...deployment } = of;
+  // The leader finds them by `artifact`. A client that does not know them would send them back with other code.
+  const { parts: _parts, ...shown } = spec.sandbox;
   const document: Record<string, unknown> = {
     name,
-    ...spec.sandbox,
+    ...shown,
     ...spec.routing,
     ...spec.scaling,
     ...(settings && asDeployed(settings)),

@@ -7,7 +7,7 @@ import type { DrainRow, ReconstructionView } from '../../core/leader/types.ts';
 import type { MetadataState } from '../../core/metadata/metadata-state.ts';
 import type { HistoryQuery, HistorySlot } from '../../core/metrics/function-history.ts';
 import type { Author } from '../../core/model/audit.ts';
-import type { FunctionRecord, Revision } from '../../core/model/function.ts';
+import type { FunctionRecord, Revision, SandboxSpec } from '../../core/model/function.ts';
 import type {
   BackupEntry,
   CreateKey,
@@ -187,9 +187,21 @@ export interface TokenBackend {
   /** @returns its `expiresMs` */
   create(token: NewToken, requestId: RequestId, by: ApiToken): Promise<number | undefined>;
   revoke(name: string, requestId: RequestId, by: ApiToken): Promise<void>;
+}
+
+export interface PartBackend {
+  /** Leader only: every replica and every live worker knows artifacts of several parts. */
+  areAccepted(): Promise<boolean>;
+  /** Leader only: the parts that this token must upload. A majority keeps the others for its deployment. */
+  findMissing(parts: readonly Digest[], by: ApiToken): Promise<readonly Digest[]>;
+  /** Internal: keeps them on this replica. @returns those that it holds */
+  reserve(parts: readonly Digest[]): readonly Digest[];
   noteUpload(prefix: string, digest: Digest): void;
-  /** Only functions outside the prefix use it, and no token with the prefix has uploaded it under this leader. */
-  isOthersArtifact(prefix: string, digest: Digest): boolean;
+  /**
+   * Leader only: adds the parts of an artifact that a kept revision has.
+   * @throws BatonError `forbidden` or `not-found` if the token may not use the code
+   */
+  resolve(sandbox: SandboxSpec, by: ApiToken): SandboxSpec;
 }
 
 /** Changes are for the leader only. They resolve with the live data planes that have not applied them in time. */
@@ -300,6 +312,7 @@ export interface ControlPlaneBackend {
   readonly self: MemberView;
   readonly replicas: ReplicasBackend;
   readonly tokens: TokenBackend;
+  readonly parts: PartBackend;
   readonly keys: KeyBackend;
   readonly audit: AuditBackend;
   readonly quotas: QuotaBackend;

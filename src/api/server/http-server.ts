@@ -24,6 +24,7 @@ import {
 import type { ControlPlaneBackend } from './backend.ts';
 import { isDashboardRequest, sendDashboard } from '../dashboard/files.ts';
 import { certificateRefused } from '../grpc-tls.ts';
+import { parseParts } from '../resources/parts.ts';
 import { StatusSeries } from './metrics.ts';
 import { sendDownload, sendJsonLines } from './http-streams.ts';
 import { demandArtifact, requestDeadline, uploadOf } from './http-upload.ts';
@@ -251,6 +252,11 @@ export class HttpServer {
       else if (action['action'] === 'replicate') await this.#backend.replicateArtifact(wanted, source);
       else throw new BatonError('not-found', 'no such action');
       return sendJson(response, 200, {});
+    }
+    if (path === '/internal/artifacts/reserve' && request.method === 'POST') {
+      demandOneOf(authorization, [tokens.replica]);
+      const { parts } = (await readJson(request, true)) as { parts?: unknown };
+      return sendJson(response, 200, this.#backend.parts.reserve(parseParts(parts, 'parts')));
     }
     if (path === '/internal/artifacts/list' && request.method === 'GET') {
       demandOneOf(authorization, [tokens.replica]);

@@ -1,12 +1,10 @@
-/** Creates, finds and revokes API tokens, and knows which artifacts a token with a prefix may deploy. */
+/** Creates, finds and revokes API tokens. */
 import { demandNoLaterExpiry, demandUnexpired } from '../../api/resources/rights.ts';
 import type { NewToken, TokenBackend } from '../../api/server/backend.ts';
 import type { RequestId } from '../../core/model/metadata.ts';
-import { reaches, type ApiToken } from '../../core/model/token.ts';
-import { keptArtifact } from '../../core/model/function.ts';
+import type { ApiToken } from '../../core/model/token.ts';
 import { BatonError } from '../../lib/errors.ts';
 import type { Digest } from '../../lib/ids.ts';
-import { limits } from '../../lib/limits.ts';
 import type { Clock } from '../../ports/system.ts';
 import { refusal } from '../raft/refusals.ts';
 import type { Replica } from '../replica.ts';
@@ -14,8 +12,6 @@ import type { Replica } from '../replica.ts';
 export class Tokens implements TokenBackend {
   readonly #replica: Replica;
   readonly #clock: Clock;
-  /** "PREFIX DIGEST", oldest first. */
-  readonly #uploads = new Set<string>();
 
   constructor(replica: Replica, clock: Clock) {
     this.#replica = replica;
@@ -62,20 +58,5 @@ export class Tokens implements TokenBackend {
         hint: 'run baton token list to list the tokens',
       });
     if (outcome.kind !== 'done') throw refusal(outcome, name);
-  }
-
-  noteUpload(prefix: string, digest: Digest): void {
-    const key = `${prefix} ${digest}`;
-    this.#uploads.delete(key);
-    this.#uploads.add(key);
-    const [oldest = ''] = this.#uploads;
-    if (this.#uploads.size > limits.notedUploads) this.#uploads.delete(oldest);
-  }
-
-  isOthersArtifact(prefix: string, digest: Digest): boolean {
-    const { state } = this.#replica.driver();
-    if (!state.names(digest) || this.#uploads.has(`${prefix} ${digest}`)) return false;
-    const own = state.records().filter(({ name }) => reaches({ prefix }, name));
-    return !own.some(({ revisions }) => revisions.some(({ spec }) => keptArtifact(spec.sandbox) === digest));
   }
 }

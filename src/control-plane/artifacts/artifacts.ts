@@ -1,6 +1,6 @@
 /**
  * Artifacts beside the log: an artifact is acknowledged when a majority of replicas, the leader included, holds it durably,
- * and only then may a registration name it.
+ * and only then may a registration name it. Each part of a larger artifact is stored as an artifact of its own.
  *
  *   AR1  nothing is proposed that names an artifact which fewer than a majority hold;
  *   AR2  a replica takes an artifact only with a matching SHA-256, fsynced, under its final name;
@@ -12,6 +12,7 @@ import { assert } from '../../lib/assert.ts';
 import { majorityOf } from '../../core/raft/membership.ts';
 import { BatonError, explain, isBatonError } from '../../lib/errors.ts';
 import type { Digest, ReplicaId } from '../../lib/ids.ts';
+import { limits } from '../../lib/limits.ts';
 import type { ArtifactPeers } from '../../ports/artifact-peers.ts';
 import type { StoredArtifact } from '../../ports/artifact-store.ts';
 import type { Timer } from '../../ports/system.ts';
@@ -118,8 +119,59 @@ export class Artifacts {
     return this.#ports.store.bytesOf(digest);
   }
 
-  read(digest: Digest): AsyncIterable<Uint8Array> {
-    return this.#ports.store.read(digest);
+  /** A damaged copy fails the read, and is replaced from another replica. */
+  async *read(digest: Digest): AsyncIterable<Uint8Array> {
+    try {
+      yield* this.#ports.store.read(digest);
+    } catch (error) {
+      if (isBatonError(error, 'damaged')) {
+        this.#ports.logger.warn({ digest }, 'artifact is damaged; fetching it from another replica');
+        void this.#holdFromAny(digest);
+      }
+      throw error;
+    }
+  }
+
+  /** AR6: keeps them until the returned function is called. */
+  pin(digests: Iterable<Digest>): () => void {
+    return this.#sweeper.pin(digests);
+  }
+
+  /** AR6: keeps the parts of one artifact for its deployment. @returns those that this replica holds */
+  reserve(parts: readonly Digest[]): readonly Digest[] {
+    this.#sweeper.reserve(parts);
+    const held = parts.filter((part) => this.has(part));
+    for (const part of held) this.#sweeper.onRequested(part);
+    return held;
+  }
+
+  /**
+   * On the leader: reserves the parts with one request to each member. A member that fails, or does not know the request, holds none.
+   * @returns those that are not known to be on this replica and on a majority
+   */
+  async reserveOnMajority(parts: readonly Digest[]): Promise<readonly Digest[]> {
+    const { self } = this.#options;
+    const term = this.#view.term();
+    const askedMs = this.#ports.clock.now();
+    const own = this.reserve(parts);
+    const held = new Map([[self.id, new Set(own)]]);
+    const isSafe = (part: Digest): boolean => this.#isMajority((id) => held.get(id)?.has(part) === true);
+    const others = this.#view.members().filter(({ id }) => id !== self.id);
+    await new Promise<void>((resolve) => {
+      const proceed = (): void => {
+        if (held.size > others.length || own.every(isSafe)) resolve();
+      };
+      for (const { id, http } of others)
+        void this.#ports.peers
+          .askToReserve(http, parts)
+          .catch(() => [])
+          .then((theirs) => held.set(id, new Set(theirs)))
+          .then(proceed);
+      proceed();
+    });
+    const safe = new Set(own.filter(isSafe));
+    for (const part of safe) this.#confirmations.add(part, term, askedMs);
+    return parts.filter((part) => !safe.has(part));
   }
 
   async put(content: AsyncIterable<Uint8Array>, expected?: Digest): Promise<StoredArtifact> {
@@ -218,6 +270,22 @@ export class Artifacts {
     await this.replicate(digest, this.#options.self.http);
   }
 
+  /** {@link secure} for all parts of an artifact. @throws BatonError also `too-large` */
+  async secureAll(parts: readonly Digest[]): Promise<void> {
+    // The reservation also keeps the first parts while the last ones are copied.
+    const open = parts.length > 1 ? await this.reserveOnMajority(parts) : parts;
+    for (const part of open) await this.secure(part);
+    if (parts.reduce((sum, part) => sum + this.bytesOf(part), 0) > limits.artifactBytes)
+      throw new BatonError(
+        'too-large',
+        `the parts of the artifact are over ${limits.artifactBytes} bytes together`,
+        {
+          fields: { path: 'artifact', limitBytes: limits.artifactBytes },
+          hint: 'exclude files that the function does not need at run time',
+        },
+      );
+  }
+
   /**
    * On the leader: resolves when a majority, itself included, holds the artifact; the other replicas continue in the background (AR1).
    * @throws BatonError `no-quorum` whose `fields.missing` names the replicas that did not answer; the message quotes refusals
@@ -250,15 +318,18 @@ export class Artifacts {
             )
             .then(proceed);
         }
-        const electorates = this.#view.electorates();
-        const isMet = (counts: (id: ReplicaId) => boolean): boolean =>
-          electorates.every((voters) => voters.filter(counts).length >= majorityOf(voters.length));
-        if (isMet((id) => holders.has(id))) resolve();
-        else if (!isMet((id) => asked.has(id) && !hasFailed(id)))
+        if (this.#isMajority((id) => holders.has(id))) resolve();
+        else if (!this.#isMajority((id) => asked.has(id) && !hasFailed(id)))
           reject(tooFew(failed, this.#view.ownFault?.()));
       };
       proceed();
     });
+  }
+
+  #isMajority(counts: (id: ReplicaId) => boolean): boolean {
+    return this.#view
+      .electorates()
+      .every((voters) => voters.filter(counts).length >= majorityOf(voters.length));
   }
 
   #voters(): readonly Member[] {
@@ -275,6 +346,10 @@ function notStored(digest: Digest, failed: readonly Failure[], members: number):
   const unclear = failed.filter(({ error }) => !isBatonError(error, 'not-found'));
   // This replica does not have it either; members that did not answer may.
   if (2 * (members - unclear.length) <= members) return tooFew(unclear);
+  return unknownArtifact(digest);
+}
+
+export function unknownArtifact(digest: Digest): BatonError {
   return new BatonError('not-found', `artifact ${digest} is not stored`, {
     fields: { path: 'artifact' },
     hint: 'upload it first; unused artifacts are deleted after an hour',

@@ -5,9 +5,15 @@
  *        anew when this process starts, so that a majority that was just counted stays one. It also begins anew when this replica could not
  *        know which functions exist;
  *   AR5  on a short disk, `keepRetiredMs` replaces the hour for an artifact that a revision has named since it was last stored or asked
- *        for. Right before a leader proposes a registration, the artifact is named, or was counted within a far shorter time (AC2).
+ *        for. Right before a leader proposes a registration, the artifact is named, or was counted within a far shorter time (AC2);
+ *   AR6  nothing is removed that a deployment in progress has reserved, or that a running backup reads.
  */
-import { ArtifactRetention, isCrowding, isDiskShort } from '../../core/metadata/artifact-retention.ts';
+import {
+  ArtifactRetention,
+  isCrowding,
+  isDiskShort,
+  PartReservations,
+} from '../../core/metadata/artifact-retention.ts';
 import { explain } from '../../lib/errors.ts';
 import type { Digest } from '../../lib/ids.ts';
 import type { ArtifactStore, StoredArtifact } from '../../ports/artifact-store.ts';
@@ -41,6 +47,8 @@ export class ArtifactSweeper {
   readonly #ports: SweeperPorts;
   readonly #view: SweeperView;
   readonly #retention: ArtifactRetention;
+  readonly #reservations = new PartReservations();
+  readonly #pinned = new Set<ReadonlySet<Digest>>();
   /** As of the last sweep. */
   #specIndex = -1;
   #namedBytes = 0;
@@ -59,6 +67,18 @@ export class ArtifactSweeper {
     this.#retention.onRequested(digest, this.#ports.clock.now());
   }
 
+  /** @param parts all of one artifact */
+  reserve(parts: readonly Digest[]): void {
+    this.#reservations.add(parts, this.#ports.clock.now() + this.#options.keepUnnamedMs);
+  }
+
+  /** Keeps the archives until the returned function is called. */
+  pin(digests: Iterable<Digest>): () => void {
+    const pinned = new Set(digests);
+    this.#pinned.add(pinned);
+    return () => void this.#pinned.delete(pinned);
+  }
+
   /** Whether the function with these artifacts must give up old revisions. */
   isCrowding(digests: ReadonlySet<Digest>): boolean {
     const { store } = this.#ports;
@@ -72,6 +92,7 @@ export class ArtifactSweeper {
   async watch(): Promise<void> {
     if (!this.#view.isCurrent()) return void (this.#currentSinceMs = this.#ports.clock.now());
     this.#retention.checkUnnamed(this.#view.isNamed);
+    this.#reservations.review(this.#view.isNamed, this.#ports.clock.now());
     const hasWork = this.#retention.hasRetired || this.#view.specIndex() !== this.#specIndex;
     if (hasWork && this.#isShort()) await this.sweep();
   }
@@ -95,7 +116,8 @@ export class ArtifactSweeper {
   }
 
   #isDue(digest: Digest): boolean {
-    if (this.#view.isNamed(digest)) return false;
+    if (this.#view.isNamed(digest) || this.#reservations.has(digest)) return false;
+    for (const pinned of this.#pinned) if (pinned.has(digest)) return false;
     const nowMs = this.#ports.clock.now();
     const idleMs = this.#retention.idleMs(digest, nowMs);
     if (idleMs >= this.#options.keepUnnamedMs) return true;

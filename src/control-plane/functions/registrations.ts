@@ -16,7 +16,7 @@ import type { ReleaseStart } from '../../api/server/runs-backend.ts';
 import type { TrialPlan } from '../../core/leader/nodes.ts';
 import { nextNumber, returnsToEarlier, revisionInUse } from '../../core/metadata/changes.ts';
 import { splitAddress } from '../../core/model/address.ts';
-import { keptArtifact, type FunctionRecord } from '../../core/model/function.ts';
+import { partsOf, type FunctionRecord } from '../../core/model/function.ts';
 import type {
   MetadataOutcome,
   ProposedCommand,
@@ -188,9 +188,8 @@ export class Registrations {
     await this.#secure(request);
   }
 
-  async #secure({ spec }: PutRequest): Promise<void> {
-    const artifact = keptArtifact(spec.sandbox);
-    if (artifact !== undefined) await this.#replica.artifacts.secure(artifact);
+  #secure({ spec }: PutRequest): Promise<void> {
+    return this.#replica.artifacts.secureAll(partsOf(spec.sandbox));
   }
 
   /** Undefined: it has no release command, or adds no revision. */
@@ -238,10 +237,12 @@ export class Registrations {
 
   /** Whether it adds an artifact to a function whose revisions fill the disk. */
   #isCrowding({ revisions }: FunctionRecord, { spec }: PutRequest): boolean {
-    const added = keptArtifact(spec.sandbox);
-    if (added === undefined || this.#replica.driver().state.names(added)) return false;
-    const own = revisions.flatMap((revision) => keptArtifact(revision.spec.sandbox) ?? []);
-    return this.#replica.artifacts.isCrowding(new Set([added, ...own]));
+    const parts = new Set(partsOf(spec.sandbox));
+    const added = [...parts].filter((part) => !this.#replica.driver().state.names(part));
+    if (added.length === 0) return false;
+    // Fewer revisions would not free a part that the new one shares.
+    const own = revisions.flatMap((old) => partsOf(old.spec.sandbox)).filter((part) => !parts.has(part));
+    return this.#replica.artifacts.isCrowding(new Set([...added, ...own]));
   }
 
   #count(name: FunctionName, change: 1 | -1): void {

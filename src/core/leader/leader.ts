@@ -416,6 +416,12 @@ export class Leader {
     return workerRows(this.#s);
   }
 
+  /** Of the workers that are not dead. 0: there is none. */
+  oldestWorkerVersion(): number {
+    const live = [...this.#s.cluster.workers.values()].filter(({ state }) => state !== 'dead');
+    return live.length === 0 ? 0 : Math.min(...live.map(({ specVersion }) => specVersion));
+  }
+
   sandboxes(): SandboxRow[] {
     return sandboxRows(this.#s);
   }

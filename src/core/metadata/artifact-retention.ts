@@ -18,6 +18,40 @@ export function isCrowding(space: DiskSpace, namedBytes: number, ownBytes: numbe
   return isDiskShort(space) && namedBytes > space.totalBytes / 3 && ownBytes > space.totalBytes / 100;
 }
 
+/** The parts of deployments in progress (AR6). A reservation ends when revisions name all its parts, or when its time is up. */
+export class PartReservations {
+  /** By their joined digests, oldest first. */
+  readonly #lists = new Map<string, { readonly parts: readonly Digest[]; readonly untilMs: number }>();
+  readonly #counts = new Map<Digest, number>();
+
+  add(parts: readonly Digest[], untilMs: number): void {
+    const key = parts.toSorted().join();
+    this.#end(key);
+    this.#lists.set(key, { parts, untilMs });
+    for (const part of parts) this.#counts.set(part, (this.#counts.get(part) ?? 0) + 1);
+    const [oldest = ''] = this.#lists.keys();
+    if (this.#lists.size > limits.reservedArtifacts) this.#end(oldest);
+  }
+
+  has(part: Digest): boolean {
+    return this.#counts.has(part);
+  }
+
+  review(isNamed: (part: Digest) => boolean, nowMs: number): void {
+    for (const [key, { parts, untilMs }] of this.#lists)
+      if (nowMs >= untilMs || parts.every(isNamed)) this.#end(key);
+  }
+
+  #end(key: string): void {
+    for (const part of this.#lists.get(key)?.parts ?? []) {
+      const count = (this.#counts.get(part) ?? 0) - 1;
+      if (count > 0) this.#counts.set(part, count);
+      else this.#counts.delete(part);
+    }
+    this.#lists.delete(key);
+  }
+}
+
 export class ArtifactRetention {
   /** When each artifact was last stored, requested or named. */
   readonly #usedMs = new Map<Digest, number>();

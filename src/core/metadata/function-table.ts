@@ -10,13 +10,7 @@ import {
 } from '../../lib/ids.ts';
 import { addLanes, hashLane, hashText, subtractLanes, type Lanes } from '../../lib/lanes.ts';
 import { limits } from '../../lib/limits.ts';
-import {
-  keptArtifact,
-  routingDigest,
-  type FunctionRecord,
-  type Revision,
-  type SettledRoutes,
-} from '../model/function.ts';
+import { routingDigest, type FunctionRecord, type Revision, type SettledRoutes } from '../model/function.ts';
 import { recordFromFormat1 } from '../model/format-1.ts';
 import type {
   BackupEntry,
@@ -25,6 +19,7 @@ import type {
   RestoreRevision,
   RouteRefusal,
 } from '../model/metadata.ts';
+import { ArtifactIndex } from './artifact-index.ts';
 import { withoutDefaults, type FunctionSettings } from '../model/settings.ts';
 import type { PrefixRule } from '../model/token.ts';
 import { canonical } from './canonical.ts';
@@ -60,7 +55,7 @@ export class FunctionTable implements ReplicatedTable<Command, Snapshot> {
   readonly #byName = new Map<FunctionName, FunctionRecord>();
   readonly #byUid = new Map<FunctionUid, FunctionRecord>();
   readonly #hashes = new Map<FunctionUid, Lanes>();
-  readonly #artifacts = new Map<Digest, number>();
+  readonly #artifacts = new ArtifactIndex();
   readonly #restoring = new Map<FunctionName, FunctionRecord>();
   readonly #claims = new RouteClaims();
   /** A cache for lists that are polled. */
@@ -123,13 +118,18 @@ export class FunctionTable implements ReplicatedTable<Command, Snapshot> {
     return (this.#sorted ??= [...this.#byName.values()].sort((a, b) => (a.name < b.name ? -1 : 1)));
   }
 
-  /** Whether a revision uses this artifact, which replicas keep. */
+  /** Whether a revision uses this archive, which replicas keep. */
   names(digest: Digest): boolean {
-    return this.#artifacts.has(digest);
+    return this.#artifacts.names(digest);
   }
 
   artifacts(): ReadonlySet<Digest> {
-    return new Set(this.#artifacts.keys());
+    return this.#artifacts.archives();
+  }
+
+  /** Undefined: no revision has this artifact, or it is one archive. */
+  listedParts(artifact: Digest): readonly Digest[] | undefined {
+    return this.#artifacts.listOf(artifact);
   }
 
   /** Why a token with this prefix cannot give a function the host routes in these settings. Undefined: it can. */
@@ -313,10 +313,7 @@ export class FunctionTable implements ReplicatedTable<Command, Snapshot> {
     this.#byUid.set(record.uid, record);
     this.#quotas.onFunction(record, 1);
     this.#claims.add(record.name, record.settings?.routes ?? []);
-    for (const { spec } of record.revisions) {
-      const artifact = keptArtifact(spec.sandbox);
-      if (artifact !== undefined) this.#artifacts.set(artifact, (this.#artifacts.get(artifact) ?? 0) + 1);
-    }
+    for (const { spec } of record.revisions) this.#artifacts.count(spec.sandbox, 1);
     const hash = hashOf(record);
     this.#hashes.set(record.uid, hash);
     this.#digest = (this.#digest + routingDigest(record)) >>> 0;
@@ -329,13 +326,7 @@ export class FunctionTable implements ReplicatedTable<Command, Snapshot> {
     this.#byUid.delete(record.uid);
     this.#quotas.onFunction(record, -1);
     this.#claims.remove(record.name, record.settings?.routes ?? []);
-    for (const { spec } of record.revisions) {
-      const artifact = keptArtifact(spec.sandbox);
-      if (artifact === undefined) continue;
-      const named = (this.#artifacts.get(artifact) ?? 0) - 1;
-      if (named > 0) this.#artifacts.set(artifact, named);
-      else this.#artifacts.delete(artifact);
-    }
+    for (const { spec } of record.revisions) this.#artifacts.count(spec.sandbox, -1);
     const hash = this.#hashes.get(record.uid);
     assert(hash !== undefined, 'a removed function has a hash');
     this.#hashes.delete(record.uid);

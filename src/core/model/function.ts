@@ -64,9 +64,11 @@ export function keepsCallers({ loadBalancing, affinityHeader }: RoutingSpec): bo
 /** The part that workers need. */
 export interface SandboxSpec {
   readonly runtime: FunctionRuntime;
-  /** The SHA-256 of the artifact, a gzip tar; of an image in a registry, that of its manifest. */
+  /** The SHA-256 of the artifact, a gzip tar; of an image in a registry, that of its manifest. With `parts`, it identifies their list. */
   readonly artifact: Digest;
   readonly artifactBytes: number;
+  /** The SHA-256 of each gzip tar whose files make up the artifact: at least two, sorted. Undefined: it is one archive. */
+  readonly parts?: readonly Digest[] | undefined;
   /** `javascript`: the module's path inside the artifact. */
   readonly entry: string;
   /** `program`: argv, run in the unpacked artifact. `image`: argv instead of the image's own; empty: its own. */
@@ -113,12 +115,13 @@ export function hasLargeArtifact({ runtime, artifactBytes }: SandboxSpec): boole
   return runtime !== 'image' && artifactBytes > limits.smallArtifactBytes;
 }
 
-/** The artifact that replicas keep for it. Undefined: its image is in a registry. */
-export function keptArtifact({
+/** The archives that replicas keep for it. Empty: its image is in a registry. */
+export function partsOf({
   artifact,
+  parts,
   image,
-}: Pick<SandboxSpec, 'artifact' | 'image'>): Digest | undefined {
-  return image === undefined ? artifact : undefined;
+}: Pick<SandboxSpec, 'artifact' | 'parts' | 'image'>): readonly Digest[] {
+  return image === undefined ? (parts ?? [artifact]) : [];
 }
 
 /** Whether only a worker that isolates its sandboxes can run it. Without jails, sandboxes would share a fixed port. */

@@ -68,6 +68,7 @@ const TABLE: { readonly [Part in SpecPart]: Rows<FunctionSpec[Part]> } = {
     keepPausedMs: { since: 'pausing', short: 'keepPaused', inert: 0 },
     clone: { since: 'clones', inert: false },
     allowSharedRandomness: { since: 'sharedRandomness', inert: false },
+    parts: { since: 'parts', isList: true },
     interpreter: { since: 'interpreters' },
     secrets: { since: 'secrets', isList: true },
     secretsStamp: { since: 'secrets' },

@@ -93,6 +93,11 @@ export async function startReplica(access: Partial<GrpcServerOptions> = {}): Pro
     route: async (request: RouteRequest) => decide({ kind: 'route-function', ...request }),
     read: async () => state,
     tokens: { hasAny: () => state.tokens.size > 0, find: async (hash: Digest) => state.tokens.byHash(hash) },
+    parts: {
+      resolve: (sandbox: unknown) => sandbox,
+      findMissing: async (parts: unknown) => parts,
+      areAccepted: async () => false,
+    },
     backlogs: () => new Map(),
     clusterVersion: () => 0,
     term: () => undefined,

@@ -137,7 +137,8 @@ describe('a function document', () => {
     const { image: _image, user: _user, port: _port, args: _args, ...code } = everything;
     const handler = { ...code, runtime: 'javascript' as const, interpreter: 'bin/node', ...TASK_KEYS };
     const used = Object.keys({ ...everything, ...internal, ...handler });
-    expect(used.toSorted()).toEqual(keys.filter((key) => key !== 'kind').toSorted());
+    // A specification's document leaves out its parts.
+    expect([...used, 'parts'].toSorted()).toEqual(keys.filter((key) => key !== 'kind').toSorted());
     for (const whole of [everything, internal, handler]) {
       expect(toFunctionDocument(parseFunctionDocument(whole))).toEqual(whole);
       const sent = WireDocument.decode(WireDocument.encode(documentToWire(whole)).finish());

@@ -50,6 +50,7 @@ const peers: ArtifactPeers = {
     await Promise.resolve();
     await reach(to).artifacts.hold(id, source);
   },
+  askToReserve: async (to, parts) => reach(to).artifacts.reserve(parts),
   list: async (of) => reach(of).artifacts.list(),
   askToReplicate: (to, id, source) => reach(to).artifacts.replicate(id, source),
 };

@@ -52,6 +52,7 @@ export const LIMIT_ENTRIES: Readonly<Record<keyof typeof limits, LimitEntry>> = 
   acmeReasonChars: [FUNCTIONS, 'Reason of a failed certificate order', 'It is cut.'],
   routeChanges: [FUNCTIONS, 'Revisions or tags in one traffic change', INVALID],
   artifactBytes: [FUNCTIONS, 'Artifact size, compressed', TOO_LARGE],
+  artifactParts: [FUNCTIONS, 'Parts of an artifact', INVALID],
   smallArtifactBytes: [
     FUNCTIONS,
     'Artifact size, compressed, for replicas and workers of release 0.2',
@@ -594,6 +595,11 @@ export const LIMIT_ENTRIES: Readonly<Record<keyof typeof limits, LimitEntry>> = 
     CLUSTER,
     'Certificate authorities that a login or a join reads from a replica',
     'The rest is ignored.',
+  ],
+  reservedArtifacts: [
+    CLUSTER,
+    'Unfinished deployments whose parts are reserved',
+    'The oldest reservation ends.',
   ],
   notedUploads: [
     CLUSTER,

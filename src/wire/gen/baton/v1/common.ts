@@ -181,6 +181,8 @@ export interface SandboxSpec {
   readonly interpreter?:
     | string
     | undefined;
+  /** SHA-256 of each part of the artifact, hexadecimal and sorted. Empty: the artifact is one archive. */
+  readonly parts: readonly string[];
   /** Keys of the secrets that a deployment requires. */
   readonly secrets: readonly string[];
   /** Only in create commands: identifies the values of the sandbox's secrets. */
@@ -1282,6 +1284,7 @@ function createBaseSandboxSpec(): SandboxSpec {
     clone: undefined,
     allowSharedRandomness: undefined,
     interpreter: undefined,
+    parts: [],
     secrets: [],
     secretsStamp: undefined,
     _unknownFields: {},
@@ -1359,6 +1362,9 @@ export const SandboxSpec: MessageFns<SandboxSpec> = {
     }
     if (message.interpreter !== undefined) {
       writer.uint32(6090).string(message.interpreter);
+    }
+    for (const v of message.parts) {
+      writer.uint32(7202).string(v!);
     }
     for (const v of message.secrets) {
       writer.uint32(1122).string(v!);
@@ -1574,6 +1580,14 @@ export const SandboxSpec: MessageFns<SandboxSpec> = {
             }
 
             message.interpreter = reader.string();
+            continue;
+          }
+          case 900: {
+            if (tag !== 7202) {
+              break;
+            }
+
+            message.parts.push(reader.string());
             continue;
           }
           case 140: {

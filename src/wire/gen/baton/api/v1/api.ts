@@ -360,6 +360,8 @@ export interface FunctionDocument {
   readonly interpreter?:
     | string
     | undefined;
+  /** SHA-256 of each uploaded part, if the artifact has several. Replies leave it out: `artifact` identifies the list. */
+  readonly parts: readonly string[];
   /** A line for the shell. It runs once for each deployment of a new revision, before the trial. */
   readonly release?: string | undefined;
   readonly releaseTimeoutMs?:
@@ -1761,10 +1763,26 @@ export interface Artifact {
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
+export interface FindMissingPartsRequest {
+  /** SHA-256, hexadecimal, of all parts of one artifact. */
+  readonly digests: readonly string[];
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface MissingParts {
+  /** The digests to upload. */
+  readonly missing: readonly string[];
+  /** False: a replica or a worker may run an earlier release, so deploy one archive. */
+  readonly acceptsParts: boolean;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
 export interface NoteUploadRequest {
   readonly digest: string;
   /** Of the token. */
   readonly prefix: string;
+  /** For the receiving replica itself, which may lead later. */
+  readonly local?: boolean | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -4901,6 +4919,7 @@ function createBaseFunctionDocument(): FunctionDocument {
     allowSharedRandomness: undefined,
     packaging: undefined,
     interpreter: undefined,
+    parts: [],
     release: undefined,
     releaseTimeoutMs: undefined,
     processes: {},
@@ -5060,6 +5079,9 @@ export const FunctionDocument: MessageFns<FunctionDocument> = {
     }
     if (message.interpreter !== undefined) {
       writer.uint32(6090).string(message.interpreter);
+    }
+    for (const v of message.parts) {
+      writer.uint32(7202).string(v!);
     }
     if (message.release !== undefined) {
       writer.uint32(6242).string(message.release);
@@ -5501,6 +5523,14 @@ export const FunctionDocument: MessageFns<FunctionDocument> = {
             }
 
             message.interpreter = reader.string();
+            continue;
+          }
+          case 900: {
+            if (tag !== 7202) {
+              break;
+            }
+
+            message.parts.push(reader.string());
             continue;
           }
           case 780: {
@@ -17599,8 +17629,143 @@ export const Artifact: MessageFns<Artifact> = {
   },
 };
 
+function createBaseFindMissingPartsRequest(): FindMissingPartsRequest {
+  return { digests: [], _unknownFields: {} };
+}
+
+export const FindMissingPartsRequest: MessageFns<FindMissingPartsRequest> = {
+  encode(message: FindMissingPartsRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.digests) {
+      writer.uint32(10).string(v!);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): FindMissingPartsRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseFindMissingPartsRequest() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.digests.push(reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseMissingParts(): MissingParts {
+  return { missing: [], acceptsParts: false, _unknownFields: {} };
+}
+
+export const MissingParts: MessageFns<MissingParts> = {
+  encode(message: MissingParts, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.missing) {
+      writer.uint32(10).string(v!);
+    }
+    if (message.acceptsParts !== false) {
+      writer.uint32(16).bool(message.acceptsParts);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): MissingParts {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseMissingParts() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.missing.push(reader.string());
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.acceptsParts = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
 function createBaseNoteUploadRequest(): NoteUploadRequest {
-  return { digest: "", prefix: "", _unknownFields: {} };
+  return { digest: "", prefix: "", local: undefined, _unknownFields: {} };
 }
 
 export const NoteUploadRequest: MessageFns<NoteUploadRequest> = {
@@ -17610,6 +17775,9 @@ export const NoteUploadRequest: MessageFns<NoteUploadRequest> = {
     }
     if (message.prefix !== "") {
       writer.uint32(18).string(message.prefix);
+    }
+    if (message.local !== undefined) {
+      writer.uint32(24).bool(message.local);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -17649,6 +17817,14 @@ export const NoteUploadRequest: MessageFns<NoteUploadRequest> = {
             }
 
             message.prefix = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.local = reader.bool();
             continue;
           }
         }
@@ -28322,6 +28498,17 @@ export const BatonService = {
     responseSerialize: (value: Artifact): Buffer => Buffer.from(Artifact.encode(value).finish()),
     responseDeserialize: (value: Buffer): Artifact => Artifact.decode(value),
   },
+  /** Returns the parts of an artifact that the caller must upload. The replicas keep the others for its deployment. */
+  findMissingParts: {
+    path: "/baton.api.v1.Baton/FindMissingParts" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: FindMissingPartsRequest): Buffer =>
+      Buffer.from(FindMissingPartsRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): FindMissingPartsRequest => FindMissingPartsRequest.decode(value),
+    responseSerialize: (value: MissingParts): Buffer => Buffer.from(MissingParts.encode(value).finish()),
+    responseDeserialize: (value: Buffer): MissingParts => MissingParts.decode(value),
+  },
   /** Between replicas: notifies the leader that a token has uploaded an artifact, and so may deploy it. */
   noteUpload: {
     path: "/baton.api.v1.Baton/NoteUpload" as const,
@@ -28667,6 +28854,8 @@ export interface BatonServer extends UntypedServiceImplementation {
   purgeLogs: handleUnaryCall<PurgeLogsRequest, PurgeLogsReply>;
   /** A gzip tar, in pieces; acknowledged when a majority of replicas holds it durably. */
   uploadArtifact: handleClientStreamingCall<ArtifactChunk, Artifact>;
+  /** Returns the parts of an artifact that the caller must upload. The replicas keep the others for its deployment. */
+  findMissingParts: handleUnaryCall<FindMissingPartsRequest, MissingParts>;
   /** Between replicas: notifies the leader that a token has uploaded an artifact, and so may deploy it. */
   noteUpload: handleUnaryCall<NoteUploadRequest, NoteUploadReply>;
   /** Roles and prefixes: docs/operate/tokens.md. */
@@ -29658,6 +29847,22 @@ export interface BatonClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: Artifact) => void,
   ): ClientWritableStream<ArtifactChunk>;
+  /** Returns the parts of an artifact that the caller must upload. The replicas keep the others for its deployment. */
+  findMissingParts(
+    request: FindMissingPartsRequest,
+    callback: (error: ServiceError | null, response: MissingParts) => void,
+  ): ClientUnaryCall;
+  findMissingParts(
+    request: FindMissingPartsRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: MissingParts) => void,
+  ): ClientUnaryCall;
+  findMissingParts(
+    request: FindMissingPartsRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: MissingParts) => void,
+  ): ClientUnaryCall;
   /** Between replicas: notifies the leader that a token has uploaded an artifact, and so may deploy it. */
   noteUpload(
     request: NoteUploadRequest,

@@ -1,0 +1,100 @@
+/**
+ * Decides which stored code a deployment may use, and which parts its client must upload.
+ *
+ *   AR7  a token with a prefix uses only archives that a function in its prefix has, or that a token with its prefix has uploaded.
+ *        All others count as missing.
+ */
+import { forbidden } from '../../api/resources/rights.ts';
+import type { PartBackend } from '../../api/server/backend.ts';
+import { CAPABILITIES } from '../../core/model/capabilities.ts';
+import { partsOf, type SandboxSpec } from '../../core/model/function.ts';
+import { reaches, type ApiToken } from '../../core/model/token.ts';
+import { BatonError } from '../../lib/errors.ts';
+import type { Digest } from '../../lib/ids.ts';
+import { limits } from '../../lib/limits.ts';
+import type { Replica } from '../replica.ts';
+import { unknownArtifact, type Artifacts } from './artifacts.ts';
+
+/** For a new leader to learn the versions of its workers. */
+const WORKERS_KNOWN_MS = 5_000;
+
+export class Parts implements PartBackend {
+  readonly #replica: Replica;
+  readonly #artifacts: Artifacts;
+  /** "PREFIX DIGEST", oldest first. */
+  readonly #uploads = new Set<string>();
+
+  constructor(replica: Replica, artifacts: Artifacts) {
+    this.#replica = replica;
+    this.#artifacts = artifacts;
+  }
+
+  async areAccepted(): Promise<boolean> {
+    const { leader } = this.#replica.leading();
+    await this.#replica.until(WORKERS_KNOWN_MS, () => leader.isReconciled);
+    const raft = this.#replica.driver();
+    const replicas = Math.max(raft.state.clusterVersion, raft.status().minCommandVersion);
+    return (
+      replicas >= CAPABILITIES.parts.replica && leader.oldestWorkerVersion() >= CAPABILITIES.parts.worker
+    );
+  }
+
+  async findMissing(parts: readonly Digest[], { prefix }: ApiToken): Promise<readonly Digest[]> {
+    if (parts.length === 0) return [];
+    const foreign = this.#foreign(prefix, parts);
+    // The revision that gives the right may be gone before the deployment arrives.
+    if (prefix !== '') for (const part of parts) if (!foreign.has(part)) this.noteUpload(prefix, part);
+    const absent = new Set(await this.#artifacts.reserveOnMajority(parts));
+    return parts.filter((part) => absent.has(part) || foreign.has(part));
+  }
+
+  reserve(parts: readonly Digest[]): readonly Digest[] {
+    return this.#artifacts.reserve(parts);
+  }
+
+  noteUpload(prefix: string, digest: Digest): void {
+    const key = `${prefix} ${digest}`;
+    this.#uploads.delete(key);
+    this.#uploads.add(key);
+    const [oldest = ''] = this.#uploads;
+    if (this.#uploads.size > limits.notedUploads) this.#uploads.delete(oldest);
+  }
+
+  resolve(sandbox: SandboxSpec, by: ApiToken): SandboxSpec {
+    const { state } = this.#replica.driver();
+    const parts = sandbox.parts ?? state.tables.functions.listedParts(sandbox.artifact);
+    // Also for an image in a registry: workers find cached code by the digest alone.
+    const foreign = [...this.#foreign(by.prefix, parts ?? [sandbox.artifact])];
+    if (foreign.some((part) => state.names(part))) throw othersCode(by);
+    if (sandbox.image !== undefined) return sandbox;
+    // Replicas of earlier releases report an upload only to the leader of that moment.
+    const knowsUploads = parts !== undefined || state.clusterVersion >= CAPABILITIES.parts.replica;
+    if (foreign[0] !== undefined && knowsUploads) throw unknownArtifact(foreign[0]);
+    return parts === undefined ? sandbox : { ...sandbox, parts };
+  }
+
+  /** AR7. */
+  #foreign(prefix: string, parts: readonly Digest[]): ReadonlySet<Digest> {
+    const foreign = new Set(
+      prefix === '' ? [] : parts.filter((part) => !this.#uploads.has(`${prefix} ${part}`)),
+    );
+    if (foreign.size === 0) return foreign;
+    for (const { name, revisions } of this.#replica.driver().state.records()) {
+      if (!reaches({ prefix }, name)) continue;
+      for (const { spec } of revisions) for (const part of partsOf(spec.sandbox)) foreign.delete(part);
+    }
+    return foreign;
+  }
+}
+
+function othersCode(by: ApiToken): BatonError {
+  const { message, fields } = forbidden(
+    by,
+    `deploy an artifact of functions outside its prefix ${by.prefix}`,
+    '',
+  );
+  return new BatonError('forbidden', message, {
+    fields: { ...fields, path: 'artifact' },
+    hint: 'upload it first',
+  });
+}

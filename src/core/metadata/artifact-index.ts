@@ -1,0 +1,36 @@
+/** Counts the kept revisions that use each archive and each list of parts. */
+import { assert } from '../../lib/assert.ts';
+import type { Digest } from '../../lib/ids.ts';
+import { partsOf, type SandboxSpec } from '../model/function.ts';
+
+export class ArtifactIndex {
+  readonly #archives = new Map<Digest, number>();
+  /** The artifacts of several parts. */
+  readonly #lists = new Map<Digest, { readonly parts: readonly Digest[]; readonly uses: number }>();
+
+  count(sandbox: SandboxSpec, change: 1 | -1): void {
+    for (const part of partsOf(sandbox)) {
+      const uses = (this.#archives.get(part) ?? 0) + change;
+      assert(uses >= 0, 'a removed revision was counted');
+      if (uses > 0) this.#archives.set(part, uses);
+      else this.#archives.delete(part);
+    }
+    const { artifact, parts } = sandbox;
+    if (parts === undefined) return;
+    const uses = (this.#lists.get(artifact)?.uses ?? 0) + change;
+    if (uses > 0) this.#lists.set(artifact, { parts, uses });
+    else this.#lists.delete(artifact);
+  }
+
+  names(archive: Digest): boolean {
+    return this.#archives.has(archive);
+  }
+
+  archives(): ReadonlySet<Digest> {
+    return new Set(this.#archives.keys());
+  }
+
+  listOf(artifact: Digest): readonly Digest[] | undefined {
+    return this.#lists.get(artifact)?.parts;
+  }
+}
