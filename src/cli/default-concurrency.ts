@@ -3,6 +3,7 @@
  * requests while the server handles one. Threads would help too, but only the user knows whether the application is thread-safe.
  */
 import { defaultTarget } from '../api/resources/spec.ts';
+import { gainsDefault, hasDefault, type DeploymentDefaults } from '../lib/defaults.ts';
 import { gunicornCapacity } from '../packaging/python/gunicorn.ts';
 
 type Document = Readonly<Record<string, unknown>>;
@@ -14,6 +15,7 @@ export interface Deployment {
   /** This deployment sets `concurrency`. Otherwise the document may have inherited it. */
   readonly isGiven: boolean;
   readonly path: string | undefined;
+  readonly defaults: DeploymentDefaults;
 }
 
 export interface Limited {
@@ -21,7 +23,7 @@ export interface Limited {
   readonly notices: readonly string[];
 }
 
-export function withDefaultConcurrency({ document, inForce, isGiven, path }: Deployment): Limited {
+export function withDefaultConcurrency({ document, inForce, isGiven, path, defaults }: Deployment): Limited {
   const unchanged = (...notices: string[]): Limited => ({ document, notices });
   const before = Number(inForce?.['concurrency'] ?? 0);
   // The cluster does not store who set a key, so any other value counts as the user's.
@@ -39,7 +41,11 @@ export function withDefaultConcurrency({ document, inForce, isGiven, path }: Dep
   }
   const serves = `gunicorn serves ${capacity === 1 ? 'one request' : `${capacity} requests`} at a time`;
   // It may keep state in its one sandbox, or its limit was removed on purpose.
-  if (inForce !== undefined && before === 0 && runsGunicorn(inForce))
+  const wasUnlimited =
+    inForce === undefined
+      ? !hasDefault(defaults.release, 'gunicornLimit')
+      : before === 0 && runsGunicorn(inForce);
+  if (wasUnlimited && !gainsDefault(defaults, 'gunicornLimit'))
     return unchanged(
       `warning: ${serves}, and others wait; set concurrency=${capacity} to start sandboxes for them`,
     );

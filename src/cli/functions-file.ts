@@ -15,6 +15,7 @@ import { defaultName, imageFunctionName } from './default-name.ts';
 import { parseVariables } from './env-file.ts';
 import { usage } from './flags.ts';
 import { FORMAT_KEYS, withFormatMaps } from './format-keys.ts';
+import type { ChosenDefaults } from './function-defaults.ts';
 import { nameOfInput, readTextInput } from './input.ts';
 import { yamlDocuments } from './yaml.ts';
 
@@ -37,6 +38,8 @@ export interface Described {
   readonly tasks?: TaskRequest;
   /** Undefined: the cluster was not asked. */
   readonly earlier?: Earlier;
+  /** Undefined: the cluster was not asked. */
+  readonly defaults?: ChosenDefaults;
   /** Prefix that names the place in errors. */
   readonly where: string;
 }

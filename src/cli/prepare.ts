@@ -10,6 +10,7 @@ import { locate } from '../packaging/files/source.ts';
 import { wsgiDefaults, type WsgiDefaults } from '../packaging/python/wsgi.ts';
 import type { Context } from './context.ts';
 import { formatKeysOf, withImplied, withoutFormatKeys } from './format-keys.ts';
+import { chooseDefaults, defaultsKey, type ChosenDefaults } from './function-defaults.ts';
 import { commandsOf, withTasks } from './process-keys.ts';
 import { byteProgress, workProgress } from './progress.ts';
 import { packagingOf } from './remembered.ts';
@@ -26,7 +27,7 @@ export interface Prepared extends Described {
   /** Undefined: the document names an artifact that is already uploaded. */
   readonly packaged: Packaged | undefined;
   /** The keys of the document that the user did not write. */
-  readonly defaults: WsgiDefaults;
+  readonly wsgi: WsgiDefaults;
 }
 
 /** @throws BatonError `invalid-argument` that names the key, or what does not compile */
@@ -38,14 +39,15 @@ export async function prepare(
   const packaged = await packagedOf(described, platform, options);
   const written = withTasks(withoutFormatKeys(described.document), packaged?.tasks, described.where);
   const document = withImplied(written, packaged?.implied, (key) => written[key] !== undefined);
-  const defaults = packaged === undefined ? {} : wsgiDefaults(document, packaged, described.path);
-  // An uploaded artifact keeps the key that its document has.
-  const stored = packaged && { packaging: packagingOf(described, packaged) };
+  const wsgi = packaged === undefined ? {} : wsgiDefaults(document, packaged, described.path);
+  // An uploaded artifact keeps the keys that its document has.
+  const packaging = packagingOf(described, packaged);
+  const stored = packaged && { packaging, ...defaultsKey(defaultsOf(described), packaging) };
   const prepared = {
     ...described,
-    document: { ...document, ...defaults, ...packaged?.keys, ...stored },
+    document: { ...document, ...wsgi, ...packaged?.keys, ...stored },
     packaged,
-    defaults,
+    wsgi,
   };
   parseFunctionDocument(prepared.document, prepared.where);
   return prepared;
@@ -80,7 +82,13 @@ export function pathRequest(described: Described, path: string, options: Prepare
     env: document['env'],
     origin: originOf(path),
     deployed: described.earlier?.deployed,
+    defaults: defaultsOf(described),
   };
+}
+
+/** If the cluster was not asked, they are those of a new function. */
+export function defaultsOf({ defaults, document }: Described): ChosenDefaults {
+  return defaults ?? chooseDefaults(document['defaults'], undefined, true);
 }
 
 /** Prints progress under the function's name, and builds for the cluster's workers. The parameters are those of `clusterSurroundings`. */

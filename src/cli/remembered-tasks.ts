@@ -1,5 +1,6 @@
 /** The part of the revision key `packaging` that records where the release command and the processes come from. */
 import { z } from 'zod';
+import { gainsDefault } from '../lib/defaults.ts';
 import { procfileLines } from '../packaging/programs/start-command.ts';
 import type { PackagedTasks } from '../packaging/tasks/commands.ts';
 import { usage } from './flags.ts';
@@ -37,7 +38,7 @@ export function recallTasks(
   stored: StoredTasks,
   changes: readonly Change[] | undefined,
 ): Described {
-  const { buildKeys, path = '', where, earlier } = described;
+  const { buildKeys, path = '', where, earlier, defaults } = described;
   const asked = buildKeys?.procfile;
   const hasProcfile = procfileLines(path).size > 0;
   if (asked === true && !hasProcfile)
@@ -48,8 +49,10 @@ export function recallTasks(
     );
   const procfile =
     asked ?? (stored.procfile === undefined || !hasProcfile ? undefined : stored.procfile !== false);
+  const isGained =
+    defaults === undefined ? inForce === undefined : gainsDefault(defaults, 'procfileCommands');
   // A new default must not fail in a cluster that cannot store the keys yet.
-  const isProcfileOptIn = inForce !== undefined || earlier?.isStorable === false;
+  const isProcfileOptIn = !isGained || earlier?.isStorable === false;
   const recalled = { ...described, buildKeys: { ...buildKeys, procfile } };
   const tasks = { ...described.tasks, isProcfileOptIn };
   if (changes === undefined) return { ...recalled, tasks };

@@ -13,6 +13,7 @@ import type { Packaged } from '../packaging/packaged.ts';
 import { approve, demandApproval } from './approvals.ts';
 import { currentFunction } from './commands/current.ts';
 import type { Context } from './context.ts';
+import { changedDefaultsLines, chooseDefaults } from './function-defaults.ts';
 import type { Described } from './functions-file.ts';
 import { recallTasks, storedTasks, tasksToStore } from './remembered-tasks.ts';
 import type { Change } from './settings.ts';
@@ -54,12 +55,26 @@ export interface RecallOptions {
 
 /** Adds the facts about the deployed function. Without a project file, also adds the keys that no flag replaces. */
 export async function recall(context: Context, given: Described, options: RecallOptions): Promise<Described> {
-  const { path, base, buildKeys } = given;
-  if (path === undefined) return given;
-  const isFile = !locate(path).stat.isDirectory();
-  if (isFile && base !== undefined) return given;
+  const { document, path, base } = given;
+  if (path === undefined && document['image'] === undefined) return given;
+  const isFile = path !== undefined && !locate(path).stat.isDirectory();
+  const found = await lookUp(context, given, options);
+  const asked = options.changes?.find(({ key }) => key === 'defaults')?.value ?? document['defaults'];
+  const defaults = chooseDefaults(asked, found.spec, found.storesDefaults !== false);
+  for (const line of changedDefaultsLines(String(document.name), defaults)) context.progress(line);
+  const described = { ...given, defaults };
+  if (path === undefined || (isFile && base !== undefined)) return described;
+  return recallPackaging(context, described, { ...found, isFile }, options);
+}
+
+async function recallPackaging(
+  context: Context,
+  given: Described,
+  { spec, obstacle, isFile }: Found & { readonly isFile: boolean },
+  options: RecallOptions,
+): Promise<Described> {
+  const { base, buildKeys } = given;
   const name = String(given.document.name);
-  const { spec, obstacle } = await lookUp(context, given, isFile, options);
   const stored = parse(spec?.packaging);
   // A project file defines all keys, and those of a directory do not fit a single file.
   const isInherited = base === undefined && (stored?.isFile === true) === isFile;
@@ -108,19 +123,29 @@ export function packagingOf(described: Described, packaged: Packaged | undefined
   return text.length <= limits.commandWordChars ? text : JSON.stringify(facts);
 }
 
+interface Found {
+  readonly spec?: FunctionMessage['spec'];
+  /** Why `packaging` cannot be stored. */
+  readonly obstacle?: string | undefined;
+  readonly storesDefaults?: boolean;
+}
+
 async function lookUp(
   context: Context,
   described: Described,
-  isFile: boolean,
   { replica, isPlan = false }: RecallOptions,
-): Promise<{ spec?: FunctionMessage['spec']; obstacle?: string | undefined }> {
-  const mayStore = !isPlan && (!isFile || flagsOf(keysOf(described)).length > 0);
+): Promise<Found> {
   try {
     return await context.withClient(async (client) => {
       const spec = (await currentFunction(client, String(described.document.name)))?.spec;
       // The leader accepts a key that the function has already.
-      if (!mayStore || spec?.packaging !== undefined) return { spec };
-      return { spec, obstacle: obstacleTo('packagingKey', await client.call('getStatus', { brief: true })) };
+      if (isPlan || spec?.defaults !== undefined) return { spec };
+      const status = await client.call('getStatus', { brief: true });
+      return {
+        spec,
+        obstacle: spec?.packaging === undefined ? obstacleTo('packagingKey', status) : undefined,
+        storesDefaults: obstacleTo('defaultsKey', status) === undefined,
+      };
     }, replica);
   } catch (error) {
     // Without a cluster, a mistake in the code is still reported first, and a plan is still shown.

@@ -11,6 +11,7 @@ export interface SettingFlags {
   readonly startTimeout?: number;
   readonly scratch?: string;
   readonly access?: string;
+  readonly defaults?: string;
   readonly arg?: readonly string[];
   readonly user?: string;
   readonly env?: readonly string[];
@@ -48,6 +49,10 @@ export function addSettingOptions<Own extends Command>(command: Own): Own {
       'space for the files that a jail writes, such as 2Gi (default: half the memory limit, at least 512Mi)',
     )
     .option('--access <mode>', 'who may call: public, internal, key or jwt (default: public)')
+    .option(
+      '--defaults <release>',
+      'adopt the defaults of this release, or of the latest, and print the changes (default: keep them; latest for a new function)',
+    )
     .option('--arg <word>', 'argument for an image’s ENTRYPOINT, instead of its CMD; repeatable', collect)
     .option(
       '--set <key=value>',

@@ -24,7 +24,7 @@ export interface Change {
   readonly inner: string | undefined;
   /** Undefined: reset to the default. */
   readonly value: unknown;
-  /** It comes from a file of variables, and applies to all functions of a project. */
+  /** It applies to all functions of a project, as a file of variables does. */
   readonly isShared?: true;
 }
 
@@ -41,6 +41,7 @@ const DERIVED: Readonly<Record<string, string>> = {
   build: 'use --build-command, --build or --no-build',
   dockerfile: 'use --dockerfile',
   procfile: 'use --procfile or --no-procfile',
+  defaults: 'use --defaults',
   kind: 'use --kind',
   packaging: 'use --kind and the build flags; --kind auto drops them',
   runtime: 'omit it: it is derived from the path',
@@ -68,6 +69,9 @@ export function changesOf(flags: SettingFlags): readonly Change[] {
     ...(flags.set ?? []).flatMap(settingOf),
     ...(flags.scratch === undefined ? [] : settingOf(`scratch=${flags.scratch}`)),
     ...(flags.access === undefined ? [] : settingOf(`access=${flags.access}`)),
+    ...(flags.defaults === undefined
+      ? []
+      : [{ key: 'defaults', inner: undefined, value: flags.defaults, isShared: true } as const]),
     ...processFlagChanges(flags),
     ...files.flatMap(variableChanges),
     ...(flags.env ?? []).map((text): Change => {

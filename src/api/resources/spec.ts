@@ -111,6 +111,10 @@ const sandbox = {
   keepPausedMs: whole(0, 604_800_000).optional(),
   clone: z.boolean().optional(),
   allowSharedRandomness: z.boolean().optional(),
+  defaults: z
+    .string()
+    .regex(/^(?:latest|\d{1,3}\.\d{1,3})$/, 'neither latest nor a release such as 0.6')
+    .optional(),
   interpreter: z
     .string()
     .max(limits.pathChars)

@@ -18,7 +18,7 @@ import { commandText } from '../../packaging/builds/step.ts';
 import { demandNoFormatKeys } from '../../packaging/formats/keys.ts';
 import { PLATFORM_HELP, platformOf } from '../../packaging/images/platform.ts';
 import type { Packaged } from '../../packaging/packaged.ts';
-import { deployOptions, pathRequest } from '../prepare.ts';
+import { defaultsOf, deployOptions, pathRequest } from '../prepare.ts';
 import { working } from '../progress.ts';
 import { pathAndCommand, projectFunctions, targetOf, undescribed, type Overrides } from '../project.ts';
 import { packagingOf, recall } from '../remembered.ts';
@@ -214,6 +214,7 @@ async function deployTarget(
 ): Promise<readonly Deployed[]> {
   const { image, preview } = flags;
   if (preview !== undefined) return deployPreview(context, preview, path, overrides, flags);
+  const recalling = { changes: overrides.changes, replica: flags.replica };
   if (image !== undefined) {
     if (flags.dockerfile === true || overrides.buildKeys?.build)
       throw usage('--image', 'an image is not built', 'remove --build, --build-command and --dockerfile');
@@ -228,27 +229,21 @@ async function deployTarget(
     demandNoFormatKeys(formatKeysOf(changedSettings(undefined, overrides.changes), '', '.'));
     const { packageImage } = await import('../../packaging/images/package-image.ts');
     const packaged = await packageImage(image, overrides.command, platformOf(flags.platform));
+    const name = functionName(overrides.name ?? imageFunctionName(image), '--name');
+    const given = { document: { name, image }, path: undefined, base: undefined, where: '' };
     return [
-      await deployPackaged(
-        context,
-        { packaged, path: undefined },
-        imageFunctionName(image),
-        overrides,
-        flags,
-      ),
+      await deployPackaged(context, await recall(context, given, recalling), { packaged }, overrides, flags),
     ];
   }
   const target = targetOf(path);
   if (target.kind === 'project') return deployProject(context, target.file, overrides, flags);
-  const recalling = { changes: overrides.changes, replica: flags.replica };
   const described = await recall(context, codeAt(target.path, overrides, flags), recalling);
   const options = deployOptions(context, described, flags.platform, overrides.changes);
   const { packagePath } = await import('../../packaging/package-path.ts');
   const packageWith = (env: unknown): Promise<Packaged> =>
     packagePath({ ...pathRequest(described, target.path, options), env });
   const packaged = await packageWith(undefined);
-  const code = { packaged, path: described.path, packageWith, packaging: packagingOf(described, packaged) };
-  return [await deployPackaged(context, code, String(described.document.name), overrides, flags)];
+  return [await deployPackaged(context, described, { packaged, packageWith }, overrides, flags)];
 }
 
 /** Without its settings, which depend on those in force. */
@@ -312,20 +307,22 @@ async function deployProject(
 
 async function deployPackaged(
   context: Context,
-  code: Pick<Wanted, 'packaged' | 'path' | 'packageWith' | 'packaging'>,
-  defaultTo: string,
-  { name: given = defaultTo, changes, command }: Overrides,
+  described: Described,
+  code: Pick<Wanted, 'packaged' | 'packageWith'>,
+  { changes, command }: Overrides,
   flags: DeployFlags,
 ): Promise<Deployed> {
-  const name = functionName(given, '--name');
-  const wanted = { ...code, name, changes, command, flags };
+  const { path } = described;
+  const name = functionName(String(described.document.name), '--name');
+  const stored = { packaging: packagingOf(described, code.packaged), defaults: defaultsOf(described) };
+  const wanted = { ...code, ...stored, name, path, changes, command, flags };
   const { reply, document } = await context.withClient(
     (client) => putCode(context, client, wanted),
     flags.replica,
   );
   return {
     reply,
-    described: { document, path: code.path, packaged: code.packaged, base: undefined, where: '' },
+    described: { document, path, packaged: code.packaged, base: undefined, where: '' },
   };
 }
 

@@ -15,6 +15,7 @@ import type { Context } from '../context.ts';
 import { yamlText } from '../output.ts';
 import { amount, counted, millis } from '../quantities.ts';
 import { storedSettingWarnings } from '../../api/resources/spec-warnings.ts';
+import { releaseOf } from '../function-defaults.ts';
 import { printable } from '../terminal.ts';
 import { backlogText } from '../summary/backlog.ts';
 import { functionSummary } from '../summary/function.ts';
@@ -79,7 +80,7 @@ export async function describe(context: Context, client: ApiClient, kind: Kind, 
 async function describeFunction(context: Context, client: ApiClient, name: string): Promise<void> {
   const message = await client.call('getFunction', { name: functionName(name) });
   const { scale, times, calls } = message;
-  const fn = functionRow(message);
+  const fn = { ...functionRow(message), defaults: releaseOf(message.spec ?? {}) };
   const sandboxes = await sandboxesOf(client, 'function', name);
   const runs = await openRuns(client, message, sandboxes);
   const recent = await recentEvents(client, name);

@@ -21,6 +21,7 @@ import { confirmReplacement } from '../origin.ts';
 import type { Packaged } from '../../packaging/packaged.ts';
 import { namesApp, variableFiles, variableValues } from '../../packaging/files/variable-files.ts';
 import { hasWsgiDefault, wsgiDefaults } from '../../packaging/python/wsgi.ts';
+import { defaultsKey, type ChosenDefaults } from '../function-defaults.ts';
 import { withTasks } from '../process-keys.ts';
 import { deploying } from '../progress.ts';
 import { changedSettings, type Change } from '../settings.ts';
@@ -44,6 +45,7 @@ export interface Wanted {
   readonly packageWith?: (env: unknown) => Promise<Packaged>;
   /** The value of that key of the revision. */
   readonly packaging?: string | undefined;
+  readonly defaults: ChosenDefaults;
   readonly command: readonly string[];
   readonly flags: PutFlags;
 }
@@ -69,6 +71,7 @@ export async function putCode(context: Context, client: ApiClient, wanted: Wante
       inForce: current?.spec && documentFromWire(current.spec),
       isGiven: isGiven(wanted.changes, 'concurrency') || packaged.implied?.isLambda === true,
       path: wanted.path,
+      defaults: wanted.defaults,
     });
     const document = await withUsableDefaults(
       context,
@@ -125,7 +128,7 @@ function isGiven(changes: readonly Change[], key: string): boolean {
 
 /** @throws BatonError `invalid-argument` that names the key */
 function documentOf(
-  { name, changes, packaged, packaging, command }: Wanted,
+  { name, changes, packaged, packaging, defaults, command }: Wanted,
   current: FunctionMessage | undefined,
 ): Record<string, unknown> {
   const inForce = current?.spec && documentFromWire(current.spec);
@@ -143,6 +146,7 @@ function documentOf(
     name,
     ...packaged.keys,
     packaging,
+    ...defaultsKey(defaults, packaging),
   };
   if (current !== undefined && isRouted(document)) demandRevisions(current);
   parseFunctionDocument(document);

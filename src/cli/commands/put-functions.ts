@@ -13,7 +13,7 @@ import { missingTargetWarnings } from '../missing-targets.ts';
 import { noticesOf } from '../notices.ts';
 import { confirmReplacement } from '../origin.ts';
 import { placeholderWarnings } from '../placeholders.ts';
-import { deployOptions, prepare, type Prepared } from '../prepare.ts';
+import { defaultsOf, deployOptions, prepare, type Prepared } from '../prepare.ts';
 import { deploying } from '../progress.ts';
 import { confirmStagedSecrets } from '../staged-secrets.ts';
 import { confirmRemovals } from '../removed-variables.ts';
@@ -113,6 +113,7 @@ async function withLimit(context: Context, client: ApiClient, item: Prepared): P
     inForce: current?.spec && documentFromWire(current.spec),
     isGiven: item.document['concurrency'] !== undefined,
     path: item.path,
+    defaults: defaultsOf(item),
   });
   tellNotices(context, name, notices);
   return { ...item, document };
@@ -145,7 +146,7 @@ async function demandReplaceable(
 async function put(
   context: Context,
   client: ApiClient,
-  { document, packaged, defaults }: Prepared,
+  { document, packaged, wsgi }: Prepared,
   { trial, ifGeneration, canary, step, wait }: PutFlags,
   authorship: Authorship,
 ): Promise<PutFunctionReply> {
@@ -158,6 +159,6 @@ async function put(
     ...authorship,
     ...(packaged && { origin: packaged.origin }),
   };
-  const sent = await withUsableDefaults(context, client, document, defaults);
+  const sent = await withUsableDefaults(context, client, document, wsgi);
   return putDocument(context, client, sent, options);
 }

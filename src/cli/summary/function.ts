@@ -16,6 +16,7 @@ import { triggerLines } from '../commands/trigger.ts';
 import { hostUrl, inPrintedOrder } from '../host-url.ts';
 import { ageText } from '../output.ts';
 import { canaryText } from '../figures.ts';
+import { defaultsText } from '../function-defaults.ts';
 import { amount, counted, millis } from '../quantities.ts';
 import { printable } from '../terminal.ts';
 import { backlogText } from './backlog.ts';
@@ -32,6 +33,7 @@ const NOT_SETTINGS = new Set([
   'artifactBytes',
   'entry',
   'packaging',
+  'defaults',
   'command',
   'image',
   'env',
@@ -65,6 +67,7 @@ export function functionSummary(
       ['Deployed', deployedLines(fn)],
       ['Generation', [`${fn.generation}`]],
       ['Canary', [fn.canary && masked(canaryText(fn.canary), env)]],
+      ['Defaults', [spec && defaultsText(spec)]],
       ['Settings', [settings.join(' ') || 'all defaults']],
       ['Variables', [Object.keys(env).toSorted().join(', ')]],
       ['Triggers', triggerLines(fn.triggers)],

@@ -42,6 +42,7 @@ import {
   untilSecretsReplaced,
 } from '../secrets/rollout.ts';
 import type { Release, Releases } from '../tasks/releases.ts';
+import { withKeptDefaults } from './kept-defaults.ts';
 import { demandWithinQuotas } from './quota-check.ts';
 import { demandValidPreview, tagRefusalOf } from './previews.ts';
 import {
@@ -98,7 +99,8 @@ export class Registrations {
     this.#replica = replica;
   }
 
-  async put(request: PutRequest, by: ApiToken): Promise<PutResult> {
+  async put(given: PutRequest, by: ApiToken): Promise<PutResult> {
+    const request = this.#completed(given);
     const { trial: _trial, settings: _settings, releaseId: _releaseId, author, ...asked } = request;
     let prepared: Prepared;
     try {
@@ -164,10 +166,16 @@ export class Registrations {
   }
 
   /** Starts the release command of a deployment that {@link put} completes. Undefined: it has none to run. */
-  async startRelease(request: PutRequest, by: ApiToken): Promise<ReleaseStart | undefined> {
+  async startRelease(given: PutRequest, by: ApiToken): Promise<ReleaseStart | undefined> {
+    const request = this.#completed(given);
     await this.#check(request, by);
     const release = await this.#releaseOf(request);
     return release && this.#replica.releases.start(release, by);
+  }
+
+  #completed(request: PutRequest): PutRequest {
+    const current = this.#replica.driver().state.get(request.name);
+    return { ...request, spec: withKeptDefaults(request.spec, current) };
   }
 
   /** Refuses what can be refused before anything runs, and secures the artifact on a majority. */

@@ -171,7 +171,9 @@ export class FunctionTable implements ReplicatedTable<Command, Snapshot> {
     if (content.kind === 'put-function') {
       const { deployment: _by, isReversible: _added, settings, ...asked } = content;
       // A leader omits settings that are all at their defaults if the function has none.
-      return hashLane(canonical({ settings: withoutDefaults(settings), ...asked }));
+      // It fills in `defaults` from the function, which may have changed before a retry.
+      const spec = { ...asked.spec, sandbox: { ...asked.spec.sandbox, defaults: undefined } };
+      return hashLane(canonical({ settings: withoutDefaults(settings), ...asked, spec }));
     }
     if (content.kind === 'route-function')
       return hashLane(canonical({ ...content, isReversible: undefined }));

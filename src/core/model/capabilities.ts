@@ -2,6 +2,7 @@
  * The capabilities of each version. Every version number of the cluster's protocols is in this file, and other code names a capability
  * (docs/internals/adr/0015-two-versions-side-by-side.md). Up to 7, each role counted for itself. From 8 on, all roles share one number.
  */
+import { orderOf } from '../../lib/defaults.ts';
 import { BatonError } from '../../lib/errors.ts';
 
 /**
@@ -54,6 +55,7 @@ export const CAPABILITIES = {
   shortRetention: { release: '0.5', replica: 9, worker: 9, dataPlane: 9 }, // a leader counts an artifact's holders right before it proposes, so replicas may free a short disk early
   codeSweep: { release: '0.5', replica: 9, worker: 9, dataPlane: 9 }, // workers remove the code that no revision uses, unless a sandbox runs from it
   settledRoutes: { release: '0.6', replica: 10, worker: 10, dataPlane: 10 }, // the replicated state stores the routes that last served
+  defaultsKey: { release: '0.6', replica: 10, worker: 10, dataPlane: 10 }, // a revision stores the release whose defaults it has
   surveys: { release: '0.6', replica: 10, worker: 10, dataPlane: 10 }, // replicas compare their disks and links, and a sick leader hands over
   parts: { release: '0.6', replica: 10, worker: 10, dataPlane: 10 }, // an artifact is a list of archives, which revisions share
 } as const;
@@ -82,11 +84,6 @@ export function versionOfRelease(text: string): number {
 /** The first release whose replicas have this version. Empty for 0. */
 export function releaseOfVersion(version: number): string {
   return Object.values(CAPABILITIES).find(({ replica }) => replica === version)?.release ?? '';
-}
-
-function orderOf(release: string): number {
-  const [major = 0, minor = 0] = release.split('.').map(Number);
-  return major * 1_000 + minor;
 }
 
 /** Every replica that reports a version text is taken to have this version at least. */

@@ -104,6 +104,8 @@ export interface SandboxSpec {
   readonly allowSharedRandomness?: boolean | undefined;
   /** `javascript`: the Node that runs it, as a path in the artifact or an absolute one. Undefined: the worker's own. */
   readonly interpreter?: string | undefined;
+  /** The release whose defaults it has (lib/defaults.ts). Undefined: 0.5 or earlier. */
+  readonly defaults?: string | undefined;
   /** Keys of the secrets that its deployment requires. Sorted, and never empty. */
   readonly secrets?: readonly string[] | undefined;
   /** Identifies the values of a sandbox's secrets. The leader adds it to create commands; it is never stored. Undefined: there are none. */

@@ -11,6 +11,8 @@ interface Key<Value> {
   readonly laterValues?: { readonly [Name in Value & string]?: CapabilityName };
   /** With this value, a worker that ignores the key behaves correctly. */
   readonly inert?: Value;
+  /** A worker that ignores the key may run the revision, whatever the value. */
+  readonly isAdvisory?: true;
   /** Stands for the key in documents, with a value that has a unit. For an object: the field that each short form stands for. */
   readonly short?: string | Readonly<Record<string, string>>;
   /** Its field is `repeated`, so an empty list arrives as no list. */
@@ -70,6 +72,7 @@ const TABLE: { readonly [Part in SpecPart]: Rows<FunctionSpec[Part]> } = {
     allowSharedRandomness: { since: 'sharedRandomness', inert: false },
     parts: { since: 'parts', isList: true },
     interpreter: { since: 'interpreters' },
+    defaults: { since: 'defaultsKey', isAdvisory: true },
     secrets: { since: 'secrets', isList: true },
     secretsStamp: { since: 'secrets' },
   },
@@ -128,7 +131,7 @@ const isOptional = ({ since }: RevisionKey): boolean => since !== ORIGINAL.since
 export const OPTIONAL_KEYS: readonly RevisionKey[] = REVISION_KEYS.filter(isOptional);
 
 const VERSIONED_KEYS = REVISION_KEYS.filter((key) => isOptional(key) || key.laterValues !== undefined);
-const WORKER_KEYS = VERSIONED_KEYS.filter(({ part }) => part === 'sandbox');
+const WORKER_KEYS = VERSIONED_KEYS.filter(({ part, isAdvisory }) => part === 'sandbox' && !isAdvisory);
 
 /** The keys that an older data plane, or the table file that it wrote, may lack. */
 export const DATA_PLANE_KEYS: readonly RevisionKey[] = VERSIONED_KEYS.filter(

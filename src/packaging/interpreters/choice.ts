@@ -3,6 +3,7 @@
  * The kinds of projects and their builds know nothing of this.
  */
 import { basename } from 'node:path';
+import { gainsDefault } from '../../lib/defaults.ts';
 import { isBatonError } from '../../lib/errors.ts';
 import type { Machine } from '../../lib/machine.ts';
 import { thisMachine } from '../../os/machine.ts';
@@ -12,7 +13,7 @@ import { hasSteps } from '../builds/step.ts';
 import { isPython } from '../files/references.ts';
 import { findHandler } from '../formats/lambda-handler.ts';
 import type { ProjectPlan } from '../kinds/kind.ts';
-import type { Project } from '../kinds/project.ts';
+import type { Project, ProjectRequest } from '../kinds/project.ts';
 import { projectPlan } from '../kinds/table.ts';
 import { pythonEnvironment } from '../python/python.ts';
 import { usesHostPackages } from './host-packages.ts';
@@ -75,14 +76,7 @@ export async function planWithInterpreters(project: Project): Promise<Planned> {
     return { ...planned, notices, downloads: await buildDownloads(planned, wishes, workers) };
   }
   const asked = describeWish(wanted.wish);
-  const { deployed } = request;
-  // A revision of an earlier release stores no kind.
-  const isRunning =
-    deployed !== undefined &&
-    deployed.runtime !== 'image' &&
-    deployed.hasOwnInterpreter !== true &&
-    (deployed.kind === undefined || deployed.passedWish === asked);
-  const kept = isRunning ? await unlessRefused(plainPlan(project)) : undefined;
+  const kept = keepsWorkersOwn(request, asked) ? await unlessRefused(plainPlan(project)) : undefined;
   if (kept !== undefined) {
     const notice = `${asked}, but ${workersOwn(wanted.wish, workers)}, as before; to switch, deploy once with --kind auto`;
     return { ...kept, notices: [notice], passedWish: asked };
@@ -100,6 +94,18 @@ export async function planWithInterpreters(project: Project): Promise<Planned> {
     workers,
   );
   return { ...installed, downloads: [{ ...wanted, isShipped: true }, ...others] };
+}
+
+/** A function from before the default switches when its wish changes. A revision of 0.4 stores no kind. */
+function keepsWorkersOwn({ deployed, defaults }: ProjectRequest, wish: string): boolean {
+  if (defaults !== undefined && gainsDefault(defaults, 'projectInterpreter')) return false;
+  const isNew = defaults !== undefined && defaults.before === undefined;
+  if (deployed === undefined) return isNew;
+  return (
+    deployed.runtime !== 'image' &&
+    deployed.hasOwnInterpreter !== true &&
+    (deployed.kind === undefined || deployed.passedWish === wish)
+  );
 }
 
 export function describeDownload({ wish, version, isShipped }: Download): string {

@@ -1,6 +1,7 @@
 /** A directory that is to be deployed, and what the user has asked for. The kinds of projects read it. */
 import { existsSync, realpathSync } from 'node:fs';
 import { join } from 'node:path';
+import type { DeploymentDefaults } from '../../lib/defaults.ts';
 import { isBatonError } from '../../lib/errors.ts';
 import type { Machine } from '../../lib/machine.ts';
 import type { FormatKeys } from '../formats/keys.ts';
@@ -50,6 +51,8 @@ export interface Deployed {
 export interface ProjectRequest extends BuildKeys {
   /** Undefined: the function is new, or any kind may replace it. */
   readonly deployed?: Deployed | undefined;
+  /** Undefined: the latest. */
+  readonly defaults?: DeploymentDefaults | undefined;
   /** argv from the command line or the key `command`; empty: none. */
   readonly command: readonly string[];
   readonly formatKeys?: FormatKeys | undefined;

@@ -135,7 +135,13 @@ describe('a function document', () => {
     const { jwt: _jwt, ...others } = everything;
     const internal = { ...others, access: 'internal' as const, callers: ['billing', 'shop-*'] };
     const { image: _image, user: _user, port: _port, args: _args, ...code } = everything;
-    const handler = { ...code, runtime: 'javascript' as const, interpreter: 'bin/node', ...TASK_KEYS };
+    const handler = {
+      ...code,
+      defaults: '0.5',
+      runtime: 'javascript' as const,
+      interpreter: 'bin/node',
+      ...TASK_KEYS,
+    };
     const used = Object.keys({ ...everything, ...internal, ...handler });
     // A specification's document leaves out its parts.
     expect([...used, 'parts'].toSorted()).toEqual(keys.filter((key) => key !== 'kind').toSorted());

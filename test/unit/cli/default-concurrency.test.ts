@@ -13,7 +13,15 @@ const LIMITED = { ...CHOSEN, concurrency: 1 };
 const THREADS = { env: { GUNICORN_CMD_ARGS: '--threads=8' } };
 
 function deployed(document: Deployment['document'], more: Partial<Deployment> = {}): Limited {
-  return withDefaultConcurrency({ document, inForce: undefined, isGiven: false, path: undefined, ...more });
+  const defaults = { release: '0.5', before: more.inForce && '0.5' };
+  return withDefaultConcurrency({
+    document,
+    defaults,
+    inForce: undefined,
+    isGiven: false,
+    path: undefined,
+    ...more,
+  });
 }
 
 it.each([
@@ -63,4 +71,10 @@ it('the limit follows later deployments', () => {
   expect(after({ ...LIMITED, ...THREADS }).document['concurrency']).toBe(8);
   expect(after({ ...LIMITED, command: ['uvicorn'] }).document['concurrency']).toBe(0);
   expect(after({ ...LIMITED, command: ['gunicorn'] }).notices).toEqual([expect.stringContaining('stays 1')]);
+});
+
+it('the limit comes with the defaults of 0.5', () => {
+  expect(deployed(CHOSEN, { defaults: { release: '0.4' } }).document).toEqual(CHOSEN);
+  const adopting = { inForce: CHOSEN, defaults: { release: '0.6', before: '0.4' } };
+  expect(deployed(CHOSEN, adopting).document).toEqual(LIMITED);
 });

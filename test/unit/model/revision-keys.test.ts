@@ -84,7 +84,8 @@ describe.each(WORKERS)('a worker that announces version $announces', ({ announce
       stage.put('a', 1, { sandbox: specWith(key).sandbox });
       stage.run(SUSPICION_MS);
       const creates = stage.commands.filter((command) => command.startsWith('w1 create'));
-      expect(creates).toHaveLength(firstVersionOf(key) <= knows ? 1 : 0);
+      // Every new function has `defaults`, and must run while the workers are being upgraded.
+      expect(creates).toHaveLength(firstVersionOf(key) <= knows || name === 'defaults' ? 1 : 0);
     },
   );
 });

@@ -243,6 +243,14 @@ describe('Node’s download', () => {
     await expect(packagePath(requestFor(PRINTS, { deployed }))).rejects.toThrow('could not be downloaded');
   });
 
+  it('comes with the defaults of 0.5', async () => {
+    expect(outputOf(await packagePath(requestFor(PRINTS, { defaults: { release: '0.4' } })))).toBe(
+      'undefined',
+    );
+    const adopting = { deployed: RUNNING, defaults: { release: '0.6', before: '0.4' } };
+    expect(outputOf(await packagePath(requestFor(PRINTS, adopting)))).toMatch(/^node-v/);
+  });
+
   it('is left out for a function of an earlier release, until the project asks for another version', async () => {
     const first = await packagePath(requestFor(PRINTS, { deployed: RUNNING }));
     const deployed = { ...RUNNING, kind: first.kind, passedWish: first.passedWish };

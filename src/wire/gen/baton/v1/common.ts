@@ -183,6 +183,9 @@ export interface SandboxSpec {
     | undefined;
   /** SHA-256 of each part of the artifact, hexadecimal and sorted. Empty: the artifact is one archive. */
   readonly parts: readonly string[];
+  readonly defaults?:
+    | string
+    | undefined;
   /** Keys of the secrets that a deployment requires. */
   readonly secrets: readonly string[];
   /** Only in create commands: identifies the values of the sandbox's secrets. */
@@ -1285,6 +1288,7 @@ function createBaseSandboxSpec(): SandboxSpec {
     allowSharedRandomness: undefined,
     interpreter: undefined,
     parts: [],
+    defaults: undefined,
     secrets: [],
     secretsStamp: undefined,
     _unknownFields: {},
@@ -1365,6 +1369,9 @@ export const SandboxSpec: MessageFns<SandboxSpec> = {
     }
     for (const v of message.parts) {
       writer.uint32(7202).string(v!);
+    }
+    if (message.defaults !== undefined) {
+      writer.uint32(7122).string(message.defaults);
     }
     for (const v of message.secrets) {
       writer.uint32(1122).string(v!);
@@ -1588,6 +1595,14 @@ export const SandboxSpec: MessageFns<SandboxSpec> = {
             }
 
             message.parts.push(reader.string());
+            continue;
+          }
+          case 890: {
+            if (tag !== 7122) {
+              break;
+            }
+
+            message.defaults = reader.string();
             continue;
           }
           case 140: {

@@ -356,6 +356,10 @@ export interface FunctionDocument {
   readonly packaging?:
     | string
     | undefined;
+  /** The release whose defaults it has, or `latest`. Absent: as before, and 0.4 for a new function. */
+  readonly defaults?:
+    | string
+    | undefined;
   /** `javascript`: the Node that runs it, as a path in the artifact or an absolute one. Absent: the worker's own. */
   readonly interpreter?:
     | string
@@ -4918,6 +4922,7 @@ function createBaseFunctionDocument(): FunctionDocument {
     clone: undefined,
     allowSharedRandomness: undefined,
     packaging: undefined,
+    defaults: undefined,
     interpreter: undefined,
     parts: [],
     release: undefined,
@@ -5076,6 +5081,9 @@ export const FunctionDocument: MessageFns<FunctionDocument> = {
     }
     if (message.packaging !== undefined) {
       writer.uint32(6082).string(message.packaging);
+    }
+    if (message.defaults !== undefined) {
+      writer.uint32(7122).string(message.defaults);
     }
     if (message.interpreter !== undefined) {
       writer.uint32(6090).string(message.interpreter);
@@ -5515,6 +5523,14 @@ export const FunctionDocument: MessageFns<FunctionDocument> = {
             }
 
             message.packaging = reader.string();
+            continue;
+          }
+          case 890: {
+            if (tag !== 7122) {
+              break;
+            }
+
+            message.defaults = reader.string();
             continue;
           }
           case 761: {

@@ -1,0 +1,51 @@
+/**
+ * The defaults that have changed, each with its release. A function stores the release whose defaults it has, in the key `defaults`, so an
+ * upgrade gives it none of the later rows. A correction of a wrong result or a security fault has no row: it applies to all functions.
+ */
+import { BatonError } from './errors.ts';
+
+/** The first one also stands for all earlier releases. */
+const RELEASES = ['0.4', '0.5', '0.6'] as const;
+
+export const LATEST_DEFAULTS: string = RELEASES.at(-1) ?? '';
+
+/** `text` is printed when a function adopts the row, and is in docs/operate/upgrade.md. */
+export const DEFAULTS = {
+  procfileCommands: { release: '0.5', text: 'the release command and the processes of a Procfile run' },
+  projectInterpreter: { release: '0.5', text: 'the Node or Python that a project asks for is downloaded' },
+  gunicornLimit: { release: '0.5', text: 'the gunicorn that baton chooses gets a concurrency limit' },
+} as const;
+
+export type DefaultName = keyof typeof DEFAULTS;
+
+/** The defaults of one deployment. */
+export interface DeploymentDefaults {
+  readonly release: string;
+  /** The release of the function until now. Undefined: the function is new. */
+  readonly before?: string | undefined;
+}
+
+/** @param release undefined: the revision stores none, so it has no default of 0.6 or later */
+export function hasDefault(release: string | undefined, name: DefaultName): boolean {
+  return release !== undefined && orderOf(release) >= orderOf(DEFAULTS[name].release);
+}
+
+/** Whether the function gets the default with this deployment. A default that sets keys acts only then, since the user may change them. */
+export function gainsDefault({ release, before }: DeploymentDefaults, name: DefaultName): boolean {
+  return hasDefault(release, name) && !hasDefault(before, name);
+}
+
+/** Resolves `latest`. @throws BatonError `invalid-argument` */
+export function releaseNamed(text: string): string {
+  if (text === 'latest') return LATEST_DEFAULTS;
+  if (RELEASES.some((release) => release === text)) return text;
+  throw new BatonError('invalid-argument', `defaults: ${JSON.stringify(text)} is not a known release`, {
+    fields: { path: 'defaults' },
+    hint: `use latest, or one of ${RELEASES.join(', ')}`,
+  });
+}
+
+export function orderOf(release: string): number {
+  const [major = 0, minor = 0] = release.split('.').map(Number);
+  return major * 1_000 + minor;
+}

@@ -1,0 +1,58 @@
+/** The release whose defaults a deployment gets, and when it is stored. */
+import { readFileSync } from 'node:fs';
+import { expect, it } from 'vitest';
+import { changedDefaultsLines, chooseDefaults, defaultsKey } from '../../../src/cli/function-defaults.ts';
+import { withKeptDefaults } from '../../../src/control-plane/functions/kept-defaults.ts';
+import { deploy } from '../../../src/core/metadata/changes.ts';
+import { CURRENT_VERSION, releaseOfVersion } from '../../../src/core/model/capabilities.ts';
+import { DEFAULTS, LATEST_DEFAULTS } from '../../../src/lib/defaults.ts';
+import { functionSpec } from '../../fixtures/functions.ts';
+import { put } from '../metadata/commands.ts';
+
+const packaging = '{"kind":"node"}';
+
+it.each([
+  ['a new function stores the latest', undefined, undefined, LATEST_DEFAULTS, LATEST_DEFAULTS],
+  ['a stored release stays', { defaults: '0.5' }, packaging, '0.5', '0.5'],
+  ['unchanged code of 0.4 gets no key', {}, undefined, '0.4', undefined],
+  ['new code in a function of 0.4 stores that release', {}, packaging, '0.4', '0.4'],
+  ['a function of 0.5 needs no key', { packaging }, packaging, '0.5', undefined],
+  [
+    'a kept interpreter shows a function of 0.4',
+    { packaging: '{"passedWish":"22"}' },
+    packaging,
+    '0.4',
+    '0.4',
+  ],
+])('%s', (_what, inForce, next, release, stored) => {
+  const chosen = chooseDefaults(undefined, inForce, true);
+  expect([chosen.release, defaultsKey(chosen, next).defaults]).toEqual([release, stored]);
+});
+
+it('a new function has those of 0.5 while a replica is older', () => {
+  const chosen = chooseDefaults(undefined, undefined, false);
+  expect([chosen.release, defaultsKey(chosen, undefined)]).toEqual(['0.5', {}]);
+});
+
+it('an adoption lists each newer default, and an unknown release is refused', () => {
+  const [, ...rows] = changedDefaultsLines('shop', chooseDefaults('latest', {}, true));
+  expect(rows).toEqual(Object.values(DEFAULTS).map(({ text }) => `  new: ${text}`));
+  expect(() => chooseDefaults('9.9', {}, true)).toThrow('not a known release');
+});
+
+it('the leader keeps the release for a client that sends none, and resolves latest', () => {
+  const { record } = deploy(
+    undefined,
+    { ...put('a'), spec: functionSpec({ sandbox: { defaults: '0.5' } }) },
+    1,
+  );
+  expect(withKeptDefaults(functionSpec(), record).sandbox.defaults).toBe('0.5');
+  const latest = functionSpec({ sandbox: { defaults: 'latest' } });
+  expect(withKeptDefaults(latest, record).sandbox.defaults).toBe(releaseOfVersion(CURRENT_VERSION));
+});
+
+it('the manual lists the table', () => {
+  const page = readFileSync(new URL('../../../docs/operate/upgrade.md', import.meta.url), 'utf8');
+  const rows = [...page.matchAll(/^\| (\d+\.\d+) +\| (.*?) +\|$/gm)];
+  expect(rows.map(([, release, text]) => ({ release, text }))).toEqual(Object.values(DEFAULTS));
+});
