@@ -116,6 +116,12 @@ describe('each role, trying what another may do', () => {
       (c) => c.call('listEvents', { ...EVENTS, function: 'bank' }),
     ],
     ['POST /v1/artifacts', 'deploy operate shop', (c) => c.upload(Buffer.from('x'), ''), {}],
+    [
+      'POST /v1/artifacts/missing',
+      'deploy operate shop',
+      (c) => c.call('findMissingParts', { digests: [] }),
+      { digests: [] },
+    ],
     ['PUT /v1/functions/none', 'deploy operate', (c) => c.putFunction(unstored, ANY), unstored],
     [
       'PUT /v1/functions/none/traffic',

@@ -475,6 +475,7 @@ describe('the responses of a cluster with real sandboxes', () => {
     await send('DELETE /v1/replicas/{id}');
     await send('GET /v1/functions/{name}', undefined, 404);
     await send('PUT /v1/functions/{name}', { timeout: 3 }, 400);
+    await send('POST /v1/artifacts/missing', { digests: ['a'.repeat(64)] });
     expect(checker.routesWithoutSuccess()).toEqual(
       hasPebble ? [] : ['PUT /v1/https', 'POST /v1/certificates/{name}/renew'],
     );

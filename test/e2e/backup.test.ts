@@ -5,11 +5,12 @@ import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { readBackup, restoreBackup } from '../../src/api/client/client-restore.ts';
 import { ApiClient, type AuditRow, type Quota } from '../../src/api/client/client.ts';
+import { artifactKeysOf } from '../../src/api/resources/parts.ts';
 import { baton, http, TestCluster, until, VERSIONED } from './harness.ts';
 
 const ANY = { ifGeneration: undefined, trial: false };
 const EVERY_CHANGE = { object: '', token: '', sinceMs: 0, limit: 0 };
-const COUNTS = { functions: 2, revisions: 13, artifacts: 2, tokens: 1 };
+const COUNTS = { functions: 2, revisions: 13, artifacts: 3, tokens: 1 };
 const [old, fresh] = [new TestCluster(), new TestCluster()];
 const file = join(old.dir, 'baton.backup');
 let from: ApiClient;
@@ -40,13 +41,16 @@ beforeAll(async () => {
   for (const [VERSION, more] of Object.entries({ one: {}, two: {}, three: { traffic: 10, tag: 'next' } }))
     await from.putFunction({ name: 'shop', artifact, entry, env: { VERSION }, ...more }, ANY);
   // Its artifact fits no gRPC message, and its revisions together no command.
-  const { digest } = await from.upload(randomBytes(5e6), '');
+  const code = artifactKeysOf([
+    await from.upload(randomBytes(5e6), ''),
+    await from.upload(randomBytes(9), ''),
+  ]);
   const long = 'x'.repeat(20_000);
   for (let n = 0; n < 10; n++)
     await from.putFunction(
       {
         name: 'large',
-        artifact: digest,
+        ...code,
         runtime: 'program',
         command: long.match(/.{4000}/g),
         env: { A: `${n}${long}` },

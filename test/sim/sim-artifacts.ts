@@ -58,18 +58,23 @@ export function delayOf({ clock }: SimProcess, random: Prng): () => Promise<void
     new Promise((resolve) => void clock.after(random.below(8) === 0 ? 300 * random.float() : 1, resolve));
 }
 
+type Reserve = (http: string, parts: readonly Digest[]) => readonly Digest[];
+
 /** HTTP between replicas, as far as artifacts need it. */
 export class SimArtifactPeers implements ArtifactPeers {
   readonly #disks: ReadonlyMap<string, SimDisk>;
   readonly #reachable: (http: string) => boolean;
+  readonly #reserve: Reserve;
   readonly #delay: (() => Promise<void>) | undefined;
 
   constructor(
     disks: ReadonlyMap<string, SimDisk>,
     reachable: (http: string) => boolean,
+    reserve: Reserve,
     delay?: () => Promise<void>,
   ) {
     this.#delay = delay;
+    this.#reserve = reserve;
     this.#disks = disks;
     this.#reachable = reachable;
   }
@@ -87,7 +92,8 @@ export class SimArtifactPeers implements ArtifactPeers {
 
   async askToReserve(replicaHttp: string, parts: readonly Digest[]): Promise<readonly Digest[]> {
     await this.#delay?.();
-    return parts.filter((part) => this.#diskAt(replicaHttp).artifacts.has(part));
+    if (!this.#reachable(replicaHttp)) throw new BatonError('disconnected', 'no answer');
+    return this.#reserve(replicaHttp, parts);
   }
 
   async list(replicaHttp: string): Promise<readonly StoredArtifact[]> {

@@ -290,6 +290,8 @@ export class World {
         peers: new SimArtifactPeers(
           this.#disks,
           (address) => this.#reaches(replica.id, address),
+          (address, parts) =>
+            this.replicas.find(({ id }) => http(id) === address)?.controlPlane?.parts.reserve(parts) ?? [],
           this.options.changesMembers ? delayOf(process, random.fork('artifacts')) : undefined,
         ),
         cipher: new KeyFileCipher(

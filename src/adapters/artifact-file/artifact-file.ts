@@ -23,6 +23,8 @@ const SYNC_EVERY_BYTES = 33_554_432;
 export class FileArtifactStore implements ArtifactStore {
   readonly #directory: string;
   readonly #maxBytes: number;
+  /** Renamed, while the folder is not synced yet. Another deployment with the same part must not count on them. */
+  readonly #unsynced = new Set<Digest>();
 
   constructor(directory: string, maxBytes: number = limits.artifactBytes) {
     this.#directory = directory;
@@ -50,8 +52,10 @@ export class FileArtifactStore implements ArtifactStore {
           hint: 'send the digest of the bytes that you send',
         });
       }
+      if (!this.has(digest)) this.#unsynced.add(digest);
       await rename(temporary, this.#path(digest));
       await nodeFiles.syncFolder(this.#directory);
+      this.#unsynced.delete(digest);
       return { digest, bytes };
     } catch (error) {
       await rm(temporary, { force: true });
@@ -65,7 +69,7 @@ export class FileArtifactStore implements ArtifactStore {
   }
 
   has(digest: Digest): boolean {
-    return existsSync(this.#path(digest));
+    return !this.#unsynced.has(digest) && existsSync(this.#path(digest));
   }
 
   async *read(digest: Digest): AsyncIterable<Uint8Array> {

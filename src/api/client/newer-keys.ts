@@ -12,7 +12,6 @@ import {
 } from '../../core/model/capabilities.ts';
 import { handlerFeatures, OPTIONAL_KEYS } from '../../core/model/revision-keys.ts';
 import { featuresOfSettings, withoutDefaults } from '../../core/model/settings.ts';
-import { isBatonError } from '../../lib/errors.ts';
 import { limits } from '../../lib/limits.ts';
 import type * as api from '../../wire/gen/baton/api/v1/api.ts';
 import { documentFromWire } from '../resources/document.ts';
@@ -66,18 +65,6 @@ export function obstacleTo(capability: CapabilityName, status: api.ClusterStatus
   if (unreachable !== undefined) return `replica ${unreachable.id} is unreachable`;
   const outdated = reportingReplicas(status).find((replica) => !supports(replica, capability));
   return outdated && describeOutdated(outdated);
-}
-
-/** Whether every replica and worker knows artifacts of several parts. */
-export async function acceptsParts(client: {
-  call(method: 'findMissingParts', request: api.FindMissingPartsRequest): Promise<api.MissingParts>;
-}): Promise<boolean> {
-  try {
-    return (await client.call('findMissingParts', { digests: [] })).acceptsParts;
-  } catch (error) {
-    if (isBatonError(error, 'unsupported')) return false;
-    throw error;
-  }
 }
 
 function reportingReplicas({ replicas }: api.ClusterStatus): VersionedProcess[] {

@@ -261,9 +261,13 @@ export class Artifacts {
     const term = this.#view.term();
     const now = clock.now();
     if (this.#confirmations.has(digest, term, now)) return;
-    if (store.has(digest)) {
-      if (this.#view.isNamed(digest)) return this.#confirmations.add(digest, term, now);
-    } else {
+    if (store.has(digest) && this.#view.isNamed(digest)) return this.#confirmations.add(digest, term, now);
+    await this.#copyToMajority(digest);
+  }
+
+  async #copyToMajority(digest: Digest): Promise<void> {
+    const { store } = this.#ports;
+    if (!store.has(digest)) {
       const failed = await this.#holdFromAny(digest);
       if (!store.has(digest)) throw notStored(digest, failed, this.#voters().length);
     }
@@ -272,9 +276,9 @@ export class Artifacts {
 
   /** {@link secure} for all parts of an artifact. @throws BatonError also `too-large` */
   async secureAll(parts: readonly Digest[]): Promise<void> {
+    if (parts.length < 2) return parts[0] && this.secure(parts[0]);
     // The reservation also keeps the first parts while the last ones are copied.
-    const open = parts.length > 1 ? await this.reserveOnMajority(parts) : parts;
-    for (const part of open) await this.secure(part);
+    for (const part of await this.reserveOnMajority(parts)) await this.#copyToMajority(part);
     if (parts.reduce((sum, part) => sum + this.bytesOf(part), 0) > limits.artifactBytes)
       throw new BatonError(
         'too-large',

@@ -1,8 +1,9 @@
 /** AR1 and AR3: what a registration names is on a majority, and what was counted there stays. Real stores, three replicas. */
 import { createHash } from 'node:crypto';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { text as readText } from 'node:stream/consumers';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { FileArtifactStore } from '../../../src/adapters/artifact-file/artifact-file.ts';
 import { Artifacts } from '../../../src/control-plane/artifacts/artifacts.ts';
@@ -129,6 +130,22 @@ it('refuses what a failed upload left on the leader alone, and brings it to a ma
   down = new Set(['http://r2']);
   await leader().artifacts.secure(ARTIFACT);
   expect(holders(ARTIFACT)).toEqual(['http://r1', 'http://r3']);
+});
+
+it('names a damaged copy, and replaces it from another replica', async () => {
+  for (const { http } of members) await uploadTo(http);
+  writeFileSync(join(directory, 'r1', ARTIFACT), 'rotten');
+  await expect(readText(leader().artifacts.read(ARTIFACT))).rejects.toThrow(`${ARTIFACT} fails its checksum`);
+  await vi.waitUntil(() => leader().store.has(ARTIFACT), { timeout: 10_000 });
+  expect(await readText(leader().artifacts.read(ARTIFACT))).toBe('a function');
+});
+
+it('reserves parts while one replica is down, and counts none as present while two are', async () => {
+  for (const { http } of members) await uploadTo(http);
+  down = new Set(['http://r2']);
+  expect(await leader().artifacts.reserveOnMajority([ARTIFACT])).toEqual([]);
+  down.add('http://r3');
+  expect(await leader().artifacts.reserveOnMajority([ARTIFACT])).toEqual([ARTIFACT]);
 });
 
 it('asks nobody when a function names it already', async () => {
