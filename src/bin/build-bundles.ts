@@ -22,6 +22,7 @@ const ENTRIES = [
   'bin/processes/data-plane',
   'bin/processes/worker',
   'bin/processes/sweep',
+  'sandbox/artifacts/part-thread',
   'sandbox/jail/kernel/keeper-thread',
   'sandbox/tls-listener/entry-thread',
   'adapters/keep-alive/keep-alive-thread',

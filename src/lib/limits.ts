@@ -106,6 +106,8 @@ export const limits = {
   retiredArtifactMs: 30_000,
   /** The leader looks this often for code on workers that no revision uses. */
   codeSweepMs: 1_800_000,
+  /** A smaller artifact arrives sooner than a sandbox boots. */
+  slowFetchBytes: 1_048_576,
   imageNameChars: 255,
   /** An archive of a container image, which replicas keep as they do artifacts. */
   imageBytes: 1_073_741_824,

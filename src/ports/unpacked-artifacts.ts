@@ -1,18 +1,22 @@
 /** Artifacts as a worker needs them: fetched once, verified, unpacked, and shared by the sandboxes that run from them. */
 import type { Digest } from '../lib/ids.ts';
 
-export interface FetchListener {
+export interface WantedCode {
+  /** Undefined: it is one archive, or in a registry. */
+  readonly parts?: readonly Digest[] | undefined;
+  /** No start waits for it. */
+  readonly isBackground?: boolean;
   /** Receives one line, again and again while the work goes on. */
   readonly onProgress: (text: string) => void;
 }
 
-export interface WantedArtifact extends FetchListener {
+export interface WantedArtifact extends WantedCode {
   /** Compressed; 0: unknown. */
   readonly bytes: number;
 }
 
 /** A container image, whose digest is that of its manifest or of its archive. */
-export interface WantedImage extends FetchListener {
+export interface WantedImage extends WantedCode {
   /** REPOSITORY@sha256:DIGEST in a registry; undefined: replicas have an archive of it. */
   readonly name: string | undefined;
 }

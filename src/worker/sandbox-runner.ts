@@ -156,7 +156,7 @@ export class SandboxRunner {
   #wantedBy({ sandbox, spec }: CreateSandbox): WantedArtifact | WantedImage {
     const onProgress = (text: string): void => this.#progress(sandbox, text);
     const files = spec.runtime === 'image' ? { name: spec.image } : { bytes: spec.artifactBytes };
-    return { ...files, onProgress };
+    return { parts: spec.parts, onProgress, ...files };
   }
 
   #progress(sandbox: SandboxId, text: string): void {

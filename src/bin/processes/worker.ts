@@ -82,7 +82,7 @@ export async function runWorker(path: string, labels: readonly string[], isEphem
   const images = new ImageStore({ directory: join(file.stateDir, 'images'), source: artifacts, logger });
   const cached = selves.map((self) => ({
     ...self,
-    cache: cacheIn(self.directory, images, artifacts, logger),
+    cache: cacheIn(self, images, artifacts, logger),
   }));
   const opener = secretOpener();
   let machine: Machine | undefined;
@@ -152,9 +152,17 @@ export async function runWorker(path: string, labels: readonly string[], isEphem
   process.exit(0);
 }
 
-function cacheIn(directory: string, images: ImageStore, source: ArtifactSource, logger: Logger): CodeCache {
+function cacheIn(
+  { directory, driver }: Self,
+  images: ImageStore,
+  source: ArtifactSource,
+  logger: Logger,
+): CodeCache {
   const archives = new FileArtifactStore(join(directory, 'artifacts'));
-  const artifacts = new ArtifactCache(join(directory, 'unpacked'), archives, source);
+  const artifacts = new ArtifactCache(join(directory, 'unpacked'), archives, source, {
+    isReadOnly: driver.isolates,
+    logger,
+  });
   return new CodeCache({ artifacts, images, space: () => diskSpace(directory), clock: systemClock, logger });
 }
 

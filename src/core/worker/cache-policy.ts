@@ -11,6 +11,25 @@ export interface CachedCode {
   readonly isInUse: boolean;
 }
 
+/** Files that several artifacts or images have hard links to. */
+export interface SharedFiles {
+  readonly id: string;
+  readonly bytes: number;
+}
+
+/** Adds shared files to the size of their user that is evicted last. So they count once, and an eviction frees the stated bytes. */
+export function chargeShared(
+  cached: readonly (CachedCode & { readonly shared: readonly SharedFiles[] })[],
+): readonly CachedCode[] {
+  const lastUsers = new Map<string, Digest>();
+  const inOrder = cached.toSorted((a, b) => Number(a.isInUse) - Number(b.isInUse) || a.usedMs - b.usedMs);
+  for (const { digest, shared } of inOrder) for (const { id } of shared) lastUsers.set(id, digest);
+  return cached.map(({ shared, ...code }) => {
+    const charged = shared.filter(({ id }) => lastUsers.get(id) === code.digest);
+    return { ...code, bytes: charged.reduce((sum, { bytes }) => sum + bytes, code.bytes) };
+  });
+}
+
 export interface DiskSpace {
   readonly freeBytes: number;
   readonly totalBytes: number;

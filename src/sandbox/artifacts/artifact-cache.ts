@@ -2,26 +2,32 @@
  * A worker's artifacts: fetched from any replica, verified by digest, unpacked beside, renamed when complete. It is a cache: lost artifacts
  * are fetched again, and one that sandboxes may have damaged is unpacked again into a fresh directory.
  * A directory is synced in the background, and a restart keeps it only if that has finished.
+ * A small artifact is stored as an archive first. Others are assembled from their parts (assembly.ts), and only their trees are kept.
  */
+import { randomUUID } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, renameSync, statSync } from 'node:fs';
-import { access, chmod, mkdtemp, readdir, rename, rm } from 'node:fs/promises';
-import { basename, join } from 'node:path';
-import type { CachedCode } from '../../core/worker/cache-policy.ts';
+import { access, mkdtemp, rename } from 'node:fs/promises';
+import { join } from 'node:path';
+import { chargeShared, type CachedCode } from '../../core/worker/cache-policy.ts';
 import { BatonError } from '../../lib/errors.ts';
 import { isDigest, type Digest } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
 import { syncPath } from '../../os/sync-tree.ts';
 import type { ArtifactSource } from '../../ports/artifact-peers.ts';
 import type { ArtifactStore } from '../../ports/artifact-store.ts';
+import type { Logger } from '../../ports/system.ts';
 import type {
   MakeRoom,
   SandboxEvent,
   UnpackedArtifacts,
   WantedArtifact,
 } from '../../ports/unpacked-artifacts.ts';
-import { extract, type UnpackedLimits } from './extract.ts';
+import { assemble, notProvided } from './assembly.ts';
+import { extract, isDiskFull, unpackError, type UnpackedLimits } from './extract.ts';
 import { FetchProgress } from './fetch-progress.ts';
-import { isMarkedSynced, syncAndMark } from './synced-mark.ts';
+import { PartIndex } from './part-index.ts';
+import { removeTree } from './remove-tree.ts';
+import { isMarkedSynced, removeMark, syncAndMark } from './synced-mark.ts';
 
 /** Prefix of directories that are being unpacked or removed; a restart deletes them. */
 const UNPACKING = 'unpacking-';
@@ -43,11 +49,21 @@ interface Place {
   suspectFromMs: number;
 }
 
+export interface ArtifactCacheOptions {
+  readonly limits?: UnpackedLimits | undefined;
+  /** Sandboxes have jails, and write to an overlay instead of their artifact's directory. */
+  readonly isReadOnly?: boolean;
+  readonly logger?: Logger;
+}
+
 export class ArtifactCache implements UnpackedArtifacts {
   readonly #directory: string;
   readonly #store: ArtifactStore;
   readonly #source: ArtifactSource;
   readonly #limits: UnpackedLimits;
+  readonly #isReadOnly: boolean;
+  readonly #logger: Logger | undefined;
+  readonly #index: PartIndex;
   readonly #inFlight = new Map<
     Digest,
     { readonly work: Promise<string>; readonly progress: FetchProgress }
@@ -58,7 +74,7 @@ export class ArtifactCache implements UnpackedArtifacts {
   readonly #places = new Map<string, Place>();
   /** Fresh directories of artifacts whose first directory may be damaged. */
   readonly #renewed = new Map<Digest, string>();
-  /** Of each artifact on the disk. After a restart, its size is an estimate. */
+  /** Of each artifact on the disk. The index has the size of an assembled tree; that of another is an estimate after a restart. */
   readonly #usage = new Map<Digest, { readonly bytes: number; usedMs: number }>();
   /** One sync at a time, so that a slow disk does not occupy the thread pool. */
   #syncing: Promise<void> = Promise.resolve();
@@ -67,12 +83,15 @@ export class ArtifactCache implements UnpackedArtifacts {
     directory: string,
     store: ArtifactStore,
     source: ArtifactSource,
-    unpackedLimits: UnpackedLimits = { bytes: limits.unpackedBytes, files: limits.unpackedFiles },
+    options: ArtifactCacheOptions = {},
   ) {
     this.#directory = directory;
     this.#store = store;
     this.#source = source;
-    this.#limits = unpackedLimits;
+    this.#limits = options.limits ?? { bytes: limits.unpackedBytes, files: limits.unpackedFiles };
+    this.#isReadOnly = options.isReadOnly ?? false;
+    this.#logger = options.logger;
+    this.#index = new PartIndex(`${directory}-parts`, this.#isReadOnly);
     mkdirSync(directory, { recursive: true });
     this.#settle();
     for (const { digest, bytes } of store.list()) this.#usage.set(digest, { bytes, usedMs: 0 });
@@ -82,13 +101,17 @@ export class ArtifactCache implements UnpackedArtifacts {
       if (name.startsWith(UNPACKING)) removeTree(path).catch(() => undefined);
       else if (isDigest(name)) this.#adopt(name, path);
     }
+    this.#index.prune();
   }
 
-  /** After a power failure, a directory that was not synced may have empty files. Its archive is durable, and is unpacked again. */
+  /** After a power failure, a directory that was not synced may have empty files. It is unpacked again, from its archive or a replica. */
   #adopt(digest: Digest, directory: string): void {
     const stat = statSync(directory);
     this.#usage.set(digest, { bytes: DISK_FACTOR * this.#store.bytesOf(digest), usedMs: stat.mtimeMs });
-    if (isMarkedSynced(stat)) return;
+    if (isMarkedSynced(stat) && this.#index.adopt(digest, directory)) return;
+    if (!this.#store.has(digest)) this.#usage.delete(digest);
+    // The index is about to forget why this tree is unusable.
+    removeMark(directory, stat);
     this.#renew(digest);
     this.#discard(directory).catch(() => undefined);
   }
@@ -98,9 +121,13 @@ export class ArtifactCache implements UnpackedArtifacts {
     this.#renewed.set(digest, join(this.#directory, `${digest}.${Date.now()}`));
   }
 
-  #syncLater(directory: string): void {
+  #syncLater(digest: Digest, directory: string): void {
     // After a failure the directory has no mark, so the next start replaces it.
-    const sync = (): Promise<void> => syncAndMark(directory).catch(() => undefined);
+    const sync = (): Promise<void> =>
+      this.#index
+        .sync(digest)
+        .then(() => syncAndMark(directory))
+        .catch(() => undefined);
     setTimeout(() => void (this.#syncing = this.#syncing.then(sync)), SYNC_AFTER_MS).unref();
   }
 
@@ -122,7 +149,13 @@ export class ArtifactCache implements UnpackedArtifacts {
   }
 
   cached(): readonly CachedCode[] {
-    return [...this.#usage].map(([digest, usage]) => ({ digest, isInUse: this.#isInUse(digest), ...usage }));
+    return chargeShared(
+      [...this.#usage].map(([digest, { bytes, usedMs }]) => {
+        const tree = this.#index.get(digest);
+        const shared = Object.values(tree?.parts ?? {});
+        return { digest, bytes: tree?.ownBytes ?? bytes, usedMs, isInUse: this.#isInUse(digest), shared };
+      }),
+    );
   }
 
   #isInUse(digest: Digest): boolean {
@@ -186,7 +219,7 @@ export class ArtifactCache implements UnpackedArtifacts {
     const progress = running?.progress ?? new FetchProgress();
     if (wanted !== undefined) progress.add(wanted);
     if (running !== undefined) return running.work;
-    const work = this.#ensure(digest, sources, progress, makeRoom).finally(() =>
+    const work = this.#ensure(digest, wanted?.parts, sources, progress, makeRoom).finally(() =>
       this.#inFlight.delete(digest),
     );
     this.#inFlight.set(digest, { work, progress });
@@ -204,17 +237,17 @@ export class ArtifactCache implements UnpackedArtifacts {
 
   async #remove(digest: Digest): Promise<void> {
     this.#usage.delete(digest);
-    // First, because on a full disk it makes room for the directory that the removal needs.
     await this.#store.remove(digest);
     const directory = this.#directoryOf(digest);
     this.#places.delete(directory);
     await this.#discard(directory);
+    await this.#index.remove(digest);
   }
 
   async #discard(directory: string): Promise<void> {
     // Renamed first, so that a partly removed directory is never taken for a complete one.
-    const beside = await mkdtemp(join(this.#directory, UNPACKING));
-    await rename(directory, join(beside, basename(directory))).catch(() => undefined);
+    const beside = join(this.#directory, `${UNPACKING}${randomUUID()}`);
+    await rename(directory, beside).catch(() => undefined);
     // The sync may fail on a full disk, which needs the removal most.
     await syncPath(this.#directory).catch(() => undefined);
     await removeTree(beside);
@@ -222,6 +255,7 @@ export class ArtifactCache implements UnpackedArtifacts {
 
   async #ensure(
     digest: Digest,
+    parts: readonly Digest[] | undefined,
     sources: readonly string[],
     progress: FetchProgress,
     makeRoom?: MakeRoom,
@@ -229,20 +263,71 @@ export class ArtifactCache implements UnpackedArtifacts {
     await this.#leaving.get(digest)?.catch(() => undefined);
     const directory = this.#directoryOf(digest);
     if (await isThere(directory)) return directory;
-    await makeRoom?.(DISK_FACTOR * progress.bytes);
-    if (!this.#store.has(digest)) await this.#fetch(digest, sources, progress);
-    await this.#unpack(digest, directory, progress);
-    this.#syncLater(directory);
+    if (parts !== undefined || (progress.bytes >= limits.slowFetchBytes && !this.#store.has(digest))) {
+      await makeRoom?.(DISK_FACTOR * Math.max(0, progress.bytes - this.#claim(parts ?? [])));
+      await this.#assemble(digest, directory, parts ?? [digest], sources, progress);
+    } else {
+      await makeRoom?.(DISK_FACTOR * progress.bytes);
+      if (!this.#store.has(digest)) await this.#fetch(digest, sources, progress);
+      await this.#unpack(digest, directory, progress);
+    }
+    this.#syncLater(digest, directory);
     this.#placeOf(digest).suspectFromMs = performance.now() + PROBATION_MS;
     return directory;
+  }
+
+  /** Marks trees with these parts as used, so that they are evicted last. @returns the packed size of the parts that need no disk space */
+  #claim(parts: readonly Digest[]): number {
+    let bytes = 0;
+    for (const part of parts) {
+      const [holder] = this.#index.holdersOf(part);
+      const usage = holder && this.#usage.get(holder);
+      if (holder === undefined || usage === undefined) continue;
+      usage.usedMs = Date.now();
+      bytes += this.#index.get(holder)?.parts[part]?.packedBytes ?? 0;
+    }
+    return this.#isReadOnly ? bytes : 0;
+  }
+
+  async #assemble(
+    digest: Digest,
+    directory: string,
+    parts: readonly Digest[],
+    replicas: readonly string[],
+    progress: FetchProgress,
+  ): Promise<void> {
+    const beganMs = performance.now();
+    const tree = await assemble(parts, {
+      prefix: join(this.#directory, UNPACKING),
+      isReadOnly: this.#isReadOnly,
+      limits: this.#limits,
+      source: this.#source,
+      replicas,
+      progress,
+      logger: this.#logger,
+      copiesOf: (part) => this.#index.copiesOf(part),
+    });
+    try {
+      await this.#index.add(digest, directory, tree);
+      await rename(tree.root, directory);
+    } catch (cause) {
+      await removeTree(tree.root);
+      if (!this.#usage.has(digest)) await this.#index.remove(digest);
+      throw unpackError('the artifact', cause);
+    }
+    this.#usage.set(digest, { bytes: 0, usedMs: Date.now() });
+    const { fetchedBytes } = tree;
+    const isBackground = progress.isBackground();
+    const ms = Math.round(performance.now() - beganMs);
+    this.#logger?.info({ digest, parts: parts.length, fetchedBytes, isBackground, ms }, 'artifact unpacked');
   }
 
   async #fetch(digest: Digest, sources: readonly string[], progress: FetchProgress): Promise<void> {
     let last: unknown;
     for (const source of sources) {
       try {
-        const parts = this.#source.fetch(source, digest, source === sources.at(-1));
-        await this.#store.put(progress.of('fetching', parts), digest);
+        const content = this.#source.fetch(source, digest, source === sources.at(-1));
+        await this.#store.put(progress.of('fetching', content), digest);
         return;
       } catch (error) {
         // Another replica would not help.
@@ -250,10 +335,7 @@ export class ArtifactCache implements UnpackedArtifacts {
         last = error;
       }
     }
-    throw new BatonError('not-found', `no replica could provide artifact ${digest.slice(0, 12)}`, {
-      hint: 'a majority of replicas should have it; check them with baton status',
-      cause: last,
-    });
+    throw notProvided(`artifact ${digest.slice(0, 12)}`, last);
   }
 
   async #unpack(digest: Digest, directory: string, progress: FetchProgress): Promise<void> {
@@ -267,36 +349,9 @@ export class ArtifactCache implements UnpackedArtifacts {
       if (await isThere(directory)) return;
       // Nothing else would remove the archive of an artifact that was never unpacked.
       if (!this.#usage.has(digest)) await this.#store.remove(digest);
-      if (cause instanceof BatonError && cause.code === 'too-large') throw cause;
-      if (isDiskFull(cause))
-        throw new BatonError('io', 'the artifact cannot be unpacked: the worker’s disk is full');
-      throw new BatonError('damaged', 'the artifact cannot be unpacked', {
-        hint: 'it must be a gzip tar; baton deploy creates one',
-        cause,
-      });
+      throw unpackError('the artifact', cause);
     }
   }
-}
-
-/** Also removes read-only directories, which Go's module cache has. */
-async function removeTree(directory: string): Promise<void> {
-  const options = { recursive: true, force: true, maxRetries: 3 } as const;
-  try {
-    await rm(directory, options);
-  } catch {
-    await makeWritable(directory);
-    await rm(directory, options);
-  }
-}
-
-async function makeWritable(directory: string): Promise<void> {
-  await chmod(directory, 0o700);
-  for (const entry of await readdir(directory, { withFileTypes: true }))
-    if (entry.isDirectory()) await makeWritable(join(directory, entry.name));
-}
-
-function isDiskFull(error: unknown): boolean {
-  return (error as NodeJS.ErrnoException | undefined)?.code === 'ENOSPC';
 }
 
 function isThere(path: string): Promise<boolean> {

@@ -2,7 +2,7 @@
  * Unpacks a gzip tar as it streams in. tar's own `Unpack` checks every directory above every file for links, which takes most of its time.
  * Here the directory is new and links are made last, so nothing can be written through one.
  */
-import { link, mkdir, rm, symlink } from 'node:fs/promises';
+import { link, rm, symlink } from 'node:fs/promises';
 import { dirname, isAbsolute, resolve } from 'node:path';
 import { Parser, type ReadEntry } from 'tar';
 import { BatonError } from '../../lib/errors.ts';
@@ -12,8 +12,8 @@ import { FileWriter } from './file-writer.ts';
 const MAX_RATIO = 1_100;
 /** tar decompresses each piece at once, so this bounds its memory. */
 const PIECE_BYTES = 32_768;
-/** A file leaves half of its last block unused, on average. */
-const BLOCK_BYTES = 4_096;
+export const BLOCK_BYTES = 4_096;
+const ANY_MODE = 0o777;
 /** As in tar's `Unpack`. */
 const MAX_DEPTH = 1_024;
 const FILE_TYPES = new Set(['File', 'OldFile', 'ContiguousFile']);
@@ -38,43 +38,95 @@ export async function extract(
   directory: string,
   limits: UnpackedLimits,
 ): Promise<number> {
-  const root = resolve(directory);
-  const writer = new FileWriter(root);
+  const { directories, files, links, bytes } = await extractFiles(content, resolve(directory), limits, false);
+  await makeLinks(links);
+  return diskBytes(bytes, files.size) + directories.size * BLOCK_BYTES;
+}
+
+/** A file leaves half of its last block unused, on average. */
+export const diskBytes = (bytes: number, files: number): number => bytes + (files * BLOCK_BYTES) / 2;
+
+/** Paths are absolute. */
+export interface Extracted {
+  /** With their modes, parents first, and without the root. */
+  readonly directories: ReadonlyMap<string, number>;
+  /** Also those that a link is to replace. */
+  readonly files: Set<string>;
+  readonly links: Links;
+  readonly bytes: number;
+}
+
+/**
+ * As {@link extract}, but leaves the links to the caller.
+ * @param root absolute, and without symbolic links in it
+ * @param isShared other archives are unpacked there too
+ */
+export async function extractFiles(
+  content: AsyncIterable<Uint8Array>,
+  root: string,
+  limits: UnpackedLimits,
+  isShared: boolean,
+): Promise<Extracted> {
+  const writer = new FileWriter(root, isShared);
   const links: Links = { hard: new Map(), symbolic: new Map() };
-  const directories = new Set([root]);
+  const directories = new Map<string, number>();
+  const files = new Set<string>();
   let bytes = 0;
-  let files = 0;
+  let entries = 0;
+  // An archive need not list the directories above its entries.
+  const imply = (directory: string): void => {
+    if (directory === root || directories.has(directory)) return;
+    imply(dirname(directory));
+    directories.set(directory, ANY_MODE);
+    entries++;
+  };
   const add = (entry: ReadEntry): void => {
-    const { type, path: name, linkpath = '' } = entry;
+    const { type, path: name, linkpath = '', mode = ANY_MODE } = entry;
     const path = inside(root, name);
-    const isDirectory = DIRECTORY_TYPES.has(type);
     bytes += entry.size;
-    files++;
-    // An archive need not list the directories above its entries.
-    for (let at = dirname(path); path !== root && !directories.has(at); at = dirname(at)) {
-      directories.add(at);
-      files++;
-    }
-    if (isDirectory) directories.add(path);
-    if (bytes > limits.bytes || files > limits.files)
+    entries++;
+    if (path !== root) imply(dirname(path));
+    if (bytes > limits.bytes || entries > limits.files)
       throw new BatonError('too-large', `the unpacked artifact exceeds the size or file limit at ${name}`);
     // Of two entries with one path, the later one counts.
     links.hard.delete(path);
     links.symbolic.delete(path);
-    if (isDirectory) writer.addDirectory(path, entry.mode);
-    else if (path === root) throw new BatonError('damaged', 'a file or link has no name');
-    else if (FILE_TYPES.has(type)) writer.addFile(path, entry);
-    else if (type === 'Link') links.hard.set(path, inside(root, linkpath));
-    else if (type === 'SymbolicLink') links.symbolic.set(path, linkpath);
-    else throw new BatonError('damaged', `${name} is of the type ${type}`);
+    if (DIRECTORY_TYPES.has(type)) {
+      if (path !== root) directories.set(path, mode);
+      return writer.addDirectory(path, mode);
+    }
+    if (path === root) throw new BatonError('damaged', 'a file or link has no name');
+    if (FILE_TYPES.has(type)) {
+      files.add(path);
+      return writer.addFile(path, entry);
+    }
+    writer.addDirectory(dirname(path), undefined);
+    if (type === 'SymbolicLink') links.symbolic.set(path, linkpath);
+    else if (type !== 'Link') throw new BatonError('damaged', `${name} is of the type ${type}`);
+    else if (inside(root, linkpath) !== path) links.hard.set(path, inside(root, linkpath));
   };
   try {
     await parse(content, add, () => writer.flush());
   } finally {
     await writer.close();
   }
-  await makeLinks(links);
-  return bytes + (files * BLOCK_BYTES) / 2;
+  return { directories, files, links, bytes };
+}
+
+export function isDiskFull(error: unknown): boolean {
+  return (error as NodeJS.ErrnoException | undefined)?.code === 'ENOSPC';
+}
+
+/** @param name of the archive, for the person who deployed it */
+export function unpackError(name: string, cause: unknown): BatonError {
+  const { code = '', message } = cause as NodeJS.ErrnoException;
+  if (code === 'too-large') return new BatonError(code, message);
+  if (isDiskFull(cause)) return new BatonError('io', `${name} cannot be unpacked: the worker’s disk is full`);
+  const reason = code === 'EEXIST' || code === 'ENOTDIR' ? ': its entries overlap with others' : '';
+  return new BatonError('damaged', `${name} cannot be unpacked${reason}`, {
+    hint: 'it must be a gzip tar; baton deploy creates one',
+    cause,
+  });
 }
 
 /** @param afterPiece the next piece is parsed when it has finished */
@@ -131,8 +183,7 @@ type Links = Readonly<Record<'hard' | 'symbolic', Map<string, string>>>;
  * them can take the place of another one's directory.
  */
 async function makeLinks({ hard, symbolic }: Links): Promise<void> {
-  for (const path of [...hard.keys(), ...symbolic.keys()]) await mkdir(dirname(path), { recursive: true });
-  for (const [path, target] of hard) if (path !== target) await replace(path, () => link(target, path));
+  for (const [path, target] of hard) await replace(path, () => link(target, path));
   for (const [path, target] of symbolic) await replace(path, () => symlink(target, path));
 }
 

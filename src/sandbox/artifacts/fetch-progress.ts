@@ -1,12 +1,33 @@
-/** Reports the progress of one artifact to all starts that wait for it. Each report extends the deadline of a trial. */
+/**
+ * Reports the progress of one artifact to all starts that wait for it. Each report extends the deadline of a trial.
+ * While no start waits, it slows the work down instead, and through the connection also the replica's.
+ */
+import { systemClock } from '../../adapters/system/clock.ts';
+import { sleep } from '../../lib/waiting.ts';
 import type { WantedArtifact } from '../../ports/unpacked-artifacts.ts';
 
 const EVERY_MS = 2_000;
 const MIB = 1_048_576;
+/** In the background, work and rest alternate. A low priority would not do: a start that joins could not raise it again without root. */
+const WORK_MS = 10;
+const REST_MS = 40;
+
+type Work = 'fetching' | 'unpacking';
 
 export class FetchProgress {
+  readonly isBackground: () => boolean;
   readonly #listeners: WantedArtifact[] = [];
   #reportedMs = performance.now();
+  #restedMs = performance.now();
+  #resting: Promise<void> | undefined;
+  #doneBytes = 0;
+
+  /** @param isBackground by default, the listeners decide */
+  constructor(isBackground?: () => boolean) {
+    this.isBackground =
+      isBackground ??
+      (() => this.#listeners.length > 0 && this.#listeners.every((one) => one.isBackground === true));
+  }
 
   add(listener: WantedArtifact): void {
     this.#listeners.push(listener);
@@ -17,18 +38,33 @@ export class FetchProgress {
     return this.#listeners[0]?.bytes ?? 0;
   }
 
+  get doneBytes(): number {
+    return this.#doneBytes;
+  }
+
   /** Passes the content on, and counts it. */
-  async *of(work: 'fetching' | 'unpacking', content: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
-    let done = 0;
-    for await (const part of content) {
-      done += part.length;
-      if (performance.now() - this.#reportedMs >= EVERY_MS) {
-        this.#reportedMs = performance.now();
-        const total = this.bytes < done ? '' : ` of ${Math.ceil(this.bytes / MIB)}`;
-        for (const { onProgress } of this.#listeners)
-          onProgress(`${work} the artifact: ${Math.ceil(done / MIB)}${total} MiB`);
-      }
-      yield part;
+  async *of(work: Work, content: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+    for await (const chunk of content) {
+      await this.advance(work, chunk.length);
+      yield chunk;
     }
+  }
+
+  async advance(work: Work, bytes: number): Promise<void> {
+    this.#doneBytes += bytes;
+    if (performance.now() - this.#reportedMs >= EVERY_MS) {
+      this.#reportedMs = performance.now();
+      const total = this.bytes < this.#doneBytes ? '' : ` of ${Math.ceil(this.bytes / MIB)}`;
+      for (const { onProgress } of this.#listeners)
+        onProgress(`${work} the artifact: ${Math.ceil(this.#doneBytes / MIB)}${total} MiB`);
+    }
+    if (this.isBackground() && performance.now() - this.#restedMs >= WORK_MS)
+      await (this.#resting ??= this.#rest());
+  }
+
+  async #rest(): Promise<void> {
+    await sleep(systemClock, REST_MS);
+    this.#restedMs = performance.now();
+    this.#resting = undefined;
   }
 }

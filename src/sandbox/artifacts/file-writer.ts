@@ -2,31 +2,46 @@
 import * as fs from 'node:fs';
 import { dirname } from 'node:path';
 import { promisify } from 'node:util';
+import { isMainThread } from 'node:worker_threads';
 import type { ReadEntry } from 'tar';
 
 /** Files that are open at a time. */
-const PARALLEL = 16;
+const PARALLEL = isMainThread ? 16 : 1;
 /** Without the set-user-ID, set-group-ID and sticky bits. */
 const PERMISSIONS = 0o777;
 
-// A FileHandle of node:fs/promises costs more than the system calls for a small file.
-const open = promisify(fs.open);
-const writeAll = promisify<number, Buffer>(fs.writeFile);
-const setTimes = promisify(fs.futimes);
-const close = promisify(fs.close);
-const mkdir = promisify(fs.mkdir);
-const unlink = promisify(fs.unlink);
+/** For a small file, the thread pool costs more than the system calls. Only the main thread must not block. */
+function either<Words extends unknown[], Result>(
+  pooled: (...words: Words) => Promise<Result>,
+  blocking: NoInfer<(...words: Words) => Result>,
+): (...words: Words) => Promise<Result> {
+  return isMainThread ? pooled : async (...words) => blocking(...words);
+}
+
+// A FileHandle of node:fs/promises would cost still more.
+const open = either(promisify<string, string, number, number>(fs.open), fs.openSync);
+const writeAll = either(promisify<number, Buffer>(fs.writeFile), fs.writeFileSync);
+const setTimes = either(promisify<number, Date, Date>(fs.futimes), fs.futimesSync);
+const close = either(promisify<number>(fs.close), fs.closeSync);
+const mkdir = either(promisify<string, fs.MakeDirectoryOptions>(fs.mkdir), fs.mkdirSync);
+const unlink = either(promisify<string>(fs.unlink), fs.unlinkSync);
 
 type Task = () => Promise<void>;
 
 export class FileWriter {
   readonly #directories = new Map<string, Promise<unknown>>();
+  readonly #isShared: boolean;
+  readonly #files = new Set<string>();
   readonly #descriptors = new Set<number>();
   /** By path. An archive may hold a path twice, and the later file replaces the earlier one. */
   #batch = new Map<string, Task[]>();
 
-  /** @param root exists, and contains all paths */
-  constructor(root: string) {
+  /**
+   * @param root exists, and contains all paths
+   * @param isShared other archives are unpacked there too, and may create the same directories
+   */
+  constructor(root: string, isShared: boolean) {
+    this.#isShared = isShared;
     this.#directories.set(root, Promise.resolve());
   }
 
@@ -40,7 +55,7 @@ export class FileWriter {
     let descriptor = -1;
     this.#add(path, async () => {
       await this.#directory(dirname(path));
-      this.#descriptors.add((descriptor = await create(path, mode & PERMISSIONS)));
+      this.#descriptors.add((descriptor = await this.#create(path, mode & PERMISSIONS)));
     });
     entry.on('end', () =>
       this.#add(path, async () => {
@@ -80,18 +95,25 @@ export class FileWriter {
   #directory(path: string, mode = 0o777): Promise<unknown> {
     const made =
       this.#directories.get(path) ??
-      this.#directory(dirname(path)).then(() => mkdir(path, (mode & PERMISSIONS) | 0o700));
+      this.#directory(dirname(path)).then(() =>
+        mkdir(path, { mode: (mode & PERMISSIONS) | 0o700, recursive: this.#isShared }),
+      );
     this.#directories.set(path, made);
     return made;
   }
-}
 
-async function create(path: string, mode: number): Promise<number> {
-  try {
-    return await open(path, 'wx', mode);
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error;
-    await unlink(path);
-    return open(path, 'wx', mode);
+  /** Never replaces a file of another archive. */
+  async #create(path: string, mode: number): Promise<number> {
+    // Some file systems ignore case.
+    const key = path.toLowerCase();
+    const isOwn = this.#files.has(key) || !this.#isShared;
+    this.#files.add(key);
+    try {
+      return await open(path, 'wx', mode);
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== 'EEXIST' || !isOwn) throw error;
+      await unlink(path);
+      return open(path, 'wx', mode);
+    }
   }
 }

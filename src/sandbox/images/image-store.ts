@@ -8,7 +8,7 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, statSync, utimesSync } from 'node:fs';
 import { mkdtemp, rename, rm, writeFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
-import type { CachedCode } from '../../core/worker/cache-policy.ts';
+import { chargeShared, type CachedCode } from '../../core/worker/cache-policy.ts';
 import { BatonError, explain } from '../../lib/errors.ts';
 import { isDigest, type Digest } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
@@ -16,18 +16,19 @@ import { diskSpace } from '../../os/disk.ts';
 import type { ArtifactSource } from '../../ports/artifact-peers.ts';
 import type { Logger } from '../../ports/system.ts';
 import type { MakeRoom, SandboxEvent, WantedImage } from '../../ports/unpacked-artifacts.ts';
+import { FetchProgress } from '../artifacts/fetch-progress.ts';
+import { ImageBases, UNFINISHED } from './image-bases.ts';
 import {
+  applyLayers,
+  completeImage,
   fetchImage,
   ownImpliedDirectories,
   ownsImpliedDirectories,
   pulledBytes,
   pullImage,
-  unpackImage,
 } from './pull.ts';
-import { runTool, type ToolOptions } from './tools.ts';
+import { diskUsage, outputOf } from './tools.ts';
 
-/** Prefix of directories that are being made or removed; a restart deletes them. */
-const UNFINISHED = 'unfinished-';
 /** Beside the image: its size on the disk. IM3: under a digest, this file exists only after the sync, in earlier releases too. */
 const SIZE = 'bytes';
 const MIB = 1_048_576;
@@ -51,6 +52,7 @@ export interface ImageStoreOptions {
 
 export class ImageStore {
   readonly #options: ImageStoreOptions;
+  readonly #bases: ImageBases;
   readonly #pulls = new Map<Digest, Pull>();
   readonly #repairs = new Map<string, Promise<void>>();
   /** IM3: the images that have no size file yet. */
@@ -68,6 +70,7 @@ export class ImageStore {
     mkdirSync(directory, { recursive: true });
     for (const digest of readdirSync(directory).filter(isDigest))
       if (sizeOf(join(directory, digest)) === 0) this.#setAside(digest);
+    this.#bases = new ImageBases(directory, readdirSync(directory).filter(isDigest));
     for (const name of readdirSync(directory))
       // What cannot be removed only takes space; the next start tries again.
       if (name.startsWith(UNFINISHED)) rm(join(directory, name), { recursive: true }).catch(() => undefined);
@@ -81,14 +84,16 @@ export class ImageStore {
 
   cached(): readonly CachedCode[] {
     const { directory } = this.#options;
-    return readdirSync(directory)
+    const images = readdirSync(directory)
       .filter(isDigest)
       .map((digest) => ({
         digest,
         bytes: this.#unsynced.get(digest)?.bytes ?? sizeOf(join(directory, digest)),
         usedMs: statSync(join(directory, digest)).mtimeMs,
         isInUse: this.#users.has(digest),
+        shared: this.#bases.of(digest),
       }));
+    return chargeShared(images);
   }
 
   async ensure(
@@ -124,7 +129,10 @@ export class ImageStore {
     await this.#unsynced.get(digest)?.sync;
     if (!this.#has(digest) || this.#users.has(digest)) return;
     this.#unsynced.delete(digest);
-    await rm(this.#setAside(digest), { recursive: true, force: true });
+    await Promise.all([
+      rm(this.#setAside(digest), { recursive: true, force: true }),
+      this.#bases.release(digest),
+    ]);
   }
 
   /** Pulls that are underway end. */
@@ -198,19 +206,24 @@ export class ImageStore {
 
   async #make(digest: Digest, sources: readonly string[], listeners: readonly WantedImage[]): Promise<void> {
     const { directory, source, logger, stallMs = limits.imageStallMs } = this.#options;
-    const name = listeners[0]?.name;
+    const { name, parts } = listeners[0] ?? {};
     const shown = name?.split('@')[0] ?? digest.slice(0, 12);
     const beganMs = performance.now();
     const cwd = await mkdtemp(join(directory, UNFINISHED));
-    const watch = this.#watch(cwd, shown, listeners);
-    const tool = { cwd, signal: watch.signal };
+    const isBackground = (): boolean => listeners.every((one) => one.isBackground === true);
+    const progress = new FetchProgress(isBackground);
+    const watch = this.#watch(() => progress.doneBytes || pulledBytes(cwd), shown, listeners);
+    const tool = { cwd, signal: watch.signal, isBackground };
     try {
       const bytes = await this.#inTurn(async () => {
+        if (parts !== undefined)
+          return this.#bases.unpack(digest, parts, { source, replicas: sources, progress, logger }, tool);
         await (name === undefined
           ? fetchImage(digest, source, sources, tool)
           : pullImage(name, tool, stallMs));
-        await unpackImage(tool);
-        return Number.parseInt(await outputOf('du', ['--summarize', '--block-size=1', '.'], tool), 10);
+        await applyLayers(tool);
+        await completeImage(tool);
+        return (await diskUsage(['.'], tool))[0] ?? 0;
       });
       await rename(cwd, join(directory, digest));
       this.#unsynced.set(digest, { bytes, sync: this.#sync(digest, bytes) });
@@ -218,6 +231,7 @@ export class ImageStore {
       logger.info({ image: shown, mebibytes: Math.ceil(bytes / MIB), ms }, 'image unpacked');
     } catch (error) {
       await rm(cwd, { recursive: true, force: true });
+      await this.#bases.release(digest);
       throw watch.signal.aborted ? (watch.signal.reason as Error) : error;
     } finally {
       watch.end();
@@ -226,20 +240,19 @@ export class ImageStore {
 
   /** Tells how far a pull is, and ends it when the disk gets full. */
   #watch(
-    cwd: string,
+    pulled: () => number,
     shown: string,
     listeners: readonly WantedImage[],
   ): { readonly signal: AbortSignal; readonly end: () => void } {
     const full = new AbortController();
     let [waitMs, tellMs] = [FIRST_TOLD_MS, performance.now() + FIRST_TOLD_MS];
     const timer = setInterval(() => {
-      // Not `cwd`: this may run once more after that is renamed or removed.
       if (diskSpace(this.#options.directory).freeBytes < limits.diskReserveBytes)
         full.abort(new BatonError('io', `the worker has too little disk space for image ${shown}`));
       if (performance.now() < tellMs) return;
       waitMs = Math.min(2 * waitMs, MAX_TOLD_MS);
       tellMs = performance.now() + waitMs;
-      const text = `pulling ${shown}: ${Math.ceil(pulledBytes(cwd) / MIB)} MiB`;
+      const text = `pulling ${shown}: ${Math.ceil(pulled() / MIB)} MiB`;
       this.#options.logger.info({ image: shown }, text);
       for (const { onProgress } of listeners) onProgress(text);
     }, LOOK_MS);
@@ -248,14 +261,6 @@ export class ImageStore {
       end: () => clearInterval(timer),
     };
   }
-}
-
-async function outputOf(program: string, words: readonly string[], tool: ToolOptions): Promise<string> {
-  const { ok, stdout, stderr } = await runTool(program, words, tool);
-  if (ok) return stdout;
-  throw new BatonError('io', 'the image cannot be stored', {
-    cause: new Error(stderr.trim().split('\n')[0]),
-  });
 }
 
 /** 0 if its size file is missing or damaged. */

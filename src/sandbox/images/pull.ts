@@ -18,7 +18,7 @@ import { ROOTFS, recordProgram } from './image-program.ts';
 import { runTool, type ToolOptions } from './tools.ts';
 
 /** Relative names: an absolute path may have a colon, which separates the tag. */
-const LAYOUT = 'layout';
+export const LAYOUT = 'layout';
 const TAGGED = `${LAYOUT}:image`;
 /** An empty file beside the image's root: no directory in it belongs to the host's root. */
 const OWNED = 'owned';
@@ -102,16 +102,20 @@ async function unpackLayout(
 const LAST_USER = 4_294_967_294;
 
 /** Users of the image become those of jails. Files of users above their range are nobody's in a jail. */
-export async function unpackImage(options: ToolOptions): Promise<void> {
+export async function applyLayers(options: ToolOptions): Promise<void> {
   const { first } = JAIL_USERS;
   const map = `0:${first}:${LAST_USER - first}`;
   const words = ['raw', 'unpack', '--uid-map', map, '--gid-map', map, '--image', TAGGED, ROOTFS];
   const { ok, stderr } = await runTool('umoci', words, options);
-  const { cwd } = options;
   if (!ok)
     throw new BatonError('damaged', 'the image cannot be unpacked', {
       cause: new Error(shortened(stderr.trim().split('\n').at(-1) ?? '', 1_000)),
     });
+}
+
+/** After the last layer. Removes the layout. */
+export async function completeImage(options: ToolOptions): Promise<void> {
+  const { cwd } = options;
   await ownImpliedDirectories(options);
   try {
     recordProgram(cwd, join(cwd, LAYOUT));

@@ -10,13 +10,15 @@ const NOT_FOUND = 127;
 export interface ToolOptions {
   readonly cwd: string;
   readonly signal: AbortSignal;
+  /** While no start waits for the image, tools get a low priority. */
+  readonly isBackground?: () => boolean;
 }
 
 /** @returns whether it ended well, and what it wrote. @throws BatonError `unavailable` where it is not installed */
 export function runTool(
   program: string,
   words: readonly string[],
-  { cwd, signal }: ToolOptions,
+  { cwd, signal, isBackground }: ToolOptions,
 ): Promise<{ readonly ok: boolean; readonly stdout: string; readonly stderr: string }> {
   return new Promise((resolve, reject) => {
     const done = (error: ExecFileException | null, stdout: string, stderr: string): void => {
@@ -26,7 +28,28 @@ export function runTool(
       else resolve({ ok: error === null, stdout, stderr: stderr === '' ? (error?.message ?? '') : stderr });
     };
     // The kernel ends the tool when the worker is killed.
-    const tied = ['--pdeathsig', 'KILL', program, ...words];
+    const tied = ['--pdeathsig', 'KILL', ...(isBackground?.() === true ? ['nice'] : []), program, ...words];
     execFile('setpriv', tied, { cwd, signal, killSignal: 'SIGKILL', maxBuffer: MAX_OUTPUT }, done);
   });
+}
+
+export async function outputOf(
+  program: string,
+  words: readonly string[],
+  tool: ToolOptions,
+): Promise<string> {
+  const { ok, stdout, stderr } = await runTool(program, words, tool);
+  if (ok) return stdout;
+  throw new BatonError('io', 'the image cannot be stored', {
+    cause: new Error(stderr.trim().split('\n')[0]),
+  });
+}
+
+/** In bytes. A file with several hard links counts for the first directory that has one. */
+export async function diskUsage(directories: readonly string[], tool: ToolOptions): Promise<number[]> {
+  const lines = await outputOf('du', ['--summarize', '--block-size=1', ...directories], tool);
+  return lines
+    .trim()
+    .split('\n')
+    .map((line) => Number.parseInt(line, 10));
 }

@@ -76,6 +76,11 @@ export const LIMIT_ENTRIES: Readonly<Record<keyof typeof limits, LimitEntry>> = 
     'Retention of an artifact that no revision uses',
     'It is deleted; upload it again.',
   ],
+  slowFetchBytes: [
+    FUNCTIONS,
+    'Artifact size, compressed, that placement ignores',
+    'Workers that have it are preferred.',
+  ],
   codeSweepMs: [
     FUNCTIONS,
     'Time between two searches for code on workers that no revision uses',

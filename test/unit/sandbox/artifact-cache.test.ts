@@ -47,7 +47,7 @@ async function packed(
   const stored = await store.put(create({ cwd: source, gzip: true }, readdirSync(source)));
   const unpacked = join(directory, 'unpacked');
   return {
-    cache: new ArtifactCache(unpacked, store, nothingFetched, limits),
+    cache: new ArtifactCache(unpacked, store, nothingFetched, { limits }),
     artifact: stored.digest,
     unpacked,
   };

@@ -3,12 +3,10 @@ import { randomBytes } from 'node:crypto';
 import { mkdirSync, readdirSync, readFileSync, statSync, truncateSync } from 'node:fs';
 import { Readable } from 'node:stream';
 import { gzipSync } from 'node:zlib';
-import { Header, Pax, type HeaderData } from 'tar';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { extract } from '../../../src/sandbox/artifacts/extract.ts';
 import { Folder } from '../cli/folder.ts';
-
-type Entry = HeaderData & { readonly content?: Buffer | string };
+import { tarOf, type Entry } from './archives.ts';
 
 let folder: Folder;
 
@@ -18,15 +16,6 @@ beforeEach(() => {
   mkdirSync(folder.at('in'));
 });
 afterEach(() => folder.remove());
-
-function tarOf(entries: readonly Entry[]): Buffer {
-  const blocks = entries.flatMap(({ content = '', ...fields }) => {
-    const [block, body] = [Buffer.alloc(512), Buffer.from(content)];
-    const needsPax = new Header({ type: 'File', mode: 0o644, size: body.length, ...fields }).encode(block);
-    return [...(needsPax ? [new Pax(fields).encode()] : []), block, body, Buffer.alloc(-body.length & 511)];
-  });
-  return Buffer.concat([...blocks, Buffer.alloc(1_024)]);
-}
 
 const unpack = (archive: Buffer): Promise<number> =>
   extract(Readable.from([archive]), folder.at('in'), { bytes: 1_000_000, files: 100 });

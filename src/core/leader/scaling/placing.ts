@@ -1,4 +1,5 @@
 /** Chooses the worker for a sandbox, a trial or a task. core/placement has the strategies. */
+import { limits } from '../../../lib/limits.ts';
 import { hasLargeArtifact, type FunctionSpec, type SandboxSpec } from '../../model/function.ts';
 import { explainNoRoom, type Candidate, type FitRequest } from '../../placement/filter.ts';
 import type { PlacementRequest, Turn } from '../../placement/placement.ts';
@@ -8,9 +9,6 @@ import { clonersOf, workerToResume } from '../sandboxes/pausing.ts';
 import type { LeaderState } from '../state.ts';
 import { avoidedBy } from './failures.ts';
 import { isSpread, spreadOf, stays } from './spreading.ts';
-
-/** A smaller artifact arrives sooner than a sandbox boots. */
-const DOWNLOAD_BYTES = 1_048_576;
 
 interface Preferences {
   /** Workers to use only if no other has room. */
@@ -66,7 +64,7 @@ export function placeNext(s: LeaderState, node: RevisionNode): WorkerNode | stri
 }
 
 const isDownloaded = ({ runtime, artifactBytes }: SandboxSpec): boolean =>
-  runtime === 'image' || artifactBytes >= DOWNLOAD_BYTES;
+  runtime === 'image' || artifactBytes >= limits.slowFetchBytes;
 
 /** It is starting on a worker that must download its code first. */
 export function awaitsDownload({ spec: { sandbox } }: RevisionNode, placed: Placed): boolean {

@@ -1,0 +1,108 @@
+/** Puts the files of one part into a tree that other parts are filling too. The calls block, so a thread runs them (part-threads.ts). */
+import * as fs from 'node:fs';
+import { setImmediate as turn } from 'node:timers/promises';
+import { BatonError } from '../../lib/errors.ts';
+import { diskBytes, extractFiles, type UnpackedLimits } from './extract.ts';
+
+/** Other jobs of the thread get a turn after this many files. */
+const FILES_PER_TURN = 256;
+
+type Pairs<T> = readonly (readonly [path: string, value: T])[];
+
+/** The entries of one part in one tree. Paths are relative to the tree. */
+export interface Listing {
+  /** With their modes, parents first. */
+  readonly directories: Pairs<number>;
+  /** With their fingerprints. */
+  readonly files: Pairs<string>;
+  readonly hardLinks: Pairs<string>;
+  /** They are created when all parts are complete. */
+  readonly symbolicLinks: Pairs<string>;
+  /** The sum of the files' sizes. */
+  readonly bytes: number;
+}
+
+export interface Tree {
+  /** Absolute. */
+  readonly root: string;
+  /** No sandbox can write to it, so trees may share files through hard links. */
+  readonly isReadOnly: boolean;
+}
+
+export const fileBytesOf = ({ bytes, files }: Listing): number => diskBytes(bytes, files.length);
+
+/** No program can set the time of the last change (ctime). A new hard link moves it, so it is of no use in a read-only tree. */
+function fingerprint(path: string, { isReadOnly }: Tree): string {
+  const { ino, size, mode, mtimeMs, ctimeMs } = fs.lstatSync(path);
+  return `${ino} ${size} ${mode} ${mtimeMs} ${isReadOnly ? '' : ctimeMs}`;
+}
+
+function withFingerprints(names: readonly string[], tree: Tree): Pairs<string> {
+  return names.map((name) => [name, fingerprint(`${tree.root}/${name}`, tree)]);
+}
+
+/** @throws as {@link extractFiles} */
+export async function unpackPart(
+  content: AsyncIterable<Uint8Array>,
+  tree: Tree,
+  limits: UnpackedLimits,
+): Promise<Listing> {
+  const { directories, files, links, bytes } = await extractFiles(content, tree.root, limits, true);
+  const nameOf = (path: string): string => path.slice(tree.root.length + 1);
+  const linked = new Set<string>();
+  for (const [path, target] of links.hard) {
+    if (!files.has(target) && !linked.has(target))
+      throw new BatonError('damaged', `the hard link ${nameOf(path)} leads out of its part`);
+    if (files.delete(path)) fs.unlinkSync(path);
+    fs.linkSync(target, path);
+    linked.add(path);
+  }
+  for (const path of links.symbolic.keys()) if (files.delete(path)) fs.unlinkSync(path);
+  return {
+    directories: [...directories].map(([path, mode]) => [nameOf(path), mode]),
+    files: withFingerprints([...files].map(nameOf), tree),
+    hardLinks: [...links.hard].map(([path, target]) => [nameOf(path), nameOf(target)]),
+    symbolicLinks: [...links.symbolic].map(([path, target]) => [nameOf(path), target]),
+    bytes,
+  };
+}
+
+/**
+ * Takes a part from the tree at `from`, in which sandboxes may be running.
+ * @throws if a file there has changed or is gone; no file of the part is then left in the new tree
+ */
+export async function reusePart(from: string, listing: Listing, tree: Tree): Promise<Listing> {
+  const created: string[] = [];
+  try {
+    for (const [name] of listing.directories) fs.mkdirSync(`${tree.root}/${name}`, { recursive: true });
+    for (const [name, expected] of listing.files) {
+      const source = `${from}/${name}`;
+      const path = `${tree.root}/${name}`;
+      if (tree.isReadOnly) fs.linkSync(source, path);
+      else copy(source, path);
+      created.push(path);
+      // After the copy, so that a write during it is noticed too.
+      if (fingerprint(source, tree) !== expected) throw new BatonError('damaged', `${name} was changed`);
+      if (created.length % FILES_PER_TURN === 0) await turn();
+    }
+    for (const [name, target] of listing.hardLinks) {
+      fs.linkSync(`${tree.root}/${target}`, `${tree.root}/${name}`);
+      created.push(`${tree.root}/${name}`);
+    }
+  } catch (error) {
+    for (const path of created) fs.unlinkSync(path);
+    throw error;
+  }
+  if (tree.isReadOnly) return listing;
+  const names = listing.files.map(([name]) => name);
+  return { ...listing, files: withFingerprints(names, tree) };
+}
+
+/** XFS and Btrfs share the blocks of the copy until one side writes. */
+function copy(source: string, path: string): void {
+  const stat = fs.lstatSync(source);
+  // A pipe in its place would block the thread.
+  if (!stat.isFile()) throw new BatonError('damaged', `${source} is no longer a file`);
+  fs.copyFileSync(source, path, fs.constants.COPYFILE_EXCL | fs.constants.COPYFILE_FICLONE);
+  fs.utimesSync(path, stat.atime, stat.mtime);
+}

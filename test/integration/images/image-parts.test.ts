@@ -1,0 +1,104 @@
+/** Images whose layers come as parts. */
+import { randomBytes } from 'node:crypto';
+import { existsSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { gzipSync } from 'node:zlib';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import type { Digest } from '../../../src/lib/ids.ts';
+import { imageProgram } from '../../../src/sandbox/images/image-program.ts';
+import { ImageStore } from '../../../src/sandbox/images/image-store.ts';
+import { JAIL_USERS } from '../../../src/sandbox/jail/jail-users.ts';
+import { Folder } from '../../unit/cli/folder.ts';
+import { digestOf, Replicas, tarOf, type Entry } from '../../unit/sandbox/archives.ts';
+import { quiet } from '../../unit/system/quiet-logger.ts';
+import { missingForImages } from './registry.ts';
+
+const missing = missingForImages();
+const PATIENCE = { timeout: 30_000 };
+const SYSTEM = tarOf([
+  { path: 'home', type: 'Directory', mode: 0o750, uid: 7 },
+  { path: 'lib/large', content: randomBytes(2_000_000) },
+  { path: 'lib/version', content: 'system' },
+  { path: 'lib/old' },
+]);
+
+const blob = (content: Buffer | string): Entry => ({ path: `blobs/sha256/${digestOf(content)}`, content });
+const pointer = (type: string, content: Buffer | string) => ({
+  mediaType: `application/vnd.oci.image.${type}`,
+  digest: `sha256:${digestOf(content)}`,
+  size: content.length,
+});
+
+/** The layout of an image with one layer on top of the system's, without the system's blob. */
+function layoutWith(...entries: readonly Entry[]): readonly Entry[] {
+  const tars = [SYSTEM, tarOf(entries)];
+  const rootfs = { type: 'layers', diff_ids: tars.map((tar) => `sha256:${digestOf(tar)}`) };
+  const config = JSON.stringify({ os: 'linux', config: { Cmd: ['serve'] }, rootfs });
+  const layers = tars.map((tar) => pointer('layer.v1.tar+gzip', gzipSync(tar)));
+  const manifest = JSON.stringify({ schemaVersion: 2, config: pointer('config.v1+json', config), layers });
+  const annotations = { 'org.opencontainers.image.ref.name': 'image' };
+  const manifests = [{ annotations, ...pointer('manifest.v1+json', manifest) }];
+  return [
+    { path: 'oci-layout', content: '{"imageLayoutVersion":"1.0.0"}' },
+    { path: 'index.json', content: JSON.stringify({ schemaVersion: 2, manifests }) },
+    ...[config, manifest, gzipSync(tarOf(entries))].map(blob),
+  ];
+}
+
+describe.skipIf(missing !== '')(`an image in parts${missing && `: ${missing}`}`, () => {
+  const replicas = new Replicas();
+  const system = replicas.add(blob(gzipSync(SYSTEM)));
+  const one = replicas.add(...layoutWith({ path: 'app', content: 'one' }));
+  const two = replicas.add(...layoutWith({ path: 'lib/version', content: 'two' }, { path: 'lib/.wh.old' }));
+  let folder: Folder;
+  let store: ImageStore;
+  let first: string;
+
+  const open = (): ImageStore => new ImageStore({ directory: folder.path, source: replicas, logger: quiet });
+  async function unpack(...parts: Digest[]): Promise<string> {
+    replicas.fetched.length = 0;
+    const wanted = { name: undefined, parts, onProgress: () => undefined };
+    const directory = await store.ensure(digestOf(parts.join()), ['r1'], wanted);
+    store.onSandbox(directory, 'gone');
+    return directory;
+  }
+
+  beforeEach(async () => {
+    folder = new Folder();
+    store = open();
+    first = await unpack(system, one);
+  });
+  afterEach(async () => {
+    for (const image of store.held()) await store.forget(image);
+    await expect.poll(() => readdirSync(folder.path), PATIENCE).toEqual([]);
+    folder.remove();
+  });
+
+  it('shares the files of its first layers, and its later layers change no other image', async () => {
+    const second = await unpack(system, two);
+    const inBoth = <T>(path: string, look: (path: string) => T): T[] =>
+      [first, second].map((image) => look(join(image, 'rootfs', path)));
+    expect(replicas.fetched).toEqual([two]);
+    expect(new Set(inBoth('lib/large', (path) => statSync(path).ino)).size).toBe(1);
+    expect(inBoth('lib/version', (path) => readFileSync(path, 'utf8'))).toEqual(['system', 'two']);
+    expect(inBoth('lib/old', existsSync)).toEqual([true, false]);
+    expect(inBoth('app', existsSync)).toEqual([true, false]);
+    expect(statSync(join(second, 'rootfs/home'))).toMatchObject({ uid: JAIL_USERS.first + 7, mode: 0o40750 });
+    expect(imageProgram(second, { command: [] }).argv).toEqual(['serve']);
+    expect(Math.round(store.cached().reduce((sum, { bytes }) => sum + bytes, 0) / 1e6)).toBe(2);
+  });
+
+  it.each([true, false])('has its layers after a restart only if it was synced: %s', async (isSynced) => {
+    await expect.poll(() => statSync(join(first, 'bytes')).size, PATIENCE).toBeGreaterThan(0);
+    if (!isSynced) rmSync(join(first, 'bytes'));
+    store = open();
+    await unpack(system, two);
+    expect(replicas.fetched.includes(system)).toBe(!isSynced);
+  });
+
+  it('gets no layer of another image by naming its digest', async () => {
+    const forged = replicas.add({ ...blob(gzipSync(SYSTEM)), content: 'other bytes' });
+    await expect(unpack(two)).rejects.toThrow('no part of the image has blobs/');
+    await expect(unpack(two, forged)).rejects.toThrow('fails its checksum');
+  });
+});

@@ -1,0 +1,171 @@
+/** A worker's trees of artifacts that come in parts. */
+import { randomBytes } from 'node:crypto';
+import * as fs from 'node:fs';
+import { join } from 'node:path';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { FileArtifactStore } from '../../../src/adapters/artifact-file/artifact-file.ts';
+import { explain } from '../../../src/lib/errors.ts';
+import type { Digest } from '../../../src/lib/ids.ts';
+import { ArtifactCache, type ArtifactCacheOptions } from '../../../src/sandbox/artifacts/artifact-cache.ts';
+import { syncAndMark } from '../../../src/sandbox/artifacts/synced-mark.ts';
+import { Folder } from '../cli/folder.ts';
+import { quiet } from '../system/quiet-logger.ts';
+import { digestOf, Replicas, type Entry } from './archives.ts';
+
+// The threads compile their sources first.
+vi.setConfig({ testTimeout: 30_000 });
+
+const LARGE = randomBytes(1_000_000);
+let folder: Folder;
+let replicas: Replicas;
+let library: Digest;
+
+beforeEach(() => {
+  folder = new Folder();
+  replicas = new Replicas();
+  library = replicas.add(
+    { path: 'lib/large', content: LARGE, mode: 0o755, mtime: new Date(5_000) },
+    { path: 'lib/data', content: 'shipped', mtime: new Date(5_000) },
+    { path: 'lib/same', type: 'Link', linkpath: 'lib/data' },
+    { path: 'bin/main', type: 'SymbolicLink', linkpath: '../lib/main' },
+    { path: 'empty', type: 'Directory', mode: 0o700 },
+  );
+});
+afterEach(async () => {
+  await expect.poll(unfinished, { timeout: 10_000 }).toEqual([]);
+  folder.remove();
+});
+
+const unfinished = () => fs.readdirSync(folder.at('unpacked')).filter((name) => name.startsWith('unpacking'));
+const app = (content: string): Digest => replicas.add({ path: 'lib/main', content });
+const text = (tree: string, path: string): string => fs.readFileSync(join(tree, path), 'utf8');
+const idOf = (...parts: Digest[]): Digest => digestOf(parts.join());
+
+function worker(options: ArtifactCacheOptions = {}) {
+  const archives = new FileArtifactStore(folder.at('artifacts'));
+  const cache = new ArtifactCache(folder.at('unpacked'), archives, replicas, options);
+  const start = (...parts: Digest[]): Promise<string> => {
+    replicas.fetched.length = 0;
+    return cache.ensure(idOf(...parts), ['r1', 'r2'], { bytes: 0, parts, onProgress: () => undefined });
+  };
+  return { cache, start };
+}
+
+describe.each([
+  ['with jails', true],
+  ['without jails', false],
+])('%s, a second revision', (_, isReadOnly) => {
+  it('fetches only its new part, and outlives the first', async () => {
+    const { cache, start } = worker({ isReadOnly });
+    cache.onSandbox(await start(library, app('one')), 'gone');
+    const tree = await start(library, app('two'));
+    expect(replicas.fetched).toEqual([app('two')]);
+    const { nlink, mode, mtimeMs } = fs.statSync(join(tree, 'lib/large'));
+    expect([nlink, mode & 0o700, mtimeMs]).toEqual([isReadOnly ? 2 : 1, 0o700, 5_000]);
+    await cache.forget(idOf(library, app('one')));
+    expect([text(tree, 'bin/main'), text(tree, 'lib/same')]).toEqual(['two', 'shipped']);
+    expect(fs.statSync(join(tree, 'empty')).mode & 0o777).toBe(0o700);
+    await start(library, app('three'));
+    expect(replicas.fetched).toEqual([app('three')]);
+  });
+
+  it.each<[string, (file: string) => void]>([
+    ['overwritten', (file) => fs.writeFileSync(file, 'written')],
+    ['removed', (file) => fs.rmSync(file)],
+    ['given another mode', (file) => fs.chmodSync(file, 0o600)],
+  ])('fetches a part again if a file of it was %s', async (_how, change) => {
+    const { start } = worker({ isReadOnly });
+    change(join(await start(library, app('one')), 'lib/data'));
+    expect(text(await start(library, app('two')), 'lib/data')).toBe('shipped');
+    expect(replicas.fetched).toContain(library);
+  });
+});
+
+it('without jails, a program writes only to the files of its own revision', async () => {
+  const { start } = worker();
+  const first = await start(library, app('one'));
+  fs.writeFileSync(join(first, 'lib/added'), '');
+  const second = await start(library, app('two'));
+  fs.writeFileSync(join(first, 'lib/data'), 'written');
+  expect([text(second, 'lib/data'), fs.existsSync(join(second, 'lib/added'))]).toEqual(['shipped', false]);
+});
+
+it('counts shared files once, for the tree that is evicted last', async () => {
+  const { cache, start } = worker({ isReadOnly: true });
+  const megabytes = () => cache.cached().map(({ bytes }) => Math.round(bytes / LARGE.length));
+  const first = await start(library, app('one'));
+  cache.onSandbox(await start(library, app('two')), 'gone');
+  expect(megabytes()).toEqual([1, 0]);
+  cache.onSandbox(first, 'gone');
+  await cache.forget(idOf(library, app('one')));
+  expect(megabytes()).toEqual([1]);
+});
+
+describe('after a restart, the parts of a tree', () => {
+  it.each([
+    ['are reused if it was synced', true, true, false],
+    ['are fetched again if it was not synced', false, true, true],
+    ['are fetched again if the worker has lost its jails', true, false, true],
+  ])('%s', async (_, isSynced, isReadOnly, isFetched) => {
+    const tree = await worker({ isReadOnly: true }).start(library, app('one'));
+    if (isSynced) await syncAndMark(tree);
+    const { cache, start } = worker({ isReadOnly });
+    expect(cache.held()).toHaveLength(isFetched ? 0 : 1);
+    await start(library, app('two'));
+    expect(replicas.fetched.includes(library)).toBe(isFetched);
+  });
+});
+
+describe.each<[string, () => Buffer | undefined]>([
+  ['missing', () => undefined],
+  ['cut off', () => replicas.parts.get(library)?.subarray(0, 600_000)],
+  ['another archive', () => replicas.parts.get(replicas.add({ path: 'stray/file' }, { path: 'lib/main' }))],
+])('a part that is %s', (_, fault) => {
+  it('on one replica is logged, and comes from the next', async () => {
+    replicas.faults.set(`r1 ${library}`, fault());
+    const warn = vi.fn<typeof quiet.warn>();
+    const tree = await worker({ logger: { ...quiet, warn } }).start(library, app('one'));
+    expect([fs.readdirSync(tree).sort(), text(tree, 'lib/main')]).toEqual([['bin', 'empty', 'lib'], 'one']);
+    expect(fs.readFileSync(join(tree, 'lib/large')).equals(LARGE)).toBe(true);
+    expect(warn.mock.calls.map(([fields]) => fields)).toMatchObject([{ part: library, replica: 'r1' }]);
+  });
+
+  it('on all replicas is named in the error', async () => {
+    for (const replica of ['r1', 'r2']) replicas.faults.set(`${replica} ${library}`, fault());
+    await expect(worker().start(library, app('one'))).rejects.toThrow(
+      `no replica could provide part ${library.slice(0, 12)}`,
+    );
+  });
+});
+
+describe('parts are refused', () => {
+  const UP: Entry = { path: 'up', type: 'SymbolicLink', linkpath: '../..' };
+  const FILE: Entry = { path: 'a', content: 'first' };
+
+  it.each<[string, Entry, Entry, string]>([
+    ['the same file', FILE, { path: 'a' }, 'overlap'],
+    ['a file and a directory', FILE, { path: 'a/b' }, 'overlap'],
+    ['a file and a link', FILE, { ...UP, path: 'a' }, 'overlap'],
+    ['a file behind the other’s link', UP, { path: 'up/outside' }, 'overlap'],
+    ['a link behind the other’s link', UP, { ...UP, path: 'up/outside' }, 'overlap'],
+    ['a hard link to the other’s file', FILE, { path: 'b', type: 'Link', linkpath: 'a' }, 'out of its part'],
+    ['a path above the tree', FILE, { path: '../../outside' }, 'outside the artifact'],
+  ])('with %s, also if one is reused', async (_, one, other, reason) => {
+    const { start } = worker({ isReadOnly: true });
+    const parts = [replicas.add(one), replicas.add(other)];
+    expect(await start(...parts).catch(explain)).toContain(reason);
+    await start(replicas.add(one), app('one'));
+    expect(await start(...parts).catch(explain)).toContain(reason);
+    expect(fs.readdirSync(folder.path)).not.toContain('outside');
+  });
+
+  it.each([
+    { bytes: 25, files: 100 },
+    { bytes: 100, files: 3 },
+  ])('if together they exceed %o', async (limits) => {
+    const parts = ['a', 'b', 'c'].map((name) => replicas.add({ path: `lib/${name}`, content: 'ten bytes.' }));
+    const { start } = worker({ limits });
+    await start(...parts.slice(0, 2));
+    await expect(start(...parts)).rejects.toMatchObject({ code: 'too-large' });
+  });
+});
