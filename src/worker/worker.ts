@@ -1,11 +1,11 @@
 /**
  * The worker role: receives beacons and commands, runs sandboxes through a driver, and reports. core/worker decides; this file carries out
- * its effects in order, each after the writes before it are durable.
+ * its effects.
  */
 import { BatonError, explain } from '../lib/errors.ts';
 import { unreachable } from '../lib/assert.ts';
 import { LogBuffer } from '../core/worker/log-buffer.ts';
-import type { Refusal, WorkerEffect } from '../core/worker/types.ts';
+import type { Refusal } from '../core/worker/types.ts';
 import { WorkerCore } from '../core/worker/worker-core.ts';
 import type { CommandEnvelope, WorkerNotice } from '../core/model/command.ts';
 import { compareFence, NO_FENCE } from '../core/model/fence.ts';
@@ -20,6 +20,7 @@ import { subjects, type Subjects } from '../wire/subjects.ts';
 import { decodeLogQuery, encodeLogReply } from '../wire/log-codec.ts';
 import { decodeCommand, decodeNotice, encodeWorkerReport, splitStatuses } from '../wire/worker-codec.ts';
 import type { WorkerConfig, WorkerPorts } from './config.ts';
+import { EffectQueue, type Action } from './effect-queue.ts';
 import type { WorkerFigures } from './metrics.ts';
 import { OutputKeeper } from './output-keeper.ts';
 import { withInfo } from './report-info.ts';
@@ -42,8 +43,7 @@ export class Worker {
   #core: WorkerCore | undefined;
   #runner: SandboxRunner | undefined;
   #incarnationMs = 0;
-  #queue: WorkerEffect[] = [];
-  #carrying = false;
+  readonly #effects: EffectQueue;
   #flushing = false;
   #timer: Timer | undefined;
   #timerMs = Number.POSITIVE_INFINITY;
@@ -58,6 +58,15 @@ export class Worker {
     this.#ports = ports;
     this.#subjects = subjects(config.cluster);
     this.#info = new InfoSchedule(ports.facts);
+    const { cluster } = config;
+    this.#effects = new EffectQueue({
+      clock: ports.clock,
+      overdueMs: config.heartbeatMs,
+      save: ({ fence, cordoned, draining }) =>
+        ports.state.save({ cluster, fence, cordoned, draining, incarnationMs: this.#incarnationMs }),
+      perform: (action) => this.#perform(action),
+      onFatal: ports.onFatal,
+    });
   }
 
   /** This worker's sandboxes. */
@@ -206,7 +215,8 @@ export class Worker {
     const { notice } = message;
     const refusal = this.#running().onNotice(message, random.float());
     this.#count(refusal, 'notice');
-    if (refusal !== undefined || notice.kind !== 'exchange' || reply === '') return;
+    if (refusal !== undefined || notice.kind !== 'exchange' || reply === '' || this.#effects.isStalled)
+      return;
     this.#runner?.runs
       .exchange(notice.sealed)
       .then((sealed) => bus.publish(reply, sealed))
@@ -292,36 +302,11 @@ export class Worker {
   #flush(): void {
     const core = this.#running();
     core.tick(this.#ports.clock.now());
-    this.#queue.push(...core.takeEffects());
-    this.#carryOut();
+    this.#effects.add(core.takeEffects());
     this.#arm();
   }
 
-  #carryOut(): void {
-    if (this.#carrying) return;
-    while (this.#queue.length > 0) {
-      const effect = this.#queue.shift();
-      if (effect === undefined) return;
-      if (effect.kind !== 'persist') {
-        this.#perform(effect);
-        continue;
-      }
-      this.#carrying = true;
-      const { fence, cordoned, draining } = effect;
-      const { cluster } = this.#config;
-      this.#ports.state.save({ cluster, fence, cordoned, draining, incarnationMs: this.#incarnationMs }).then(
-        () => {
-          this.#carrying = false;
-          if (!this.#stopped) this.#carryOut();
-          return undefined;
-        },
-        (error: Error) => this.#ports.onFatal(error),
-      );
-      return;
-    }
-  }
-
-  #perform(effect: Exclude<WorkerEffect, { kind: 'persist' }>): void {
+  #perform(effect: Action): void {
     const { bus, clock, driver, logger, onFatal } = this.#ports;
     switch (effect.kind) {
       case 'report': {
@@ -397,6 +382,7 @@ export class Worker {
     if (this.#config.drainGraceMs > 0 && this.#core?.isEmpty === false) await this.#leave(endMs, onWait);
     for (const subscription of this.#subscriptions) subscription.unsubscribe();
     this.#stopped = true;
+    this.#effects.clear();
     this.#timer?.cancel();
     await this.#ports.driver.close();
     this.#runner?.runs.close();

@@ -38,7 +38,7 @@ const syncElsewhere = promisify(fdatasync);
 const closeElsewhere = promisify(close);
 
 async function openFile(path: string, how: keyof typeof FLAGS, mayBlock: () => boolean): Promise<OpenFile> {
-  // An overwrite is a page or two, and a vote or a worker's report waits for it. On a machine that has just lost a leader, the disk
+  // An overwrite is a page or two, and a vote waits for it. On a machine that has just lost a leader, the disk
   // takes less time than the way to another thread and back.
   const isAtHand = (): boolean => how === 'overwrite' && mayBlock();
   const opened = isAtHand() ? openSync(path, FLAGS[how]) : await openElsewhere(path, FLAGS[how]);
@@ -90,6 +90,9 @@ export const nodeFiles: Files = {
   },
   lock: lockDirectory,
 };
+
+/** Writes in other threads, so that the process still responds if the disk hangs. */
+export const backgroundFiles: Files = { ...nodeFiles, open: (path, how) => openFile(path, how, () => false) };
 
 /** Writes in other threads while the disk is slow, so that the process still responds and can report that. */
 export function filesOnProbedDisk(disk: DiskProbe): Files {

@@ -1,6 +1,6 @@
 /**
  * A worker's state in a small file with two pairs of slots, which are overwritten alternately. A new leader waits for this: workers persist
- * its fence before they act or report under it. So a save is one short write in place, without a new file.
+ * its fence before they act under it. So a save is one short write in place, without a new file.
  *
  *   WS1  `save` resolves once both slots of a pair are on the disk: a crash can only destroy the pair that was being written, and the other
  *        one has the previous state; a single damage destroys one slot of two;
@@ -12,7 +12,7 @@ import type { Files, OpenFile } from '../../ports/files.ts';
 import type { WorkerState, WorkerStateFile } from '../../ports/worker-state.ts';
 import { PAGE_BYTES, sealTwice, unseal } from '../log-file/records.ts';
 import { writeDurably } from '../system/durable-file.ts';
-import { nodeFiles } from '../system/node-files.ts';
+import { backgroundFiles } from '../system/node-files.ts';
 
 const whole = z.int().min(0);
 export const workerStateSchema: z.ZodType<WorkerState> = z.object({
@@ -27,7 +27,7 @@ const slotSchema = z.object({ seq: whole, state: workerStateSchema });
 /** A file of an earlier version has the first two. */
 const SLOTS = [0, 1, 2, 3] as const;
 
-export function workerStateFile(path: string, files: Files = nodeFiles): WorkerStateFile {
+export function workerStateFile(path: string, files: Files = backgroundFiles): WorkerStateFile {
   return new SlotFile(path, files);
 }
 

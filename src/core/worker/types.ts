@@ -38,6 +38,7 @@ export type WorkerEffect =
   /** Durable before any later effect. */
   | {
       readonly kind: 'persist';
+      readonly change: 'fence' | 'cordon';
       readonly fence: Fence;
       readonly cordoned: boolean;
       readonly draining: boolean;

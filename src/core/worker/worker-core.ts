@@ -352,17 +352,17 @@ export class WorkerCore {
 
   // ---- inside -------------------------------------------------------------------------------------------------------
 
-  /** WC1: effects are carried out in order, so the fence is persisted before anything is reported or done. */
+  /** WC1: effects are carried out in order, so the fence is persisted before anything is done. */
   #raise(fence: Fence): void {
     this.#fence = fence;
     this.#lastCommand = 0;
     this.#withdrawnPorts.clear();
-    this.#persist();
+    this.#persist('fence');
   }
 
-  #persist(): void {
+  #persist(change: 'fence' | 'cordon'): void {
     const [fence, cordoned, draining] = [this.#fence, this.#cordoned, this.#draining];
-    this.#effects.push({ kind: 'persist', fence, cordoned, draining });
+    this.#effects.push({ kind: 'persist', change, fence, cordoned, draining });
   }
 
   #apply(command: WorkerCommand, nowMs: number): void {
@@ -386,7 +386,7 @@ export class WorkerCore {
       case 'cordon':
         this.#cordoned = command.on;
         this.#draining = command.on && command.drain;
-        return this.#persist();
+        return this.#persist('cordon');
       case 'forget-artifacts':
         for (const digest of command.digests)
           if (this.#artifacts.giveUp(digest)) this.#reporter.onArtifactsChanged();

@@ -1,0 +1,77 @@
+/**
+ * Carries out a worker's effects in order, each after the writes before it are durable (WC1).
+ *
+ *   EQ1  reports pass an overdue write of a fence, because they change nothing here. Otherwise a worker whose disk hangs would count as dead
+ *        under a new leader, and its processes would run twice. They never pass the write of a cordon, which they acknowledge.
+ */
+import type { WorkerEffect } from '../core/worker/types.ts';
+import type { Clock } from '../ports/system.ts';
+
+type Write = Extract<WorkerEffect, { kind: 'persist' }>;
+export type Action = Exclude<WorkerEffect, Write>;
+
+interface EffectQueueOptions {
+  readonly clock: Clock;
+  readonly overdueMs: number;
+  readonly save: (write: Write) => Promise<void>;
+  readonly perform: (action: Action) => void;
+  readonly onFatal: (error: Error) => void;
+}
+
+export class EffectQueue {
+  /** A write is overdue, so the present fence may not be durable. */
+  isStalled = false;
+  readonly #options: EffectQueueOptions;
+  /** A running write stays at the head. */
+  #effects: WorkerEffect[] = [];
+  #isWriting = false;
+
+  constructor(options: EffectQueueOptions) {
+    this.#options = options;
+  }
+
+  add(effects: readonly WorkerEffect[]): void {
+    this.#effects.push(...effects);
+    this.#carryOut();
+  }
+
+  clear(): void {
+    this.#effects = [];
+  }
+
+  #carryOut(): void {
+    if (this.isStalled) this.#sendReports();
+    while (!this.#isWriting) {
+      const [effect] = this.#effects;
+      if (effect === undefined) return;
+      if (effect.kind === 'persist') return this.#write(effect);
+      this.#effects.shift();
+      this.#options.perform(effect);
+    }
+  }
+
+  #write(write: Write): void {
+    const { clock, overdueMs, save, onFatal } = this.#options;
+    this.#isWriting = true;
+    const overdue = clock.after(overdueMs, () => {
+      this.isStalled = true;
+      this.#sendReports();
+    });
+    const onSaved = (): void => {
+      overdue.cancel();
+      this.isStalled = false;
+      this.#isWriting = false;
+      this.#effects.shift();
+      this.#carryOut();
+    };
+    save(write).then(onSaved, onFatal);
+  }
+
+  /** EQ1 */
+  #sendReports(): void {
+    const cordonAt = this.#effects.findIndex((one) => one.kind === 'persist' && one.change === 'cordon');
+    const before = this.#effects.splice(0, cordonAt === -1 ? Infinity : cordonAt);
+    this.#effects = [...before.filter(({ kind }) => kind !== 'report'), ...this.#effects];
+    for (const effect of before) if (effect.kind === 'report') this.#options.perform(effect);
+  }
+}
