@@ -103,6 +103,7 @@ export class HostPlay {
         repairMs: Math.round(toMs - fromMs),
         observations: await traffic.stop(fromMs),
         slowPostStarts: traffic.slowPostStarts,
+        processStarts: new Set(stage.sink.of(cast.job, 'beat').map(({ sandbox }) => sandbox)).size,
       });
     }
     await functions.remove(cast);

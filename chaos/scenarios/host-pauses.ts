@@ -3,8 +3,8 @@ import { availableParallelism } from 'node:os';
 import { drawn, pick } from '../draw.ts';
 import { Extent } from '../extent.ts';
 import type { HostPlay } from '../hosts/play.ts';
-import { judgeUnharmed } from '../verifiers/hosts.ts';
-import { verdict, type Verdict } from '../verifiers/verdict.ts';
+import { judgeProcess, judgeUnharmed } from '../verifiers/hosts.ts';
+import type { Verdict } from '../verifiers/verdict.ts';
 
 const FAULTS_MS = { usual: 600_000, short: 20_000 };
 const LONGEST_PAUSE_MS = 2_000;
@@ -13,10 +13,9 @@ const CALM_MS = { least: 2_000, spread: 4_000 };
 
 export async function pauseHosts(play: HostPlay): Promise<Record<string, Verdict>> {
   const { stage, options, random } = play;
-  const { chronicle, testbed, sink } = stage;
+  const { chronicle, testbed } = stage;
   const faultsMs = options.isShort === true ? FAULTS_MS.short : FAULTS_MS.usual;
-  let instances: string[] = [];
-  await play.round('leader', async ({ victim, cast, traffic }) => {
+  await play.round('leader', async ({ victim, traffic }) => {
     // The loops compete with the hosts' processes in their own cgroups, and end with them.
     const loops = Math.ceil(availableParallelism() / testbed.hosts.length);
     for (const host of testbed.hosts)
@@ -36,14 +35,10 @@ export async function pauseHosts(play: HostPlay): Promise<Record<string, Verdict
       over(`frozen for ${Math.round(chronicle.now() - frozenMs)} ms`);
       await stage.pause(drawn(random, CALM_MS));
     }
-    instances = [...new Set(sink.of(cast.job, 'beat').map(({ sandbox }) => sandbox))];
     return { fromMs, toMs: chronicle.now() };
   });
   return {
     unharmed: judgeUnharmed(play.rounds),
-    single: verdict(
-      instances.length === 1 ? [] : [`the process ran as ${instances.join(', ')}`],
-      'the background process started once',
-    ),
+    single: judgeProcess(play.rounds),
   };
 }

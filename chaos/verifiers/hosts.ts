@@ -43,6 +43,7 @@ export interface Round {
   /** When its repair began. */
   readonly repairMs: number;
   readonly slowPostStarts: number;
+  readonly processStarts: number;
   readonly observations: readonly Observation[];
 }
 
@@ -125,12 +126,19 @@ export function judgeSafety(rounds: readonly Round[]): Verdicts {
   };
 }
 
+export function judgeProcess(rounds: readonly Round[]): Verdict {
+  return eachRound(rounds, 'the background process started once', ({ processStarts }) =>
+    processStarts === 1 ? [] : [`the background process started ${processStarts} times`],
+  );
+}
+
 /** For a host that is half broken. */
 export function judgeRecovery(rounds: readonly Round[]): Verdicts {
   const right = `none failed from ${seconds(RECOVERY_MS)} after the fault on`;
   return {
     deploy: noneFails(rounds, ['deploy'], right, RECOVERY_MS),
     cold: noneFails(rounds, ['GET cold'], right, RECOVERY_MS),
+    process: judgeProcess(rounds),
     warm: noneFails(rounds, [...GETS.filter((work) => work !== 'GET cold'), ...POSTS], right, RECOVERY_MS),
   };
 }
@@ -141,6 +149,7 @@ export function judgeLoss(rounds: readonly Round[]): Verdicts {
     get: noneFails(rounds, GETS, 'no GET failed'),
     pair: isWithin(rounds, ['GET min 2'], 1_500),
     only: isWithin(rounds, ['GET only sandbox'], 2_500),
+    owner: isWithin(rounds, ['GET limit'], 2_500),
     post: noneFails(rounds, POSTS, 'no POST failed that was sent more than 1 s after the fault', 1_001),
     open: isWithin(rounds, ['open POST', 'stream'], 5_000),
     restart: isWithin(rounds, ['running call'], 10_000),

@@ -1,5 +1,5 @@
 /** Verdicts on peers, on three hosts with a replica, a worker and a data plane each. The chaos scenarios `host-*` use real hosts. */
-import { describe, expect, it } from 'vitest';
+import { assert, describe, expect, it } from 'vitest';
 import type { WrittenDocument } from '../../src/api/resources/spec.ts';
 import { CallCluster, type Answer, type Sent } from './calls/cluster.ts';
 import { drawOptions } from './options.ts';
@@ -151,6 +151,20 @@ describe.each([
       expect(slowest(gets)).toBeLessThan(limitMs);
     });
 
+  scenario(
+    'requests bypass its data plane as their owner',
+    { concurrency: 1 },
+    { leader, owner: 0 },
+    async (hosts, cluster) => {
+      const via = cluster.world.planes[(hosts.victim + 2) % 3];
+      hosts.silence();
+      const [gets, posts] = await Promise.all([hosts.load(8_000), hosts.load(8_000, { via, ...POST })]);
+      const served = [...gets, ...posts.filter(({ sentMs }) => sentMs > 600)];
+      expect(failed(served)).toEqual([]);
+      expect(slowest(served)).toBeLessThan(leader === 0 ? 2_000 : 1_000);
+    },
+  );
+
   for (const [kind, keys] of [
     ['worker', {}],
     ['data plane', { concurrency: 5 }],
@@ -192,6 +206,7 @@ describe('a pause of 2 s fails no request', () => {
   for (const [title, keys, starts] of [
     ['costs one start', {}, 1],
     ['starts nothing at max, even with a short queue timeout', { max: 1, queueTimeoutMs: 500 }, 0],
+    ['costs one start if it hits an owner', { concurrency: 50 }, 1],
     ['leaves an owner its sandbox', { max: 1, concurrency: 1, queueTimeoutMs: 500 }, 0],
   ] as const)
     scenario(`and ${title}`, keys, { owner: 0 }, async (hosts, cluster) => {
@@ -205,6 +220,43 @@ describe('a pause of 2 s fails no request', () => {
       expect([hosts.sandboxes, hosts.starts - before]).toEqual([sandboxes, starts]);
     });
 });
+
+scenario(
+  'the spares of all data planes and the sandboxes of their owner stay within max',
+  { concurrency: 1, max: 2 },
+  { owner: 0 },
+  async (hosts, cluster) => {
+    const pause = hosts.pause(2_000);
+    const loads = cluster.world.planes.map((via) => hosts.load(4_000, { via, plan: [{ takesMs: 150 }] }));
+    let most = 0;
+    for (let n = 0; n < 100; n++) {
+      await cluster.sleep(50);
+      most = Math.max(most, hosts.sandboxes.length);
+    }
+    await pause;
+    expect([most, failed((await Promise.all(loads)).flat())]).toEqual([2, []]);
+  },
+);
+
+scenario(
+  'a worker whose disk hangs keeps its process under a new leader, and starts nothing',
+  { processes: { job: { command: 'work', count: 1 } } },
+  {},
+  async (hosts, cluster) => {
+    const { world } = cluster;
+    const [replica, worker] = [world.replicas[hosts.victim], world.workers[hosts.victim]];
+    assert(replica !== undefined && worker !== undefined);
+    const { starts } = hosts;
+    replica.disk.drive.hang();
+    await cluster.api('transferLeadership', { to: world.replicas[(hosts.victim + 1) % 3]?.id ?? '' });
+    expect(failed(await hosts.load(10_000))).toEqual([]);
+    for (const { id } of world.workers)
+      if (id !== worker.id) await cluster.api('setCordon', { worker: id, on: true });
+    await cluster.deploy('other', { queueTimeoutMs: 2_000 });
+    expect((await cluster.send('/function/other')).status).toBe(503);
+    expect([hosts.commands.length, hosts.starts]).toEqual([1, starts]);
+  },
+);
 
 scenario(
   'pauses just below suspicionMs double no process, even without requests',
@@ -223,6 +275,7 @@ scenario(
 describe('behind a broken link', () => {
   for (const [title, keys, limitMs] of [
     ['a spare', {}, 1_500],
+    ['a spare of its own under a concurrency limit', { concurrency: 50 }, 1_500],
     ['the moved sandbox of a function at max', { max: 1 }, 5_000],
     ['another owner', { max: 1, concurrency: 50 }, 6_000],
   ] as const)

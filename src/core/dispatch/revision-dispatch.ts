@@ -9,6 +9,7 @@
  *   DI5  with a concurrency limit, only endpoints that this data plane owns are ready;
  *   DI6  with session affinity, a ticket that names a serving endpoint waits for that one, and later tickets may pass it;
  *   DI7  a suspect peer (peer.ts) gets no tickets. In case the suspicion is false, sessions wait for it, and a deadline is extended once.
+ *        Until an owner responds, tickets go to this data plane's own spare, if it has one.
  */
 import { assert } from '../../lib/assert.ts';
 import type { RevisionId } from '../../lib/ids.ts';
@@ -173,16 +174,9 @@ export class RevisionDispatch<T> {
   /** Dispatches or forwards queued tickets as far as possible. DI4 holds afterwards. */
   pump(nowMs: number, deadlines: Deadlines<T>, effects: DispatchEffect<T>[]): void {
     const ownership = this.ownership;
-    switch (ownership.kind) {
-      case 'unowned':
-        return;
-      case 'remote':
-        if (ownership.suspectUntilMs <= nowMs && this.ownerVerdict === 'sound')
-          this.#forwardAll(ownership.owner, deadlines, effects);
-        return;
-      case 'local':
-        return this.#dispatchAll(deadlines, effects);
-    }
+    if (ownership.kind === 'unowned') return;
+    if (ownership.kind === 'local' || this.ownerVerdict !== 'sound') this.#dispatchAll(deadlines, effects);
+    else if (ownership.suspectUntilMs <= nowMs) this.#forwardAll(ownership.owner, deadlines, effects);
   }
 
   #dispatchAll(deadlines: Deadlines<T>, effects: DispatchEffect<T>[]): void {

@@ -23,6 +23,7 @@ const seen = (work: Work, atMs: number, ms: number, failure = ''): Observation =
 const USUAL: readonly Work[] = [
   'GET min 2',
   'GET only sandbox',
+  'GET limit',
   'GET cold',
   'POST min 2',
   'stream',
@@ -37,6 +38,7 @@ const round = (...more: readonly Observation[]): Round => ({
   time: '',
   repairMs: 10_000,
   slowPostStarts: 1,
+  processStarts: 1,
   observations: [...USUAL.map((work) => seen(work, 6_000, 10)), ...more],
 });
 
@@ -47,6 +49,7 @@ describe('the loss of a host', () => {
   it.each([
     ['pair', 'GET min 2', 1_500],
     ['only', 'GET only sandbox', 2_500],
+    ['owner', 'GET limit', 2_500],
     ['open', 'open POST', 5_000],
     ['open', 'stream', 5_000],
     ['restart', 'running call', 10_000],
@@ -95,7 +98,7 @@ it('a pause may not even close a stream', () => {
 });
 
 it('a run without faults or without observations passes no check of availability', () => {
-  for (const rounds of [[], [{ ...round(), observations: [] }]])
+  for (const rounds of [[], [{ ...round(), processStarts: 0, observations: [] }]])
     for (const verdicts of [judgeLoss(rounds), judgeRecovery(rounds)])
       expect(failed(verdicts)).toEqual(Object.keys(verdicts));
 });
@@ -110,4 +113,8 @@ it('figures separate the fault from the return of the host, and omit the time be
 it('a silence counts from the fault on', () => {
   expect(longestGap(1_000, [0, 900, 1_400, 1_500])).toBe(400);
   expect(longestGap(1_000, [0, 1_100, 1_800])).toBe(700);
+});
+
+it('a half broken host keeps its background process', () => {
+  expect(failed(judgeRecovery([{ ...round(), processStarts: 2 }]))).toEqual(['process']);
 });

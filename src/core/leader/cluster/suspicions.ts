@@ -5,7 +5,7 @@
  *   SZ2  beacons list the suspects from which the leader has no messages either. Only then does a data plane end its requests there;
  *   SZ3  a data plane is lost if its lease is over, and at least half of the others find it unreachable.
  */
-import type { DataPlaneId, WorkerId } from '../../../lib/ids.ts';
+import type { DataPlaneId, RevisionId, WorkerId } from '../../../lib/ids.ts';
 import { limits } from '../../../lib/limits.ts';
 import type { ConnectionCheck } from '../../model/condition.ts';
 import type { Suspicion } from '../../model/data-plane-report.ts';
@@ -20,7 +20,7 @@ const DOUBT_MS = 5_000;
 /** For this long after a lease has ended, beacons ask the other data planes for their verdict. */
 const ASK_MS = 2_000;
 
-export const isDoubted = (s: LeaderState, { reachability }: WorkerNode): boolean =>
+export const isDoubted = (s: LeaderState, { reachability }: WorkerNode | DataPlaneNode): boolean =>
   s.nowMs - reachability.suspectedMs < DOUBT_MS;
 
 /** A suspicion of an earlier address does not concern the present process. */
@@ -40,11 +40,29 @@ export function suspicionOf(
   return suspicions.find((one) => one.kind === 'peer' && one.id === id && one.address === `tcp:${peer}`);
 }
 
+/** A new leader knows no owner that is silent, so any suspect data plane may be it. */
+export function suspectsOwner(s: LeaderState, caller: DataPlaneNode, revision: RevisionId): boolean {
+  const owner = s.writer.owner(revision);
+  if (owner === undefined && s.oldLeasesOver) return false;
+  return caller.suspicions.some(
+    ({ kind, id, address }) =>
+      kind === 'peer' && (owner === undefined || (id === owner.dataPlane && address === `tcp:${owner.peer}`)),
+  );
+}
+
 /** SZ1 */
 export function noteSuspicions(s: LeaderState, node: DataPlaneNode, suspicions: readonly Suspicion[]): void {
   const before = node.suspicions;
   edit(node).suspicions = suspicions;
   for (const suspicion of suspicions) {
+    if (suspicion.kind === 'peer') {
+      const peer = s.cluster.dataPlanes.get(suspicion.id as DataPlaneId);
+      if (peer !== undefined && suspicionOf(node, peer) !== undefined)
+        edit(peer.reachability).suspectedMs = s.nowMs;
+      if (before.some(({ id }) => id === suspicion.id)) continue;
+      for (const { revision, queued } of node.loads.values()) if (queued > 0) decideNextTick(s, revision);
+      continue;
+    }
     const worker = s.cluster.workers.get(suspicion.id as WorkerId);
     if (worker === undefined || worker.state === 'dead' || !concerns(suspicion, worker)) continue;
     if (!isDoubted(s, worker)) s.event('worker-suspect', worker.id, `it does not respond to ${node.id}`);

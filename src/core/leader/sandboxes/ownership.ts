@@ -6,13 +6,14 @@
  *   OW2  a revision's owner, to whom others hand its requests, is published before its first endpoint. It changes only on release,
  *        after a lapsed lease, or if another data plane finds it unreachable. Then the sandboxes are replaced, not given another owner;
  *   OW3  a new leader takes owners from reports, and names new ones only after every lease of its predecessor's time has run out. A report
- *        may be outdated: sandboxes of another owner are replaced after reconciliation closes.
+ *        may be outdated: sandboxes of another owner are replaced after reconciliation closes;
+ *   OW4  a data plane that suspects the owner owns its spare itself (scaling/spares.ts). It keeps it if it becomes the next owner.
  */
 import { isSameOwner, type SandboxOwner } from '../../model/sandbox.ts';
 import type { DataPlaneNode } from '../cluster/data-plane-node.ts';
 import { canServe } from '../cluster/outdated-data-planes.ts';
 import { suspicionOf } from '../cluster/suspicions.ts';
-import type { Placed, RevisionNode } from '../nodes.ts';
+import { isEnding, type Placed, type RevisionNode } from '../nodes.ts';
 import { watchScale } from '../scaling/agenda.ts';
 import type { LeaderState } from '../state.ts';
 import { withdraw } from './withdrawal.ts';
@@ -25,7 +26,8 @@ export function ensureOwner(s: LeaderState, node: RevisionNode): boolean {
   if (owner === undefined) return false;
   // OW2: their owner has not been heard for a lease, and may still be using them.
   for (const placed of node.placed)
-    withdraw(s, placed, node.spec.routing.timeoutMs, 'no data plane reports owning it');
+    if (!isOwnedBy(placed, owner))
+      withdraw(s, placed, node.spec.routing.timeoutMs, 'no data plane reports owning it');
   appoint(s, owner, node);
   return true;
 }
@@ -36,7 +38,12 @@ export function ownerOfNew(s: LeaderState, node: RevisionNode): SandboxOwner | u
   return owner && { dataPlane: owner.dataPlane, incarnation: owner.incarnation };
 }
 
-/** Its owner is not the revision's, so it gets no requests any more. */
+export const asOwner = ({ id, incarnation }: DataPlaneNode): SandboxOwner => ({ dataPlane: id, incarnation });
+
+export const isOwnedBy = ({ owner }: Placed, dataPlane: DataPlaneNode): boolean =>
+  isSameOwner(owner, asOwner(dataPlane));
+
+/** Its owner is not the revision's, so it gets requests only as a spare (OW4). */
 export function isForeign(s: LeaderState, node: RevisionNode, placed: Placed): boolean {
   if (!node.isLimited || placed.state === 'withdrawing' || placed.state === 'draining') return false;
   const owner = s.writer.owner(node.id);
@@ -54,15 +61,18 @@ export function isOrphaned(s: LeaderState, { id, isLimited, placed }: RevisionNo
 }
 
 /**
- * The data plane with most of its requests; ties are spread by id. One known by its demand alone is left out: its address comes with its
+ * A data plane with a spare, and then the one with most of its requests; ties are spread by id. One known by its demand alone is left out: its address comes with its
  * first report, and until then others cannot forward to it.
  */
 function chooseOwner(s: LeaderState, node: RevisionNode): DataPlaneNode | undefined {
-  const live = s
+  const able = s
     .liveDataPlanes()
     .filter(({ peer }) => peer !== '')
     .filter((dataPlane) => canServe(dataPlane, node.record))
     .sort((a, b) => (a.id < b.id ? -1 : 1));
+  const serving = [...node.placed].filter((placed) => !isEnding(placed));
+  const withSpare = able.filter((dataPlane) => serving.some((placed) => isOwnedBy(placed, dataPlane)));
+  const live = withSpare.length > 0 ? withSpare : able;
   const { id } = node;
   // The last three digits of an id from the clock are the same for all that one leader assigns.
   let best = live[(id + Math.floor(id / 1_000)) % Math.max(1, live.length)];
@@ -118,7 +128,7 @@ export function bypassOwners(s: LeaderState, caller: DataPlaneNode): void {
     const next = node && reachable.find((one) => canServe(one, node.record));
     if (node === undefined || next === undefined) continue;
     appoint(s, next, node);
-    for (const placed of node.placed)
+    for (const placed of foreign(s, node))
       withdraw(s, placed, node.spec.routing.timeoutMs, `${caller.id} cannot reach its owner ${owner}`);
     watchScale(s, revision);
   }
@@ -131,7 +141,8 @@ export function dropOwner(s: LeaderState, dataPlane: DataPlaneNode): void {
     if (s.writer.owner(id)?.dataPlane !== dataPlane.id) continue;
     s.writer.setOwner(id, undefined);
     for (const placed of node.placed)
-      withdraw(s, placed, spec.routing.timeoutMs, `its owner ${dataPlane.id} is no longer available`);
+      if (placed.owner?.dataPlane === dataPlane.id)
+        withdraw(s, placed, spec.routing.timeoutMs, `its owner ${dataPlane.id} is no longer available`);
     watchScale(s, id);
   }
 }

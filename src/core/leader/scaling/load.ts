@@ -29,10 +29,14 @@ export function observe(s: LeaderState, id: RevisionId): void {
   let calls = 0;
   let queuedCalls = 0;
   let lastServed = 0;
+  const owner = node.isLimited ? s.writer.owner(id)?.dataPlane : undefined;
+  let isInUse = false;
   for (const dataPlane of s.cluster.dataPlanes.values()) {
     const load = dataPlane.live ? dataPlane.loads.get(id) : undefined;
     if (load !== undefined) {
-      total += load.inFlight + load.queued;
+      isInUse = true;
+      // Further sandboxes of the owner would not help requests that do not reach it.
+      if (owner === undefined || owner === dataPlane.id) total += load.inFlight + load.queued;
       queued += load.queued;
       calls += load.calls ?? 0;
       queuedCalls += load.queuedCalls ?? 0;
@@ -42,7 +46,7 @@ export function observe(s: LeaderState, id: RevisionId): void {
   edit(node).queuedSinceMs = queued === 0 ? undefined : (node.queuedSinceMs ?? s.nowMs);
   edit(node).calls = calls;
   edit(node).requestsSinceMs = queued <= queuedCalls ? undefined : (node.requestsSinceMs ?? s.nowMs);
-  total = Math.max(total, lastServed);
+  total = Math.max(total, lastServed, Number(isInUse));
   if (node.rollout.phase === 'retired') {
     // The remaining requests are older than the change of routes.
     if (total > 0 && queued === 0) return;

@@ -11,6 +11,7 @@
  */
 import { assert } from '../../../lib/assert.ts';
 import type { FunctionName, RevisionId } from '../../../lib/ids.ts';
+import type { SandboxOwner } from '../../model/sandbox.ts';
 import { blockedBy, mayExceed, workerToExceed } from '../capacity/chains.ts';
 import { evictIdle } from '../capacity/idle.ts';
 import { noteChained } from '../capacity/marks.ts';
@@ -35,7 +36,7 @@ import {
 } from '../rollouts/handover.ts';
 import { createSandbox } from '../sandboxes/creation.ts';
 import { withdrawOutdated } from '../sandboxes/outdated.ts';
-import { ensureOwner, foreign, isOrphaned, ownerOfNew } from '../sandboxes/ownership.ts';
+import { ensureOwner, foreign, isForeign, isOrphaned, ownerOfNew } from '../sandboxes/ownership.ts';
 import { isToMove, withdraw } from '../sandboxes/withdrawal.ts';
 import type { LeaderState } from '../state.ts';
 import { lackText, whyOf } from '../views/reason.ts';
@@ -44,7 +45,7 @@ import { leavingOf, movesLeft, release, withdrawUseless, withoutMoves } from './
 import { edit } from './edit.ts';
 import { overtakenStart, placeNext } from './placing.ts';
 import { scaleOf } from './scale.ts';
-import { spareFloor, workerForSpare } from './spares.ts';
+import { isNeededSpare, nextSpare, roomBesideSpares, spareFloor, type Spare } from './spares.ts';
 import { cancelFailedMoves, inOrderOfKeeping } from './spreading.ts';
 
 export function evaluate(s: LeaderState, node: RevisionNode): void {
@@ -57,8 +58,9 @@ export function evaluate(s: LeaderState, node: RevisionNode): void {
   const decision = node.scaler.decide(s.nowMs, scale, node.min);
   // Calls that were queued for an earlier revision may still count as load.
   let desired = node.spec.routing.web === false ? 0 : Math.max(decision.desired, node.rolloutFloor);
-  const spareOn = desired > 0 && desired <= have ? workerForSpare(s, node) : undefined;
-  if (spareOn !== undefined) desired = have + 1;
+  // Without a concurrency limit, any further sandbox serves as the spare.
+  const spare = desired > 0 && (desired <= have || node.isLimited) ? nextSpare(s, node) : undefined;
+  if (spare !== undefined) desired = Math.max(desired, have + 1);
   else if (desired > 0 && desired < have) desired = Math.max(desired, Math.min(have, spareFloor(s, node)));
   edit(node).obstacle = undefined;
   const hadNoRoom = edit(s.scaling).unschedulable.delete(node.id);
@@ -74,7 +76,7 @@ export function evaluate(s: LeaderState, node: RevisionNode): void {
     scale.ready > 0 && (have >= node.rolloutFloor || (hadNoRoom && s.closed && !isRoomToCome(s, node)));
   if (isBegun && !s.rollouts.open.has(node.record.uid)) liftFloor(node);
   edit(node).isDecided = s.closed;
-  if (spareOn !== undefined) startSpare(s, node, spareOn);
+  if (spare !== undefined) startSpare(s, node, spare);
   else if (leaving.length > 0 && s.closed) relocate(s, node, all.ready + all.starting, leaving);
   else if (desired > have) grow(s, node, desired - have);
   else if (desired < have) shrink(s, node, have - desired);
@@ -147,6 +149,7 @@ function grow(s: LeaderState, node: RevisionNode, wanted: number): void {
     edit(node).obstacle = { kind: 'owner' };
     return;
   }
+  count = Math.min(count, roomBesideSpares(s, node));
   for (let n = 0; n < count; n++) {
     const started = start(s, node, node.placed.size === 0 && takesOver(s, node));
     if (started === undefined) return;
@@ -228,6 +231,7 @@ export function start(
   node: RevisionNode,
   isReplacement: boolean,
   chosen?: WorkerNode,
+  owner: SandboxOwner | undefined = ownerOfNew(s, node),
 ): Placed | Lack | undefined {
   const blocked = blockedBy(s, node);
   const quotas =
@@ -244,14 +248,14 @@ export function start(
   }
   const placed = isGivingRoom(s, node)
     ? 'its capacity is needed for the revision that replaces it'
-    : commandStart(s, node, blocked, chosen);
+    : commandStart(s, node, blocked, chosen, owner);
   if (typeof placed !== 'string') return placed;
   edit(s.scaling).unschedulable.add(node.id);
   return { why: placed };
 }
 
-function startSpare(s: LeaderState, node: RevisionNode, worker: WorkerNode): void {
-  const started = start(s, node, false, worker);
+function startSpare(s: LeaderState, node: RevisionNode, { worker, owner }: Spare): void {
+  const started = start(s, node, false, worker, owner);
   if (started !== undefined && !('why' in started)) edit(s.scaling).spares.add(started);
 }
 
@@ -260,6 +264,7 @@ function commandStart(
   node: RevisionNode,
   blocked: ReadonlySet<FunctionName>,
   chosen: WorkerNode | undefined,
+  owner: SandboxOwner | undefined,
 ): Placed | string {
   const { name, spec, isLimited } = node;
   const { number, generation } = node.revision;
@@ -275,7 +280,7 @@ function commandStart(
     generation,
     spec: spec.sandbox,
     isLimited,
-    owner: ownerOfNew(s, node),
+    owner,
     isExtra: worker !== fitting,
   });
   if (placed === undefined) return `${worker.id} has too many pending commands`;
@@ -289,7 +294,9 @@ function commandStart(
 /** Sandboxes that have not started go first, then those in the most crowded failure domain, then spares, then those on the fullest worker. */
 function shrink(s: LeaderState, node: RevisionNode, surplus: number): void {
   assert(s.closed, 'SC1: nothing is scaled down before reconciliation closes');
-  const candidates = [...node.placed].filter((placed) => !isEnding(placed) && !isToMove(s, placed));
+  const candidates = [...node.placed].filter(
+    (placed) => !isEnding(placed) && !isToMove(s, placed) && !isForeign(s, node, placed),
+  );
   candidates.sort((a, b) => b.worker.allocated.sandboxes - a.worker.allocated.sandboxes).reverse();
   candidates.sort((a, b) => Number(s.scaling.spares.has(a)) - Number(s.scaling.spares.has(b)));
   const startedFirst = (a: Placed, b: Placed): number => Number(isStarting(a)) - Number(isStarting(b));
@@ -304,5 +311,6 @@ function shrink(s: LeaderState, node: RevisionNode, surplus: number): void {
 export function replaceForeign(s: LeaderState, node: RevisionNode): void {
   if (!s.closed) return;
   for (const placed of foreign(s, node))
-    withdraw(s, placed, node.spec.routing.timeoutMs, 'another data plane owns its revision');
+    if (!isNeededSpare(s, node, placed))
+      withdraw(s, placed, node.spec.routing.timeoutMs, 'another data plane owns its revision');
 }

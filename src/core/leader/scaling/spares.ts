@@ -1,16 +1,25 @@
 /**
- * Spare sandboxes, for a data plane that suspects the workers of all sandboxes of a revision (cluster/suspicions.ts).
+ * Spare sandboxes, for a data plane that suspects a revision's owner, or the workers of all its sandboxes (cluster/suspicions.ts).
  *
  *   XS1  a spare starts only for a queued request, and on a worker that its data plane does not suspect;
  *   XS2  it stays within `max` and the quotas, and evicts nothing. If that leaves no room, an unreachable sandbox is moved
  *        (sandboxes/refusals.ts);
- *   XS3  while workers are in doubt, a scale-down keeps one sandbox more than they have. Afterwards the spare goes first.
+ *   XS3  while workers are in doubt, a scale-down keeps one sandbox more than they have. Afterwards the spare goes first;
+ *   XS4  a spare that bypasses an owner belongs to its data plane (OW4), and stays while the owner is in doubt. A revision with sessions
+ *        gets none, because only the owner knows where they are.
  */
+import type { DataPlaneId } from '../../../lib/ids.ts';
+import { keepsCallers } from '../../model/function.ts';
+import type { SandboxOwner } from '../../model/sandbox.ts';
 import type { Candidate } from '../../placement/filter.ts';
 import { awaitsCount, quotaLack } from '../capacity/quotas.ts';
-import { isDoubted, suspectsWorker } from '../cluster/suspicions.ts';
+import type { DataPlaneNode } from '../cluster/data-plane-node.ts';
+import { canServe } from '../cluster/outdated-data-planes.ts';
+import { isDoubted, suspectsOwner, suspectsWorker } from '../cluster/suspicions.ts';
 import { isEnding, type Placed, type RevisionNode, type WorkerNode } from '../nodes.ts';
 import { isGivingRoom } from '../rollouts/handover.ts';
+import { asOwner, foreign, isOwnedBy } from '../sandboxes/ownership.ts';
+import { isToMove } from '../sandboxes/withdrawal.ts';
 import type { LeaderState } from '../state.ts';
 import { avoidedBy } from './failures.ts';
 import { place } from './placing.ts';
@@ -25,21 +34,61 @@ export function spareFloor(s: LeaderState, node: RevisionNode): number {
   return doubted === 0 ? 0 : Math.min(doubted + 1, node.spec.scaling.max || Infinity);
 }
 
+export interface Spare {
+  readonly worker: WorkerNode;
+  readonly owner: SandboxOwner | undefined;
+}
+
 /** XS1. Undefined: the revision needs no spare, or can have none. */
-export function workerForSpare(s: LeaderState, node: RevisionNode): WorkerNode | undefined {
-  if (s.cluster.impaired.size === 0 || node.queuedSinceMs === undefined) return undefined;
-  const sandboxes = inService(node);
-  if (sandboxes.length === 0) return undefined;
+export function nextSpare(s: LeaderState, node: RevisionNode): Spare | undefined {
+  if (node.queuedSinceMs === undefined || (s.cluster.impaired.size === 0 && !node.isLimited))
+    return undefined;
   for (const dataPlane of s.liveDataPlanes()) {
-    const dispatches = !node.isLimited || s.writer.owner(node.id)?.dataPlane === dataPlane.id;
-    if (!dispatches || (dataPlane.loads.get(node.id)?.queued ?? 0) === 0) continue;
-    if (!sandboxes.every(({ worker }) => suspectsWorker(dataPlane, worker)) || !mayGrow(s, node)) continue;
-    const suspects = [...s.cluster.impaired].filter((worker) => suspectsWorker(dataPlane, worker));
-    const avoided = new Set<Candidate>([...suspects, ...(avoidedBy(s, node)?.keys() ?? [])]);
+    if (!needsSpare(s, node, dataPlane) || !mayGrow(s, node)) continue;
+    const avoided = new Set<Candidate>([...suspectsOf(s, dataPlane), ...(avoidedBy(s, node)?.keys() ?? [])]);
     const worker = place(s, node.spec, node.turn, { avoided });
-    if (typeof worker !== 'string' && !suspectsWorker(dataPlane, worker)) return worker;
+    if (typeof worker !== 'string' && !suspectsWorker(dataPlane, worker))
+      return { worker, owner: node.isLimited ? asOwner(dataPlane) : undefined };
   }
   return undefined;
+}
+
+function needsSpare(s: LeaderState, node: RevisionNode, dataPlane: DataPlaneNode): boolean {
+  if (dataPlane.suspicions.length === 0 || (dataPlane.loads.get(node.id)?.queued ?? 0) === 0) return false;
+  const usable = inService(node).filter((one) => !node.isLimited || isOwnedBy(one, dataPlane));
+  if (!usable.every(({ worker }) => suspectsWorker(dataPlane, worker))) return false;
+  if (!node.isLimited || s.writer.owner(node.id)?.dataPlane === dataPlane.id) return usable.length > 0;
+  // XS4. The owner's requests would find no room beside a spare that is the only sandbox.
+  const { max } = node.spec.scaling;
+  return (
+    (max === 0 || foreign(s, node).length + 1 < max) &&
+    !keepsCallers(node.spec.routing) &&
+    canServe(dataPlane, node.record) &&
+    suspectsOwner(s, dataPlane, node.id)
+  );
+}
+
+/** With the workers on the hosts of suspect data planes: it probes those only once it has a request for them. */
+function suspectsOf(s: LeaderState, dataPlane: DataPlaneNode): WorkerNode[] {
+  const hosts = dataPlane.suspicions
+    .filter(({ kind }) => kind === 'peer')
+    .flatMap(({ id }) => s.cluster.dataPlanes.get(id as DataPlaneId)?.info?.condition?.host ?? []);
+  const isBeside = ({ view }: WorkerNode): boolean => hosts.includes(view.info?.condition?.host ?? '');
+  return s.cluster.roster.filter((worker) => suspectsWorker(dataPlane, worker) || isBeside(worker));
+}
+
+/** XS4. @param placed its owner is not the revision's */
+export function isNeededSpare(s: LeaderState, node: RevisionNode, placed: Placed): boolean {
+  const owner = s.writer.owner(node.id);
+  const suspect = owner && s.cluster.dataPlanes.get(owner.dataPlane);
+  if (suspect === undefined || !isDoubted(s, suspect) || node.desired === 0) return false;
+  return !isToMove(s, placed) && s.liveDataPlanes().some((one) => isOwnedBy(placed, one));
+}
+
+/** XS2: how many more the owner may get. The autoscaler does not count the spares of other data planes. */
+export function roomBesideSpares(s: LeaderState, node: RevisionNode): number {
+  const hasSpares = foreign(s, node).some((placed) => isNeededSpare(s, node, placed));
+  return hasSpares ? (node.spec.scaling.max || Infinity) - inService(node).length : Infinity;
 }
 
 /** XS2 */
