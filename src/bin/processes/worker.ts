@@ -5,6 +5,7 @@ import { FileArtifactStore } from '../../adapters/artifact-file/artifact-file.ts
 import { artifactHttp } from '../../adapters/artifact-http/artifact-http.ts';
 import { jailDriver } from '../../sandbox/jail/jail-driver.ts';
 import { natsBus } from '../../adapters/nats/nats-bus.ts';
+import { listenForProbes } from '../../sandbox/process/probe-listener.ts';
 import { processDriver } from '../../sandbox/process/process-driver.ts';
 import { workerMemory } from '../../sandbox/process/worker-memory.ts';
 import { simulatedHttpServer } from '../../sandbox/simulated/http-server.ts';
@@ -203,7 +204,7 @@ async function aloneIn(
 }
 
 /**
- * Connection checks use the last port, so no sandbox gets it and the kernel refuses at once. The port of a jail is translated to the jail's
+ * Probes and connection checks use the last port, so no sandbox gets it. The port of a jail is translated to the jail's
  * address, where a host without a default route does not respond.
  */
 async function driverWithoutTls(
@@ -216,6 +217,7 @@ async function driverWithoutTls(
   if (runtime !== 'process' || host === undefined || ports.from === ports.to)
     return { driver: await driverOf(file, logger, reload, jails) };
   const driver = await driverOf({ ...file, ports: { ...ports, to: ports.to - 1 } }, logger, reload, jails);
+  listenForProbes(file.listenHost ?? '0.0.0.0', ports.to);
   return { driver, listener: `tcp:${joinHostPort(host, ports.to)}` };
 }
 

@@ -11,12 +11,14 @@ const NO_ANSWER: ReadonlySet<string> = new Set(['EHOSTUNREACH', 'ENETUNREACH', '
 
 const isAnswer = ({ code = '' }: NodeJS.ErrnoException): boolean => !NO_ANSWER.has(code);
 
-/** With TLS, the entry refuses a stream on the connection that requests use. Without, the kernel refuses a connection. */
+/** With TLS, the entry refuses a stream on the connection that requests use. Without, the worker closes a new connection. */
 export function probeWorker(listener: string, options: DialOptions, onAnswer: () => void): void {
-  const onOpen = (): void => {
+  const answer = (): void => {
     socket.destroy();
     onAnswer();
   };
+  // After a half-close, another program on that port closes too.
+  const onOpen = isTls(listener) ? answer : (): void => void socket.once('end', answer).end();
   const socket = dial(isTls(listener) ? `${listener}/${NO_ID}` : listener, options, onOpen, () => undefined);
   const timer = setTimeout(() => socket.destroy(), TIMEOUT_MS).unref();
   socket.once('close', () => clearTimeout(timer));

@@ -10,6 +10,7 @@ import { Peers } from '../../../src/core/dispatch/peers.ts';
 import type { ConnectionCheck } from '../../../src/core/model/condition.ts';
 import { PeerWatch } from '../../../src/data-plane/peers/peer-watch.ts';
 import { SocketUpstream } from '../../../src/proxy/client/upstream.ts';
+import { listenForProbes } from '../../../src/sandbox/process/probe-listener.ts';
 import { eventually } from '../../fixtures/eventually.ts';
 import { quiet } from '../system/quiet-logger.ts';
 import { ManualClock } from '../turn-loop/manual-clock.ts';
@@ -173,4 +174,22 @@ it('answers the probe of another data plane without its token', async () => {
   const plane = await livePlane('unix:/nowhere');
   onTestFinished(() => plane.stop());
   expect((await fetch(`http://${HOST}:${plane.peerPort}/ping`, { method: 'HEAD' })).status).toBe(204);
+});
+
+it('without TLS, a worker answers a probe itself: an accepted connection is no answer', async () => {
+  const accepted: Socket[] = [];
+  const frozen = await listen(createServer({ pauseOnConnect: true }, (socket) => accepted.push(socket)));
+  const running = listenForProbes(HOST, 0);
+  onTestFinished(() => void running.close());
+  await once(running, 'listening');
+  const upstream = new SocketUpstream({});
+  onTestFinished(() => upstream.close());
+  const answers: string[] = [];
+  const probe = (id: string, port: number): void =>
+    upstream.probe({ id, kind: 'worker', address: `tcp:${HOST}:${port}` }, () => answers.push(id));
+  probe('frozen', frozen);
+  await expect.poll(() => accepted.length, { timeout: LONG_MS }).toBe(1);
+  probe('running', (running.address() as AddressInfo).port);
+  await expect.poll(() => answers, { timeout: LONG_MS }).toEqual(['running']);
+  for (const socket of accepted) socket.destroy();
 });
