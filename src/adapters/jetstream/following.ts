@@ -3,13 +3,18 @@
  * another: the client's ordered consumer would do that itself, but continues silently in a stream that was replaced.
  */
 import type { Consumer, ConsumerMessages, JsMsg } from '@nats-io/jetstream';
+import { ABSENT_SEQ } from '../../lib/jetstream-health.ts';
+import { within } from '../../lib/waiting.ts';
 import type { FollowedHead, Follower } from '../../ports/call-store.ts';
+import { systemClock } from '../system/clock.ts';
 import { failure, type QueueConnection, type Session } from './connection.ts';
 import { REQUEST_TIMEOUT_MS } from './requests.ts';
 
 /** A new leader reads its whole backlog, and the messages of cold starts wait behind at most one batch. */
 const BATCH = 200;
 const HEARTBEAT_MS = 1_000;
+/** Short, because the new consumer starts the election of JetStream's own leader, which may have the same disk. */
+const TOUCH_MS = 250;
 const INACTIVE_NS = 10_000_000_000;
 
 export interface Followed {
@@ -17,6 +22,17 @@ export interface Followed {
   readonly subject: string;
   readonly afterSeq: number;
   readonly headOf: (message: JsMsg) => FollowedHead;
+}
+
+/**
+ * On a server whose disk hangs, a new consumer blocks with the lock that all writes need (`jsClusteredConsumerRequest` in
+ * jetstream_cluster.go). The stream's leader then never reaches its disk, and keeps sending heartbeats. So a removal of nothing goes through
+ * the stream's log first. It blocks such a leader, and the other servers elect a new one.
+ */
+async function touchLog({ requests }: Session, stream: string): Promise<void> {
+  const removal = JSON.stringify({ seq: ABSENT_SEQ, no_erase: true });
+  const refused = requests.send(`$JS.API.STREAM.MSG.DELETE.${stream}`, removal).catch(() => undefined);
+  await within(systemClock, TOUCH_MS, refused);
 }
 
 export class Following {
@@ -54,6 +70,7 @@ export class Following {
 
   async #start(session: Session): Promise<void> {
     const { stream, subject, afterSeq } = this.#followed;
+    await touchLog(session, stream);
     const info = await session.manager.consumers.add(stream, {
       filter_subject: subject,
       deliver_policy: 'by_start_sequence',
