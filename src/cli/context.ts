@@ -162,6 +162,7 @@ export class Context {
       timeoutMs: CALL_TIMEOUT_MS,
       onChange: () => this.nameCluster(client),
     });
+    if (target.kind !== 'local') await client.avoidCutOffReplica();
     const refreshed = target.kind === 'context' ? this.#refresh(target, client) : undefined;
     try {
       return await work(client);

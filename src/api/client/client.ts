@@ -329,6 +329,14 @@ export class ApiClient {
       );
   }
 
+  /** For a new client: a replica that is cut off would wait for a leader for seconds before it refuses a call. */
+  async avoidCutOffReplica(): Promise<void> {
+    if (this.#channels.length === 1) return;
+    const first = this.#channel();
+    const replica = await first.call('getReplica', {}, CONNECT_MS).catch(() => undefined);
+    if (!replica?.leader) await this.#preferLed(new Set([first]));
+  }
+
   followLogs(request: api.GetLogsRequest, signal: AbortSignal): AsyncGenerator<api.GetLogsReply> {
     return this.stream('followLogs', request, signal);
   }
