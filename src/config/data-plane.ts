@@ -148,7 +148,7 @@ export function dataPlaneSchema(context: ParseContext): z.ZodType<DataPlaneFile>
       advertiseUrl: orUndefined(originField),
       domain: z.string().max(200).regex(DOMAIN, 'not a domain name').default(DEFAULT_DOMAIN),
       trustedProxies: z.array(addressRangeField).max(256).default([]),
-      proxyProtocol: z.boolean().default(false),
+      proxyProtocol: z.boolean('must be true or false; true accepts versions 1 and 2').default(false),
       tokens: z.strictObject({ dataPlane: secretField }),
       lookupTimeoutMs: milliseconds(10_000, 100, 600_000),
       drainGraceMs: milliseconds(10_000, 0, 600_000),

@@ -254,6 +254,7 @@ export class DataPlane {
       meter: this.#meter,
       onColdStart: (revision, nowMs) => countColdStart(this.#counters, revision, nowMs),
       startDelays: this.#startDelays,
+      isCutOff: () => this.isCutOff,
       reachedQuota: (name, arrivedMs) => this.#tables.quotas.explain(name, arrivedMs),
       endings: this.#endings,
       forwardedCalls: this.#forwardedCalls,

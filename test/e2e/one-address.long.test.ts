@@ -19,7 +19,7 @@ import {
 } from './balancer.ts';
 
 const DOMAIN = 'shop.example.com';
-const CALL_EVERY_MS = 200;
+const CALL_EVERY_MS = 40;
 const FAULT_MS = 8_000;
 const PATIENCE = { everyMs: 250, timeoutMs: 90_000 };
 const LONG_MS = 600_000;

@@ -15,6 +15,7 @@ import { withinRanges } from '../../config/address-range.ts';
 import { loadDataPlaneFile, publishedUrl } from '../../config/data-plane.ts';
 import { tracingOf } from '../../config/tracing.ts';
 import { DATA_PLANE_DEFAULTS } from '../../data-plane/config.ts';
+import { throttledWarning } from '../../data-plane/invocation/warnings.ts';
 import { DataPlane } from '../../data-plane/data-plane.ts';
 import { limits } from '../../lib/limits.ts';
 import { subjects } from '../../wire/subjects.ts';
@@ -60,6 +61,11 @@ export async function runDataPlane(path: string, isEphemeral = false): Promise<v
   const proxyProtocolFrom = file.proxyProtocol ? isTrustedProxy : undefined;
   const forCallers = {
     proxyProtocolFrom,
+    onMalformedProxyHeader: throttledWarning(
+      systemClock,
+      logger,
+      'malformed PROXY header; closing the connection',
+    ),
     // A TCP balancer cannot move an open connection.
     isCutOff: (): boolean => file.proxyProtocol && dataPlane.isCutOff,
     bodyIdleMs: callerIdleMs,

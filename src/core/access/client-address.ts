@@ -1,7 +1,7 @@
 /** The address by which a rate limit counts a client. */
 
 const WITH_PORT = /^(?:\[([^\]]*)\]|([\d.]+))(?::\d+)?$/;
-const MAPPED_IPV4 = /^::ffff:(?=\d+\.)/i;
+export const MAPPED_IPV4: RegExp = /^::ffff:(?=\d+\.)/i;
 /** The longest IPv6 address. A proxy may pass on any text. */
 const ADDRESS_CHARS = 45;
 

@@ -59,6 +59,7 @@ export interface InvocationContext extends RequestObserver, ReplyContext {
   readonly startDelays: StartDelays;
   /** Explains a wait for a quota. Undefined: there was none. */
   readonly reachedQuota: (name: string, arrivedMs: number) => string | undefined;
+  readonly isCutOff: () => boolean;
   readonly endings: Endings;
   readonly forwardedCalls: ForwardedCalls;
   readonly peerToken: string;
@@ -511,11 +512,13 @@ export class Invocation {
   }
 
   #failWaiting(why: ErrorReason): void {
-    const { clock, reachedQuota } = this.#context;
-    const quota = reachedQuota(this.#options.name, this.#ticket?.arrivedMs ?? clock.now());
+    const { clock, reachedQuota, isCutOff } = this.#context;
+    const cause = isCutOff()
+      ? 'this data plane has no contact with a leader'
+      : reachedQuota(this.#options.name, this.#ticket?.arrivedMs ?? clock.now());
     this.#fail(
       why,
-      quota === undefined || this.#repeated > 0 ? undefined : `${ANSWERS[why].message}; ${quota}`,
+      cause === undefined || this.#repeated > 0 ? undefined : `${ANSWERS[why].message}; ${cause}`,
     );
   }
 

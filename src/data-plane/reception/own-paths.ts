@@ -30,7 +30,8 @@ function whyNotReady(target: string, { link, facts, hasJoined }: OwnPathSources)
   if (link.rejectsLeader) return LOWER_FENCE_MESSAGE;
   const query = new URLSearchParams(target.split('?')[1]);
   if (query.has('joined') && !hasJoined()) return 'it has not reached a leader with this configuration';
-  if (query.has('connected') && !link.heardLately) return 'it has no contact with a leader';
+  const needsLeader = query.has('connected') && query.get('connected') !== 'false';
+  if (needsLeader && !link.heardLately) return 'it has no contact with a leader';
   return facts?.expiryProblem();
 }
 

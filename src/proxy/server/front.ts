@@ -40,6 +40,7 @@ export interface FrontOptions extends CallerOptions {
   readonly identity?: Identity | undefined;
   /** The peers whose connections may begin with a PROXY header. */
   readonly proxyProtocolFrom?: ((address: string) => boolean) | undefined;
+  readonly onMalformedProxyHeader?: (fields: { readonly from: string }) => void;
   /** When it becomes true, callers are asked once to reconnect, so that their balancer can choose another host. */
   readonly isCutOff?: () => boolean;
   /** When the front closes: how long an idle connection waits for its last request. */
@@ -209,7 +210,9 @@ export class SocketFront implements HttpFront {
         if (!(inner instanceof TlsServer)) socket.resume();
       };
       this.#accepted++;
-      this.#connections.set(socket, new ProxiedConnection(socket, headerTimeoutMs, onRead));
+      const onMalformed = (): void =>
+        this.#options.onMalformedProxyHeader?.({ from: socket.remoteAddress ?? '' });
+      this.#connections.set(socket, new ProxiedConnection(socket, headerTimeoutMs, onRead, onMalformed));
       socket.once('close', () => this.#connections.delete(socket));
     });
   }

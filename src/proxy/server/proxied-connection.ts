@@ -19,7 +19,7 @@ export class ProxiedConnection {
   readonly #acceptedMs = performance.now();
 
   /** @param onRead the socket is paused then, at the first byte after the header */
-  constructor(socket: Socket, timeoutMs: number, onRead: () => void) {
+  constructor(socket: Socket, timeoutMs: number, onRead: () => void, onMalformed: () => void) {
     this.#socket = socket;
     this.#timeoutMs = timeoutMs;
     let received = Buffer.alloc(0);
@@ -27,7 +27,10 @@ export class ProxiedConnection {
       received = Buffer.concat([received, bytes]);
       const header = parseProxyHeader(received);
       if (header.kind === 'incomplete') return;
-      if (header.kind === 'malformed') return this.breakOff();
+      if (header.kind === 'malformed') {
+        onMalformed();
+        return this.breakOff();
+      }
       if (header.kind === 'complete' && header.source !== undefined) sources.set(socket, header.source);
       socket.off('data', onData).pause();
       socket.unshift(received.subarray(header.kind === 'complete' ? header.bytes : 0));

@@ -1,5 +1,6 @@
 /** Parses the header of the PROXY protocol, versions 1 and 2 (sections 2.1 and 2.2 of HAProxy's doc/proxy-protocol.txt). */
 import { isIP, SocketAddress } from 'node:net';
+import { MAPPED_IPV4 } from '../../core/access/client-address.ts';
 
 export type ProxyHeader =
   /** `source` is undefined for the balancer's own connection, and for a caller without an IP address. */
@@ -74,5 +75,5 @@ function sourceOf(protocol: number, addresses: Buffer): string | undefined {
 
 /** As a socket reports it, so that a caller has one spelling in rate limits and logs. */
 function canonicalIpv6(address: string): string {
-  return new SocketAddress({ address, family: 'ipv6' }).address;
+  return new SocketAddress({ address, family: 'ipv6' }).address.replace(MAPPED_IPV4, '');
 }
