@@ -43,6 +43,7 @@ export const PYTHON_MODULES: readonly string[] = [
   'src/runtime/formats/lambda.py',
   'src/runtime/formats/wsgi_server.py',
   'src/packaging/python/collect_static.py',
+  'src/packaging/python/compile_modules.py',
   'src/packaging/python/interpreter.py',
   'src/packaging/python/missing.py',
   'src/packaging/python/probe.py',

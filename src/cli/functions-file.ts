@@ -54,7 +54,7 @@ export interface Earlier {
 }
 
 /** Keys that the API does not have. */
-export const FILE_KEYS = ['path', 'envFile', 'build', 'dockerfile', 'procfile'] as const;
+export const FILE_KEYS = ['path', 'envFile', 'build', 'buildSecrets', 'dockerfile', 'procfile'] as const;
 
 const PROJECT_FILES = ['baton.yaml', 'baton.yml'];
 export const YAML_EXTENSIONS: readonly string[] = ['.yaml', '.yml'];
@@ -138,6 +138,7 @@ function describe(content: unknown, where: string, base: string, ownPath: string
   const {
     path: given,
     build,
+    buildSecrets,
     dockerfile,
     procfile,
     ...document
@@ -146,7 +147,7 @@ function describe(content: unknown, where: string, base: string, ownPath: string
     unknown
   >;
   const { image } = document;
-  const buildKeys = { build, dockerfile, procfile };
+  const buildKeys = { build, buildSecrets, dockerfile, procfile };
   const [buildKey] = Object.entries(buildKeys).find(([, value]) => value !== undefined) ?? [];
   if (buildKey !== undefined && given === undefined && (image ?? document['artifact']) !== undefined)
     throw usage(

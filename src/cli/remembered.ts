@@ -32,6 +32,7 @@ const schema = z.object({
     .object({
       kind,
       build: textOrFlag,
+      buildSecrets: z.array(z.string()).readonly().optional(),
       dockerfile: textOrFlag,
       command: z.array(z.string()).optional(),
       /** Its `directory` is a path from the function's directory. */
@@ -199,13 +200,14 @@ function keptKeys(stored: Keys, described: Described, changes: readonly Change[]
     ...(!isChosen && choice),
     ...(isSame && given.command === undefined && { command: stored.command }),
     build: isAuto || isImage || given.build !== undefined ? undefined : stored.build,
+    buildSecrets: isAuto || given.buildSecrets !== undefined ? undefined : stored.buildSecrets,
     assets: unchanged('assets'),
     lambda: unchanged('lambda'),
   };
 }
 
 function keysOf({ document, buildKeys = {}, path = '', base = process.cwd() }: Described): Keys {
-  const { kind: asked, build, dockerfile } = buildKeys;
+  const { kind: asked, build, buildSecrets, dockerfile } = buildKeys;
   const command = (document['command'] ?? []) as string[];
   const map = (key: string): Keys['assets'] =>
     Object.keys(document[key] ?? {}).length === 0 ? undefined : (document[key] as Keys['assets']);
@@ -214,6 +216,7 @@ function keysOf({ document, buildKeys = {}, path = '', base = process.cwd() }: D
   return {
     kind: asked,
     build,
+    buildSecrets,
     dockerfile,
     command: command.length === 0 ? undefined : command,
     assets: typeof named === 'string' ? { ...assets, directory: placeOf(named, base, homeOf(path)) } : assets,
@@ -238,6 +241,7 @@ function withKeys(described: Described, { command, assets, lambda, ...kept }: Ke
     buildKeys: {
       kind: buildKeys.kind ?? kept.kind,
       build: buildKeys.build ?? kept.build,
+      buildSecrets: buildKeys.buildSecrets ?? kept.buildSecrets,
       dockerfile: buildKeys.dockerfile ?? kept.dockerfile,
       procfile: buildKeys.procfile,
     },
@@ -255,7 +259,15 @@ function placeOf(named: string, base: string, home: string): string {
   return relative(home, isFirst ? first : resolve(home, named)) || '.';
 }
 
-function flagsOf({ kind: asked, build, dockerfile, command, assets, lambda }: Keys): readonly string[] {
+function flagsOf({
+  kind: asked,
+  build,
+  buildSecrets = [],
+  dockerfile,
+  command,
+  assets,
+  lambda,
+}: Keys): readonly string[] {
   const settings = Object.entries({ assets, lambda }).flatMap(([key, map]) =>
     Object.entries(map ?? {}).map(([inner, value]) => `--set ${key}.${inner}=${shellWord(String(value))}`),
   );
@@ -264,16 +276,18 @@ function flagsOf({ kind: asked, build, dockerfile, command, assets, lambda }: Ke
     ...(dockerfile ? ['--dockerfile'] : []),
     ...(typeof build === 'string' ? [`--build-command ${shellWord(build)}`] : []),
     ...(typeof build === 'boolean' ? [build ? '--build' : '--no-build'] : []),
+    ...(buildSecrets.length > 0 ? [`--build-secret ${buildSecrets.join(',')}`] : []),
     ...settings,
     ...(command === undefined ? [] : [`-- ${command.map(shellWord).join(' ')}`]),
   ];
 }
 
-/** Whoever may deploy a function can store these, and they would run a command on this machine or publish files from outside the project. */
-function sensitiveFlags({ build, assets }: Keys): readonly string[] {
+/** Whoever may deploy a function can store these, and they would run a command on this machine, hand it a secret, or publish files from outside the project. */
+function sensitiveFlags({ build, buildSecrets, assets }: Keys): readonly string[] {
   const directory = assets?.['directory'];
   const isOutside = typeof directory === 'string' && /^\/|(?:^|\/)\.\.(?:\/|$)/.test(directory);
   return flagsOf({
+    buildSecrets,
     ...(typeof build === 'string' && { build }),
     ...(isOutside && { assets: { directory } }),
   });

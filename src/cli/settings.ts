@@ -39,6 +39,7 @@ const DERIVED: Readonly<Record<string, string>> = {
   image: 'use --image',
   envFile: 'use --env-file',
   build: 'use --build-command, --build or --no-build',
+  buildSecrets: 'use --build-secret',
   dockerfile: 'use --dockerfile',
   procfile: 'use --procfile or --no-procfile',
   defaults: 'use --defaults',

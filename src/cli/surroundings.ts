@@ -1,7 +1,7 @@
 /** Asks the cluster what a build needs to know: the workers' platform and interpreters, and the function's variables and secrets. */
 import { documentFromWire, type ApiClient } from '../api/client/client.ts';
 import { isBatonError } from '../lib/errors.ts';
-import type { Machine } from '../lib/machine.ts';
+import { glibcMinor, type Libraries, type Machine } from '../lib/machine.ts';
 import { thisMachine } from '../os/machine.ts';
 import { platformOf } from '../packaging/images/platform.ts';
 import type { Surroundings } from '../packaging/kinds/project.ts';
@@ -88,7 +88,16 @@ export function commonMachine(
       'label the workers of one platform, and select them with --set selector.LABEL=VALUE',
     );
   const pythons = first.pythons.filter((version) => machines.every((one) => one.pythons.includes(version)));
-  return { platform: platform ?? first.platform, node: first.node, pythons };
+  const target = platform ?? first.platform;
+  const libraries = commonLibraries(machines.filter((one) => one.platform === target));
+  return { platform: target, node: first.node, pythons, ...(libraries && { libraries }) };
+}
+
+/** The oldest C library, and each library that one of the machines lacks. */
+function commonLibraries(machines: readonly Machine[]): Libraries | undefined {
+  const all = machines.flatMap(({ libraries }) => libraries ?? []);
+  const [oldest] = all.toSorted((one, other) => glibcMinor(one.libc) - glibcMinor(other.libc));
+  return oldest && { libc: oldest.libc, missing: [...new Set(all.flatMap(({ missing }) => missing))] };
 }
 
 async function workersOf(client: ApiClient): Promise<readonly Worker[]> {

@@ -30,6 +30,8 @@ export interface PackageOptions {
   readonly settingFiles?: Code['settingFiles'];
   readonly variables?: Code['variables'];
   readonly formatKeys?: FormatKeys | undefined;
+  /** Gets the complete plan, and returns the one to archive. */
+  readonly finish?: (plan: Plan) => Promise<Plan>;
   /** The result of a directory's plan. Default: that of the directory as it is, without a build. */
   readonly chosen?: Pick<Code, 'isLeftOut' | 'isBuilt'> & {
     readonly start: Start;
@@ -59,6 +61,7 @@ export async function packageFunction(
     variables = [],
     chosen,
     formatKeys,
+    finish,
   }: PackageOptions = {},
 ): Promise<PackagedFunction> {
   const start = chosen?.start ?? (await startAsItIs(path, command, formatKeys));
@@ -83,10 +86,11 @@ export async function packageFunction(
   const planned = project
     ? withProject(path, ofStart, { ...code, ...project, taskLines }, isInPlace)
     : ofStart;
-  const { entries, sources, notices, ...plan } =
+  const complete =
     chosen?.interpreter === undefined
       ? planned
       : withInterpreter(path, planned, chosen.interpreter, isInPlace);
+  const { entries, sources, notices, ...plan } = finish && !isInPlace ? await finish(complete) : complete;
   const files = [...sources.files, ...beside.paths.map((file) => join(beside.directory, file))];
   return {
     ...plan,

@@ -2,12 +2,13 @@
 import { existsSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { demandFewFiles, skippedOfProgram } from './artifact/file-count.ts';
+import { passedSecrets } from './builds/build-secrets.ts';
 import { build, type OnWork } from './builds/build.ts';
 import { developmentFiles } from './builds/development-packages.ts';
 import { hostSettingsOf } from './builds/django.ts';
-import { demandLoadableAddons } from './builds/native-packages.ts';
 import { PYTHON_MANIFESTS } from './builds/python-requirements.ts';
 import { commandText, hasSteps, type WorkCopy } from './builds/step.ts';
+import { finishPlan, type Finish } from './finish/finish.ts';
 import { demandNoFormatKeys } from './formats/keys.ts';
 import { demandNoPlatformFunctions } from './formats/server-code.ts';
 import { localImage } from './images/local-image.ts';
@@ -23,7 +24,7 @@ import { isNotable, unusedBy, unusedLines, type Unused } from './kinds/unused.ts
 import { projectWarnings } from './kinds/warnings.ts';
 import { fileStart, packageFunction, type PackageOptions } from './package-function.ts';
 import { packagedCode, type Packaged } from './packaged.ts';
-import { sourcesOf, type Code } from './artifact/plan.ts';
+import { sourcesOf, type Code, type Plan } from './artifact/plan.ts';
 import { invalidPath, locate } from './files/source.ts';
 import { stateWarnings } from './files/state-in-files.ts';
 import { pythonEnvironment } from './python/python.ts';
@@ -81,12 +82,22 @@ export async function packagePath(request: PathRequest): Promise<Packaged> {
   const warnings = isInPlace
     ? []
     : await stateWarnings(project?.directory ?? path, () => surroundingsIfUniform(project ?? request));
-  return { ...packaged, notices: [...packaged.notices, ...warnings] };
+  return { ...packaged, notices: [...packaged.notices, ...secretWarnings(request, packaged), ...warnings] };
+}
+
+function secretWarnings({ buildSecrets = [] }: PathRequest, { isBuilt, kind }: Packaged): readonly string[] {
+  const names = buildSecrets.join(', ');
+  if (names === '') return [];
+  if (isBuilt !== true) return [`warning: no build got the secret ${names}, because nothing was built`];
+  if (kind !== 'dockerfile') return [];
+  return [
+    `warning: baton does not search an image for the value of ${names}; its Dockerfile must not store it`,
+  ];
 }
 
 async function packageFile(request: PathRequest): Promise<Packaged> {
   const { own: commands = {}, web } = request.tasks ?? {};
-  const packaged = { ...(await packageCode(request, {})), tasks: { commands, fromProcfile: [], web } };
+  const packaged = { ...(await packageCode(request)), tasks: { commands, fromProcfile: [], web } };
   const labels = Object.keys(commands).map(taskLabel);
   if (labels.length === 0) return packaged;
   const warning = `warning: ${labels.join(' and ')} will find only the files of ${basename(request.path)}${packaged.keys.runtime === 'javascript' ? ', as a bundle' : ''}; for others, deploy its directory`;
@@ -120,13 +131,15 @@ async function packageProject(original: Project, request: PathRequest): Promise<
   } else {
     const notable = isInPlace ? [] : unusedBy(project, plan).filter(isNotable);
     for (const line of unusedLines(notable)) onLine(`unused: ${line}`);
-    const isBuildable =
-      project.mayBuild && ['package.json', ...PYTHON_MANIFESTS].some((name) => project.has(name));
-    packaged = { ...(await packageResult(planned, undefined, request)), isBuildable };
+    packaged = { ...(await packageResult(planned, undefined, request)), isBuildable: isBuildable(project) };
   }
   const notices = [...planned.notices, ...packaged.notices];
   if (!isInPlace) notices.push(...projectWarnings(project, plan, packaged.kind));
   return { ...packaged, notices, passedWish: planned.passedWish };
+}
+
+function isBuildable(project: Project): boolean {
+  return project.mayBuild && ['package.json', ...PYTHON_MANIFESTS].some((name) => project.has(name));
 }
 
 /** Changes nothing. @throws BatonError `invalid-argument` */
@@ -256,26 +269,32 @@ async function packageResult(
   if (start.kind === 'site' && request.kind !== 'site') demandNoPlatformFunctions(path, project.directory);
   const directory = (start.kind === 'program' ? start.directory : undefined) ?? copy?.directory;
   const hasPackages = copy !== undefined && existsSync(join(copy.root, 'node_modules'));
-  if (hasPackages && start.kind !== 'site')
-    demandLoadableAddons(path, copy.directory, await project.surroundings());
   // Only the build shows that some projects are static files.
   const interpreter = start.kind === 'site' ? undefined : shipped;
-  const files = chosenFiles(built.directory, start, Object.values(commands), hasPackages);
+  const files = chosenFiles(built.directory, start, Object.values(commands), hasPackages ? copy : undefined);
   const chosen = { start, directory, ...files, interpreter, isBuilt: copy !== undefined };
-  const packaged = await packageCode(request, { chosen });
+  const packaged = await packageCode(
+    request,
+    { chosen },
+    {
+      surroundings: () => surroundingsIfUniform(project),
+      secrets: copy === undefined ? {} : passedSecrets(request),
+      isBuildable: copy === undefined && isBuildable(project),
+    },
+  );
   const notices = [...packaged.notices, ...missingProgramWarnings(built, commands)];
   return { ...packaged, notices, kind, tasks };
 }
 
-/** @param hasPackages a build has installed packages, including those for development */
+/** @param copy set if a build has installed packages there, including those for development */
 function chosenFiles(
   directory: string,
   start: Start,
   taskLines: readonly string[],
-  hasPackages: boolean,
+  copy: WorkCopy | undefined,
 ): Pick<NonNullable<PackageOptions['chosen']>, 'isLeftOut' | 'project' | 'taskLines'> {
   const unneeded = (command: readonly string[], isBundled: boolean): Code['isLeftOut'] =>
-    hasPackages ? developmentFiles(directory, [...command, ...taskLines], isBundled) : undefined;
+    copy && developmentFiles(copy, [...command, ...taskLines], isBundled);
   if (start.kind === 'program' && start.directory === undefined)
     return {
       taskLines,
@@ -288,8 +307,22 @@ function chosenFiles(
   return { taskLines, project: { path: directory, isLeftOut } };
 }
 
-async function packageCode(request: PathRequest, own: PackageOptions): Promise<Packaged> {
+async function packageCode(
+  request: PathRequest,
+  own: PackageOptions = {},
+  ofProject: Partial<Finish> = {},
+): Promise<Packaged> {
   const { path, command, env, origin } = request;
-  const options = { ...request, ...own, variables: variableValues(env) };
+  const finish = (plan: Plan): Promise<Plan> =>
+    finishPlan(plan, {
+      shown: path,
+      taskLines: own.chosen?.taskLines ?? [],
+      isSite: own.chosen?.start.kind === 'site',
+      isBuildable: false,
+      secrets: {},
+      surroundings: () => surroundingsIfUniform(request),
+      ...ofProject,
+    });
+  const options = { ...request, ...own, finish, variables: variableValues(env) };
   return packagedCode(await packageFunction(path, command, variableFiles(env), options), origin);
 }

@@ -2,7 +2,7 @@
 import { FAULT_KINDS, type Condition, type ConnectionCheck } from '../core/model/condition.ts';
 import { CERTIFICATE_KINDS, type ProcessInfo } from '../core/model/process-info.ts';
 import { limits } from '../lib/limits.ts';
-import type { Machine } from '../lib/machine.ts';
+import { REPORTED_LIBRARIES, type Libraries, type Machine } from '../lib/machine.ts';
 import type * as wire from './gen/baton/v1/bus.ts';
 
 /** The latest time that a `Date` can hold. */
@@ -23,9 +23,19 @@ export function infoFrom(info: wire.ProcessInfo): ProcessInfo {
 }
 
 /** Its texts become parts of commands on the deploying machine. */
-function machineFrom({ platform, node, pythons }: wire.ReportedMachine): Machine | undefined {
+function machineFrom({ platform, node, pythons, libraries }: wire.ReportedMachine): Machine | undefined {
   if (!/^\w{1,16}\/\w{1,16}$/.test(platform) || !/^[\w.-]{1,32}$/.test(node)) return undefined;
-  return { platform, node, pythons: pythons.filter((one) => /^3\.\d\d?$/.test(one)).slice(0, MAX_PYTHONS) };
+  return {
+    platform,
+    node,
+    pythons: pythons.filter((one) => /^3\.\d\d?$/.test(one)).slice(0, MAX_PYTHONS),
+    ...(libraries && { libraries: librariesFrom(libraries) }),
+  };
+}
+
+function librariesFrom({ libc, missing }: wire.ReportedLibraries): Libraries | undefined {
+  if (!/^(?:2\.\d{1,3}|musl)$/.test(libc)) return undefined;
+  return { libc, missing: REPORTED_LIBRARIES.filter((name) => missing.includes(name)) };
 }
 
 const cutFault = (text: string): string => text.slice(0, limits.faultChars);

@@ -42,6 +42,7 @@ import type { Identity } from '../../tls/identity.ts';
 import { callRelayFor } from './call-relay.ts';
 import { probeDisk, watchCondition } from './condition.ts';
 import type { Machine } from '../../lib/machine.ts';
+import { thisMachinesLibraries } from '../../os/libraries.ts';
 import { thisMachine } from '../../os/machine.ts';
 import { processFacts } from './facts.ts';
 import { jailsFor, type Jails } from './jails.ts';
@@ -87,7 +88,9 @@ export async function runWorker(path: string, labels: readonly string[], isEphem
   }));
   const opener = secretOpener();
   let machine: Machine | undefined;
-  void thisMachine().then((found) => (machine = found));
+  void Promise.all([thisMachine(), thisMachinesLibraries()]).then(
+    ([found, libraries]) => (machine = { libraries, ...found }),
+  );
   const disk = probeDisk(file.stateDir);
   const facts = {
     ...processFacts({

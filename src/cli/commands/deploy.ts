@@ -216,8 +216,12 @@ async function deployTarget(
   if (preview !== undefined) return deployPreview(context, preview, path, overrides, flags);
   const recalling = { changes: overrides.changes, replica: flags.replica };
   if (image !== undefined) {
-    if (flags.dockerfile === true || overrides.buildKeys?.build)
-      throw usage('--image', 'an image is not built', 'remove --build, --build-command and --dockerfile');
+    if (flags.dockerfile === true || overrides.buildKeys?.build || flags.buildSecret)
+      throw usage(
+        '--image',
+        'an image is not built',
+        'remove --build, --build-command, --build-secret and --dockerfile',
+      );
     if (flags.procfile === true)
       throw usage('--procfile', 'an image has no Procfile', 'give its commands with --release and --process');
     if (path !== undefined)

@@ -6,15 +6,19 @@ import type { Project, Surroundings } from '../kinds/project.ts';
 import { ancestorsOf, contains } from '../files/left-out.ts';
 import { codeIn, NamedFiles } from '../files/named-files.ts';
 import { statOf } from '../files/source.ts';
+import { explainWithheld, masked, passedSecrets } from './build-secrets.ts';
 import { trimCache } from './cache-space.ts';
 import { bootId, cacheDirectory, CacheEntry, digestOf } from './cache.ts';
 import { Mirror } from './mirror.ts';
+import { dropOwnEnvironment, restoreWorkersEnvironment, withOwnPackages } from './python-for-steps.ts';
 import { runCommand } from './run-command.ts';
 import { runStep } from './run-step.ts';
 import type { Step, Steps, WorkCopy } from './step.ts';
 import { withTool } from './tools.ts';
 
 const PROGRESS_CHARS = 100;
+/** An installation of another format is repeated. */
+const INSTALLATION_FORMAT = 2;
 
 /** Called when work begins, and with the last line of its output. */
 export type OnWork = (work: string, output?: string) => void;
@@ -37,7 +41,10 @@ export async function build<T>(
 ): Promise<T> {
   const surroundings = await project.surroundings();
   const { platform } = surroundings.workers;
-  const entry = new CacheEntry(project.directory, options.isInPlace ? 'dev' : platform);
+  const secrets = passedSecrets(project.request);
+  // A value may stay in the caches of tools. Only builds whose artifact is searched for it share them.
+  const variant = [options.isInPlace ? 'dev' : platform, ...Object.entries(secrets).flat()].join('\0');
+  const entry = new CacheEntry(project.directory, variant);
   const root = steps.root ?? project.directory;
   const paths = [root, ...pathsOutside(project.directory, root, steps.outside ?? [])];
   const base = ancestorsOf(root).find((at) => paths.every((path) => contains(at, path))) ?? root;
@@ -46,7 +53,7 @@ export async function build<T>(
   const begin = (next: string): void => options.onWork((work = next.slice(0, PROGRESS_CHARS / 2)));
   const onLine = (line: string): void => options.onWork(work, line.trim().slice(0, PROGRESS_CHARS));
   const directory = mirror.placeOf(project.directory);
-  const env = environmentOf(surroundings, directory, entry.path);
+  const env = { ...environmentOf(surroundings, directory, entry.path), ...secrets };
   const copy: WorkCopy = {
     directory,
     root: mirror.placeOf(root),
@@ -60,6 +67,7 @@ export async function build<T>(
         hint,
         onOutput,
         onLine,
+        mask: (text) => masked(text, secrets),
       }),
   };
   begin('waiting for another build of this project');
@@ -76,6 +84,8 @@ export async function build<T>(
     );
     try {
       await bringUpToDate({ entry, mirror, copy, steps, surroundings, begin }, options);
+    } catch (error) {
+      throw explainWithheld(error, surroundings.secrets, secrets);
     } finally {
       // By now, the tools and interpreters of this build are marked as used.
       trimCache(cacheDirectory());
@@ -116,6 +126,7 @@ async function bringUpToDate(
   const inputs = steps.inputs.map((file) => statOf(file)?.isFile() === true && readFileSync(file, 'base64'));
   const releases = (surroundings.interpreters ?? []).map(({ release }) => release);
   const installed = digestOf([
+    INSTALLATION_FORMAT,
     shown(steps.install),
     steps.manager,
     inputs,
@@ -141,6 +152,8 @@ async function bringUpToDate(
   const copied = isInPlace ? mirror.paths : [];
   entry.state = isInstalled ? { installed, added: before.added ?? [], copied } : { copied };
   await mirror.write((path) => (isInPlace ? wasSource.has(path) : !kept.has(path)));
+  restoreWorkersEnvironment(copy);
+  if (!isInstalled || before.boot !== bootId()) dropOwnEnvironment(copy);
   if (steps.manager !== undefined) begin(`preparing ${steps.manager.program}`);
   const equipped = steps.manager === undefined ? copy : await withTool(steps.manager, copy);
   const run = async (step: Step): Promise<void> => {
@@ -153,7 +166,9 @@ async function bringUpToDate(
     for (const step of steps.install) await run(step);
     await entry.recordInstallation({ installed, added: mirror.additions(), copied });
   } else if (steps.install.length > 0 && !isInPlace) onLine('dependencies are unchanged; nothing to install');
-  for (const step of steps.build) await run(step);
+  await withOwnPackages(steps, equipped, surroundings.fallbackPython, async () => {
+    for (const step of steps.build) await run(step);
+  });
   entry.state = { ...entry.state, built };
 }
 

@@ -80,6 +80,8 @@ async function collect({ shown, secrets }: CollectStaticStep, copy: WorkCopy): P
     COLLECT: scriptSource('collect_static.py'),
     HOSTS_FILE: join(copy.scratch, HOSTS_FILE),
     SERVER_FILE: `${SERVER}.py`,
+    // The bytecode of the packages speeds up the next build.
+    PYTHONDONTWRITEBYTECODE: '',
   };
   try {
     await copy.run(command, { shown, env, hint: HINT });

@@ -33,6 +33,7 @@ export async function imageStep(project: Project, file: string): Promise<ImageSt
   const build = [
     ...[builder, 'build', ...(builder === 'buildah' ? ['--layers'] : [])],
     ...[...(needsChroot ? ['--isolation', 'chroot'] : []), '--platform', platform.replace(/^\w+/, 'linux')],
+    ...(project.request.buildSecrets ?? []).flatMap((name) => ['--secret', `id=${name},env=${name}`]),
     ...[...args.flatMap((name) => ['--build-arg', name]), '-f', file],
   ];
   return { action: 'image', shown: commandText([...build, '.']), command: build };

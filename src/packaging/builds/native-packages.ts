@@ -1,22 +1,18 @@
 /** Node packages with machine code, where the workers differ from this machine. */
-import { cpSync, existsSync, mkdirSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { OWN_PLATFORM } from '../../os/machine.ts';
 import type { Surroundings } from '../kinds/project.ts';
 import { findPackage, locatePackage, manifestOf } from '../node/installed-packages.ts';
 import { ancestorsOf, contains } from '../files/left-out.ts';
 import { entriesOf } from '../files/own-files.ts';
-import { headOf, invalidPath } from '../files/source.ts';
+import { binaryOf } from '../finish/binary.ts';
+import { misfitOf } from '../finish/misfit.ts';
+import { installedPackages } from './production-packages.ts';
 import type { ForeignPackagesStep, Step, WorkCopy } from './step.ts';
 
-const ELF_MACHINES: Readonly<Record<number, string>> = { 62: 'amd64', 183: 'arm64' };
-
-/** The directories of the installed packages that a project needs at run time, without links. @param others names of further packages that it needs */
-export function productionPackages(directory: string, others: readonly string[] = []): ReadonlySet<string> {
-  const found = new Set([
-    realpathSync(directory),
-    ...others.flatMap((name) => findPackage(name, directory) ?? []),
-  ]);
+/** The directories of these packages and of all that they depend on, without links. */
+export function withDependencies(directories: readonly string[]): ReadonlySet<string> {
+  const found = new Set(directories);
   for (const from of found) {
     const { name, dependencies, optionalDependencies, peerDependencies } = manifestOf(from);
     const names = Object.keys({ ...dependencies, ...optionalDependencies, ...peerDependencies });
@@ -57,14 +53,17 @@ export function isNative(path: string): boolean {
   return variants.some((one) => manifestOf(one).cpu !== undefined) || addonsOf(path).length > 0;
 }
 
-/** Whether an installed package has machine code for that platform. */
-export function runsOn(path: string, platform: string): boolean {
-  const addons = addonsOf(path).map(platformsOfCode);
-  if (addons.length > 0) return addons.some((all) => all?.includes(platform) ?? true);
-  return missingVariants(path, platform).length === 0;
+/** Whether an installed package seems to be for the workers. This only decides whether to build; ../finish checks the result. */
+export function runsOn(path: string, surroundings: Surroundings): boolean {
+  const addons = addonsOf(path);
+  if (addons.length === 0) return missingVariants(path, surroundings.workers.platform).length === 0;
+  return addons.some((file) => {
+    const binary = binaryOf(file);
+    return binary === undefined || misfitOf(file, binary, surroundings) === undefined;
+  });
 }
 
-/** The addons that an installation compiles or downloads. A package that names its systems, such as fsevents, is optional. */
+/** The addons in the usual places. A package that names its systems, such as fsevents, is optional. */
 function addonsOf(path: string): readonly string[] {
   if (manifestOf(path).os !== undefined) return [];
   const bindings = entriesOf(join(path, 'lib/binding')).map(({ name }) => `lib/binding/${name}`);
@@ -75,17 +74,11 @@ function addonsOf(path: string): readonly string[] {
   );
 }
 
-/** By the header of ELF (elf(5)), Mach-O or a Windows library. @returns undefined for other content */
-function platformsOfCode(file: string): readonly string[] | undefined {
-  const head = headOf(file, 20);
-  if (head.startsWith('\x7FELF')) return [`linux/${ELF_MACHINES[head.charCodeAt(18)]}`];
-  if (/^(?:\u00CF\u00FA\u00ED\u00FE|\u00CA\u00FE\u00BA\u00BE)/.test(head))
-    return ['darwin/amd64', 'darwin/arm64'];
-  return head.startsWith('MZ') ? [] : undefined;
-}
-
 export async function addForeignPackages({ platform }: ForeignPackagesStep, copy: WorkCopy): Promise<void> {
-  const wanted = [...productionPackages(copy.directory)].flatMap((owner) => missingVariants(owner, platform));
+  // Also those for development, since a command may run one, such as tsx.
+  const wanted = [copy.directory, ...installedPackages(copy.root)].flatMap((owner) =>
+    missingVariants(owner, platform),
+  );
   if (wanted.length === 0) return;
   const cwd = join(copy.scratch, 'foreign');
   rmSync(cwd, { recursive: true, force: true });
@@ -101,27 +94,5 @@ export async function addForeignPackages({ platform }: ForeignPackagesStep, copy
     const beside = ancestorsOf(dirname(owner)).find((at) => at.endsWith('/node_modules'));
     const place = beside !== undefined && contains(copy.root, beside) ? beside : join(owner, 'node_modules');
     cpSync(join(cwd, `node_modules/package-${i}`), join(place, name), { recursive: true });
-  }
-}
-
-/** @throws BatonError `invalid-argument` if the installation compiled an addon that the workers cannot load */
-export function demandLoadableAddons(
-  shown: string,
-  directory: string,
-  { workers, interpreters = [] }: Surroundings,
-): void {
-  const own = interpreters.find(({ wish }) => wish.language === 'Node')?.release ?? process.versions.node;
-  const major = (version: string): number => Number.parseInt(version, 10);
-  const isSamePlatform = workers.platform === OWN_PLATFORM;
-  if (isSamePlatform && major(workers.node) === major(own)) return;
-  for (const path of productionPackages(directory)) {
-    const { name, dependencies = {} } = manifestOf(path);
-    // Node-API is the same in all versions of Node.
-    if (isSamePlatform && 'node-addon-api' in dependencies) continue;
-    if (entriesOf(join(path, 'build/Release')).some((entry) => entry.name.endsWith('.node')))
-      throw invalidPath(
-        `${shown}: ${name} was compiled for Node ${major(own)} on ${OWN_PLATFORM}, and the workers have Node ${major(workers.node)} on ${workers.platform}`,
-        'deploy from a machine like the workers, or write a Dockerfile and add --dockerfile',
-      );
   }
 }

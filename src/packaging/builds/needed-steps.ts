@@ -6,7 +6,7 @@ import { manifestOf } from '../node/installed-packages.ts';
 import { findModule } from '../node/manifest.ts';
 import { isRunnable } from '../programs/start-command.ts';
 import { lacksImportedPackage, packagesMismatch } from './node-installed.ts';
-import { hasNodePackages, nodeSteps } from './node-steps.ts';
+import { declaredDependencies, hasNodePackages, nodeSteps } from './node-steps.ts';
 import { pythonSteps, pythonToolSteps } from './python-steps.ts';
 import { staleOutput } from './stale-output.ts';
 import { commandStep, hasSteps, joinedSteps, NO_STEPS, withReason, type Steps } from './step.ts';
@@ -26,8 +26,11 @@ export async function stepsIfUnprepared(project: Project, ...entries: readonly s
   const reason = staleOutput(project.directory, entries) ?? (await packagesMismatch(project));
   if (reason !== undefined) return withReason(reason, await nodeSteps(project));
   if (hasNodePackages(project) && !lacksImportedPackage(project.directory)) return NO_STEPS;
-  const imports = entries.length === 0 ? undefined : (await Promise.all(entries.map(missingImports))).flat();
-  return imports?.length === 0 ? NO_STEPS : nodeSteps(project, { imports });
+  if (entries.length === 0) return nodeSteps(project);
+  const found = await Promise.all(entries.map(missingImports));
+  const imports = found.flatMap(({ names }) => names);
+  const mayLoadAny = found.some(({ isOpen }) => isOpen) && declaredDependencies(project.directory).length > 0;
+  return imports.length === 0 && !mayLoadAny ? NO_STEPS : nodeSteps(project, { imports });
 }
 
 /** The same for a line of the shell. It needs a build if it names a module or a build's output that does not exist. */
@@ -90,17 +93,19 @@ export async function stepsForBuildCommand(
   return { ...joinedSteps([own, node, python]), build: [commandStep(['sh', '-c', line])] };
 }
 
-/** The imports of a module that the bundler does not find. */
-async function missingImports(entry: string): Promise<readonly string[]> {
+/** The imports of a module that the bundler does not find. `isOpen`: it also computes the name of one. */
+async function missingImports(entry: string): Promise<{ names: readonly string[]; isOpen: boolean }> {
   const options = {
     bundle: true,
     write: false,
     platform: 'node',
     format: 'esm',
     logLevel: 'silent',
+    logOverride: { 'unsupported-require-call': 'warning', 'unsupported-dynamic-import': 'warning' },
   } as const;
-  const { errors = [] } = await build({ entryPoints: [entry], ...options }).catch(
+  const { errors = [], warnings = [] } = await build({ entryPoints: [entry], ...options }).catch(
     (error: unknown) => error as Partial<BuildFailure>,
   );
-  return errors.flatMap(({ text }) => /^Could not resolve "(.+)"$/.exec(text)?.[1] ?? []);
+  const names = errors.flatMap(({ text }) => /^Could not resolve "(.+)"$/.exec(text)?.[1] ?? []);
+  return { names, isOpen: warnings.some(({ id }) => id in options.logOverride) };
 }

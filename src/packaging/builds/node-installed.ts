@@ -2,13 +2,14 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import semver from 'semver';
+import { OWN_PLATFORM } from '../../os/machine.ts';
 import { contains } from '../files/left-out.ts';
 import { codeIn } from '../files/named-files.ts';
-import { workspaceOf } from '../files/project-root.ts';
+import { membersOf, workspaceOf } from '../files/project-root.ts';
 import { referencesIn } from '../files/references.ts';
-import type { Project } from '../kinds/project.ts';
+import { surroundingsIfUniform, type Project } from '../kinds/project.ts';
 import { findPackage, locatePackage, manifestOf, packageOf } from '../node/installed-packages.ts';
-import { isNative, productionPackages, runsOn } from './native-packages.ts';
+import { isNative, runsOn, withDependencies } from './native-packages.ts';
 import { managerOf } from './package-manager.ts';
 
 /** Each finds the name and the version of all packages. npm's file is JSON, whose entries have the version before any other table. */
@@ -35,16 +36,19 @@ export function lacksImportedPackage(directory: string): boolean {
 /** @returns why the installed packages do not count; undefined if they do, or there are none */
 export async function packagesMismatch(project: Project): Promise<string | undefined> {
   const { directory } = project;
-  const installed = [...productionPackages(directory)].filter(
+  const installed = [...withDependencies([directory, ...membersOf(directory)])].filter(
     (path) => path !== directory && packageOf(path) !== undefined,
   );
   if (installed.length === 0) return undefined;
   const unpinned = (await lockMismatch(directory, installed)) ?? rangeMismatch(directory);
   if (unpinned !== undefined) return unpinned;
   const native = installed.filter(isNative);
-  const platform = native.length === 0 ? undefined : await project.workersPlatform();
-  const foreign = native.find((path) => platform !== undefined && !runsOn(path, platform));
-  return foreign && `${manifestOf(foreign).name ?? basename(foreign)} was not installed for ${platform}`;
+  const surroundings = native.length === 0 ? undefined : await surroundingsIfUniform(project);
+  if (surroundings === undefined) return undefined;
+  const { platform, node } = surroundings.workers;
+  const foreign = native.find((path) => !runsOn(path, surroundings));
+  const target = platform === OWN_PLATFORM ? `${platform} with Node ${node}` : platform;
+  return foreign && `${manifestOf(foreign).name ?? basename(foreign)} was not installed for ${target}`;
 }
 
 async function lockMismatch(directory: string, installed: readonly string[]): Promise<string | undefined> {

@@ -1,14 +1,14 @@
 /** Installs and builds a Node project with its own package manager and lock file. */
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
-import { dirname, join, relative } from 'node:path';
+import { join, relative } from 'node:path';
 import { OWN_PLATFORM } from '../../os/machine.ts';
 import { locatePackage, manifestOf } from '../node/installed-packages.ts';
 import type { Project } from '../kinds/project.ts';
 import { contains } from '../files/left-out.ts';
 import { GitIgnore } from '../files/git-ignore.ts';
 import { ownFiles } from '../files/own-files.ts';
-import { workspaceOf } from '../files/project-root.ts';
+import { membersOf, workspaceOf } from '../files/project-root.ts';
 import { invalidPath } from '../files/source.ts';
 import { foreignPackagesStep } from './native-packages.ts';
 import { managerOf, NODE_LOCKS } from './package-manager.ts';
@@ -35,11 +35,16 @@ export interface NodeBuild extends Pick<RunOptions, 'env'> {
   readonly isStatic?: boolean;
 }
 
+/** At the root of a workspace, also those of its members. */
+export function declaredDependencies(directory: string): readonly string[] {
+  return [directory, ...membersOf(directory)].flatMap((at) => Object.keys(manifestOf(at).dependencies ?? {}));
+}
+
 /** Whether the packages in package.json were installed, or there are none. */
 export function hasNodePackages({ directory, packages }: Project): boolean {
   const places = [directory, workspaceOf(directory) ?? directory];
-  const { dependencies = {} } = manifestOf(directory);
-  const needed = Object.keys(dependencies).length > 0 ? Object.keys(dependencies) : [...packages];
+  const dependencies = declaredDependencies(directory);
+  const needed = dependencies.length > 0 ? dependencies : [...packages];
   return (
     places.some((at) => existsSync(join(at, 'node_modules')) || existsSync(join(at, '.pnp.cjs'))) ||
     needed.every((name) => locatePackage(name, directory) !== undefined)
@@ -50,14 +55,11 @@ export function hasNodePackages({ directory, packages }: Project): boolean {
 export async function nodeSteps(project: Project, build: NodeBuild = {}): Promise<Steps> {
   const { directory } = project;
   const root = workspaceOf(directory) ?? directory;
-  const { program, tool: manager, lock, locks, install: words } = await managerOf(root);
+  const { program, tool: manager, lock, locks, install: words, production } = await managerOf(root);
   const { workers } = await project.surroundings();
   if (build.isStatic !== true) demandNode(project, workers.node);
   const files = ownFiles(root).files.filter((file) => INPUT.test(file));
-  const members = files
-    .filter((file) => root !== directory && file.endsWith('/package.json'))
-    .map(dirname)
-    .filter((at) => workspaceOf(at) === root);
+  const members = root === directory ? [] : membersOf(root);
   const needed = root === directory ? [] : neededMembers(directory, root, members);
   const install = [program, ...words];
   if (program === 'npm') {
@@ -72,7 +74,12 @@ export async function nodeSteps(project: Project, build: NodeBuild = {}): Promis
     lock === undefined
       ? undefined
       : `fix the cause in its output below; if ${lock} is outdated, run ${program} install in the project`;
-  const installStep = commandStep(install, { place: '.', env: { ...INSTALL_ENV, ...YARN_ENV }, hint });
+  const installStep = commandStep(install, {
+    place: '.',
+    env: { ...INSTALL_ENV, ...YARN_ENV },
+    hint,
+    production,
+  });
   const env = { NODE_ENV: 'production', ...YARN_ENV };
   const memberSteps = needed
     .filter((at) => at !== directory && manifestOf(at).scripts?.['build'])

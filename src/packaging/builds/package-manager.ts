@@ -4,7 +4,7 @@ import { detect } from 'package-manager-detector/detect';
 import semver from 'semver';
 import { manifestOf } from '../node/installed-packages.ts';
 import { headOf, statOf } from '../files/source.ts';
-import type { Tool } from './step.ts';
+import type { ProductionQuery, Tool } from './step.ts';
 
 interface Row {
   readonly program: string;
@@ -16,11 +16,12 @@ interface Row {
   readonly locks: readonly string[];
   readonly locked: readonly string[];
   readonly unlocked: readonly string[];
+  readonly production: ProductionQuery;
   /** The versions that write a lock file with this beginning. */
   readonly versionsOf?: (head: string) => string | undefined;
 }
 
-export interface Manager extends Pick<Row, 'program' | 'locks'> {
+export interface Manager extends Pick<Row, 'program' | 'locks' | 'production'> {
   /** Undefined for npm, which comes with Node. */
   readonly tool: Tool | undefined;
   /** The name of the project's lock file. */
@@ -47,6 +48,7 @@ const NPM: Manager = {
   locks: ['package-lock.json', 'npm-shrinkwrap.json'],
   lock: undefined,
   install: ['install', ...NPM_FLAGS],
+  production: { list: ['npm', 'ls', '--omit=dev', '--all', '--parseable'] },
 };
 const PNPM: Row = {
   program: 'pnpm',
@@ -55,6 +57,7 @@ const PNPM: Row = {
   own: '>=9',
   locks: ['pnpm-lock.yaml'],
   ...FROZEN,
+  production: { list: ['pnpm', 'list', '--recursive', '--prod', '--depth=Infinity', '--parseable'] },
   // Since version 11, a document of its own may come first, which pins pnpm itself.
   versionsOf: (head) =>
     head.startsWith('---') ? '>=11' : PNPM_VERSIONS[/^lockfileVersion: ['"]?(\d+)/m.exec(head)?.[1] ?? ''],
@@ -67,12 +70,21 @@ const BERRY: Row = {
   locks: ['yarn.lock'],
   locked: ['install', '--immutable'],
   unlocked: ['install', '--no-immutable'],
+  production: { install: ['yarn', 'workspaces', 'focus', '--all', '--production'] },
   versionsOf: (head) => YARN_VERSIONS[/^__metadata:\s+version: (\d+)/m.exec(head)?.[1] ?? ''],
 };
 const ROWS: Readonly<Record<string, Row>> = {
   pnpm: PNPM,
   'pnpm@6': PNPM,
-  yarn: { program: 'yarn', package: 'yarn', usual: '1', own: '1', locks: ['yarn.lock'], ...FROZEN },
+  yarn: {
+    program: 'yarn',
+    package: 'yarn',
+    usual: '1',
+    own: '1',
+    locks: ['yarn.lock'],
+    ...FROZEN,
+    production: { install: ['yarn', 'install', '--production', '--ignore-scripts', '--pure-lockfile'] },
+  },
   'yarn@berry': BERRY,
   bun: {
     program: 'bun',
@@ -80,6 +92,7 @@ const ROWS: Readonly<Record<string, Row>> = {
     usual: '1',
     own: '>=1',
     locks: ['bun.lock', 'bun.lockb'],
+    production: { install: ['bun', 'install', '--production', '--ignore-scripts'] },
     ...FROZEN,
   },
 };
@@ -103,7 +116,14 @@ export async function managerOf(root: string): Promise<Manager> {
   const version = declared === undefined || semver.subset(fitting, declared) ? fitting : declared;
   const own = version === declared ? declared : (ofLock ?? declared ?? row.own);
   const tool: Tool = { program, registry: 'npm', packages: [`${row.package}@${version}`], own };
-  return { program, locks, lock, tool, install: lock === undefined ? row.unlocked : row.locked };
+  return {
+    program,
+    locks,
+    lock,
+    tool,
+    production: row.production,
+    install: lock === undefined ? row.unlocked : row.locked,
+  };
 }
 
 /** The range in `packageManager`, or else in `devEngines`. */

@@ -7,11 +7,10 @@ import { rm } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { BatonError, isBatonError } from '../../lib/errors.ts';
 import { OWN_PLATFORM } from '../../os/machine.ts';
-import { invalidPath, linesOf } from '../files/source.ts';
+import { linesOf } from '../files/source.ts';
 import { scriptSource } from '../python/scripts.ts';
 import { PIP_ENV, pipSettingsForUv } from './pip-settings.ts';
-import { siteOf, writeEnvironment } from './python-environment.ts';
-import { distributionsIn, foreignDistribution } from './python-installed.ts';
+import { makePortable, siteOf, writeEnvironment } from './python-environment.ts';
 import { installWithPipenv, installWithPoetry, installWithUv, type Installation } from './python-managers.ts';
 import { includedFiles, standardDependencies } from './python-requirements.ts';
 import {
@@ -43,7 +42,6 @@ export async function installPythonPackages(step: PythonPackagesStep, copy: Work
   await rm(join(copy.directory, '.venv'), { recursive: true, force: true });
   await MANAGERS[manager](await Installer.of(target, copy, hasLocals), source);
   writeEnvironment(copy.directory, target.version, step);
-  demandWheelsFor(target, copy);
 }
 
 export async function installPythonServers(
@@ -54,25 +52,13 @@ export async function installPythonServers(
   const missing = packages.filter((name) => !existsSync(join(site, name)));
   if (missing.length === 0) return;
   await (await Installer.of(target, copy, false)).pip(missing);
+  makePortable(copy.directory, target.version);
 }
 
 function installWithPip(installer: Installer, source: string): Promise<void> {
   const { directory } = installer.copy;
   if (source === 'pyproject.toml') return installer.pip(['--', ...standardDependencies(directory)]);
   return installer.pip(['-r', source]);
-}
-
-/** uv compiles a source distribution for this machine, whatever the target is: `uv help pip install`, under --python-platform. */
-function demandWheelsFor({ version, platform }: PythonTarget, { directory }: WorkCopy): void {
-  const foreign =
-    platform === OWN_PLATFORM
-      ? undefined
-      : foreignDistribution(distributionsIn([siteOf(directory, version)]), platform);
-  if (foreign !== undefined)
-    throw invalidPath(
-      `${foreign.name} ${foreign.version} was compiled for ${OWN_PLATFORM}, because it has no wheel for the workers’ ${platform}`,
-      COMPILED_HINT,
-    );
 }
 
 class Installer implements Installation {
@@ -107,6 +93,7 @@ class Installer implements Installation {
       '-m',
       'pip',
       'install',
+      '--no-compile',
       '--target',
       siteOf('.', this.target.version),
       ...words,
@@ -121,7 +108,7 @@ class Installer implements Installation {
     const python =
       this.python === undefined
         ? ['--python', 'python3', '--python-version', version, ...foreign]
-        : ['--python', this.python, '--compile-bytecode'];
+        : ['--python', this.python];
     const file = words.includes('-r') ? words[words.indexOf('-r') + 1] : undefined;
     const lines = file === undefined ? [] : includedFiles(resolve(cwd, file)).flatMap(linesOf);
     // An index in a file outranks pip's settings, but not uv's variables.

@@ -5,7 +5,7 @@ import { isBatonError } from '../../lib/errors.ts';
 import { invalidPath } from '../files/source.ts';
 import { pipSettingsForUv } from './pip-settings.ts';
 import { lockedPackages, readData, valueAt } from './python-requirements.ts';
-import { outputOf, type PythonTarget, type RunOptions, type Tool, type WorkCopy } from './step.ts';
+import { outputOf, succeeds, type PythonTarget, type RunOptions, type Tool, type WorkCopy } from './step.ts';
 import { withTool } from './tools.ts';
 
 const POETRY: Tool = { program: 'poetry', registry: 'pypi', packages: ['poetry>=2,<3'], own: '2' };
@@ -55,7 +55,7 @@ export async function installWithUv(installation: Installation, source: string):
   const choice = [...(isLocked ? ['--frozen'] : []), '--no-dev', '--no-editable'];
   if (python !== undefined) {
     const env = { UV_PROJECT_ENVIRONMENT: join(copy.directory, '.venv') };
-    const flags = ['--no-install-project', '--compile-bytecode', ...refresh];
+    const flags = ['--no-install-project', ...refresh];
     return installation.uv(['sync', ...choice, ...flags, ...interpreter], { env });
   }
   // This format has the address of each file, and paths from the directory of uv.lock.
@@ -78,7 +78,7 @@ export async function installWithPoetry(installation: Installation): Promise<voi
     hint: installation.target.hint,
   };
   const attempt = async (): Promise<void> => {
-    if (isDirect) return copy.run(['poetry', 'install', '--no-root', '--only', 'main', '--compile'], options);
+    if (isDirect) return copy.run(['poetry', 'install', '--no-root', '--only', 'main'], options);
     await installExport(
       installation,
       await outputOf(copy, ['poetry', 'export', '--only', 'main', '--with-credentials'], options),
@@ -163,11 +163,4 @@ async function createEnvironment({ copy, python = 'python3' }: Installation): Pr
   const path = join(copy.directory, '.venv');
   await copy.run([python, '-m', 'venv', '--without-pip', path]);
   return path;
-}
-
-function succeeds(command: Promise<void>): Promise<boolean> {
-  return command.then(
-    () => true,
-    () => false,
-  );
 }

@@ -77,6 +77,7 @@ export async function pythonSteps(
     isUsual: version === workers.pythons[0],
     isIsolated: false,
   });
+  const withheld = secrets.filter((name) => project.request.buildSecrets?.includes(name) !== true);
   const names = namesOf(requirements);
   const added = servers.filter((name) => !names.includes(name));
   const server: Step = {
@@ -89,7 +90,7 @@ export async function pythonSteps(
     ...steps,
     install: [...steps.install, ...(added.length === 0 ? [] : [server])],
     notes: [...(steps.notes ?? []), ...(note === undefined ? [] : [note])],
-    build: project.has('manage.py') && names.includes('django') ? [collectStaticStep(secrets)] : [],
+    build: project.has('manage.py') && names.includes('django') ? [collectStaticStep(withheld)] : [],
   });
 }
 

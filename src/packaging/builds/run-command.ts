@@ -19,12 +19,14 @@ export interface CommandPlace {
   readonly onOutput: ((text: string) => void) | undefined;
   /** Called with the last line of the output so far. */
   readonly onLine: (line: string) => void;
+  /** Removes secrets from the output. */
+  readonly mask?: (text: string) => string;
 }
 
 /** @throws BatonError `invalid-argument` with the command and the end of its output; `io` if a disk is full */
 export async function runCommand(
   command: readonly string[],
-  { cwd, env, shown = commandText(command), hint, onOutput, onLine }: CommandPlace,
+  { cwd, env, shown = commandText(command), hint, onOutput, onLine, mask = (text) => text }: CommandPlace,
 ): Promise<void> {
   const [program = '', ...args] = command;
   // In a process group of its own, so that its children can be ended with it.
@@ -49,7 +51,7 @@ export async function runCommand(
   const show = (text: string): void => {
     output = (output + text).slice(-KEPT_CHARS);
     isIncomplete ||= INCOMPLETE.test(output);
-    onLine(linesOf(output).at(-1) ?? '');
+    onLine(mask(linesOf(output).at(-1) ?? ''));
   };
   child.stdout.setEncoding('utf8').on('data', onOutput ?? show);
   child.stderr.setEncoding('utf8').on('data', show);
@@ -68,7 +70,7 @@ export async function runCommand(
     });
   const how = typeof end === 'number' ? `failed with exit code ${end}` : `was ended by ${end}`;
   throw new BatonError('invalid-argument', `${shown} ${how}`, {
-    fields: { path: 'build', log: linesOf(output).slice(-SHOWN_LINES).join('\n') },
+    fields: { path: 'build', log: linesOf(mask(output)).slice(-SHOWN_LINES).join('\n') },
     hint: hint ?? 'fix the cause in its output below, and deploy again',
   });
 }

@@ -5,6 +5,7 @@ import { collectStatic } from './django.ts';
 import { buildGo } from './go-step.ts';
 import { buildImage } from './image-step.ts';
 import { addForeignPackages } from './native-packages.ts';
+import { installAndAsk } from './production-packages.ts';
 import { installPythonPackages, installPythonServers } from './python-install.ts';
 import type { Step, WorkCopy } from './step.ts';
 
@@ -12,12 +13,9 @@ import type { Step, WorkCopy } from './step.ts';
 export function runStep(step: Step, copy: WorkCopy): Promise<void> {
   switch (step.action) {
     case 'command': {
-      const { command, place, env = {}, hint } = step;
-      return copy.run(command, {
-        cwd: place === undefined ? copy.directory : join(copy.root, place),
-        env,
-        hint,
-      });
+      const { command, place, env = {}, hint, production } = step;
+      const options = { cwd: place === undefined ? copy.directory : join(copy.root, place), env, hint };
+      return production ? installAndAsk(command, production, copy, options) : copy.run(command, options);
     }
     case 'foreign-packages':
       return addForeignPackages(step, copy);

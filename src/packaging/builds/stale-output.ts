@@ -6,7 +6,7 @@ import { ownFiles } from '../files/own-files.ts';
 import { headOf, statOf } from '../files/source.ts';
 import { manifestOf, packageOf } from '../node/installed-packages.ts';
 import { findModule } from '../node/manifest.ts';
-import { productionPackages } from './native-packages.ts';
+import { withDependencies } from './native-packages.ts';
 import { buildScripts, USUAL_OUTPUTS } from './node-steps.ts';
 
 /** Frameworks write to hidden directories. These files show the time of their last build. */
@@ -24,7 +24,7 @@ const READ_BYTES = 65_536;
  * @returns the reason for a build; undefined if no output is stale, or there are no sources to build it from
  */
 export function staleOutput(directory: string, entries: readonly string[]): string | undefined {
-  const linked = [...productionPackages(directory)].filter(
+  const linked = [...withDependencies([directory])].filter(
     (path) => path !== directory && packageOf(path) === undefined,
   );
   const packages = [directory, ...linked];

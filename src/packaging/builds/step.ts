@@ -1,4 +1,5 @@
 /** The steps of a build, and the work copy in which they run. */
+import { isBatonError } from '../../lib/errors.ts';
 import { shellWord } from '../files/source.ts';
 import type { Requirements } from './python-requirements.ts';
 
@@ -47,11 +48,16 @@ interface Shown {
   readonly shown: string;
 }
 
+/** A command that prints the directories of the packages for production, or one that installs only those. */
+export type ProductionQuery = { readonly list: readonly string[] } | { readonly install: readonly string[] };
+
 export interface CommandStep extends Shown, Pick<RunOptions, 'env' | 'hint'> {
   readonly action: 'command';
   readonly command: readonly string[];
   /** Its working directory, as a path from `Steps.root`. Default: the function's directory. */
   readonly place?: string;
+  /** Set if it installs Node packages. */
+  readonly production?: ProductionQuery;
 }
 
 export interface ForeignPackagesStep extends Shown {
@@ -181,7 +187,18 @@ export function commandText(command: readonly string[]): string {
 
 export function commandStep(
   command: readonly string[],
-  options: Pick<CommandStep, 'env' | 'hint' | 'place'> = {},
+  options: Pick<CommandStep, 'env' | 'hint' | 'place' | 'production'> = {},
 ): CommandStep {
   return { action: 'command', shown: commandText(command), command, ...options };
+}
+
+/** @throws BatonError `io` if a disk is full */
+export function succeeds(command: Promise<void>): Promise<boolean> {
+  return command.then(
+    () => true,
+    (error: unknown) => {
+      if (isBatonError(error, 'invalid-argument')) return false;
+      throw error;
+    },
+  );
 }

@@ -7,6 +7,7 @@ import { parse } from 'yaml';
 import { readSourceText } from '../../config/text.ts';
 import { manifestOf } from '../node/installed-packages.ts';
 import { ancestorsOf, contains } from './left-out.ts';
+import { ownFiles } from './own-files.ts';
 
 /** The directory and those above it. A person's home is no project, even with a stray package.json or a repository of dotfiles. */
 function belowUserHome(directory: string): readonly string[] {
@@ -39,6 +40,12 @@ export function workspaceOf(directory: string): string | undefined {
       .add(patterns)
       .ignores(join(relative(root, directory), 'package.json'));
   });
+}
+
+/** Empty unless the directory is the root of a workspace. */
+export function membersOf(root: string): readonly string[] {
+  if (workspacePatterns(root) === undefined) return [];
+  return ownFiles(root).directories.filter((at) => workspaceOf(at) === root);
 }
 
 /** https://docs.npmjs.com/cli/using-npm/workspaces, https://pnpm.io/pnpm-workspace_yaml */

@@ -7,7 +7,7 @@ import { gainsDefault } from '../../lib/defaults.ts';
 import { isBatonError } from '../../lib/errors.ts';
 import type { Machine } from '../../lib/machine.ts';
 import { thisMachine } from '../../os/machine.ts';
-import { demandLoadableAddons } from '../builds/native-packages.ts';
+import { packagesMismatch } from '../builds/node-installed.ts';
 import { PYTHON_MANIFESTS } from '../builds/python-requirements.ts';
 import { hasSteps } from '../builds/step.ts';
 import { isPython } from '../files/references.ts';
@@ -201,11 +201,7 @@ function languageOf({ project, plan }: Planned): Language | undefined {
 async function withNodePackages(planned: Planned): Promise<Planned> {
   const { project, plan } = planned;
   if (installs(plan, 'Node')) return planned;
-  const loadable = project.surroundings().then((surroundings) => {
-    demandLoadableAddons(project.shown, project.directory, surroundings);
-    return planned;
-  });
-  return (await unlessRefused(loadable)) ?? builtPlan(project);
+  return (await packagesMismatch(project)) === undefined ? planned : builtPlan(project);
 }
 
 /**

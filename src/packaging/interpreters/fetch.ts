@@ -1,6 +1,6 @@
 /** Downloads the interpreters of a plan. If one cannot be had, a project that runs with the workers' own is planned for that. */
 import { BatonError, isBatonError } from '../../lib/errors.ts';
-import { OWN_PLATFORM } from '../../os/machine.ts';
+import { OWN_PLATFORM, thisMachine } from '../../os/machine.ts';
 import { toolShell, type BuildOptions } from '../builds/build.ts';
 import { hasSteps } from '../builds/step.ts';
 import type { Project } from '../kinds/project.ts';
@@ -24,10 +24,12 @@ export async function fetchInterpreters(
   planned: Planned,
   progress: Progress,
 ): Promise<Fetched> {
-  if (planned.downloads.length === 0) return planned;
+  const downloads = [...planned.downloads, ...(await workersPython(planned))];
+  if (downloads.length === 0) return planned;
+  let fallbackPython: string | undefined;
   const interpreters: Interpreter[] = [];
   let shipped: Interpreter | undefined;
-  for (const download of planned.downloads) {
+  for (const download of downloads) {
     const { wish, isShipped } = download;
     try {
       const { own, ofWorkers } = await fetchOne(planned, download, progress);
@@ -38,9 +40,19 @@ export async function fetchInterpreters(
       const failure = `${describeWish(wish)}, which could not be downloaded (${error.message})`;
       if (isShipped) return withoutDownload(original, download, failure, error.hint);
       progress.onLine(`warning: ${failure}; the build runs with this machine’s ${wish.language}`);
+      if (wish.language === 'Python') fallbackPython = (await thisMachine()).pythons[0];
     }
   }
-  return { ...planned, project: planned.project.with({}, { interpreters }), shipped };
+  return { ...planned, project: planned.project.with({}, { interpreters, fallbackPython }), shipped };
+}
+
+/** Build steps and bytecode need the workers' version of Python on this machine, even if the project names none. */
+async function workersPython({ plan, downloads }: Planned): Promise<readonly Download[]> {
+  const version = plan.steps.install.find((step) => step.action === 'python-packages')?.target.version;
+  if (version === undefined || downloads.some(({ wish }) => wish.language === 'Python')) return [];
+  if ((await thisMachine()).pythons.includes(version)) return [];
+  const wish = { language: 'Python', file: 'the build', text: version, range: version } as const;
+  return [{ wish, version, range: version, isShipped: false }];
 }
 
 /** The build needs the interpreter for this machine, and the artifact needs it for the workers. */
@@ -66,7 +78,7 @@ async function fetchOne(
   const own = await pythonBuild(requests, OWN_PLATFORM, shell);
   return {
     own: { wish, ...own },
-    ofWorkers: { wish, ...(await pythonBuild(requests, platform, shell, own)) },
+    ofWorkers: { wish, ...(await pythonBuild(requests, platform, shell)) },
   };
 }
 

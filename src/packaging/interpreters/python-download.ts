@@ -2,7 +2,6 @@
 import { existsSync, mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { BatonError, isBatonError } from '../../lib/errors.ts';
-import { OWN_PLATFORM } from '../../os/machine.ts';
 import { CacheEntry } from '../builds/cache.ts';
 import type { WorkCopy } from '../builds/step.ts';
 import { toolPath, UV } from '../builds/tools.ts';
@@ -10,8 +9,6 @@ import { entriesOf } from '../files/own-files.ts';
 
 const UV_SYSTEMS: Readonly<Record<string, string>> = { linux: 'linux-ARCH-gnu', darwin: 'macos-ARCH-none' };
 const UV_ARCHITECTURES: Readonly<Record<string, string>> = { amd64: 'x86_64', arm64: 'aarch64' };
-/** Parts of the standard library that a server does not load. */
-export const UNUSED_MODULES = 'test|idlelib|tkinter|turtledemo|lib2to3|ensurepip|site-packages|config-3[^/]+';
 
 export interface PythonBuild {
   /** The directory with its `bin`. */
@@ -22,14 +19,12 @@ export interface PythonBuild {
 
 /**
  * @param requests such as `3.12.1` and `3.12`; the first that uv knows is taken
- * @param runner the same version for this machine, unless `platform` is this machine's
  * @throws BatonError `unavailable`; `damaged` if the checksum differs
  */
 export function pythonBuild(
   requests: readonly string[],
   platform: string,
   shell: WorkCopy,
-  runner?: PythonBuild,
 ): Promise<PythonBuild> {
   const entry = new CacheEntry(`python-${requests[0]}`, platform);
   const directory = join(entry.path, 'python');
@@ -48,12 +43,6 @@ export function pythonBuild(
     shell.notify(`downloading Python ${requests[0]} for ${platform}`);
     try {
       await install(requests, platform, directory, shell);
-      // Without bytecode, each cold start would compile the standard library again.
-      const { home } = installed();
-      const python = join((platform === OWN_PLATFORM ? home : runner?.home) ?? home, 'bin/python3');
-      const skipped = `/python3\\.\\d+/(${UNUSED_MODULES})/`;
-      const library = join(home, 'lib', `python${/^3\.\d+/.exec(installed().release)?.[0]}`);
-      await shell.run([python, '-I', '-m', 'compileall', '-q', '-j', '0', '-x', skipped, library]);
     } catch (error) {
       throw isBatonError(error, 'invalid-argument') ? downloadError(error) : error;
     }

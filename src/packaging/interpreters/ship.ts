@@ -6,10 +6,11 @@ import type { Plan } from '../artifact/plan.ts';
 import { demandWithinLimits } from '../artifact/sizes.ts';
 import { Tree } from '../artifact/tree.ts';
 import { shellWord } from '../files/source.ts';
-import { UNUSED_MODULES } from './python-download.ts';
 import { describeWish, type Interpreter, type Language } from './wishes.ts';
 
 const MIB = 1_048_576;
+/** Parts of the standard library that a server does not load. */
+const UNUSED_MODULES = 'test|idlelib|tkinter|turtledemo|lib2to3|ensurepip|site-packages|config-3[^/]+';
 /** The paths that a running program needs. The workers' npm runs with the shipped Node. */
 const NEEDED: Readonly<Record<Language, RegExp>> = {
   Node: /^(?:bin|bin\/node|LICENSE)$/,

@@ -12,11 +12,13 @@ import { pythonSources, type PythonSources } from '../python/sources.ts';
 import { tasksOf, type TaskRequest, type Tasks } from '../tasks/commands.ts';
 import type { KindName } from './names.ts';
 
-/** The keys `kind`, `build`, `dockerfile` and `procfile`, or their flags. */
+/** The keys `kind`, `build`, `buildSecrets`, `dockerfile` and `procfile`, or their flags. */
 export interface BuildKeys {
   readonly kind?: KindName | undefined;
   /** A shell command instead of the project's build; true: build even a prepared directory; false: never. */
   readonly build?: string | boolean | undefined;
+  /** The names of the secrets that the build gets. */
+  readonly buildSecrets?: readonly string[] | undefined;
   /** A path from the function's directory; true: its usual name. */
   readonly dockerfile?: string | boolean | undefined;
   /** Whether the Procfile's lines besides `web` apply. */
@@ -32,6 +34,8 @@ export interface Surroundings {
   readonly token?: string | undefined;
   /** Downloaded interpreters, with which a build runs. */
   readonly interpreters?: readonly Interpreter[];
+  /** The version with which build steps run, if the workers' could not be downloaded. */
+  readonly fallbackPython?: string | undefined;
 }
 
 /** The revision that a deployment would replace. */

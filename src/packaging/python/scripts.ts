@@ -2,7 +2,13 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 
-type Script = 'collect_static.py' | 'interpreter.py' | 'missing.py' | 'probe.py' | 'without_other_sites.py';
+type Script =
+  | 'collect_static.py'
+  | 'compile_modules.py'
+  | 'interpreter.py'
+  | 'missing.py'
+  | 'probe.py'
+  | 'without_other_sites.py';
 
 export function scriptPath(name: Script): string {
   const at = (path: string): string => fileURLToPath(new URL(path, import.meta.url));

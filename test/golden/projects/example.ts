@@ -99,7 +99,9 @@ export function resultOf(packaging: typeof Packaging, path: string, example: Exa
     const shown = await packaging.planOf(request);
     const plan = packaging.planLines(shown);
     if (shown.install.length + shown.build.length > 0 && example.isBuilt !== true) return { plan };
-    const { keys: start, content, notices } = await packaging.packagePath(request);
+    const { keys: start, content, notices: all } = await packaging.packagePath(request);
+    // Bytecode depends on this machine's version of Python.
+    const notices = all.filter((line) => !line.includes('bytecode'));
     return { plan, ...artifactOf(start, content?.subarray(0, content.length)), notices };
   });
 }
@@ -111,7 +113,7 @@ export function artifactOf(
   const files: string[] = [];
   const reader = list({
     sync: true,
-    onReadEntry: ({ type, path }) => void (type === 'Directory' || files.push(path)),
+    onReadEntry: ({ type, path }) => void (type === 'Directory' || path.endsWith('.pyc') || files.push(path)),
   });
   reader.end(Buffer.from(archive));
   return { runs: [runtime, entry, ...command].filter(Boolean).join(' '), files: files.sort() };

@@ -40,6 +40,7 @@ const OF_FILES: Readonly<Record<(typeof FILE_KEYS)[number], Schema>> = {
   path: TEXT,
   envFile: either(STRING, { type: 'array', items: STRING }),
   build: { type: ['string', 'boolean'] },
+  buildSecrets: { type: ['array', 'string'], items: { type: 'string' } },
   dockerfile: { type: ['string', 'boolean'] },
   procfile: TRUTH,
 };

@@ -158,6 +158,14 @@ describe('installed Node packages', () => {
     expect((await planOf(request())).install).toEqual([expect.stringMatching(/^npm install/)]);
   });
 
+  it('are needed by a member of a workspace that computes their names', async () => {
+    await reasonFor({
+      ...manifest({ workspaces: ['api'], scripts: { start: 'node api/web.js' } }),
+      ...within('api', { ...server, 'web.js': 'try { require(`${process.env.DIALECT}-driver`) } catch {}' }),
+    });
+    expect((await planOf(request())).install).toEqual([expect.stringMatching(/^npm install/)]);
+  });
+
   it('must have the variant for the workers', async () => {
     expect(await reasonFor(ofMac, {}, forArm())).toBe('a was not installed for linux/arm64');
     expect(await reasonFor(installed('a-linux-arm64-gnu', { cpu: ['arm64'] }), {}, forArm())).toBe(AS_IT_IS);

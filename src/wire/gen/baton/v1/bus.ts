@@ -309,6 +309,13 @@ export interface ReportedMachine {
   readonly platform: string;
   readonly node: string;
   readonly pythons: readonly string[];
+  readonly libraries?: ReportedLibraries | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface ReportedLibraries {
+  readonly libc: string;
+  readonly missing: readonly string[];
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -3356,7 +3363,7 @@ export const PublicPorts: MessageFns<PublicPorts> = {
 };
 
 function createBaseReportedMachine(): ReportedMachine {
-  return { platform: "", node: "", pythons: [], _unknownFields: {} };
+  return { platform: "", node: "", pythons: [], libraries: undefined, _unknownFields: {} };
 }
 
 export const ReportedMachine: MessageFns<ReportedMachine> = {
@@ -3369,6 +3376,9 @@ export const ReportedMachine: MessageFns<ReportedMachine> = {
     }
     for (const v of message.pythons) {
       writer.uint32(26).string(v!);
+    }
+    if (message.libraries !== undefined) {
+      ReportedLibraries.encode(message.libraries, writer.uint32(34).fork()).join();
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -3416,6 +3426,87 @@ export const ReportedMachine: MessageFns<ReportedMachine> = {
             }
 
             message.pythons.push(reader.string());
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.libraries = ReportedLibraries.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseReportedLibraries(): ReportedLibraries {
+  return { libc: "", missing: [], _unknownFields: {} };
+}
+
+export const ReportedLibraries: MessageFns<ReportedLibraries> = {
+  encode(message: ReportedLibraries, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.libc !== "") {
+      writer.uint32(10).string(message.libc);
+    }
+    for (const v of message.missing) {
+      writer.uint32(18).string(v!);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ReportedLibraries {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseReportedLibraries() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.libc = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.missing.push(reader.string());
             continue;
           }
         }

@@ -1387,6 +1387,16 @@ export interface Machine {
   readonly node: string;
   /** The versions of Python on the worker's PATH, such as `3.11`. That of `python3` is the first. */
   readonly pythons: readonly string[];
+  /** Missing if the worker does not report them. */
+  readonly libraries?: Libraries | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface Libraries {
+  /** The version of glibc, such as `2.36`, or `musl`. */
+  readonly libc: string;
+  /** Common shared libraries that the worker lacks, such as `libatomic.so.1`. */
+  readonly missing: readonly string[];
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -14046,7 +14056,7 @@ export const Worker_LabelsEntry: MessageFns<Worker_LabelsEntry> = {
 };
 
 function createBaseMachine(): Machine {
-  return { platform: "", node: "", pythons: [], _unknownFields: {} };
+  return { platform: "", node: "", pythons: [], libraries: undefined, _unknownFields: {} };
 }
 
 export const Machine: MessageFns<Machine> = {
@@ -14059,6 +14069,9 @@ export const Machine: MessageFns<Machine> = {
     }
     for (const v of message.pythons) {
       writer.uint32(26).string(v!);
+    }
+    if (message.libraries !== undefined) {
+      Libraries.encode(message.libraries, writer.uint32(34).fork()).join();
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -14106,6 +14119,87 @@ export const Machine: MessageFns<Machine> = {
             }
 
             message.pythons.push(reader.string());
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.libraries = Libraries.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseLibraries(): Libraries {
+  return { libc: "", missing: [], _unknownFields: {} };
+}
+
+export const Libraries: MessageFns<Libraries> = {
+  encode(message: Libraries, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.libc !== "") {
+      writer.uint32(10).string(message.libc);
+    }
+    for (const v of message.missing) {
+      writer.uint32(18).string(v!);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Libraries {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseLibraries() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.libc = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.missing.push(reader.string());
             continue;
           }
         }

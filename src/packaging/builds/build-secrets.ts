@@ -1,0 +1,48 @@
+/** A build gets a secret only on request. The cluster never returns values, so they come from the user's shell. */
+import { BatonError, isBatonError } from '../../lib/errors.ts';
+import type { BuildKeys } from '../kinds/project.ts';
+import type { Variables } from './step.ts';
+
+/** @throws BatonError `invalid-argument` if the shell lacks one */
+export function passedSecrets({ buildSecrets = [] }: BuildKeys): Variables {
+  const missing = buildSecrets.filter((name) => process.env[name] === undefined);
+  if (missing.length > 0)
+    throw new BatonError(
+      'invalid-argument',
+      `the build’s secret ${missing.join(', ')} is not set in this shell`,
+      {
+        fields: { path: 'buildSecrets' },
+        hint: `run export ${missing.map((name) => `${name}=VALUE`).join(' ')}; baton cannot read a stored secret`,
+      },
+    );
+  return Object.fromEntries(buildSecrets.map((name) => [name, process.env[name] ?? '']));
+}
+
+/** Replaces the values in a build's output by their names. */
+export function masked(text: string, secrets: Variables): string {
+  let result = text;
+  for (const [name, value] of Object.entries(secrets))
+    for (const line of value.split('\n').map((one) => one.trim()))
+      if (line !== '') result = result.replaceAll(line, `[${name}]`);
+  return result;
+}
+
+/**
+ * Adds the withheld secrets to the error of a failed command. Its output may not name the missing one, so they are mentioned in any case.
+ * @param secrets the names of all secrets of the function
+ */
+export function explainWithheld(error: unknown, secrets: readonly string[], passed: Variables): unknown {
+  const withheld = secrets.filter((name) => !(name in passed));
+  if (!isBatonError(error) || error.fields['log'] === undefined || withheld.length === 0) return error;
+  const words = new Set(String(error.fields['log']).split(/\W+/));
+  const named = withheld.filter((name) => words.has(name));
+  const names = named.length > 0 ? named : withheld;
+  const [noun, pronoun] = names.length === 1 ? ['secret', 'it'] : ['secrets', 'them'];
+  const fact = `baton withheld the ${noun} ${names.join(', ')}`;
+  const flag = `--build-secret ${[...Object.keys(passed), ...names].join(',')}`;
+  const fix = `export ${pronoun} in this shell, and deploy with ${flag}`;
+  return new BatonError(error.code, named.length > 0 ? `${error.message}; ${fact}` : error.message, {
+    fields: error.fields,
+    hint: named.length > 0 ? fix : `${error.hint}; ${fact}: if the build needs ${pronoun}, ${fix}`,
+  });
+}

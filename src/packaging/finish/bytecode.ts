@@ -1,0 +1,78 @@
+/**
+ * Gives each Python module of an artifact its bytecode, since a sandbox would compile it again at each start. Bytecode depends on Python's
+ * minor version, and not on the platform. That of an installer or an earlier run has this machine's paths and times, so it is replaced.
+ */
+import { basename, dirname, join } from 'node:path';
+import { isBatonError } from '../../lib/errors.ts';
+import { limits } from '../../lib/limits.ts';
+import { bytesOf, type Entry } from '../artifact/archive.ts';
+import type { Plan } from '../artifact/plan.ts';
+import type { Surroundings } from '../kinds/project.ts';
+import { compileModules, type Compiler, type Module } from './bytecode-cache.ts';
+
+const CACHE = '__pycache__';
+const IN_ENVIRONMENT = /(?:^|\/)lib\/python(3\.\d+)\/site-packages(?:\/|$)/;
+
+/** @param origin the absolute path of the function's code, which selects the cache */
+export async function withBytecode(
+  plan: Plan,
+  origin: string,
+  surroundings: () => Promise<Surroundings | undefined>,
+): Promise<Plan> {
+  const modules = plan.entries.filter(
+    (entry): entry is Module =>
+      entry.kind === 'file' && entry.path.endsWith('.py') && !entry.path.includes('node_modules/'),
+  );
+  // Python never uses bytecode for the script that it starts.
+  if (plan.runtime !== 'program' || modules.every(({ path }) => plan.command.includes(path))) return plan;
+  const sources = plan.entries.filter(({ path }) => !`/${path}/`.includes(`/${CACHE}/`));
+  const without = (reason: string): Plan => ({
+    ...plan,
+    entries: sources,
+    notices: [
+      ...plan.notices,
+      `Python’s bytecode is not packaged, which slows each start, because ${reason}`,
+    ],
+  });
+  const compiler = compilerFor(plan.entries, await surroundings());
+  if (compiler === undefined) return { ...plan, entries: sources };
+  const compiled = await compileModules(modules, compiler, origin, plan.command).catch((error: unknown) => {
+    if (isBatonError(error, 'io') || isBatonError(error, 'unavailable')) return error;
+    throw error;
+  });
+  if (compiled instanceof Error) return without(`${compiled.message}; ${compiled.hint}`);
+  const directories = new Set<string>();
+  const entries = sources.flatMap((entry): readonly Entry[] => {
+    const file = compiled.get(entry.path);
+    if (file === undefined) return [entry];
+    const directory = join(dirname(entry.path), CACHE);
+    const name = `${basename(entry.path, '.py')}.cpython-${compiler.version.replace('.', '')}.pyc`;
+    const parent = directories.has(directory) ? [] : [{ kind: 'directory', path: directory } as const];
+    directories.add(directory);
+    return [entry, ...parent, { kind: 'file', path: join(directory, name), isExecutable: false, ...file }];
+  });
+  const bytes = entries.reduce((sum, entry) => sum + bytesOf(entry), 0);
+  if (entries.length >= limits.unpackedFiles || bytes > limits.unpackedBytes)
+    return without('the artifact would exceed its limits');
+  return { ...plan, entries };
+}
+
+/** For the version of the artifact's environment, or else the workers'. @returns undefined if neither is known */
+function compilerFor(
+  entries: readonly Entry[],
+  surroundings: Surroundings | undefined,
+): Compiler | undefined {
+  const settings = entries.find(({ path }) => basename(path) === 'pyvenv.cfg' && !path.includes('.tox/'));
+  const library = settings && join(dirname(settings.path), 'lib');
+  const site = entries.find(({ path }) => library && path.startsWith(library) && IN_ENVIRONMENT.test(path));
+  const version = IN_ENVIRONMENT.exec(site?.path ?? '')?.[1] ?? surroundings?.workers.pythons[0];
+  if (version === undefined) return undefined;
+  const homes = [
+    ...(surroundings?.interpreters ?? []).map(({ home }) => home),
+    ...(settings?.kind === 'file' ? [dirname(settings.source)] : []),
+  ];
+  return {
+    version,
+    programs: [...homes.map((at) => join(at, 'bin/python3')), `python${version}`, 'python3'],
+  };
+}

@@ -1,0 +1,25 @@
+/** The last step before an artifact is archived: checks its files, and adds Python's bytecode. */
+import { resolve } from 'node:path';
+import type { Plan } from '../artifact/plan.ts';
+import type { Variables } from '../builds/step.ts';
+import { withBytecode } from './bytecode.ts';
+import { checkSecrets } from './leaked-secrets.ts';
+import { checkMachineCode, type CodeCheck } from './machine-code.ts';
+
+export interface Finish extends CodeCheck {
+  /** The secrets that its build got. */
+  readonly secrets: Variables;
+  /** Its files are only served, so they may be programs for any machine. */
+  readonly isSite: boolean;
+}
+
+/** @throws BatonError `invalid-argument` */
+export async function finishPlan(plan: Plan, finish: Finish): Promise<Plan> {
+  const { shown, secrets, isSite, surroundings } = finish;
+  const notices = [
+    ...plan.notices,
+    ...(isSite ? [] : await checkMachineCode(plan, finish)),
+    ...(await checkSecrets(shown, plan.entries, secrets)),
+  ];
+  return withBytecode({ ...plan, notices }, resolve(shown), surroundings);
+}

@@ -1,0 +1,59 @@
+/** Searches an artifact for the secrets that its build got. */
+import { createReadStream } from 'node:fs';
+import type { Entry } from '../artifact/archive.ts';
+import type { Variables } from '../builds/step.ts';
+import { invalidPath } from '../files/source.ts';
+
+/** A shorter value is in many files by chance, so it gets only a warning. */
+const DISTINCT_CHARS = 12;
+
+/** @returns warnings @throws BatonError `invalid-argument` that names the file and the secret */
+export async function checkSecrets(
+  shown: string,
+  entries: readonly Entry[],
+  secrets: Variables,
+): Promise<readonly string[]> {
+  const given = Object.entries(secrets).filter(([, value]) => value !== '');
+  const wanted = new Map(given.map(([name, value]) => [name, formsOf(value)]));
+  const overlapBytes = Math.max(...[...wanted.values()].flat().map(({ length }) => length));
+  const warnings: string[] = [];
+  for (const entry of entries) {
+    if (wanted.size === 0) break;
+    for await (const piece of piecesOf(entry, overlapBytes))
+      for (const [name, forms] of wanted) {
+        if (!forms.some((form) => piece.includes(form))) continue;
+        const message = `${entry.path} contains the value of the secret ${name}`;
+        if ((secrets[name] ?? '').length >= DISTINCT_CHARS)
+          throw invalidPath(
+            `${shown}: ${message}`,
+            'have the program read it at run time, or add the file to .batonignore; if the value may be public, delete the secret and use --env',
+          );
+        warnings.push(`warning: ${message}, perhaps by chance, since the value is short`);
+        wanted.delete(name);
+      }
+  }
+  return warnings;
+}
+
+/** The value as it is, and as bundlers and templates write it. */
+function formsOf(value: string): readonly Buffer[] {
+  const forms = new Set([
+    value,
+    JSON.stringify(value).slice(1, -1),
+    encodeURIComponent(value),
+    value.replaceAll('&', '&amp;'),
+    value.replaceAll('&', String.raw`\u0026`),
+    Buffer.from(value).toString('base64').replaceAll('=', ''),
+  ]);
+  return [...forms].map((form) => Buffer.from(form));
+}
+
+async function* piecesOf(entry: Entry, overlapBytes: number): AsyncGenerator<Buffer> {
+  if (entry.kind === 'text') yield entry.text;
+  if (entry.kind !== 'file') return;
+  let piece = Buffer.alloc(0);
+  for await (const next of createReadStream(entry.source) as AsyncIterable<Buffer>) {
+    piece = Buffer.concat([piece.subarray(-overlapBytes), next]);
+    yield piece;
+  }
+}

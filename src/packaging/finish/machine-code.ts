@@ -1,0 +1,168 @@
+/**
+ * Checks that the workers can run the machine code of an artifact. It reads only headers, and only of files whose name or mode allows
+ * machine code. Many packages have files for several platforms, so a file that names its platform is judged with its alternatives.
+ */
+import { basename, dirname } from 'node:path';
+import { INTERPRETER_DIRECTORY } from '../../lib/formats.ts';
+import type { Entry } from '../artifact/archive.ts';
+import type { Plan } from '../artifact/plan.ts';
+import { invalidPath } from '../files/source.ts';
+import type { Surroundings } from '../kinds/project.ts';
+import { manifestOf, packageOf } from '../node/installed-packages.ts';
+import { binaryOf } from './binary.ts';
+import { misfitOf, missingLibrary, type Misfit } from './misfit.ts';
+
+const LIBRARY = /\.(?:node|dylib|pyd|so[\d.]*)$/;
+const OTHER_TYPE = /\.(?!bin$|out$)[a-z]{2,}$/i;
+/** Node or Python loads it as a module. */
+const ADDON = /\.(?:node|(?:cpython-[^/]*|abi3)\.so)$/;
+const NAMES_PLATFORM =
+  /(?<![a-z])(?:linux|musl|debian|rhel|darwin|mac(?:os)?\b|osx|win(?:32|64|dows)|android|[a-z]+bsd|x64|x86|amd64|ia32|arm(?![a-uw-z])|aarch64|cpython-).*/i;
+/** Turns refusals into warnings. */
+const OVERRIDE = 'BATON_ANY_MACHINE_CODE';
+
+export interface CodeCheck {
+  readonly shown: string;
+  /** The lines of the release command and the processes. */
+  readonly taskLines: readonly string[];
+  /** `--build` would install its packages. */
+  readonly isBuildable: boolean;
+  /** Called only if there is machine code. Undefined: the workers have several platforms. */
+  readonly surroundings: () => Promise<Surroundings | undefined>;
+}
+
+interface Compiled {
+  readonly path: string;
+  readonly platform: string;
+  /** The directory of its package. Empty for the project's own files. */
+  readonly home: string;
+  readonly misfit: Misfit | undefined;
+}
+
+/** @returns at most one warning @throws BatonError `invalid-argument` that names the file */
+export async function checkMachineCode(
+  { entries, command }: Pick<Plan, 'entries' | 'command'>,
+  check: CodeCheck,
+): Promise<readonly string[]> {
+  const files = await compiledFiles(entries, check);
+  if (files.every(({ misfit }) => misfit === undefined)) return [];
+  const words = [...command, ...check.taskLines].flatMap((text) => text.split(/[\s;&|'"]+/));
+  const judge = new Judge(entries, files, words);
+  const warnings: string[] = [];
+  for (const file of files) {
+    const { path, home, misfit } = file;
+    if (misfit === undefined) continue;
+    const use = judge.useOf(file);
+    if (use === 'unused') continue;
+    const mayBuild = check.isBuildable && home !== '' && misfit.isOfLibrary !== true;
+    const hint = mayBuild ? 'add --build, which installs the packages for the workers' : misfit.hint;
+    if (use === 'needed' && misfit.isUncertain !== true && process.env[OVERRIDE] !== '1')
+      throw invalidPath(
+        `${check.shown}: ${path} ${misfit.reason}`,
+        `${hint}; if the function runs without this file, set ${OVERRIDE}=1`,
+      );
+    warnings.push(`warning: ${path} ${misfit.reason}; if the function uses this file, ${hint}`);
+  }
+  const others = warnings.length > 1 ? ` (and ${warnings.length - 1} more such files)` : '';
+  return warnings.slice(0, 1).map((first) => first + others);
+}
+
+async function compiledFiles(entries: readonly Entry[], check: CodeCheck): Promise<readonly Compiled[]> {
+  const binaries = entries.flatMap((entry) => {
+    const { path } = entry;
+    if (entry.kind !== 'file') return [];
+    const mayBeCode = LIBRARY.test(path) || (entry.isExecutable && !OTHER_TYPE.test(path));
+    const binary = mayBeCode ? binaryOf(entry.source) : undefined;
+    return binary === undefined ? [] : [{ path, binary }];
+  });
+  const surroundings = binaries.length === 0 ? undefined : await check.surroundings();
+  if (surroundings === undefined) return [];
+  const packaged = new Set(entries.flatMap(({ path }) => (LIBRARY.test(path) ? basename(path) : [])));
+  return binaries.map(({ path, binary }) => ({
+    path,
+    platform: binary.platform,
+    home: homeOf(path),
+    misfit: misfitOf(path, binary, surroundings) ?? missingLibrary(binary, surroundings, packaged),
+  }));
+}
+
+function homeOf(path: string): string {
+  if (path.startsWith(`${INTERPRETER_DIRECTORY}/`)) return INTERPRETER_DIRECTORY;
+  return packageOf(`/${path}`)?.directory.slice(1) ?? /^.*site-packages\/[^/.]+/.exec(path)?.[0] ?? '';
+}
+
+function nameOf(home: string): string {
+  return packageOf(`/${home}`)?.name ?? home;
+}
+
+/** Finds out whether a function needs a file that the workers cannot run. */
+class Judge {
+  readonly #fitting: readonly Compiled[];
+  readonly #words: readonly string[];
+  /** By the name of an optional package: the names of its dependents, and of their optional packages. */
+  readonly #alternatives = new Map<string, readonly string[]>();
+  /** Packages for one processor, such as `@img/sharp-linux-x64`. */
+  readonly #variants = new Set<string>();
+  /** Packages for other systems as a whole, such as fsevents. */
+  readonly #ofOtherSystem = new Set<string>();
+
+  constructor(entries: readonly Entry[], files: readonly Compiled[], words: readonly string[]) {
+    this.#fitting = files.filter(({ misfit }) => misfit === undefined || misfit.isOfLibrary === true);
+    this.#words = words;
+    for (const entry of entries) {
+      if (entry.kind !== 'file' || basename(entry.path) !== 'package.json') continue;
+      const { os, cpu, optionalDependencies } = manifestOf(dirname(entry.source));
+      const name = nameOf(dirname(entry.path));
+      if (cpu?.length === 1) this.#variants.add(name);
+      else if (os?.includes('linux') === false && !String(os).includes('!')) this.#ofOtherSystem.add(name);
+      const optional = Object.keys(optionalDependencies ?? {});
+      for (const one of optional)
+        this.#alternatives.set(one, [...(this.#alternatives.get(one) ?? []), name, ...optional]);
+    }
+  }
+
+  useOf(file: Compiled): 'needed' | 'unknown' | 'unused' {
+    const { path, home, platform, misfit } = file;
+    const name = nameOf(home);
+    const isAddon = ADDON.test(path);
+    // Many 64-bit kernels also run 32-bit programs.
+    const use = !isAddon && ['linux/386', 'linux/arm'].includes(platform) ? 'unknown' : 'needed';
+    if (this.#isStarted(path)) return use;
+    if (this.#ofOtherSystem.has(name) || this.#hasAlternative(file)) return 'unused';
+    // A package with many modules loads some only on demand, as Python does for Tk.
+    const hasOthers = this.#fitting.some((one) => one.home === home && one.misfit === undefined);
+    if (misfit?.isOfLibrary === true && hasOthers)
+      return home === INTERPRETER_DIRECTORY ? 'unused' : 'unknown';
+    if (this.#variants.has(name)) return 'needed';
+    if (this.#alternatives.has(name)) return 'unknown';
+    if (isAddon) return 'needed';
+    // Such as a helper that a package starts only on macOS.
+    if (NAMES_PLATFORM.test(path.slice(home.length)))
+      return platform.startsWith('linux') ? 'unknown' : 'unused';
+    return home === '' ? 'unknown' : use;
+  }
+
+  #isStarted(path: string): boolean {
+    const names = new Set([path, `./${path}`, path.replace(/^\.venv\/(?:bin|libexec)\//, '')]);
+    return dirname(path) === `${INTERPRETER_DIRECTORY}/bin` || this.#words.some((word) => names.has(word));
+  }
+
+  #hasAlternative({ path, home, misfit }: Compiled): boolean {
+    const name = nameOf(home);
+    const fitting = this.#fitting.filter((one) => misfit?.isOfLibrary !== true || one.misfit === undefined);
+    const isVariant = (other: string): boolean =>
+      other !== name && this.#variants.has(other) && this.#alternatives.get(other)?.includes(name) === true;
+    if (misfit?.isOfLibrary !== true && fitting.some((one) => isVariant(nameOf(one.home)))) return true;
+    const stem = path.slice(home.length).replace(NAMES_PLATFORM, '');
+    if (home + stem === path) return false;
+    // Prisma has its engine in several packages, and only the generated client has the one for the workers.
+    const prefix = basename(path).replace(NAMES_PLATFORM, '');
+    const isEngine = prefix.startsWith('lib') && prefix !== basename(path);
+    const place = path.includes('.cpython-') ? home + stem : home;
+    return fitting.some(
+      (one) =>
+        (one.home === home && one.path.startsWith(place)) ||
+        (isEngine && basename(one.path).startsWith(prefix)),
+    );
+  }
+}
