@@ -19,6 +19,8 @@ export interface WantedArtifact extends WantedCode {
 export interface WantedImage extends WantedCode {
   /** REPOSITORY@sha256:DIGEST in a registry; undefined: replicas have an archive of it. */
   readonly name: string | undefined;
+  /** Compressed, if that is known. */
+  readonly bytes?: number;
 }
 
 /** Removes other code, so that this many bytes fit on the disk. */
@@ -36,6 +38,12 @@ export interface UnpackedArtifacts {
    * @throws BatonError `not-found`, `disconnected`, `unauthorized`, `damaged`, `io`
    */
   ensure(digest: Digest, sources: readonly string[], wanted?: WantedArtifact | WantedImage): Promise<string>;
+  /** As `ensure`, but slowly, for no sandbox, and without evicting other code. @returns false: it does not fit the budget */
+  prefetch?(
+    digest: Digest,
+    sources: readonly string[],
+    wanted: WantedArtifact | WantedImage,
+  ): Promise<boolean>;
   /**
    * Reports the fate of a sandbox in a directory that `ensure` returned: it started or failed, and in the end it is gone. Sandboxes may
    * write to their directory: if one fails after others have started, the next one gets a fresh directory, and running ones keep theirs.

@@ -1,5 +1,5 @@
 /** A worker's unpacked artifacts and images, which share one disk budget. */
-import { nextEviction, type CachedCode, type DiskSpace } from '../core/worker/cache-policy.ts';
+import { fitsBudget, nextEviction, type CachedCode, type DiskSpace } from '../core/worker/cache-policy.ts';
 import { explain } from '../lib/errors.ts';
 import type { Digest } from '../lib/ids.ts';
 import type { Clock, Logger } from '../ports/system.ts';
@@ -14,6 +14,8 @@ import type { ImageStore } from './images/image-store.ts';
 
 /** Other programs fill the disk too, so it is watched between fetches. */
 const TRIM_EVERY_MS = 2_000;
+/** The usual size of unpacked code, as a multiple of its download. */
+const UNPACKED_FACTOR = 3;
 
 export interface CodeCacheParts {
   readonly artifacts: ArtifactCache;
@@ -50,6 +52,24 @@ export class CodeCache implements UnpackedArtifacts {
     return wanted !== undefined && 'name' in wanted
       ? this.#parts.images.ensure(digest, sources, wanted, makeRoom)
       : this.#parts.artifacts.ensure(digest, sources, wanted, makeRoom);
+  }
+
+  async prefetch(
+    digest: Digest,
+    sources: readonly string[],
+    wanted: WantedArtifact | WantedImage,
+  ): Promise<boolean> {
+    const { artifacts, images, space } = this.#parts;
+    if (this.held().includes(digest)) return true;
+    const newBytes = Math.max(0, (wanted.bytes ?? 0) - artifacts.claim(wanted.parts ?? []));
+    if (!fitsBudget(this.#cached(), space(), UNPACKED_FACTOR * newBytes)) return false;
+    const directory = await ('name' in wanted
+      ? images.ensure(digest, sources, { isBackground: true, ...wanted })
+      : artifacts.ensure(digest, sources, { isBackground: true, ...wanted }));
+    this.onSandbox(directory, 'gone');
+    // Only now is its size known.
+    if (!fitsBudget(this.#cached(), space(), 0)) await this.forget(digest);
+    return this.held().includes(digest);
   }
 
   /** Each store knows its own directories and digests. */

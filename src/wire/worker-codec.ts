@@ -29,6 +29,11 @@ function commandTo(command: WorkerCommand): Command {
       return { $case: 'kill', value: command };
     case 'cordon':
       return { $case: 'cordon', value: command };
+    case 'prefetch': {
+      const { code, artifactSources } = command;
+      const digests = { artifact: digestTo(code.artifact), parts: code.parts?.map(digestTo) ?? [] };
+      return { $case: 'prefetch', value: { artifactSources, ...code, ...digests } };
+    }
     case 'forget-artifacts':
       return { $case: 'forgetArtifacts', value: { digests: command.digests.map(digestTo) } };
     default:
@@ -83,6 +88,13 @@ function commandFrom(command: Command): WorkerCommand {
       return { kind: 'kill', sandbox: sandboxId(command.value.sandbox) };
     case 'cordon':
       return { kind: 'cordon', on: command.value.on, drain: command.value.drain };
+    case 'prefetch': {
+      const { value } = command;
+      const { bytes, isImage, image, artifactSources } = value;
+      const parts = value.parts.length === 0 ? undefined : value.parts.map(digestFrom);
+      const code = { artifact: digestFrom(value.artifact), parts, bytes, isImage, image };
+      return { kind: 'prefetch', code, artifactSources };
+    }
     case 'forgetArtifacts':
       return { kind: 'forget-artifacts', digests: command.value.digests.map(digestFrom) };
     default:

@@ -3,17 +3,17 @@ import { BatonError, explain } from '../lib/errors.ts';
 import type { SandboxId } from '../lib/ids.ts';
 import { limits } from '../lib/limits.ts';
 import type { CreateSandbox } from '../core/model/command.ts';
-import { needsIsolation } from '../core/model/function.ts';
+import { codeOf, needsIsolation } from '../core/model/function.ts';
 import { QUEUED, type StartStage } from '../core/model/sandbox.ts';
 import type { SecretValue } from '../core/model/secret.ts';
 import { HELD } from '../core/model/task.ts';
 import type { LogBuffer } from '../core/worker/log-buffer.ts';
 import type { WorkerCore } from '../core/worker/worker-core.ts';
 import { endOf } from '../lib/text.ts';
-import type { WantedArtifact, WantedImage } from '../ports/unpacked-artifacts.ts';
 import { decodeSecretValues } from '../wire/secret-codec.ts';
 import type { WorkerPorts } from './config.ts';
 import type { StartCounts } from './metrics.ts';
+import { wantedOf } from './prefetcher.ts';
 import { RunSessions } from './run-sessions.ts';
 
 const LOG_TAIL_CHARACTERS = 8_000;
@@ -65,7 +65,8 @@ export class SandboxRunner {
       if (needsIsolation(spec) && !driver.isolates)
         throw new BatonError('unsupported', `this worker does not isolate functions: ${driver.isolation}`);
       if (driver.needsArtifacts) {
-        artifactDir = await artifacts.ensure(spec.artifact, create.artifactSources, this.#wantedBy(create));
+        const wanted = wantedOf(codeOf(spec), (text) => this.#progress(sandbox, text));
+        artifactDir = await artifacts.ensure(spec.artifact, create.artifactSources, wanted);
         this.#directories.set(sandbox, artifactDir);
         core.onArtifact(spec.artifact);
       }
@@ -151,12 +152,6 @@ export class SandboxRunner {
     if (sealedSecrets === undefined || opener === undefined)
       throw new BatonError('unavailable', `the leader sent no secrets: ${secretsError ?? 'no reason given'}`);
     return decodeSecretValues(opener.open(sandbox, sealedSecrets));
-  }
-
-  #wantedBy({ sandbox, spec }: CreateSandbox): WantedArtifact | WantedImage {
-    const onProgress = (text: string): void => this.#progress(sandbox, text);
-    const files = spec.runtime === 'image' ? { name: spec.image } : { bytes: spec.artifactBytes };
-    return { parts: spec.parts, onProgress, ...files };
   }
 
   #progress(sandbox: SandboxId, text: string): void {

@@ -23,6 +23,7 @@ import type { WorkerConfig, WorkerPorts } from './config.ts';
 import { EffectQueue, type Action } from './effect-queue.ts';
 import type { WorkerFigures } from './metrics.ts';
 import { OutputKeeper } from './output-keeper.ts';
+import { Prefetcher } from './prefetcher.ts';
 import { withInfo } from './report-info.ts';
 import { leaveAfterCalls } from './running-calls.ts';
 import { SandboxRunner } from './sandbox-runner.ts';
@@ -35,6 +36,7 @@ export class Worker {
   readonly #ports: WorkerPorts;
   readonly #subjects: Subjects;
   readonly #info: InfoSchedule;
+  readonly #prefetcher: Prefetcher;
   #logs = new LogBuffer(0);
   #keeper: OutputKeeper | undefined;
   readonly #subscriptions: BusSubscription[] = [];
@@ -66,6 +68,10 @@ export class Worker {
         ports.state.save({ cluster, fence, cordoned, draining, incarnationMs: this.#incarnationMs }),
       perform: (action) => this.#perform(action),
       onFatal: ports.onFatal,
+    });
+    this.#prefetcher = new Prefetcher(ports, (artifact) => {
+      this.#core?.onArtifact(artifact);
+      this.#flushSoon();
     });
   }
 
@@ -341,6 +347,8 @@ export class Worker {
       case 'free-addresses':
         for (const sandbox of effect.sandboxes) driver.freeAddress?.(sandbox);
         return;
+      case 'prefetch':
+        return this.#prefetcher.add(effect);
       case 'forget-artifacts':
         for (const digest of effect.digests)
           this.#ports.artifacts.forget(digest).catch((error: unknown) => {
@@ -383,6 +391,7 @@ export class Worker {
     for (const subscription of this.#subscriptions) subscription.unsubscribe();
     this.#stopped = true;
     this.#effects.clear();
+    this.#prefetcher.clear();
     this.#timer?.cancel();
     await this.#ports.driver.close();
     this.#runner?.runs.close();

@@ -7,6 +7,7 @@ import type { Bus } from '../../src/ports/bus.ts';
 import type { WorkerState } from '../../src/ports/worker-state.ts';
 import type { Worker } from '../../src/worker/worker.ts';
 import type { SimProcess } from './process.ts';
+import type { SimCodeCache } from './sim-code-cache.ts';
 import { SimDisk } from './sim-disk.ts';
 import { SimFront } from './sim-http.ts';
 
@@ -30,6 +31,7 @@ export interface SimWorker {
   process: SimProcess | undefined;
   worker: Worker | undefined;
   driver: SimulatedDriver | undefined;
+  code: SimCodeCache | undefined;
   /** How many of its next starts fail. */
   failingStarts: number;
 }
@@ -60,6 +62,7 @@ export const newWorker = (id: string): SimWorker => ({
   process: undefined,
   worker: undefined,
   driver: undefined,
+  code: undefined,
   failingStarts: 0,
 });
 

@@ -94,6 +94,8 @@ export interface SimOptions {
   readonly changesMembers?: true;
   /** A replica's pause blocks only its main thread, and its keep-alives continue. */
   readonly hasKeepAlives?: true;
+  /** Workers need this long to fetch an artifact. Undefined: they need none. */
+  readonly downloadMs?: number;
   /** Replicas time their disks, so a sick leader hands over. */
   readonly hasDiskProbes?: true;
   /** Clients also deploy with release commands and processes, and start runs (tasks/). `aimed`: faults also come at the steps of a start. */

@@ -34,6 +34,7 @@ import { BAD_DISK, NO_SPACE, SimDrive } from './sim-files.ts';
 import type { SimCallStore } from './sim-call-store.ts';
 import { SimNetwork } from './sim-bus.ts';
 import { delayOf, SimArtifactPeers, SimArtifactStore } from './sim-artifacts.ts';
+import { SimCodeCache } from './sim-code-cache.ts';
 import { diskProbeOf, WitnessedLogStore, type SimDisk } from './sim-disk.ts';
 import { factsOf, listenerOf } from './sim-facts.ts';
 import { SimFront, SimUpstream, type SimTarget } from './sim-http.ts';
@@ -393,6 +394,9 @@ export class World {
       return mayStart;
     });
     Object.assign(driver, { freeAddress: (sandbox: string) => this.#onFreed(sandbox) });
+    const { downloadMs } = this.options;
+    Object.assign(driver, { needsArtifacts: downloadMs !== undefined });
+    entry.code = new SimCodeCache(process.clock, downloadMs ?? 0);
     // It shares the disk of the replica on its host.
     const drive = this.replicas[this.workers.indexOf(entry)]?.disk.drive ?? new SimDrive(false);
     const worker = new Worker(
@@ -408,12 +412,7 @@ export class World {
         random,
         bus: this.network.connect(process, `worker-${entry.id}`),
         driver,
-        artifacts: {
-          held: () => [],
-          ensure: () => Promise.resolve(''),
-          onSandbox: () => undefined,
-          forget: () => Promise.resolve(),
-        },
+        artifacts: entry.code,
         state: {
           load: () => Promise.resolve(entry.state),
           save: (state) =>

@@ -4,6 +4,7 @@ import { ArtifactCache } from '../../sandbox/artifacts/artifact-cache.ts';
 import { FileArtifactStore } from '../../adapters/artifact-file/artifact-file.ts';
 import { artifactHttp } from '../../adapters/artifact-http/artifact-http.ts';
 import { jailDriver } from '../../sandbox/jail/jail-driver.ts';
+import { JAIL_USERS } from '../../sandbox/jail/jail-users.ts';
 import { natsBus } from '../../adapters/nats/nats-bus.ts';
 import { listenForProbes } from '../../sandbox/process/probe-listener.ts';
 import { processDriver } from '../../sandbox/process/process-driver.ts';
@@ -165,6 +166,7 @@ function cacheIn(
   const archives = new FileArtifactStore(join(directory, 'artifacts'));
   const artifacts = new ArtifactCache(join(directory, 'unpacked'), archives, source, {
     isReadOnly: driver.isolates,
+    owner: driver.isolates ? JAIL_USERS.first : undefined,
     logger,
   });
   return new CodeCache({ artifacts, images, space: () => diskSpace(directory), clock: systemClock, logger });

@@ -28,6 +28,7 @@ import { mayPullEndpoints, noteSettings, shutOutOutdated } from './cluster/outda
 import { takeChecks } from './cluster/reachability.ts';
 import { expectReport, storedSeq } from './cluster/stored-seq.ts';
 import { isDataPlaneLost, silentPeers } from './cluster/suspicions.ts';
+import { tendCodeCopies } from './cluster/code-copies.ts';
 import { sweepUnusedCode } from './cluster/unused-code.ts';
 import { checkWorkers, excuseSilence, expectServers, onWorkerProbed } from './cluster/worker-liveness.ts';
 import { onWorkerReport, repeatCommands } from './cluster/workers.ts';
@@ -259,6 +260,7 @@ export class Leader {
       tellDraining(s);
       judgeCanaries(s);
       sweepUnusedCode(s);
+      tendCodeCopies(s);
     }
     renewStarts(s);
     superviseTasks(s);

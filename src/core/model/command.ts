@@ -1,7 +1,7 @@
 /** What the leader sends to one worker. */
 import type { Digest, FunctionName, FunctionUid, RevisionId, SandboxId } from '../../lib/ids.ts';
 import type { Fence, Incarnation } from './fence.ts';
-import type { SandboxSpec } from './function.ts';
+import type { Code, SandboxSpec } from './function.ts';
 import type { SandboxOwner } from './sandbox.ts';
 import type { Task } from './task.ts';
 
@@ -47,8 +47,16 @@ export interface Cordon {
   readonly drain: boolean;
 }
 
+/** The worker fetches the code in the background, if its cache has room. */
+export interface Prefetch {
+  readonly kind: 'prefetch';
+  readonly code: Code;
+  readonly artifactSources: readonly string[];
+}
+
 export type WorkerCommand =
   | CreateSandbox
+  | Prefetch
   /** The trial became the first sandbox of this revision. */
   | (SandboxIdentity & {
       readonly kind: 'adopt';

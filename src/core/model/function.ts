@@ -112,7 +112,25 @@ export interface SandboxSpec {
   readonly secretsStamp?: number | undefined;
 }
 
-/** Whether its artifact takes long to fetch. Workers without the capability `largeArtifacts` fetch only an image of this size. */
+/** The keys that a worker needs to fetch a revision's code. */
+export interface Code {
+  readonly artifact: Digest;
+  readonly parts: readonly Digest[] | undefined;
+  readonly bytes: number;
+  readonly isImage: boolean;
+  /** Its name, if it is in a registry. */
+  readonly image: string | undefined;
+}
+
+export function codeOf({ artifact, parts, artifactBytes, runtime, image }: SandboxSpec): Code {
+  return { artifact, parts, bytes: artifactBytes, isImage: runtime === 'image', image };
+}
+
+export function isSlowToFetch({ runtime, artifactBytes, parts }: SandboxSpec): boolean {
+  return runtime === 'image' || parts !== undefined || artifactBytes >= limits.slowFetchBytes;
+}
+
+/** Workers without the capability `largeArtifacts` fetch only an image of this size. */
 export function hasLargeArtifact({ runtime, artifactBytes }: SandboxSpec): boolean {
   return runtime !== 'image' && artifactBytes > limits.smallArtifactBytes;
 }

@@ -38,20 +38,34 @@ export interface DiskSpace {
 /** The share of the disk for code that no sandbox uses. */
 const BUDGET_SHARE = 0.25;
 
+/** Removal begins well above the free space at which logs, pulls and the queue stop. */
+function isShort({ freeBytes, totalBytes }: DiskSpace, wantedBytes: number): boolean {
+  return freeBytes - wantedBytes < Math.min(2 * limits.diskReserveBytes, totalBytes / 2);
+}
+
+function budgetLeft(cached: readonly CachedCode[], { totalBytes }: DiskSpace): number {
+  return cached.reduce(
+    (left, { bytes, isInUse }) => (isInUse ? left : left - bytes),
+    BUDGET_SHARE * totalBytes,
+  );
+}
+
+/** Whether so much more unused code would cause no eviction. */
+export function fitsBudget(cached: readonly CachedCode[], space: DiskSpace, wantedBytes: number): boolean {
+  return !isShort(space, wantedBytes) && wantedBytes <= budgetLeft(cached, space);
+}
+
 /**
- * Removal begins well above the free space at which logs, pulls and the queue stop.
  * @param wantedBytes about to be written
  * @returns the least recently used code, if the disk is short or the cache is over its budget
  */
 export function nextEviction(
   cached: readonly CachedCode[],
-  { freeBytes, totalBytes }: DiskSpace,
+  space: DiskSpace,
   wantedBytes: number,
 ): Digest | undefined {
   const idle = cached.filter(({ isInUse }) => !isInUse).toSorted((a, b) => a.usedMs - b.usedMs);
-  const isShort = freeBytes - wantedBytes < Math.min(2 * limits.diskReserveBytes, totalBytes / 2);
   // The last one may be larger than the budget: otherwise each of its cold starts would fetch it.
-  const isOverBudget =
-    idle.length > 1 && idle.reduce((sum, { bytes }) => sum + bytes, 0) > BUDGET_SHARE * totalBytes;
-  return isShort || isOverBudget ? idle[0]?.digest : undefined;
+  const isOverBudget = idle.length > 1 && budgetLeft(cached, space) < 0;
+  return isShort(space, wantedBytes) || isOverBudget ? idle[0]?.digest : undefined;
 }

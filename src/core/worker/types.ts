@@ -1,6 +1,6 @@
 /** The inputs and effects of a worker's core. Effects are carried out in order; none starts before an earlier `persist` is durable. */
 import type { Digest, SandboxId } from '../../lib/ids.ts';
-import type { CreateSandbox } from '../model/command.ts';
+import type { CreateSandbox, Prefetch } from '../model/command.ts';
 import type { Label } from '../model/resources.ts';
 import type { Fence, Incarnation } from '../model/fence.ts';
 import type { Cloning, SandboxAddress, StartStage } from '../model/sandbox.ts';
@@ -59,6 +59,7 @@ export type WorkerEffect =
   | { readonly kind: 'kill'; readonly sandbox: SandboxId }
   /** No data plane holds their addresses any more. */
   | { readonly kind: 'free-addresses'; readonly sandboxes: readonly SandboxId[] }
+  | Prefetch
   | { readonly kind: 'forget-artifacts'; readonly digests: readonly Digest[] }
   /** For seconds, all beacons have had this fence, which is below the worker's. */
   | { readonly kind: 'lower-fence'; readonly fence: Fence }

@@ -387,6 +387,8 @@ export class WorkerCore {
         this.#cordoned = command.on;
         this.#draining = command.on && command.drain;
         return this.#persist('cordon');
+      case 'prefetch':
+        return void this.#effects.push(command);
       case 'forget-artifacts':
         for (const digest of command.digests)
           if (this.#artifacts.giveUp(digest)) this.#reporter.onArtifactsChanged();

@@ -53,6 +53,8 @@ export interface ArtifactCacheOptions {
   readonly limits?: UnpackedLimits | undefined;
   /** Sandboxes have jails, and write to an overlay instead of their artifact's directory. */
   readonly isReadOnly?: boolean;
+  /** The user and group of the jails. Otherwise the first start would have to change the owner of every file. */
+  readonly owner?: number | undefined;
   readonly logger?: Logger;
 }
 
@@ -62,6 +64,7 @@ export class ArtifactCache implements UnpackedArtifacts {
   readonly #source: ArtifactSource;
   readonly #limits: UnpackedLimits;
   readonly #isReadOnly: boolean;
+  readonly #owner: number | undefined;
   readonly #logger: Logger | undefined;
   readonly #index: PartIndex;
   readonly #inFlight = new Map<
@@ -90,6 +93,7 @@ export class ArtifactCache implements UnpackedArtifacts {
     this.#source = source;
     this.#limits = options.limits ?? { bytes: limits.unpackedBytes, files: limits.unpackedFiles };
     this.#isReadOnly = options.isReadOnly ?? false;
+    this.#owner = options.owner;
     this.#logger = options.logger;
     this.#index = new PartIndex(`${directory}-parts`, this.#isReadOnly);
     mkdirSync(directory, { recursive: true });
@@ -264,7 +268,7 @@ export class ArtifactCache implements UnpackedArtifacts {
     const directory = this.#directoryOf(digest);
     if (await isThere(directory)) return directory;
     if (parts !== undefined || (progress.bytes >= limits.slowFetchBytes && !this.#store.has(digest))) {
-      await makeRoom?.(DISK_FACTOR * Math.max(0, progress.bytes - this.#claim(parts ?? [])));
+      await makeRoom?.(DISK_FACTOR * Math.max(0, progress.bytes - this.claim(parts ?? [])));
       await this.#assemble(digest, directory, parts ?? [digest], sources, progress);
     } else {
       await makeRoom?.(DISK_FACTOR * progress.bytes);
@@ -277,7 +281,7 @@ export class ArtifactCache implements UnpackedArtifacts {
   }
 
   /** Marks trees with these parts as used, so that they are evicted last. @returns the packed size of the parts that need no disk space */
-  #claim(parts: readonly Digest[]): number {
+  claim(parts: readonly Digest[]): number {
     let bytes = 0;
     for (const part of parts) {
       const [holder] = this.#index.holdersOf(part);
@@ -300,6 +304,7 @@ export class ArtifactCache implements UnpackedArtifacts {
     const tree = await assemble(parts, {
       prefix: join(this.#directory, UNPACKING),
       isReadOnly: this.#isReadOnly,
+      owner: this.#owner,
       limits: this.#limits,
       source: this.#source,
       replicas,

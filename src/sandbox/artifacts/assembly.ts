@@ -33,10 +33,9 @@ export interface AssembledTree {
   readonly fetchedBytes: number;
 }
 
-export interface AssemblyOptions {
+export interface AssemblyOptions extends Omit<Tree, 'root'> {
   /** Of the path of the new directory. */
   readonly prefix: string;
-  readonly isReadOnly: boolean;
   readonly limits: UnpackedLimits;
   readonly source: ArtifactSource;
   readonly replicas: readonly string[];
@@ -74,18 +73,18 @@ class Assembly {
   }
 
   async build(parts: readonly Digest[]): Promise<AssembledTree> {
-    const { prefix, isReadOnly, limits } = this.#options;
+    const { prefix, isReadOnly, owner, limits } = this.#options;
     const unfinished = new Set<string>();
     try {
       for (;;) {
         const root = resolve(await mkdtemp(prefix));
         unfinished.add(root);
         const union = new PartUnion(limits);
-        const attempt: Attempt = { tree: { root, isReadOnly }, union, errors: [], isSpoiled: false };
+        const attempt: Attempt = { tree: { root, isReadOnly, owner }, union, errors: [], isSpoiled: false };
         await this.#fill(attempt, parts);
         if (attempt.isSpoiled) continue;
         if (attempt.errors.length > 0) throw attempt.errors[0];
-        await union.complete(root);
+        await union.complete(attempt.tree);
         unfinished.delete(root);
         return {
           root,

@@ -27,6 +27,8 @@ export interface Tree {
   readonly root: string;
   /** No sandbox can write to it, so trees may share files through hard links. */
   readonly isReadOnly: boolean;
+  /** The user and group of its entries; undefined: those of this process. */
+  readonly owner?: number | undefined;
 }
 
 export const fileBytesOf = ({ bytes, files }: Listing): number => diskBytes(bytes, files.length);
@@ -39,6 +41,10 @@ function fingerprint(path: string, { isReadOnly }: Tree): string {
 
 function withFingerprints(names: readonly string[], tree: Tree): Pairs<string> {
   return names.map((name) => [name, fingerprint(`${tree.root}/${name}`, tree)]);
+}
+
+function setOwner(path: string, { owner }: Tree): void {
+  if (owner !== undefined) fs.lchownSync(path, owner, owner);
 }
 
 /** @throws as {@link extractFiles} */
@@ -58,6 +64,7 @@ export async function unpackPart(
     linked.add(path);
   }
   for (const path of links.symbolic.keys()) if (files.delete(path)) fs.unlinkSync(path);
+  for (const path of [...directories.keys(), ...files]) setOwner(path, tree);
   return {
     directories: [...directories].map(([path, mode]) => [nameOf(path), mode]),
     files: withFingerprints([...files].map(nameOf), tree),
@@ -74,7 +81,10 @@ export async function unpackPart(
 export async function reusePart(from: string, listing: Listing, tree: Tree): Promise<Listing> {
   const created: string[] = [];
   try {
-    for (const [name] of listing.directories) fs.mkdirSync(`${tree.root}/${name}`, { recursive: true });
+    for (const [name] of listing.directories) {
+      fs.mkdirSync(`${tree.root}/${name}`, { recursive: true });
+      setOwner(`${tree.root}/${name}`, tree);
+    }
     for (const [name, expected] of listing.files) {
       const source = `${from}/${name}`;
       const path = `${tree.root}/${name}`;

@@ -1,9 +1,9 @@
 /** The entries of all parts of a tree together: parts may have only directories in common, and the limits apply to their sum. */
-import { chmod, stat, symlink } from 'node:fs/promises';
+import { chmod, lchown, stat, symlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { BatonError } from '../../lib/errors.ts';
 import type { UnpackedLimits } from './extract.ts';
-import type { Listing } from './part-files.ts';
+import type { Listing, Tree } from './part-files.ts';
 
 const USUAL_MODE = 0o755;
 
@@ -45,13 +45,15 @@ export class PartUnion {
   }
 
   /** Call it when no part is being written: links come last, so that nothing is written through one. */
-  async complete(root: string): Promise<void> {
+  async complete({ root, owner }: Tree): Promise<void> {
     for (const [name, mode] of this.#directories) {
       if ((mode & USUAL_MODE) === USUAL_MODE) continue;
       const path = join(root, name);
       await chmod(path, (await stat(path)).mode & (mode | 0o700));
     }
     for (const [name, target] of this.#symbolicLinks) await symlink(target, join(root, name));
+    if (owner === undefined) return;
+    for (const name of [...this.#symbolicLinks.keys(), '.']) await lchown(join(root, name), owner, owner);
   }
 }
 

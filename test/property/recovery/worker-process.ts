@@ -158,6 +158,7 @@ export class WorkerProcess implements WorkerMember {
       case 'kill':
         return this.#later(1, () => this.#gone(effect.sandbox, 'killed'));
       case 'free-addresses':
+      case 'prefetch':
       case 'forget-artifacts':
       case 'lower-fence':
         return;

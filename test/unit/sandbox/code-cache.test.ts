@@ -4,13 +4,16 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { create } from 'tar';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { FileArtifactStore } from '../../../src/adapters/artifact-file/artifact-file.ts';
 import { digest, type Digest } from '../../../src/lib/ids.ts';
 import { ArtifactCache } from '../../../src/sandbox/artifacts/artifact-cache.ts';
 import { CodeCache } from '../../../src/sandbox/code-cache.ts';
 import { ImageStore } from '../../../src/sandbox/images/image-store.ts';
 import { ManualClock } from '../turn-loop/manual-clock.ts';
+
+// The threads that unpack large artifacts compile their sources first.
+vi.setConfig({ testTimeout: 30_000 });
 
 const GIB = 2 ** 30;
 const [a, b, c] = [digest('a'.repeat(64)), digest('b'.repeat(64)), digest('c'.repeat(64))];
@@ -54,6 +57,11 @@ function onDisk(totalGiB: number, images: readonly (readonly [Digest, number])[]
     async trim() {
       clock.advance(2_000);
       await expect.poll(() => clock.timers).toBe(1);
+    },
+    async prefetch(text: string, bytes: number) {
+      writeFileSync(join(directory, 'main.py'), text);
+      const stored = await replica.put(create({ cwd: directory, gzip: true }, ['main.py']));
+      return cache.prefetch(stored.digest, ['replica'], { bytes, onProgress: silent });
     },
     async start(text: string, bytes = 0) {
       writeFileSync(join(directory, 'main.py'), text);
@@ -116,6 +124,17 @@ describe('cached code', () => {
     worker.disk.otherGiB = 14;
     await Promise.all([worker.start('one', GIB / 2), worker.start('two', GIB / 2)]);
     expect(worker.removed).toEqual([a]);
+  });
+
+  it.each([
+    ['fits the budget', 4, 100, true],
+    ['is too large for the budget', 4, GIB, false],
+    ['turns out to be too large', 5, 0, false],
+  ])('evicts nothing for a prefetch that %s', async (_, usedGiB, bytes, isKept) => {
+    const worker = onDisk(20, [[a, usedGiB]]);
+    expect(await worker.prefetch('one', bytes)).toBe(isKept);
+    await worker.trim();
+    expect([worker.removed, worker.cache.held().length]).toEqual([[], isKept ? 2 : 1]);
   });
 
   it('that cannot be unpacked leaves no archive', async () => {

@@ -18,6 +18,10 @@ export class Holders<Worker extends Holder> {
     return this.#byDigest.get(digest)?.list ?? NOBODY;
   }
 
+  get isEmpty(): boolean {
+    return this.#byDigest.size === 0;
+  }
+
   digests(): Iterable<Digest> {
     return this.#byDigest.keys();
   }

@@ -3,6 +3,7 @@ import type { DataPlaneId, Digest, WorkerId } from '../../../lib/ids.ts';
 import type { Readable } from '../editing.ts';
 import type { WorkerNode } from '../nodes.ts';
 import { Claims } from './claims.ts';
+import type { CodePass } from './code-pass.ts';
 import type { DataPlaneNode } from './data-plane-node.ts';
 import { Holders } from './holders.ts';
 
@@ -13,11 +14,12 @@ export class ClusterTables {
   /** Workers that get starts only if no other has room (RE2). */
   readonly impaired: ReadonlySet<WorkerNode> = new Set();
   readonly claims: Readable<Claims<WorkerNode>, 'of'> = new Claims<WorkerNode>();
-  readonly holders: Readable<Holders<WorkerNode>, 'of' | 'digests'> = new Holders<WorkerNode>();
+  readonly holders: Readable<Holders<WorkerNode>, 'of' | 'digests' | 'isEmpty'> = new Holders<WorkerNode>();
   /** The unreferenced digests of the last sweep (unused-code.ts). */
   readonly unusedCode: { readonly sweptMs?: number; readonly digests: ReadonlySet<Digest> } = {
     digests: new Set(),
   };
+  readonly codePass: CodePass | undefined = undefined;
   readonly dataPlanes: ReadonlyMap<DataPlaneId, DataPlaneNode> = new Map();
   /** Data planes that may hold endpoints and have not reported since this time (stored-seq.ts). */
   readonly unreported: ReadonlyMap<DataPlaneId, number> = new Map();

@@ -29,7 +29,10 @@ export function startTrial(s: LeaderState, trial: number, plan: TrialPlan, first
   const lack = quotaLack(s, s.quotasOf(name), spec.sandbox.resources, true);
   if (lack !== undefined)
     return first?.failure === undefined ? fail(lackText(lack, 'a trial')) : tellFailure(s, first);
-  const worker = place(s, spec, s.placer.newTurn(), { avoided: first && new Set([first.placed.worker]) });
+  const worker = place(s, spec, s.placer.newTurn(), {
+    avoided: first && new Set([first.placed.worker]),
+    record: s.revisions.function(uid),
+  });
   // The first failure is more useful than "no other worker has room".
   if (first?.failure !== undefined && (typeof worker === 'string' || worker === first.placed.worker))
     return tellFailure(s, first);

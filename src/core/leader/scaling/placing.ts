@@ -1,9 +1,9 @@
 /** Chooses the worker for a sandbox, a trial or a task. core/placement has the strategies. */
-import { limits } from '../../../lib/limits.ts';
-import { hasLargeArtifact, type FunctionSpec, type SandboxSpec } from '../../model/function.ts';
+import { isSlowToFetch, type FunctionRecord, type FunctionSpec } from '../../model/function.ts';
 import { explainNoRoom, type Candidate, type FitRequest } from '../../placement/filter.ts';
 import type { PlacementRequest, Turn } from '../../placement/placement.ts';
 import type { Spread } from '../../placement/spread.ts';
+import { holdersOfParts } from '../cluster/code-copies.ts';
 import { fitRequestOf, isStarting, type Placed, type RevisionNode, type WorkerNode } from '../nodes.ts';
 import { clonersOf, workerToResume } from '../sandboxes/pausing.ts';
 import type { LeaderState } from '../state.ts';
@@ -20,6 +20,8 @@ interface Preferences {
   readonly spread?: Spread | undefined;
   /** Workers to use if one of them has room. */
   readonly first?: readonly WorkerNode[] | undefined;
+  /** The function. While no worker has the code, those with parts of it count as its holders. */
+  readonly record?: FunctionRecord | undefined;
 }
 
 /** @returns the worker, or in one line why there is none */
@@ -27,7 +29,7 @@ export function place(
   s: LeaderState,
   spec: FunctionSpec,
   turn: Turn,
-  { avoided, cloners = [], version = 0, spread, first }: Preferences,
+  { avoided, cloners = [], version = 0, spread, first, record }: Preferences,
 ): WorkerNode | string {
   const { placement } = spec.scaling;
   const strategy = placement === 'default' ? s.options.placement : placement;
@@ -35,11 +37,12 @@ export function place(
   const request: PlacementRequest = {
     strategy,
     spread,
-    isSlowToFetch: cloners.length > 0 || spec.sandbox.runtime === 'image' || hasLargeArtifact(spec.sandbox),
+    isSlowToFetch: cloners.length > 0 || isSlowToFetch(spec.sandbox),
     ...needed,
     specVersion: Math.max(needed.specVersion ?? 0, version),
   };
-  const holders = cloners.length > 0 ? cloners : s.cluster.holders.of(spec.sandbox.artifact);
+  const complete = cloners.length > 0 ? cloners : s.cluster.holders.of(spec.sandbox.artifact);
+  const holders = complete.length > 0 ? complete : holdersOfParts(s, record, spec.sandbox);
   const place = (wanted: PlacementRequest): WorkerNode | undefined =>
     (first && s.placer.place(first, wanted, turn, holders)) ??
     s.placer.place(s.cluster.roster, wanted, turn, holders);
@@ -57,23 +60,26 @@ export function placeNext(s: LeaderState, node: RevisionNode): WorkerNode | stri
   const resuming = workerToResume(s, node, avoided, spread);
   if (resuming !== undefined && (spread?.isShared(resuming) !== true || isAwaited(s, node))) return resuming;
   const first = holdersToPrefer(s, node);
-  const booting = place(s, node.spec, node.turn, { avoided, spread, first, cloners: clonersOf(s, node) });
+  const booting = place(s, node.spec, node.turn, {
+    avoided,
+    spread,
+    first,
+    cloners: clonersOf(s, node),
+    record: node.record,
+  });
   if (resuming === undefined) return booting;
   // Only a further host is worth a boot.
   return typeof booting !== 'string' && spread?.isShared(booting) === false ? booting : resuming;
 }
 
-const isDownloaded = ({ runtime, artifactBytes }: SandboxSpec): boolean =>
-  runtime === 'image' || artifactBytes >= limits.slowFetchBytes;
-
 /** It is starting on a worker that must download its code first. */
 export function awaitsDownload({ spec: { sandbox } }: RevisionNode, placed: Placed): boolean {
-  return isStarting(placed) && isDownloaded(sandbox) && !placed.worker.view.artifacts.has(sandbox.artifact);
+  return isStarting(placed) && isSlowToFetch(sandbox) && !placed.worker.view.artifacts.has(sandbox.artifact);
 }
 
 function holdersToPrefer(s: LeaderState, node: RevisionNode): readonly WorkerNode[] | undefined {
   const { spec } = node;
-  return isDownloaded(spec.sandbox) && isSpread(s, spec) && isAwaited(s, node)
+  return isSlowToFetch(spec.sandbox) && isSpread(s, spec) && isAwaited(s, node)
     ? s.cluster.holders.of(spec.sandbox.artifact)
     : undefined;
 }

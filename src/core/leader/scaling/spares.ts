@@ -9,7 +9,7 @@
  *        gets none, because only the owner knows where they are.
  */
 import type { DataPlaneId } from '../../../lib/ids.ts';
-import { keepsCallers } from '../../model/function.ts';
+import { isSlowToFetch, keepsCallers } from '../../model/function.ts';
 import type { SandboxOwner } from '../../model/sandbox.ts';
 import type { Candidate } from '../../placement/filter.ts';
 import { awaitsCount, quotaLack } from '../capacity/quotas.ts';
@@ -46,7 +46,9 @@ export function nextSpare(s: LeaderState, node: RevisionNode): Spare | undefined
   for (const dataPlane of s.liveDataPlanes()) {
     if (!needsSpare(s, node, dataPlane) || !mayGrow(s, node)) continue;
     const avoided = new Set<Candidate>([...suspectsOf(s, dataPlane), ...(avoidedBy(s, node)?.keys() ?? [])]);
-    const worker = place(s, node.spec, node.turn, { avoided });
+    const { sandbox } = node.spec;
+    const first = isSlowToFetch(sandbox) ? s.cluster.holders.of(sandbox.artifact) : undefined;
+    const worker = place(s, node.spec, node.turn, { avoided, first });
     if (typeof worker !== 'string' && !suspectsWorker(dataPlane, worker))
       return { worker, owner: node.isLimited ? asOwner(dataPlane) : undefined };
   }

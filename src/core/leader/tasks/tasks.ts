@@ -57,7 +57,8 @@ export function workerFor(
   const count =
     task.kind === 'process' && isSpread(s, spec) ? spec.scaling.processes?.[task.name]?.count : undefined;
   const spread = count === undefined ? undefined : Spread.of(placed, isSibling, count);
-  return place(s, spec, turn, { avoided: others, version: CAPABILITIES.tasks.worker, spread });
+  const record = s.revisions.function(task.uid);
+  return place(s, spec, turn, { avoided: others, version: CAPABILITIES.tasks.worker, spread, record });
 }
 
 export function startTask(s: LeaderState, plan: TaskPlan, avoided?: WorkerNode): PlacedTask | TaskLack {

@@ -1,5 +1,6 @@
 /** Any value of every message between the leader, workers and data planes, within what the schema can hold. */
 import fc, { type Arbitrary } from 'fast-check';
+import { codeOf } from '../../../../src/core/model/function.ts';
 import type {
   Beacon,
   EndpointBatch,
@@ -257,6 +258,11 @@ const command: Arbitrary<WorkerCommand> = fc.oneof(
   }),
   fc.record({ kind: fc.constant('kill' as const), sandbox }),
   fc.record({ kind: fc.constant('cordon' as const), on: bool, drain: bool }),
+  fc.record({
+    kind: fc.constant('prefetch' as const),
+    code: sandboxSpec.map(codeOf),
+    artifactSources: few(text),
+  }),
   fc.record({ kind: fc.constant('forget-artifacts' as const), digests: few(anyDigest) }),
 );
 

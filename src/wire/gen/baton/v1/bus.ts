@@ -124,6 +124,18 @@ export interface ForgetArtifacts {
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
+/** Fetch this code in the background, if the cache has room. */
+export interface Prefetch {
+  readonly artifact: Uint8Array;
+  readonly parts: readonly Uint8Array[];
+  readonly bytes: number;
+  readonly isImage: boolean;
+  /** Its name, if it is in a registry. */
+  readonly image?: string | undefined;
+  readonly artifactSources: readonly string[];
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
 export interface CommandEnvelope {
   readonly fence: Fence | undefined;
   readonly incarnation: Incarnation | undefined;
@@ -135,6 +147,7 @@ export interface CommandEnvelope {
     | { readonly $case: "kill"; readonly value: KillSandbox }
     | { readonly $case: "cordon"; readonly value: Cordon }
     | { readonly $case: "forgetArtifacts"; readonly value: ForgetArtifacts }
+    | { readonly $case: "prefetch"; readonly value: Prefetch }
     | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
@@ -1651,6 +1664,131 @@ export const ForgetArtifacts: MessageFns<ForgetArtifacts> = {
   },
 };
 
+function createBasePrefetch(): Prefetch {
+  return {
+    artifact: new Uint8Array(0),
+    parts: [],
+    bytes: 0,
+    isImage: false,
+    image: undefined,
+    artifactSources: [],
+    _unknownFields: {},
+  };
+}
+
+export const Prefetch: MessageFns<Prefetch> = {
+  encode(message: Prefetch, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.artifact.length !== 0) {
+      writer.uint32(10).bytes(message.artifact);
+    }
+    for (const v of message.parts) {
+      writer.uint32(18).bytes(v!);
+    }
+    if (message.bytes !== 0) {
+      writer.uint32(24).uint64(message.bytes);
+    }
+    if (message.isImage !== false) {
+      writer.uint32(32).bool(message.isImage);
+    }
+    if (message.image !== undefined) {
+      writer.uint32(42).string(message.image);
+    }
+    for (const v of message.artifactSources) {
+      writer.uint32(50).string(v!);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Prefetch {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBasePrefetch() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.artifact = reader.bytes();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.parts.push(reader.bytes());
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.bytes = longToNumber(reader.uint64());
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.isImage = reader.bool();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.image = reader.string();
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.artifactSources.push(reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
 function createBaseCommandEnvelope(): CommandEnvelope {
   return { fence: undefined, incarnation: undefined, seq: 0, command: undefined, _unknownFields: {} };
 }
@@ -1684,6 +1822,9 @@ export const CommandEnvelope: MessageFns<CommandEnvelope> = {
         break;
       case "forgetArtifacts":
         ForgetArtifacts.encode(message.command.value, writer.uint32(74).fork()).join();
+        break;
+      case "prefetch":
+        Prefetch.encode(message.command.value, writer.uint32(82).fork()).join();
         break;
     }
     if (message._unknownFields !== undefined) {
@@ -1780,6 +1921,14 @@ export const CommandEnvelope: MessageFns<CommandEnvelope> = {
             }
 
             message.command = { $case: "forgetArtifacts", value: ForgetArtifacts.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 10: {
+            if (tag !== 82) {
+              break;
+            }
+
+            message.command = { $case: "prefetch", value: Prefetch.decode(reader, reader.uint32()) };
             continue;
           }
         }

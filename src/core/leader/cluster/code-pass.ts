@@ -1,0 +1,25 @@
+/** The state of code-copies.ts. */
+import type { Digest } from '../../../lib/ids.ts';
+import type { CommandSession } from '../../fleet/command-session.ts';
+import type { FunctionRecord } from '../../model/function.ts';
+import type { WorkerNode } from '../nodes.ts';
+
+export interface CopyRequest {
+  readonly worker: WorkerNode;
+  readonly session: CommandSession | undefined;
+  readonly count: number;
+  readonly untilMs: number;
+}
+
+/** One pass over all functions. */
+export interface CodePass {
+  readonly beganMs: number;
+  /** Undefined: the pass has ended. */
+  readonly functions: Iterator<FunctionRecord, unknown> | undefined;
+  readonly inUse: Set<Digest>;
+  /** CY3: by replaced artifact, the serving one with its parts. */
+  readonly successors: Map<Digest, Digest>;
+  /** The last one for each artifact in use. The next pass inherits them. */
+  readonly requests: Map<Digest, CopyRequest>;
+  readonly openRequests: Map<WorkerNode, number>;
+}

@@ -1,0 +1,53 @@
+/** Fetches code before a sandbox needs it, one artifact at a time. The leader learns of a success from the next report, and of nothing else. */
+import type { Prefetch } from '../core/model/command.ts';
+import type { Code } from '../core/model/function.ts';
+import { explain } from '../lib/errors.ts';
+import type { Digest } from '../lib/ids.ts';
+import { limits } from '../lib/limits.ts';
+import type { WantedArtifact, WantedCode, WantedImage } from '../ports/unpacked-artifacts.ts';
+import type { WorkerPorts } from './config.ts';
+
+export function wantedOf(
+  { parts, bytes, isImage, image }: Code,
+  onProgress: WantedCode['onProgress'],
+): WantedArtifact | WantedImage {
+  return isImage ? { name: image, parts, bytes, onProgress } : { parts, bytes, onProgress };
+}
+
+export class Prefetcher {
+  readonly #ports: WorkerPorts;
+  readonly #onFetched: (artifact: Digest) => void;
+  /** The first one is being fetched. */
+  readonly #queue = new Map<Digest, Prefetch>();
+
+  constructor(ports: WorkerPorts, onFetched: (artifact: Digest) => void) {
+    this.#ports = ports;
+    this.#onFetched = onFetched;
+  }
+
+  add(command: Prefetch): void {
+    const { size } = this.#queue;
+    if (!this.#ports.driver.needsArtifacts || size >= limits.artifactsPerWorker) return;
+    this.#queue.set(command.code.artifact, command);
+    if (size === 0) void this.#work();
+  }
+
+  /** Begins no further fetch. */
+  clear(): void {
+    this.#queue.clear();
+  }
+
+  async #work(): Promise<void> {
+    const { artifacts, logger } = this.#ports;
+    for (const [digest, { code, artifactSources }] of this.#queue) {
+      try {
+        const wanted = wantedOf(code, () => undefined);
+        if (await artifacts.prefetch?.(digest, artifactSources, wanted)) this.#onFetched(digest);
+        else logger.info({ digest }, 'code not prefetched: the cache has no room');
+      } catch (error) {
+        logger.warn({ digest, error: explain(error) }, 'cannot prefetch code');
+      }
+      this.#queue.delete(digest);
+    }
+  }
+}
