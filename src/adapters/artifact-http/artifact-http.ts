@@ -39,12 +39,16 @@ interface Errand {
 }
 
 /** @param token the replica's, or the worker's (which may fetch only) */
-export function artifactHttp(token: string, identity?: Identity): ArtifactHttp {
+export function artifactHttp(
+  token: string,
+  identity?: Identity,
+  connections: number = CONNECTIONS,
+): ArtifactHttp {
   // A request to hold is answered only after a fetch: on the same connections, many of them would keep out what they wait for.
-  const asking = agentOf(identity);
-  const fetching = agentOf(identity);
+  const asking = agentOf(identity, connections);
+  const fetching = agentOf(identity, connections);
   // Its response is immediate, and must not wait behind transfers.
-  const reserving = agentOf(identity);
+  const reserving = agentOf(identity, connections);
 
   /** Told by the origin that did not answer, or in its own words. */
   async function* send(
@@ -121,9 +125,9 @@ async function jsonOf<Value>(body: AsyncIterable<Uint8Array>): Promise<Value> {
 }
 
 /** An agent refuses URLs of the other scheme, so the token is never sent in the clear by a process with TLS. */
-function agentOf(identity: Identity | undefined): Agent {
-  if (identity === undefined) return new Agent({ maxSockets: CONNECTIONS });
-  return Object.assign(new TlsAgent({ maxSockets: CONNECTIONS }), {
+function agentOf(identity: Identity | undefined, maxSockets: number): Agent {
+  if (identity === undefined) return new Agent({ maxSockets });
+  return Object.assign(new TlsAgent({ maxSockets }), {
     createConnection: ({ host, port }: HostPort) => identity.secure(connect({ host, port }), host),
   });
 }

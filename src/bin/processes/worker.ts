@@ -53,6 +53,9 @@ import { identityOf } from './tls.ts';
 import { listenAdmin } from './worker-admin.ts';
 import { WorkerReload } from './worker-reload.ts';
 
+/** To one replica. An artifact in parts takes up to five, and other starts must not wait for them. */
+const REPLICA_CONNECTIONS = 40;
+
 /** @param labels `NAME=VALUE`; they override labels of the same name in the file */
 export async function runWorker(path: string, labels: readonly string[], isEphemeral = false): Promise<void> {
   const file = loadWorkerFile(path, labels);
@@ -62,7 +65,7 @@ export async function runWorker(path: string, labels: readonly string[], isEphem
     id: file.worker,
   });
   const identity = identityOf(file, { sandboxes: file.host && (file.listenHost ?? '0.0.0.0') }, logger);
-  const artifacts = artifactHttp(file.tokens.worker, identity);
+  const artifacts = artifactHttp(file.tokens.worker, identity, REPLICA_CONNECTIONS);
   const reload = new WorkerReload(file, logger);
   const lists = followServers(path, file, loadWorkerFile, logger, (next) => reload.onFile(next));
   const bus = natsBus(

@@ -39,7 +39,7 @@ export interface DiskSpace {
 const BUDGET_SHARE = 0.25;
 
 /** Removal begins well above the free space at which logs, pulls and the queue stop. */
-function isShort({ freeBytes, totalBytes }: DiskSpace, wantedBytes: number): boolean {
+export function isShort({ freeBytes, totalBytes }: DiskSpace, wantedBytes: number): boolean {
   return freeBytes - wantedBytes < Math.min(2 * limits.diskReserveBytes, totalBytes / 2);
 }
 

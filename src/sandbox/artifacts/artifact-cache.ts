@@ -191,7 +191,13 @@ export class ArtifactCache implements UnpackedArtifacts {
     else if (became === 'template') place.sandboxes++;
     else if (became === 'started') place.suspectFromMs = 0;
     else if (directory === this.#directoryOf(digest) && this.#isSuspect(place)) this.#renew(digest);
-    if (place.sandboxes > 0 || directory === this.#directoryOf(digest)) return;
+    this.#discardIfUnused(digest, directory);
+  }
+
+  /** A suspect tree stays until its successor has taken the unchanged parts from it. */
+  #discardIfUnused(digest: Digest, directory: string | undefined): void {
+    if (directory === undefined || (this.#places.get(directory)?.sandboxes ?? 0) > 0) return;
+    if (directory === this.#directoryOf(digest) || directory === this.#index.get(digest)?.root) return;
     this.#places.delete(directory);
     // As above: the next start tries again.
     this.#discard(directory).catch(() => undefined);
@@ -245,7 +251,9 @@ export class ArtifactCache implements UnpackedArtifacts {
     const directory = this.#directoryOf(digest);
     this.#places.delete(directory);
     await this.#discard(directory);
+    const suspect = this.#index.get(digest)?.root;
     await this.#index.remove(digest);
+    this.#discardIfUnused(digest, suspect);
   }
 
   async #discard(directory: string): Promise<void> {
@@ -301,6 +309,7 @@ export class ArtifactCache implements UnpackedArtifacts {
     progress: FetchProgress,
   ): Promise<void> {
     const beganMs = performance.now();
+    const suspect = this.#index.get(digest)?.root;
     const tree = await assemble(parts, {
       prefix: join(this.#directory, UNPACKING),
       isReadOnly: this.#isReadOnly,
@@ -319,6 +328,8 @@ export class ArtifactCache implements UnpackedArtifacts {
       await removeTree(tree.root);
       if (!this.#usage.has(digest)) await this.#index.remove(digest);
       throw unpackError('the artifact', cause);
+    } finally {
+      this.#discardIfUnused(digest, suspect);
     }
     this.#usage.set(digest, { bytes: 0, usedMs: Date.now() });
     const { fetchedBytes } = tree;

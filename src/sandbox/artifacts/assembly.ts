@@ -41,6 +41,8 @@ export interface AssemblyOptions extends Omit<Tree, 'root'> {
   readonly replicas: readonly string[];
   readonly progress: FetchProgress;
   readonly logger: Logger | undefined;
+  /** No further part is begun once it is aborted. */
+  readonly signal?: AbortSignal;
   /** The part in other trees. */
   readonly copiesOf?: (part: Digest) => AsyncIterable<UnpackedPart>;
 }
@@ -107,6 +109,7 @@ class Assembly {
       for (const part of waiting) {
         if (attempt.errors.length > 0) return;
         try {
+          this.#options.signal?.throwIfAborted();
           const unpacked = (await this.#reuse(part, attempt)) ?? (await this.#fetch(part, attempt));
           if (unpacked === undefined) continue;
           this.#verified.set(part, unpacked);

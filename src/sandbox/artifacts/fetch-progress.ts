@@ -4,7 +4,7 @@
  */
 import { systemClock } from '../../adapters/system/clock.ts';
 import { sleep } from '../../lib/waiting.ts';
-import type { WantedArtifact } from '../../ports/unpacked-artifacts.ts';
+import type { WantedArtifact, WantedCode } from '../../ports/unpacked-artifacts.ts';
 
 const EVERY_MS = 2_000;
 const MIB = 1_048_576;
@@ -13,6 +13,10 @@ const WORK_MS = 10;
 const REST_MS = 40;
 
 type Work = 'fetching' | 'unpacking';
+
+/** No start waits for the code. */
+export const isPrefetch = (listeners: readonly WantedCode[]): boolean =>
+  listeners.length > 0 && listeners.every(({ isBackground }) => isBackground === true);
 
 export class FetchProgress {
   readonly isBackground: () => boolean;
@@ -24,9 +28,7 @@ export class FetchProgress {
 
   /** @param isBackground by default, the listeners decide */
   constructor(isBackground?: () => boolean) {
-    this.isBackground =
-      isBackground ??
-      (() => this.#listeners.length > 0 && this.#listeners.every((one) => one.isBackground === true));
+    this.isBackground = isBackground ?? (() => isPrefetch(this.#listeners));
   }
 
   add(listener: WantedArtifact): void {

@@ -13,25 +13,29 @@ const SUMMARY = 'summary.json';
 /** A program that changes a file does so in each of its trees, so further copies are not worth a try. */
 const MAX_COPIES_TRIED = 2;
 
-export interface TreeSummary {
+interface TreeSummary {
   readonly isReadOnly: boolean;
   /** Of its directories and listings, which no other tree shares. */
   readonly ownBytes: number;
   readonly parts: Readonly<Record<Digest, SharedFiles & { readonly packedBytes: number }>>;
 }
 
+interface IndexedTree extends TreeSummary {
+  readonly root: string;
+}
+
 export class PartIndex {
   readonly #directory: string;
   readonly #isReadOnly: boolean;
   /** Complete trees, by artifact; the newest last. */
-  readonly #trees = new Map<Digest, TreeSummary & { readonly root: string }>();
+  readonly #trees = new Map<Digest, IndexedTree>();
 
   constructor(directory: string, isReadOnly: boolean) {
     this.#directory = directory;
     this.#isReadOnly = isReadOnly;
   }
 
-  get(artifact: Digest): TreeSummary | undefined {
+  get(artifact: Digest): IndexedTree | undefined {
     return this.#trees.get(artifact);
   }
 

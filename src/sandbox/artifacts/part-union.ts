@@ -23,7 +23,7 @@ export class PartUnion {
     return this.#directories.size;
   }
 
-  /** The limits for a further part, which may repeat the directories. */
+  /** The limits for a further part, which may repeat the directories. Parts that are unpacked at the same time each get all of it. */
   get remaining(): UnpackedLimits {
     return { bytes: this.#limits.bytes - this.#bytes, files: this.#limits.files - this.#others.size };
   }

@@ -3,12 +3,13 @@
  *
  *   IM1  a directory under a digest is complete, and never changes once a sandbox has it: sandboxes write elsewhere;
  *   IM2  an image that a sandbox runs in, or waits for, is not removed;
- *   IM3  an image is synced in the background, and a restart keeps it only if that has finished.
+ *   IM3  an image is synced in the background, and a restart keeps it only if that has finished;
+ *   IM4  an uploaded image is never taken for one in a registry, whose digest any token may name.
  */
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, statSync, utimesSync } from 'node:fs';
 import { mkdtemp, rename, rm, writeFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
-import { chargeShared, type CachedCode } from '../../core/worker/cache-policy.ts';
+import { chargeShared, isShort, type CachedCode } from '../../core/worker/cache-policy.ts';
 import { BatonError, explain } from '../../lib/errors.ts';
 import { isDigest, type Digest } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
@@ -16,7 +17,7 @@ import { diskSpace } from '../../os/disk.ts';
 import type { ArtifactSource } from '../../ports/artifact-peers.ts';
 import type { Logger } from '../../ports/system.ts';
 import type { MakeRoom, SandboxEvent, WantedImage } from '../../ports/unpacked-artifacts.ts';
-import { FetchProgress } from '../artifacts/fetch-progress.ts';
+import { FetchProgress, isPrefetch } from '../artifacts/fetch-progress.ts';
 import { ImageBases, UNFINISHED } from './image-bases.ts';
 import {
   applyLayers,
@@ -31,6 +32,8 @@ import { diskUsage, outputOf } from './tools.ts';
 
 /** Beside the image: its size on the disk. IM3: under a digest, this file exists only after the sync, in earlier releases too. */
 const SIZE = 'bytes';
+/** IM4: an empty file beside the image. */
+const UPLOADED = 'uploaded';
 const MIB = 1_048_576;
 const LOOK_MS = 500;
 /** Progress is told after this long, then ever less often. */
@@ -108,6 +111,8 @@ export class ImageStore {
       // Its size is unknown, so the periodic trim makes further room during the pull.
       if (!this.#has(digest) && !this.#pulls.has(digest)) await makeRoom?.(0);
       if (!this.#has(digest)) await this.#pull(digest, sources, image);
+      if (image.name !== undefined && existsSync(join(directory, UPLOADED)))
+        throw new BatonError('not-found', `${image.name}: the digest is not that of an image in a registry`);
       if (!ownsImpliedDirectories(directory)) await this.#repair(directory);
       const now = new Date();
       utimesSync(directory, now, now);
@@ -210,14 +215,14 @@ export class ImageStore {
     const shown = name?.split('@')[0] ?? digest.slice(0, 12);
     const beganMs = performance.now();
     const cwd = await mkdtemp(join(directory, UNFINISHED));
-    const isBackground = (): boolean => listeners.every((one) => one.isBackground === true);
+    const isBackground = (): boolean => isPrefetch(listeners);
     const progress = new FetchProgress(isBackground);
     const watch = this.#watch(() => progress.doneBytes || pulledBytes(cwd), shown, listeners);
     const tool = { cwd, signal: watch.signal, isBackground };
     try {
       const bytes = await this.#inTurn(async () => {
-        if (parts !== undefined)
-          return this.#bases.unpack(digest, parts, { source, replicas: sources, progress, logger }, tool);
+        const from = { source, replicas: sources, progress, logger, signal: watch.signal };
+        if (parts !== undefined) return this.#bases.unpack(digest, parts, from, tool);
         await (name === undefined
           ? fetchImage(digest, source, sources, tool)
           : pullImage(name, tool, stallMs));
@@ -225,6 +230,7 @@ export class ImageStore {
         await completeImage(tool);
         return (await diskUsage(['.'], tool))[0] ?? 0;
       });
+      if (name === undefined) await writeFile(join(cwd, UPLOADED), '');
       await rename(cwd, join(directory, digest));
       this.#unsynced.set(digest, { bytes, sync: this.#sync(digest, bytes) });
       const ms = Math.round(performance.now() - beganMs);
@@ -247,7 +253,10 @@ export class ImageStore {
     const full = new AbortController();
     let [waitMs, tellMs] = [FIRST_TOLD_MS, performance.now() + FIRST_TOLD_MS];
     const timer = setInterval(() => {
-      if (diskSpace(this.#options.directory).freeBytes < limits.diskReserveBytes)
+      const space = diskSpace(this.#options.directory);
+      // A prefetch ends before it would cause evictions.
+      const wouldEvict = isPrefetch(listeners) && isShort(space, limits.diskReserveBytes);
+      if (wouldEvict || space.freeBytes < limits.diskReserveBytes)
         full.abort(new BatonError('io', `the worker has too little disk space for image ${shown}`));
       if (performance.now() < tellMs) return;
       waitMs = Math.min(2 * waitMs, MAX_TOLD_MS);

@@ -13,7 +13,7 @@ export const TOP_FILES: readonly string[] = ['oci-layout', 'index.json'];
 
 /** The paths in each part. Each blob among them has matched its digest. */
 export type PartFiles = Record<Digest, readonly string[]>;
-export type PartSource = Pick<AssemblyOptions, 'source' | 'replicas' | 'progress' | 'logger'>;
+export type PartSource = Pick<AssemblyOptions, 'source' | 'replicas' | 'progress' | 'logger' | 'signal'>;
 
 export class PartLayout {
   readonly directory: string;

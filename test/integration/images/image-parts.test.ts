@@ -96,6 +96,12 @@ describe.skipIf(missing !== '')(`an image in parts${missing && `: ${missing}`}`,
     expect(replicas.fetched.includes(system)).toBe(!isSynced);
   });
 
+  it('is not given to a function that names its digest in a registry', async () => {
+    const image = digestOf([system, one].join());
+    const wanted = { name: `127.0.0.1:1/app@sha256:${image}`, onProgress: () => undefined };
+    await expect(store.ensure(image, [], wanted)).rejects.toThrow('not that of an image in a registry');
+  });
+
   it('gets no layer of another image by naming its digest', async () => {
     const forged = replicas.add({ ...blob(gzipSync(SYSTEM)), content: 'other bytes' });
     await expect(unpack(two)).rejects.toThrow('no part of the image has blobs/');

@@ -90,6 +90,16 @@ it('without jails, a program writes only to the files of its own revision', asyn
   expect([text(second, 'lib/data'), fs.existsSync(join(second, 'lib/added'))]).toEqual(['shipped', false]);
 });
 
+it('after a failed start, the fresh tree needs only the parts that the program has changed', async () => {
+  const { cache, start } = worker();
+  const suspect = await start(library, app('one'));
+  fs.rmSync(join(suspect, 'lib/main'));
+  for (const event of ['started', 'failed', 'gone'] as const) cache.onSandbox(suspect, event);
+  expect(text(await start(library, app('one')), 'lib/main')).toBe('one');
+  expect(replicas.fetched).toEqual([app('one')]);
+  await expect.poll(() => fs.existsSync(suspect), { timeout: 10_000 }).toBe(false);
+});
+
 it('counts shared files once, for the tree that is evicted last', async () => {
   const { cache, start } = worker({ isReadOnly: true });
   const megabytes = () => cache.cached().map(({ bytes }) => Math.round(bytes / LARGE.length));

@@ -25,7 +25,8 @@ import type { LeaderState } from '../state.ts';
 import type { CodePass, CopyRequest } from './code-pass.ts';
 import { edit } from './edit.ts';
 
-const PASS_EVERY_MS = 500;
+/** Busy: a worker has just gained or lost code, as in a deployment. */
+const PASS_EVERY_MS = { busy: 500, resting: 10_000 };
 /** Functions and workers. */
 const VISITS_PER_TICK = 1_000;
 /** A worker gets this long for a fetch, and more for each byte. */
@@ -34,7 +35,7 @@ const PATIENCE = { leastMs: 60_000, bytesPerMs: 2_000, mostMs: 21_600_000 };
 const OPEN_PER_WORKER = 4;
 
 export function tendCodeCopies(s: LeaderState): void {
-  if (!s.closed || s.cluster.holders.isEmpty) return;
+  if (!s.closed || s.cluster.holders.changes === 0) return;
   const pass = currentPass(s);
   if (pass.functions === undefined) return;
   for (let visits = 0; visits < VISITS_PER_TICK; visits++) {
@@ -54,9 +55,13 @@ export function tendCodeCopies(s: LeaderState): void {
 
 function currentPass(s: LeaderState): CodePass {
   const last = s.cluster.codePass;
-  if (last !== undefined && (last.functions !== undefined || s.nowMs < last.beganMs + PASS_EVERY_MS))
-    return last;
+  const { changes } = s.cluster.holders;
+  const changedMs = last?.changes === changes ? last.changedMs : s.nowMs;
+  const everyMs = s.nowMs - changedMs < PASS_EVERY_MS.resting ? PASS_EVERY_MS.busy : PASS_EVERY_MS.resting;
+  if (last !== undefined && (last.functions !== undefined || s.nowMs < last.beganMs + everyMs)) return last;
   const pass: CodePass = {
+    changes,
+    changedMs,
     beganMs: s.nowMs,
     functions: s.revisions.functions()[Symbol.iterator](),
     inUse: new Set(),
@@ -172,12 +177,14 @@ function workerForCopy(
 ): WorkerNode | undefined {
   const needed = fitRequestOf(spec);
   const [holder] = holders;
+  const openAt = (worker: WorkerNode): number => pass.openRequests.get(worker) ?? 0;
+  const copiesAt = (worker: WorkerNode): number => worker.view.artifacts.size + openAt(worker);
   let candidates = s.cluster.roster.filter(
     (worker) =>
       worker.reported &&
       worker.specVersion >= CAPABILITIES.prefetch.worker &&
       worker.couldTake(needed) &&
-      worker.view.artifacts.size < limits.artifactsPerWorker &&
+      copiesAt(worker) < limits.artifactsPerWorker &&
       (holders.length > 1 ? worker.host !== holder?.host : worker !== holder),
   );
   const withParts = new Set(holdersOfParts(s, record, spec.sandbox));
@@ -191,8 +198,6 @@ function workerForCopy(
   ];
   for (const isPreferred of preferences)
     if (candidates.some(isPreferred)) candidates = candidates.filter(isPreferred);
-  const openAt = (worker: WorkerNode): number => pass.openRequests.get(worker) ?? 0;
-  const copiesAt = (worker: WorkerNode): number => worker.view.artifacts.size + openAt(worker);
   return candidates
     .filter((worker) => openAt(worker) < OPEN_PER_WORKER)
     .sort((a, b) => copiesAt(a) - copiesAt(b))[0];

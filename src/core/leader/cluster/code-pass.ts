@@ -14,6 +14,9 @@ export interface CopyRequest {
 /** One pass over all functions. */
 export interface CodePass {
   readonly beganMs: number;
+  /** The count of changes among the holders, and when a pass first saw it. */
+  readonly changes: number;
+  readonly changedMs: number;
   /** Undefined: the pass has ended. */
   readonly functions: Iterator<FunctionRecord, unknown> | undefined;
   readonly inUse: Set<Digest>;

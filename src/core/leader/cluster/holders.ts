@@ -14,12 +14,15 @@ export class Holders<Worker extends Holder> {
   /** As indexed. */
   readonly #known = new Map<Worker, ReadonlySet<Digest>>();
 
+  #changes = 0;
+
   of(digest: Digest): readonly Worker[] {
     return this.#byDigest.get(digest)?.list ?? NOBODY;
   }
 
-  get isEmpty(): boolean {
-    return this.#byDigest.size === 0;
+  /** Counts the updates. 0: no worker has reported an artifact. */
+  get changes(): number {
+    return this.#changes;
   }
 
   digests(): Iterable<Digest> {
@@ -31,6 +34,7 @@ export class Holders<Worker extends Holder> {
     const now = worker.view.artifacts;
     const before = this.#known.get(worker) ?? NOTHING;
     if (now === before || now.size + before.size === 0) return;
+    this.#changes++;
     for (const digest of before) if (!now.has(digest)) this.#drop(digest, worker);
     for (const digest of now) if (!before.has(digest)) this.#add(digest, worker);
     if (now.size === 0) this.#known.delete(worker);

@@ -14,7 +14,7 @@ export class ClusterTables {
   /** Workers that get starts only if no other has room (RE2). */
   readonly impaired: ReadonlySet<WorkerNode> = new Set();
   readonly claims: Readable<Claims<WorkerNode>, 'of'> = new Claims<WorkerNode>();
-  readonly holders: Readable<Holders<WorkerNode>, 'of' | 'digests' | 'isEmpty'> = new Holders<WorkerNode>();
+  readonly holders: Readable<Holders<WorkerNode>, 'of' | 'digests' | 'changes'> = new Holders<WorkerNode>();
   /** The unreferenced digests of the last sweep (unused-code.ts). */
   readonly unusedCode: { readonly sweptMs?: number; readonly digests: ReadonlySet<Digest> } = {
     digests: new Set(),
