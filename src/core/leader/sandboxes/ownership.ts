@@ -109,7 +109,7 @@ export function acceptClaims(s: LeaderState, dataPlane: DataPlaneNode): void {
 
 /**
  * OW2: the data plane's requests wait for an owner that it cannot reach, so a third one takes over. A mere suspicion does not suffice, because
- * the change fails the uploads that wait at the old owner.
+ * the change fails the uploads that wait at the old owner. Nor does a short queue at a spare.
  */
 export function bypassOwners(s: LeaderState, caller: DataPlaneNode): void {
   if (!s.closed || !caller.suspicions.some(({ kind, isUnreachable }) => kind === 'peer' && isUnreachable))
@@ -127,6 +127,8 @@ export function bypassOwners(s: LeaderState, caller: DataPlaneNode): void {
       queued > 0 && unreachable.some(({ id }) => id === owner) ? s.revisions.get(revision) : undefined;
     const next = node && reachable.find((one) => canServe(one, node.record));
     if (node === undefined || next === undefined) continue;
+    const hasSpare = foreign(s, node).some((placed) => isOwnedBy(placed, caller));
+    if (hasSpare && s.nowMs - (node.queuedSinceMs ?? s.nowMs) < s.options.leaseMs) continue;
     appoint(s, next, node);
     for (const placed of foreign(s, node))
       withdraw(s, placed, node.spec.routing.timeoutMs, `${caller.id} cannot reach its owner ${owner}`);

@@ -60,10 +60,11 @@ function needsSpare(s: LeaderState, node: RevisionNode, dataPlane: DataPlaneNode
   const usable = inService(node).filter((one) => !node.isLimited || isOwnedBy(one, dataPlane));
   if (!usable.every(({ worker }) => suspectsWorker(dataPlane, worker))) return false;
   if (!node.isLimited || s.writer.owner(node.id)?.dataPlane === dataPlane.id) return usable.length > 0;
-  // XS4. The owner's requests would find no room beside a spare that is the only sandbox.
+  // XS4. Spares must leave room for one sandbox of the owner.
   const { max } = node.spec.scaling;
+  const spares = inService(node).filter((one) => s.scaling.spares.has(one)).length;
   return (
-    (max === 0 || foreign(s, node).length + 1 < max) &&
+    (max === 0 || spares + 1 < max) &&
     !keepsCallers(node.spec.routing) &&
     canServe(dataPlane, node.record) &&
     suspectsOwner(s, dataPlane, node.id)
@@ -72,24 +73,33 @@ function needsSpare(s: LeaderState, node: RevisionNode, dataPlane: DataPlaneNode
 
 /** With the workers on the hosts of suspect data planes: it probes those only once it has a request for them. */
 function suspectsOf(s: LeaderState, dataPlane: DataPlaneNode): WorkerNode[] {
-  const hosts = dataPlane.suspicions
-    .filter(({ kind }) => kind === 'peer')
-    .flatMap(({ id }) => s.cluster.dataPlanes.get(id as DataPlaneId)?.info?.condition?.host ?? []);
-  const isBeside = ({ view }: WorkerNode): boolean => hosts.includes(view.info?.condition?.host ?? '');
+  const hosts = new Set(
+    dataPlane.suspicions
+      .filter(({ kind }) => kind === 'peer')
+      .flatMap(({ id }) => s.cluster.dataPlanes.get(id as DataPlaneId)?.info?.condition?.host ?? []),
+  );
+  const isBeside = ({ view }: WorkerNode): boolean => hosts.has(view.info?.condition?.host ?? '');
   return s.cluster.roster.filter((worker) => suspectsWorker(dataPlane, worker) || isBeside(worker));
 }
+
+const liveOwnerOf = (s: LeaderState, placed: Placed): DataPlaneNode | undefined =>
+  s.liveDataPlanes().find((one) => isOwnedBy(placed, one));
 
 /** XS4. @param placed its owner is not the revision's */
 export function isNeededSpare(s: LeaderState, node: RevisionNode, placed: Placed): boolean {
   const owner = s.writer.owner(node.id);
   const suspect = owner && s.cluster.dataPlanes.get(owner.dataPlane);
   if (suspect === undefined || !isDoubted(s, suspect) || node.desired === 0) return false;
-  return !isToMove(s, placed) && s.liveDataPlanes().some((one) => isOwnedBy(placed, one));
+  const user = liveOwnerOf(s, placed);
+  if (user === undefined || isToMove(s, placed)) return false;
+  // An idle spare must not take the room that the owner needs.
+  const { ready, starting } = scaleOf(s, node);
+  return suspectsOwner(s, user, node.id) || ready + starting >= node.desired;
 }
 
 /** XS2: how many more the owner may get. The autoscaler does not count the spares of other data planes. */
 export function roomBesideSpares(s: LeaderState, node: RevisionNode): number {
-  const hasSpares = foreign(s, node).some((placed) => isNeededSpare(s, node, placed));
+  const hasSpares = foreign(s, node).some((placed) => liveOwnerOf(s, placed) !== undefined);
   return hasSpares ? (node.spec.scaling.max || Infinity) - inService(node).length : Infinity;
 }
 
