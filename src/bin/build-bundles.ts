@@ -24,6 +24,7 @@ const ENTRIES = [
   'bin/processes/sweep',
   'sandbox/artifacts/part-thread',
   'sandbox/jail/kernel/keeper-thread',
+  'sandbox/process/probe-thread',
   'sandbox/tls-listener/entry-thread',
   'adapters/keep-alive/keep-alive-thread',
 ].map(compiledFile);

@@ -19,15 +19,18 @@ interface EffectQueueOptions {
 }
 
 export class EffectQueue {
-  /** A write is overdue, so the present fence may not be durable. */
-  isStalled = false;
   readonly #options: EffectQueueOptions;
   /** A running write stays at the head. */
   #effects: WorkerEffect[] = [];
   #isWriting = false;
+  #isStalled = false;
 
   constructor(options: EffectQueueOptions) {
     this.#options = options;
+  }
+
+  get isFenceDurable(): boolean {
+    return !this.#effects.some((one) => one.kind === 'persist' && one.change === 'fence');
   }
 
   add(effects: readonly WorkerEffect[]): void {
@@ -40,7 +43,7 @@ export class EffectQueue {
   }
 
   #carryOut(): void {
-    if (this.isStalled) this.#sendReports();
+    if (this.#isStalled) this.#sendReports();
     while (!this.#isWriting) {
       const [effect] = this.#effects;
       if (effect === undefined) return;
@@ -54,12 +57,12 @@ export class EffectQueue {
     const { clock, overdueMs, save, onFatal } = this.#options;
     this.#isWriting = true;
     const overdue = clock.after(overdueMs, () => {
-      this.isStalled = true;
+      this.#isStalled = true;
       this.#sendReports();
     });
     const onSaved = (): void => {
       overdue.cancel();
-      this.isStalled = false;
+      this.#isStalled = false;
       this.#isWriting = false;
       this.#effects.shift();
       this.#carryOut();

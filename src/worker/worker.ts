@@ -221,7 +221,7 @@ export class Worker {
     const { notice } = message;
     const refusal = this.#running().onNotice(message, random.float());
     this.#count(refusal, 'notice');
-    if (refusal !== undefined || notice.kind !== 'exchange' || reply === '' || this.#effects.isStalled)
+    if (refusal !== undefined || notice.kind !== 'exchange' || reply === '' || !this.#effects.isFenceDurable)
       return;
     this.#runner?.runs
       .exchange(notice.sealed)

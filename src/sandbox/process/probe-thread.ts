@@ -1,10 +1,9 @@
-/** Answers the probes of data planes without TLS (proxy/client/probe.ts). The kernel would also answer for a frozen process. */
-import { createServer, type Server } from 'node:net';
+/** The thread of probe-listener.ts. */
+import { createServer } from 'node:net';
+import { workerData } from 'node:worker_threads';
+import type { HostPort } from '../../lib/host-port.ts';
 
-/** If the port is taken, as by another worker of this host, its owner answers. */
-export function listenForProbes(host: string, port: number): Server {
-  return createServer((socket) => socket.destroy())
-    .on('error', () => undefined)
-    .listen(port, host)
-    .unref();
-}
+createServer((socket) => socket.destroy())
+  // If the port is taken, as by another worker of this host, its owner answers.
+  .on('error', () => undefined)
+  .listen(workerData as HostPort);

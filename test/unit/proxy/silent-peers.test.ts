@@ -179,17 +179,18 @@ it('answers the probe of another data plane without its token', async () => {
 it('without TLS, a worker answers a probe itself: an accepted connection is no answer', async () => {
   const accepted: Socket[] = [];
   const frozen = await listen(createServer({ pauseOnConnect: true }, (socket) => accepted.push(socket)));
-  const running = listenForProbes(HOST, 0);
-  onTestFinished(() => void running.close());
-  await once(running, 'listening');
+  // No other test gets this port while it is taken on the first address.
+  const running = listenForProbes({ host: '::1', port: frozen });
+  onTestFinished(() => void running.terminate());
+  await expect.poll(() => once(connect(frozen, '::1').resume(), 'end'), { timeout: LONG_MS }).toEqual([]);
   const upstream = new SocketUpstream({});
   onTestFinished(() => upstream.close());
   const answers: string[] = [];
-  const probe = (id: string, port: number): void =>
-    upstream.probe({ id, kind: 'worker', address: `tcp:${HOST}:${port}` }, () => answers.push(id));
-  probe('frozen', frozen);
+  const probe = (id: string, host: string): void =>
+    upstream.probe({ id, kind: 'worker', address: `tcp:${host}:${frozen}` }, () => answers.push(id));
+  probe('frozen', HOST);
   await expect.poll(() => accepted.length, { timeout: LONG_MS }).toBe(1);
-  probe('running', (running.address() as AddressInfo).port);
+  probe('running', '[::1]');
   await expect.poll(() => answers, { timeout: LONG_MS }).toEqual(['running']);
   for (const socket of accepted) socket.destroy();
 });
