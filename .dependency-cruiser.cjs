@@ -160,7 +160,7 @@ module.exports = {
     rule(
       'chaos-is-an-outsider',
       '^chaos/',
-      [cluster, `${api}client`, lib, os, systemClock, config],
+      [cluster, `${api}client`, `${api}resources/parts`, lib, os, systemClock, config],
       'it sees what a user sees',
     ),
     {

@@ -19,7 +19,7 @@ import { BatonError } from '../src/lib/errors.ts';
 import { holdsWithin } from '../src/lib/waiting.ts';
 import { isAlive, startTime, STOP_FILE_VARIABLE, type StartedProcess } from '../src/os/process-identity.ts';
 
-const PROCESS_FILE = 'process.json';
+export const PROCESS_FILE = 'process.json';
 /** Written before a process is stopped on purpose, so that a supervisor does not restart it. */
 const STOPPING_FILE = 'stopping';
 const LOG_FILE = 'log';

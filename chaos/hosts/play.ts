@@ -121,7 +121,7 @@ export class HostPlay {
     return {
       verdicts: {
         ...verdicts,
-        ...judgeSafety(rounds),
+        ...(rounds.length > 0 && judgeSafety(rounds)),
         observed: verdict(leaders.size === 0 ? ['no leader in the logs'] : violations, 'one leader per term'),
         conduct: verdict(
           this.#misconduct,
@@ -132,7 +132,7 @@ export class HostPlay {
       leaderChanges: chronicle.leaderChanges,
       steps: rounds.map(stepOf),
       figures: { requests: sum(timeline.served) + failures, failures, work: figuresOf(rounds) },
-      summary: summaryOf(rounds),
+      summary: rounds.length > 0 ? summaryOf(rounds) : [],
       timeline,
       pictures: new Map(),
     };

@@ -14,6 +14,7 @@ import { HostPlay, type Scene, type Span } from '../hosts/play.ts';
 import type { HostScenario } from '../scenario.ts';
 import { judgeLoss, judgeRecovery, RECOVERY_MS } from '../verifiers/hosts.ts';
 import type { Verdict } from '../verifiers/verdict.ts';
+import { shareParts } from './host-parts.ts';
 import { pauseHosts } from './host-pauses.ts';
 import { losePower } from './host-power.ts';
 
@@ -107,5 +108,10 @@ const OUTAGES: readonly Outage[] = [
 export const hostScenarios: readonly HostScenario[] = [
   ...OUTAGES.map(repeated),
   onHosts('host-power', 'one host or all lose power around a deployment', losePower),
+  onHosts(
+    'host-parts',
+    'revisions share parts on short disks, through leader kills and power losses',
+    shareParts,
+  ),
   onHosts('host-pauses', 'hosts pause for up to 2 s on a saturated machine', pauseHosts),
 ];

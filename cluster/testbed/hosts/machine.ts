@@ -1,10 +1,12 @@
 /** One host of a `HostTestbed`: its network, pid, mount and UTS namespaces, its cgroup and disk, and the faults that hit all of it. */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { diskSpace } from '../../../src/os/disk.ts';
 import { logsDirectory, settingsFile, shellWord } from '../../host/paths.ts';
 import type { Service } from '../../host/services.ts';
+import { PROCESS_FILE } from '../../processes.ts';
 import { HostCgroup } from './cgroup.ts';
 import { HostDisk } from './disk.ts';
 import { hold, shell } from './shell.ts';
@@ -148,6 +150,22 @@ export class HostMachine {
   async powerOn(): Promise<void> {
     await this.#boot();
     await this.installation.run();
+  }
+
+  /** Sends SIGKILL. The supervisor starts the process again. */
+  async kill(service: Service): Promise<void> {
+    const { pid } = JSON.parse(readFileSync(join(this.#logs, service, PROCESS_FILE), 'utf8')) as {
+      pid: number;
+    };
+    await this.shell(`kill -KILL ${pid}`);
+  }
+
+  /** Allocates the rest of the disk, which takes no memory. */
+  async fillDisk(leftBytes: number): Promise<void> {
+    const { dir } = this.installation;
+    const bytes = diskSpace(this.fromOutside(dir)).freeBytes - leftBytes;
+    await this.shell(`fallocate --length ${bytes} ${shellWord(join(dir, 'filler'))}`);
+    await this.sync();
   }
 
   async sync(): Promise<void> {
