@@ -98,6 +98,8 @@ export const limits = {
   artifactParts: 256,
   /** Deployments in progress whose parts a replica keeps: the latest. */
   reservedArtifacts: 1_000,
+  /** Longer than a trial. A failed deployment keeps its parts on a short disk for this long. */
+  reservedPartsMs: 900_000,
   /** The limit of release 8021aab, whose workers fetch no larger artifact. */
   smallArtifactBytes: 67_108_864,
   /** Replicas delete an artifact that no revision has used for this long. */

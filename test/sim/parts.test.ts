@@ -70,8 +70,7 @@ beforeEach(async () => {
 });
 
 describe('a deployment', () => {
-  it('is offered parts only once a worker is known to unpack them', async () => {
-    expect(await ended(leader().parts.areAccepted())).toBe(false);
+  it('is offered parts by a cluster of this release', async () => {
     for (const worker of world.workers) world.startWorker(worker);
     await pass(2_000);
     expect(await ended(leader().parts.areAccepted())).toBe(true);

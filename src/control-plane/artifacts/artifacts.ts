@@ -67,6 +67,8 @@ export class Artifacts {
   readonly #sweeper: ArtifactSweeper;
   readonly #timers = new Set<Timer>();
   #isStopped = false;
+  /** Their last transfer failed. They are asked last, so that a silent one costs one timeout, and not one for each part. */
+  readonly #failing = new Set<ReplicaId>();
   /** The last list of lost artifacts that was logged. */
   #reportedLost = '';
 
@@ -234,12 +236,15 @@ export class Artifacts {
   /** Asks the members one after the other until one provides it. @returns the failures */
   async #holdFromAny(digest: Digest): Promise<readonly Failure[]> {
     const failed: Failure[] = [];
-    for (const member of this.#voters()) {
+    const rank = ({ id }: Member): number => Number(this.#failing.has(id));
+    for (const member of this.#voters().toSorted((a, b) => rank(a) - rank(b))) {
       if (this.#ports.store.has(digest)) break;
       if (member.id === this.#options.self.id) continue;
       try {
         await this.hold(digest, member.http, false);
+        this.#failing.delete(member.id);
       } catch (error) {
+        if (!isBatonError(error, 'not-found')) this.#failing.add(member.id);
         failed.push({ member, error });
         this.#ports.logger.debug(
           { digest, member: member.id, error: explain(error) },
@@ -356,7 +361,7 @@ function notStored(digest: Digest, failed: readonly Failure[], members: number):
 export function unknownArtifact(digest: Digest): BatonError {
   return new BatonError('not-found', `artifact ${digest} is not stored`, {
     fields: { path: 'artifact' },
-    hint: 'upload it first; unused artifacts are deleted after an hour',
+    hint: 'upload it first, with the same token; unused artifacts are deleted after an hour',
   });
 }
 

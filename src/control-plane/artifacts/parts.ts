@@ -15,8 +15,8 @@ import { limits } from '../../lib/limits.ts';
 import type { Replica } from '../replica.ts';
 import { unknownArtifact, type Artifacts } from './artifacts.ts';
 
-/** For a new leader to learn the versions of its workers. */
-const WORKERS_KNOWN_MS = 5_000;
+/** For a new leader to learn the versions of its workers. A silent one must not delay deployments. */
+const WORKERS_KNOWN_MS = 500;
 
 export class Parts implements PartBackend {
   readonly #replica: Replica;
@@ -31,7 +31,8 @@ export class Parts implements PartBackend {
 
   async areAccepted(): Promise<boolean> {
     const { leader } = this.#replica.leading();
-    await this.#replica.until(WORKERS_KNOWN_MS, () => leader.isReconciled);
+    const leftMs = WORKERS_KNOWN_MS - leader.reconstruction().ageMs;
+    if (leftMs > 0) await this.#replica.until(leftMs, () => leader.isReconciled);
     const raft = this.#replica.driver();
     const replicas = Math.max(raft.state.clusterVersion, raft.status().minCommandVersion);
     return (

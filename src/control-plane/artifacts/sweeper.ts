@@ -16,6 +16,7 @@ import {
 } from '../../core/metadata/artifact-retention.ts';
 import { explain } from '../../lib/errors.ts';
 import type { Digest } from '../../lib/ids.ts';
+import { limits } from '../../lib/limits.ts';
 import type { ArtifactStore, StoredArtifact } from '../../ports/artifact-store.ts';
 import type { Clock, Logger } from '../../ports/system.ts';
 
@@ -69,7 +70,7 @@ export class ArtifactSweeper {
 
   /** @param parts all of one artifact */
   reserve(parts: readonly Digest[]): void {
-    this.#reservations.add(parts, this.#ports.clock.now() + this.#options.keepUnnamedMs);
+    this.#reservations.add(parts, this.#ports.clock.now() + limits.reservedPartsMs);
   }
 
   /** Keeps the archives until the returned function is called. */

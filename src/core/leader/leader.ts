@@ -418,10 +418,12 @@ export class Leader {
     return workerRows(this.#s);
   }
 
-  /** Of the workers that are not dead. 0: there is none. */
+  /** Of the workers that have reported and are not dead. Infinity: there is none. */
   oldestWorkerVersion(): number {
-    const live = [...this.#s.cluster.workers.values()].filter(({ state }) => state !== 'dead');
-    return live.length === 0 ? 0 : Math.min(...live.map(({ specVersion }) => specVersion));
+    const live = [...this.#s.cluster.workers.values()].filter(
+      ({ state, view }) => state !== 'dead' && view.isKnown,
+    );
+    return Math.min(...live.map(({ specVersion }) => specVersion));
   }
 
   sandboxes(): SandboxRow[] {

@@ -148,6 +148,16 @@ it('reserves parts while one replica is down, and counts none as present while t
   expect(await leader().artifacts.reserveOnMajority([ARTIFACT])).toEqual([ARTIFACT]);
 });
 
+it('asks a silent replica for only the first of many parts', async () => {
+  const texts = ['a', 'b', 'c'];
+  for (const text of texts) await reach('http://r3').artifacts.put(content(text));
+  down = new Set(['http://r2']);
+  const fetch = vi.spyOn(peers, 'fetch');
+  expect(await leader().artifacts.holdAll(texts.map(digestOf))).toEqual([]);
+  expect(fetch.mock.calls.filter(([from]) => down.has(from))).toHaveLength(1);
+  fetch.mockRestore();
+});
+
 it('asks nobody when a function names it already', async () => {
   await uploadTo('http://r1');
   named.add(ARTIFACT);

@@ -606,6 +606,11 @@ export const LIMIT_ENTRIES: Readonly<Record<keyof typeof limits, LimitEntry>> = 
     'Unfinished deployments whose parts are reserved',
     'The oldest reservation ends.',
   ],
+  reservedPartsMs: [
+    CLUSTER,
+    'Reservation of the parts of an unfinished deployment',
+    'It ends, unless the client asks again.',
+  ],
   notedUploads: [
     CLUSTER,
     'Uploads by tokens with a prefix that the leader remembers',
