@@ -6,6 +6,7 @@ import { clientIdentity } from '../../cluster/local/certificates.ts';
 import { backgroundClock } from '../adapters/system/clock.ts';
 import { ApiClient, type ReplyOf, type RequestOf, type UnaryMethod } from '../api/client/client.ts';
 import { CLUSTER_FILE, loadLocalCluster, type LocalCluster } from '../config/cluster.ts';
+import { readTextFile } from '../config/text.ts';
 import { BatonError } from '../lib/errors.ts';
 import { within } from '../lib/waiting.ts';
 import type { ClientTls } from '../tls/trust.ts';
@@ -50,13 +51,19 @@ export class Context {
   /** Parsed first, so that a mistyped format is reported before the command changes anything. */
   readonly format: OutputFormat;
   readonly flags: GlobalFlags;
+  /** Of this program. */
+  readonly version: string;
+  /** The artifacts that this command has deployed. */
+  readonly uploads: { readonly sentBytes: number; readonly totalBytes: number }[] = [];
   #selected: Target | undefined;
+  #local: { readonly text: string; readonly cluster: LocalCluster } | undefined;
   #isRefreshed = false;
   #isNamed = false;
 
   constructor(terminal: Terminal, command: Command) {
     this.terminal = terminal;
     this.flags = command.optsWithGlobals<GlobalFlags>();
+    this.version = command.parent?.version() ?? '';
     this.format = formatOf(this.flags);
   }
 
@@ -113,11 +120,18 @@ export class Context {
   /** Undefined if servers or a context are selected. @throws BatonError `not-found` if there is no local cluster */
   localCluster(): LocalCluster | undefined {
     if (this.#target.kind !== 'local') return undefined;
-    if (existsSync(join(this.directory, CLUSTER_FILE))) return loadLocalCluster(this.directory);
+    if (existsSync(join(this.directory, CLUSTER_FILE))) return this.#loadLocal();
     const shown = this.directory === DEFAULT_DIRECTORY ? './.baton or above' : this.directory;
     throw new BatonError('not-found', `no cluster in ${shown}`, {
       hint: 'start one with baton up, log in with baton login, or select one with --dir, --context or --server',
     });
+  }
+
+  /** Each client needs the file three times, and parsing it takes milliseconds. */
+  #loadLocal(): LocalCluster {
+    const text = readTextFile(join(this.directory, CLUSTER_FILE));
+    if (this.#local?.text !== text) this.#local = { text, cluster: loadLocalCluster(this.directory) };
+    return this.#local.cluster;
   }
 
   /** The selected cluster is the one of which this machine is a host. */
@@ -137,7 +151,7 @@ export class Context {
     if (target.kind === 'context') return tlsOf(certs ? { certs } : target.saved);
     if (certs !== undefined) return certs === '' ? undefined : tlsOf({ certs });
     if (target.kind === 'servers') return tlsOf(contextForTls(this.flags, target.servers) ?? {});
-    return clientIdentity(this.directory, loadLocalCluster(this.directory));
+    return clientIdentity(this.directory, this.#loadLocal());
   }
 
   #servers(replica: string | undefined): readonly string[] {

@@ -17,10 +17,11 @@ import { packagingOf } from './remembered.ts';
 import type { Change } from './settings.ts';
 import { clusterSurroundings, localSurroundings } from './surroundings.ts';
 import { printable } from './terminal.ts';
+import { destinationOf } from './upload.ts';
 
 /** By default a build is for this machine, and silent. */
 export type PrepareOptions = Partial<
-  Pick<PathRequest, 'onProgress' | 'isInPlace' | 'onLine' | 'onWork' | 'surroundings'>
+  Pick<PathRequest, 'onProgress' | 'destination' | 'isInPlace' | 'onLine' | 'onWork' | 'surroundings'>
 >;
 
 export interface Prepared extends Described {
@@ -63,7 +64,7 @@ async function packagedOf(
   if (path === undefined) demandNoFormatKeys(formatKeysOf(document, described.where, '.'));
   if (typeof image === 'string') {
     const { packageImage } = await import('../packaging/images/package-image.ts');
-    return packageImage(image, commandOf(described), platform, base);
+    return packageImage(image, commandOf(described), platform, base, options);
   }
   if (path === undefined) return undefined;
   const { packagePath } = await import('../packaging/package-path.ts');
@@ -100,6 +101,7 @@ export function deployOptions(
 ): Required<Omit<PrepareOptions, 'isInPlace'>> {
   return {
     onProgress: byteProgress(context, `${document.name}: packaging`),
+    destination: destinationOf(context),
     onWork: workProgress(context.terminal, String(document.name)),
     onLine: (line) => context.progress(printable(line.startsWith(' ') ? line : `${document.name}: ${line}`)),
     surroundings: () => clusterSurroundings(context, document, platform, changes),

@@ -4,7 +4,9 @@ import { BatonError, isBatonError } from '../lib/errors.ts';
 import type { OnWork } from '../packaging/builds/build.ts';
 import type { Packaged } from '../packaging/packaged.ts';
 import type { Context } from './context.ts';
+import { byteCount } from './quantities.ts';
 import { printable, type Terminal } from './terminal.ts';
+import { upload } from './upload.ts';
 
 const EVERY_MS = 2_000;
 const LACKS_PACKAGE = /No module named|Cannot find (?:module|package)|: not found|: No such file/;
@@ -46,6 +48,23 @@ export function byteProgress({ terminal }: Context, work: string): (done: number
     );
 }
 
+/** The last line of a deployment. An image in a registry has no bytes to send. */
+export function summaryLine({ uploads }: Context, elapsedMs: number): string {
+  const sent = uploads.reduce((sum, { sentBytes }) => sum + sentBytes, 0);
+  const total = uploads.reduce((sum, { totalBytes }) => sum + totalBytes, 0);
+  const time = `deployed in ${(elapsedMs / 1_000).toFixed(1)} s`;
+  return total === 0 ? time : `${time}; sent ${byteCount(sent)} of ${byteCount(total)}`;
+}
+
+/** A new leader does not know which parts its predecessor has confirmed to this token. */
+function isMissingPart(error: unknown): boolean {
+  return (
+    isBatonError(error) &&
+    ['not-found', 'forbidden'].includes(error.code) &&
+    error.fields['path'] === 'artifact'
+  );
+}
+
 /**
  * Uploads the code and calls `put`, within {@link working}. If code that was not built lacks a package, the error gets the flag that
  * installs it.
@@ -57,20 +76,25 @@ export async function deploying<T>(
   put: () => Promise<T>,
 ): Promise<T> {
   const show = (work: string): void => context.terminal.ticker?.show(`${name}: ${work}`);
-  // An image in a registry has no content.
-  if (packaged?.content !== undefined) {
-    const { content, keys } = packaged;
-    const progress = byteProgress(context, `${name}: uploading`);
-    show('uploading');
-    await client.upload(content, keys.artifact, (bytes) =>
-      bytes < content.length
-        ? progress(bytes, content.length)
-        : show('waiting for replicas to store the artifact'),
-    );
-  }
-  show('starting');
+  const progress = byteProgress(context, `${name}: uploading`);
+  let sentBytes = 0;
+  const attempt = async (): Promise<T> => {
+    if (packaged !== undefined) {
+      show('uploading');
+      sentBytes += await upload(client, packaged, (sent, total) =>
+        sent < total ? progress(sent, total) : show('waiting for replicas to store the artifact'),
+      );
+    }
+    show('starting');
+    return put();
+  };
   try {
-    return await put();
+    const result = await attempt().catch((error: unknown) => {
+      if (packaged === undefined || !isMissingPart(error)) throw error;
+      return attempt();
+    });
+    context.uploads.push({ sentBytes, totalBytes: packaged?.keys.artifactBytes ?? 0 });
+    return result;
   } catch (error) {
     if (packaged?.isBuildable !== true || !isBatonError(error, 'trial-failed')) throw error;
     if (!LACKS_PACKAGE.test(`${error.message} ${String(error.fields['log'])}`)) throw error;

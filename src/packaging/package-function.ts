@@ -2,7 +2,8 @@
 import { realpathSync } from 'node:fs';
 import { basename, dirname, extname, join } from 'node:path';
 import { assert } from '../lib/assert.ts';
-import { archive, type Archive, type OnProgress } from './artifact/archive.ts';
+import type { Archive } from './artifact/archive-file.ts';
+import { archive } from './artifact/archive.ts';
 import type { FormatKeys } from './formats/keys.ts';
 import { planStart } from './formats/plan-start.ts';
 import { withInterpreter } from './interpreters/ship.ts';
@@ -24,7 +25,6 @@ import { findFiles, type VariableFile } from './files/variable-files.ts';
 export interface PackagedFunction extends Archive, Omit<Plan, 'entries'> {}
 
 export interface PackageOptions {
-  readonly onProgress?: OnProgress;
   /** A program is to run in its own directory, so its artifact stays empty. */
   readonly isInPlace?: boolean;
   readonly settingFiles?: Code['settingFiles'];
@@ -44,26 +44,24 @@ export interface PackageOptions {
   };
 }
 
+/** The result of {@link planFunction} as one archive. */
+export async function packageFunction(...given: Parameters<typeof planFunction>): Promise<PackagedFunction> {
+  const { entries, ...plan } = await planFunction(...given);
+  return { ...plan, ...(await archive(entries)) };
+}
+
 /**
  * @param path a module, a Python script, an executable or a directory of one of these
  * @param command argv; if it is not empty, the function is a program that is run with it
  * @param named files that the function's variables name
  * @throws BatonError `invalid-argument` (no such file, nothing to run, or it does not compile) or `too-large`
  */
-export async function packageFunction(
+export async function planFunction(
   path: string,
   command: readonly string[] = [],
   named: readonly VariableFile[] = [],
-  {
-    onProgress,
-    isInPlace = false,
-    settingFiles = [],
-    variables = [],
-    chosen,
-    formatKeys,
-    finish,
-  }: PackageOptions = {},
-): Promise<PackagedFunction> {
+  { isInPlace = false, settingFiles = [], variables = [], chosen, formatKeys, finish }: PackageOptions = {},
+): Promise<Plan> {
   const start = chosen?.start ?? (await startAsItIs(path, command, formatKeys));
   const source = locate(
     chosen?.directory ?? (start.kind === 'program' ? start.directory : undefined) ?? path,
@@ -96,7 +94,7 @@ export async function packageFunction(
     ...plan,
     sources: { ...sources, files },
     notices: [...(start.kind === 'program' ? start.notices : []), ...notices, ...beside.notices],
-    ...(await archive([...entries, ...(isInPlace ? [] : setupEntries(plan))], onProgress)),
+    entries: [...entries, ...(isInPlace ? [] : setupEntries(plan))],
   };
 }
 

@@ -1,13 +1,15 @@
 /** Turns a file or directory into deployable code: makes a directory's plan, runs its steps, and packages the result. */
 import { existsSync } from 'node:fs';
-import { basename, join } from 'node:path';
+import { basename, join, resolve } from 'node:path';
 import { demandFewFiles, skippedOfProgram } from './artifact/file-count.ts';
+import { packArtifact, type PackOptions } from './artifact/parts.ts';
 import { passedSecrets } from './builds/build-secrets.ts';
 import { build, type OnWork } from './builds/build.ts';
 import { developmentFiles } from './builds/development-packages.ts';
 import { hostSettingsOf } from './builds/django.ts';
 import { PYTHON_MANIFESTS } from './builds/python-requirements.ts';
 import { commandText, hasSteps, type WorkCopy } from './builds/step.ts';
+import { withStoredFacts } from './builds/stored-facts.ts';
 import { finishPlan, type Finish } from './finish/finish.ts';
 import { demandNoFormatKeys } from './formats/keys.ts';
 import { demandNoPlatformFunctions } from './formats/server-code.ts';
@@ -22,8 +24,8 @@ import { resultOf } from './kinds/outputs.ts';
 import { Project, surroundingsIfUniform, type ProjectRequest } from './kinds/project.ts';
 import { isNotable, unusedBy, unusedLines, type Unused } from './kinds/unused.ts';
 import { projectWarnings } from './kinds/warnings.ts';
-import { fileStart, packageFunction, type PackageOptions } from './package-function.ts';
-import { packagedCode, type Packaged } from './packaged.ts';
+import { fileStart, planFunction, type PackageOptions } from './package-function.ts';
+import { packagedPlan, type Packaged } from './packaged.ts';
 import { sourcesOf, type Code, type Plan } from './artifact/plan.ts';
 import { invalidPath, locate } from './files/source.ts';
 import { stateWarnings } from './files/state-in-files.ts';
@@ -43,7 +45,8 @@ const WHOLE_DIRECTORY: ReadonlySet<Output['type']> = new Set([
   'processes',
 ]);
 
-export interface PathRequest extends ProjectRequest, Omit<PackageOptions, 'variables' | 'chosen'> {
+export interface PathRequest
+  extends ProjectRequest, PackOptions, Omit<PackageOptions, 'variables' | 'chosen'> {
   readonly path: string;
   readonly origin: string;
   /** The `env` of the function's document, which may not be checked yet. */
@@ -75,7 +78,11 @@ export interface ShownPlan {
 }
 
 /** @throws BatonError `invalid-argument` (nothing to run, or a step failed) or `too-large` */
-export async function packagePath(request: PathRequest): Promise<Packaged> {
+export function packagePath(request: PathRequest): Promise<Packaged> {
+  return withStoredFacts(resolve(request.path), request.destination, () => packageWithWarnings(request));
+}
+
+async function packageWithWarnings(request: PathRequest): Promise<Packaged> {
   const { path, isInPlace = false } = request;
   const project = projectAt(request);
   const packaged = await (project === undefined ? packageFile(request) : packageProject(project, request));
@@ -260,7 +267,7 @@ async function packageResult(
     const { platform } = (await project.surroundings()).workers;
     const wanted = platformOf(platform.replace(/^\w+/, 'linux'));
     return {
-      ...(await localImage(`docker-archive:${start.archive}`, command, wanted, '.')),
+      ...(await localImage(`docker-archive:${start.archive}`, command, wanted, '.', request)),
       origin,
       kind,
       tasks,
@@ -324,5 +331,6 @@ async function packageCode(
       ...ofProject,
     });
   const options = { ...request, ...own, finish, variables: variableValues(env) };
-  return packagedCode(await packageFunction(path, command, variableFiles(env), options), origin);
+  const plan = await planFunction(path, command, variableFiles(env), options);
+  return packagedPlan(plan, await packArtifact(plan.entries, request), origin);
 }

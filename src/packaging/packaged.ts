@@ -1,21 +1,19 @@
 /** Code or a container image, ready to be deployed. */
-import type { Uploaded } from '../api/client/client.ts';
 import type { ImagePorts } from '../sandbox/process/port-choice.ts';
 import type { HostSettings } from './builds/django.ts';
 import type { Implied } from './formats/keys.ts';
 import type { KindName } from './kinds/names.ts';
 import type { PackagedFunction } from './package-function.ts';
 import type { PackagedTasks } from './tasks/commands.ts';
-import type { Sources } from './artifact/plan.ts';
+import { wholeArtifact, type Artifact } from './artifact/parts.ts';
+import type { Plan, Sources } from './artifact/plan.ts';
 
-export interface Packaged {
+export interface Packaged extends Artifact {
   /** What follows from it in the function's document. */
-  readonly keys: {
+  readonly keys: Artifact['keys'] & {
     readonly runtime: string;
     readonly entry: string;
     readonly command: readonly string[];
-    readonly artifact: string;
-    readonly artifactBytes: number;
     readonly image: string | undefined;
     readonly interpreter?: string;
   };
@@ -23,8 +21,6 @@ export interface Packaged {
   readonly kind?: KindName;
   /** The project's wish for a version, if the function keeps the workers' version instead. */
   readonly passedWish?: string | undefined;
-  /** To be uploaded as `keys.artifact`; undefined: it is in a registry. */
-  readonly content: Uploaded | undefined;
   /** The files that it is made from; undefined: it is an image. */
   readonly sources?: Sources;
   /** Set for a program that runs in place, whose artifact is empty. */
@@ -52,16 +48,18 @@ export interface Packaged {
 }
 
 export function packagedCode(packaged: PackagedFunction, origin: string): Packaged {
-  const { runtime, entry, command, digest, artifact, sources, notices, directory, implied, taskSetup } =
-    packaged;
+  return packagedPlan(packaged, wholeArtifact(packaged), origin);
+}
+
+export function packagedPlan(plan: Omit<Plan, 'entries'>, artifact: Artifact, origin: string): Packaged {
+  const { runtime, entry, command, interpreter, sources, notices, directory, implied, taskSetup } = plan;
   const keys = {
     runtime,
     entry,
     command,
-    artifact: digest,
-    artifactBytes: artifact.length,
+    ...artifact.keys,
     image: undefined,
-    ...(packaged.interpreter !== undefined && { interpreter: packaged.interpreter }),
+    ...(interpreter !== undefined && { interpreter }),
   };
-  return { keys, content: artifact, sources, origin, notices, directory, implied, taskSetup };
+  return { ...artifact, keys, sources, origin, notices, directory, implied, taskSetup };
 }

@@ -6,6 +6,7 @@ import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { isOnPath } from '../../src/os/machine.ts';
 import { Folder } from '../unit/cli/folder.ts';
 import { writeNodeMirror } from '../unit/packaging/node-mirror.ts';
+import { noise } from '../unit/packaging/noise.ts';
 import { distribution, pythonServer, within, writeWheel, type Files } from '../unit/packaging/packages.ts';
 import { http } from './harness.ts';
 import { sharedCluster } from './shared.ts';
@@ -36,6 +37,22 @@ async function deployed(name: string): Promise<{ readonly body: string; readonly
   const { urls } = JSON.parse(stdout) as { readonly urls: readonly string[] };
   return { body: (await http(`${urls[0]}/`)).body, progress: stderr };
 }
+
+it('a deployment sends only the parts that the cluster lacks', async () => {
+  const server = (text: string): string =>
+    `require('http').createServer((_, out) => out.end('${text}')).listen(process.env.PORT);`;
+  folder.write({
+    'in-parts/package.json': JSON.stringify({ scripts: { start: 'node server.js' } }),
+    'in-parts/data.bin': noise(2 * 1_048_576),
+    'in-parts/server.js': server('one'),
+  });
+  expect((await deployed('in-parts')).progress).toMatch(/deployed in [\d.]+ s; sent 2.0 MiB of 2.0 MiB\n$/);
+  folder.write({ 'in-parts/server.js': server('two') });
+  expect(await deployed('in-parts')).toEqual({
+    body: 'two',
+    progress: expect.stringMatching(/sent \d{3} B of 2.0 MiB\n$/),
+  });
+});
 
 it('a Node project is installed once, and built at each deployment', async () => {
   const server = (text: string): string =>

@@ -4,7 +4,7 @@ import { afterAll, expect, it, onTestFailed } from 'vitest';
 import { batonVersion } from '../../src/bin/version.ts';
 import { TestHosts, type TestHost } from '../setup/hosts.ts';
 import { until } from './harness.ts';
-import { previousProgram } from './previous-release.ts';
+import { previousProgram } from '../../cluster/testbed/previous-release.ts';
 
 const hosts = new TestHosts();
 afterAll(() => hosts.close());

@@ -28,7 +28,7 @@ interface Described {
 
 /** Only a slow pull prints its progress. */
 const withoutProgress = (stderr: string): string =>
-  stderr.replaceAll(/^(?:\S+: (?:pulling|a cold start takes)|cluster) .*\n/gm, '');
+  stderr.replaceAll(/^(?:\S+: (?:pulling|a cold start takes)|cluster|deployed in) .*\n/gm, '');
 
 describe.skipIf(missing !== '')(`an image${missing && `: ${missing}`}`, () => {
   const cluster = new TestCluster();

@@ -9,7 +9,7 @@ import { missingToServe } from '../../cluster/local/readiness.ts';
 import { batonProgram } from '../../cluster/package-root.ts';
 import { loadLocalCluster } from '../../src/config/cluster.ts';
 import { http, TestCluster, until, VERSIONED, type ClusterView, type Ran } from './harness.ts';
-import { previousProgram } from './previous-release.ts';
+import { previousProgram } from '../../cluster/testbed/previous-release.ts';
 
 const WAIT_MS = 60_000;
 const cluster = new TestCluster();

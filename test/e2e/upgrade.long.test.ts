@@ -19,7 +19,7 @@ import { batonProgram } from '../../cluster/package-root.ts';
 import { batonVersion } from '../../src/bin/version.ts';
 import { loadLocalCluster } from '../../src/config/cluster.ts';
 import { http, TestCluster, until, type Answer, type ClusterView } from './harness.ts';
-import { previousProgram, type Release } from './previous-release.ts';
+import { previousProgram, type Release } from '../../cluster/testbed/previous-release.ts';
 
 const HANDLER = `export default { fetch: (_request, env) => Response.json({ function: env.BATON_FUNCTION, step: env.STEP }) };`;
 const WARM = ['warm', 'warm-limited'];

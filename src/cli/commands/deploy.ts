@@ -19,11 +19,12 @@ import { demandNoFormatKeys } from '../../packaging/formats/keys.ts';
 import { PLATFORM_HELP, platformOf } from '../../packaging/images/platform.ts';
 import type { Packaged } from '../../packaging/packaged.ts';
 import { defaultsOf, deployOptions, pathRequest } from '../prepare.ts';
-import { working } from '../progress.ts';
+import { summaryLine, working } from '../progress.ts';
 import { pathAndCommand, projectFunctions, targetOf, undescribed, type Overrides } from '../project.ts';
 import { packagingOf, recall } from '../remembered.ts';
 import { addSettingOptions, type SettingFlags } from '../setting-flags.ts';
 import { changedSettings, changesOf } from '../settings.ts';
+import { destinationOf } from '../upload.ts';
 import type { UserCommand } from '../user-command.ts';
 import {
   keysText,
@@ -167,6 +168,16 @@ async function deploy(
   }
   for (const [file, names] of untakenVariables(deployed.map(({ described }) => described)))
     context.progress(`variables in ${file} are not set: ${keysText(names)}; --env-file ${file} sets them`);
+  await printOutcome(context, deployed, flags);
+  context.progress(summaryLine(context, performance.now()));
+}
+
+/** Waits for the end of canaries. */
+async function printOutcome(
+  context: Context,
+  deployed: readonly Deployed[],
+  flags: DeployFlags,
+): Promise<void> {
   const answers = deployed.map(answerOf);
   const text = deployed
     .map((one) => textOf(one.reply, answerOf(one), one.described.document['web'] !== false))
@@ -232,7 +243,9 @@ async function deployTarget(
       );
     demandNoFormatKeys(formatKeysOf(changedSettings(undefined, overrides.changes), '', '.'));
     const { packageImage } = await import('../../packaging/images/package-image.ts');
-    const packaged = await packageImage(image, overrides.command, platformOf(flags.platform));
+    const packaged = await packageImage(image, overrides.command, platformOf(flags.platform), '.', {
+      destination: destinationOf(context),
+    });
     const name = functionName(overrides.name ?? imageFunctionName(image), '--name');
     const given = { document: { name, image }, path: undefined, base: undefined, where: '' };
     return [

@@ -1,17 +1,12 @@
 /** Makes archives that depend only on names, content and executable bits, so that equal functions have equal digests. */
-import { createHash, randomUUID } from 'node:crypto';
-import { closeSync, openSync, readSync, unlinkSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { createHash } from 'node:crypto';
+import { closeSync, openSync, readSync, type Stats } from 'node:fs';
 import { pipeline } from 'node:stream/promises';
 import { createGzip } from 'node:zlib';
 import { Header, Pax } from 'tar';
-import type { Uploaded } from '../../api/client/client.ts';
-import { BatonError, isBatonError } from '../../lib/errors.ts';
-import { digest, type Digest } from '../../lib/ids.ts';
-import { limits } from '../../lib/limits.ts';
 import { redateBytecode } from '../python/bytecode.ts';
-import { fileContent } from './file-content.ts';
+import { ArchiveFile, type Archive } from './archive-file.ts';
+import { factOf, type FileVersion } from '../files/file-facts.ts';
 import { invalidPath } from '../files/source.ts';
 
 const BLOCK_BYTES = 512;
@@ -25,21 +20,19 @@ export type Content =
   | { readonly kind: 'directory' }
   | { readonly kind: 'link'; readonly target: string }
   | { readonly kind: 'text'; readonly text: Buffer; readonly isExecutable?: boolean }
-  | {
-      readonly kind: 'file';
-      readonly source: string;
-      readonly bytes: number;
-      readonly isExecutable: boolean;
-    };
+  | FileContent;
 
-/** `path` is that in the archive. `bytecodeOf` is the Python module that the file may be compiled from. */
-export type Entry = Content & { readonly path: string; readonly bytecodeOf?: string };
-
-export interface Archive {
-  /** A gzip tar. */
-  readonly artifact: Uploaded;
-  readonly digest: Digest;
+export interface FileContent {
+  readonly kind: 'file';
+  readonly source: string;
+  readonly version: FileVersion;
+  readonly isExecutable: boolean;
+  /** The Python module that it may be compiled from. */
+  readonly bytecodeOf?: FileContent;
 }
+
+/** `path` is that in the archive. */
+export type Entry = Content & { readonly path: string };
 
 /** Called with the bytes of files that are done, and their total. */
 export type OnProgress = (done: number, total: number) => void;
@@ -49,62 +42,73 @@ export function isWebFile(name: string): boolean {
   return WEB_FILE.test(name);
 }
 
-export function bytesOf(content: Content): number {
-  return content.kind === 'file' ? content.bytes : content.kind === 'text' ? content.text.length : 0;
+export function fileAt(source: string, { ino, size, mtimeMs, ctimeMs, mode }: Stats): FileContent {
+  return {
+    kind: 'file',
+    source,
+    version: { ino, size, mtimeMs, ctimeMs },
+    isExecutable: (mode & 0o111) !== 0,
+  };
 }
 
-/** @throws BatonError `too-large`, `invalid-argument` if a file cannot be read, `io` */
+export function bytesOf(content: Content): number {
+  return content.kind === 'file' ? content.version.size : content.kind === 'text' ? content.text.length : 0;
+}
+
+/**
+ * One archive of all entries, with the digest that earlier releases gave it.
+ * @throws BatonError `too-large`, `invalid-argument` if a file cannot be read, `io`
+ */
 export async function archive(entries: readonly Entry[], onProgress?: OnProgress): Promise<Archive> {
-  const hash = createHash('sha256');
-  let file: number | undefined;
-  const store = async (parts: AsyncIterable<Buffer>): Promise<number> => {
-    file = namelessFile();
-    let bytes = 0;
-    for await (const part of parts) {
-      if (bytes === 0) part[SYSTEM_AT] = ANY_SYSTEM;
-      bytes += part.length;
-      if (bytes > limits.artifactBytes)
-        throw new BatonError('too-large', `the artifact is over ${limits.artifactBytes / 1_048_576} MiB`, {
-          fields: { path: 'path' },
-          hint: 'add files that the function does not need at run time to .batonignore',
-        });
-      hash.update(part);
-      writeFileSync(file, part);
+  const file = new ArchiveFile();
+  const store = async (pieces: AsyncIterable<Buffer>): Promise<void> => {
+    for await (const piece of pieces) {
+      if (file.isEmpty) piece[SYSTEM_AT] = ANY_SYSTEM;
+      file.write(piece);
     }
-    return file;
   };
   try {
     const gzip = createGzip({ level: 6, chunkSize: PIECE_BYTES });
-    const stored = await pipeline(inPieces(tar(entries, onProgress)), gzip, store);
-    return { artifact: fileContent(stored), digest: digest(hash.digest('hex')) };
-  } catch (cause) {
-    if (file !== undefined) closeSync(file);
-    if (isBatonError(cause)) throw cause;
-    throw new BatonError('io', `cannot write the artifact to ${tmpdir()}`, {
-      hint: 'set TMPDIR to a directory with enough space',
-      cause,
-    });
+    await pipeline(tarBlocks(entries, progressOver(entries, onProgress)), gzip, store);
+  } catch (error) {
+    file.discard();
+    throw error;
   }
+  return file.finish();
 }
 
-/** The system frees it however this process ends. */
-function namelessFile(): number {
-  const path = join(tmpdir(), `baton-package-${randomUUID()}`);
-  const descriptor = openSync(path, 'wx+', 0o600);
-  unlinkSync(path);
-  return descriptor;
-}
-
-function* tar(entries: readonly Entry[], onProgress: OnProgress | undefined): Generator<Buffer> {
+/** @returns a listener for the bytes of each read */
+export function progressOver(entries: readonly Entry[], onProgress?: OnProgress): (bytes: number) => void {
   const total = entries.reduce((sum, entry) => sum + bytesOf(entry), 0);
   let done = 0;
+  return (bytes) => onProgress?.((done += bytes), total);
+}
+
+/** An uncompressed tar. Files are read as the blocks are taken. */
+export function tarBlocks(entries: readonly Entry[], onRead?: (bytes: number) => void): Iterable<Buffer> {
+  return inPieces(tar(entries, onRead));
+}
+
+/** The SHA-256 of a file as an archive has it, in base64url. @throws BatonError `invalid-argument` if it cannot be read */
+export function contentHash(file: FileContent): string {
+  const module = file.bytecodeOf?.version;
+  const question = module === undefined ? 'hash' : `hash for ${Math.floor(module.mtimeMs)} ${module.size}`;
+  const read = (): string => {
+    const hash = createHash('sha256');
+    for (const piece of piecesOf(file)) hash.update(piece);
+    return hash.digest('base64url');
+  };
+  return factOf(question, file.source, read, file.version);
+}
+
+function* tar(entries: readonly Entry[], onRead?: (bytes: number) => void): Generator<Buffer> {
   // Workers take an archive without entries for a damaged one.
   for (const entry of entries.length > 0 ? entries : [{ kind: 'directory', path: '.' } as const]) {
     yield* headerOf(entry);
     if (entry.kind === 'text') yield entry.text;
     if (entry.kind === 'file')
       for (const piece of piecesOf(entry)) {
-        onProgress?.((done += piece.length), total);
+        onRead?.(piece.length);
         yield piece;
       }
     yield Buffer.alloc((BLOCK_BYTES - (bytesOf(entry) % BLOCK_BYTES)) % BLOCK_BYTES);
@@ -135,13 +139,12 @@ function timeOf(entry: Entry): Date {
   const isServed = isWebFile(entry.path) || entry.path.endsWith('.txt');
   if (entry.kind !== 'file' || !isServed || /(?:^|\/)(?:node_modules|site-packages)\//.test(entry.path))
     return new Date(0);
-  const hash = createHash('sha256');
-  for (const piece of piecesOf(entry)) hash.update(piece);
   // 30 bits of seconds end in 2004, so the time is never in the future.
-  return new Date((hash.digest().readUInt32BE() >>> 2) * 1_000);
+  return new Date((Buffer.from(contentHash(entry), 'base64url').readUInt32BE() >>> 2) * 1_000);
 }
 
-function* piecesOf({ source, bytes, bytecodeOf }: Entry & { kind: 'file' }): Generator<Buffer> {
+function* piecesOf({ source, version, bytecodeOf }: FileContent): Generator<Buffer> {
+  const bytes = version.size;
   let descriptor: number | undefined;
   try {
     for (let at = 0; at < bytes;) {
@@ -149,7 +152,7 @@ function* piecesOf({ source, bytes, bytecodeOf }: Entry & { kind: 'file' }): Gen
       const buffer = Buffer.allocUnsafe(Math.min(PIECE_BYTES, bytes - at));
       const piece = buffer.subarray(0, readSync(descriptor, buffer));
       if (piece.length === 0) throw new Error('it became shorter');
-      if (at === 0 && bytecodeOf !== undefined) redateBytecode(piece, bytecodeOf);
+      if (at === 0 && bytecodeOf !== undefined) redateBytecode(piece, bytecodeOf.version);
       at += piece.length;
       yield piece;
     }

@@ -1,7 +1,8 @@
 /** The size of an artifact's files, and the directories that account for it. */
-import { relative, sep } from 'node:path';
+import { sep } from 'node:path';
 import { BatonError } from '../../lib/errors.ts';
 import { limits } from '../../lib/limits.ts';
+import { pathFrom } from '../files/left-out.ts';
 import { bytesOf, type Content } from './archive.ts';
 
 const MIB = 1_048_576;
@@ -73,7 +74,7 @@ function sums(
 ): ReadonlyMap<string, number> {
   const found = new Map<string, number>();
   for (const [place, content] of contents) {
-    const [top = ''] = /^(?:\.\.\/)*[^/]*\/?/.exec(relative(home, place)) ?? [];
+    const [top = ''] = /^(?:\.\.\/)*[^/]*\/?/.exec(pathFrom(home, place)) ?? [];
     found.set(top, (found.get(top) ?? 0) + measure(content));
   }
   return found;

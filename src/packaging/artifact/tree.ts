@@ -8,9 +8,9 @@
 import { lstatSync, readdirSync, readlinkSync, realpathSync, statSync, type Stats } from 'node:fs';
 import { basename, dirname, join, relative, sep } from 'node:path';
 import { limits } from '../../lib/limits.ts';
-import type { Content, Entry } from './archive.ts';
+import { fileAt, type Content, type Entry, type FileContent } from './archive.ts';
 import { moduleOfBytecode } from '../python/bytecode.ts';
-import { contains, isLeftOut, isWithinLeftOut } from '../files/left-out.ts';
+import { contains, isLeftOut, isWithinLeftOut, pathFrom } from '../files/left-out.ts';
 import { demandWithinLimits } from './sizes.ts';
 import { invalidPath } from '../files/source.ts';
 
@@ -80,6 +80,11 @@ export class Tree {
     this.#add({ ...options, parts: [{ directory: source, place }] }, source, place, stat);
   }
 
+  addFile(place: string, file: FileContent): void {
+    this.#reach(place);
+    this.#set(place, file);
+  }
+
   addDirectory(place: string): void {
     this.#reach(place);
     this.#set(place, DIRECTORY);
@@ -125,11 +130,12 @@ export class Tree {
   }
 
   #entry(place: string, content: Content): Entry {
-    const path = relative(this.#root, place);
+    const path = pathFrom(this.#root, place);
     if (content.kind === 'link' && dirname(content.target) !== '/dev')
       return { ...content, path, target: relative(dirname(place), content.target) || '.' };
     const module = this.#contents.get(moduleOfBytecode(place) ?? '');
-    return { ...content, path, ...(module?.kind === 'file' && { bytecodeOf: module.source }) };
+    if (content.kind === 'file' && module?.kind === 'file') return { path, bytecodeOf: module, ...content };
+    return { path, ...content };
   }
 
   #reach(place: string): void {
@@ -145,8 +151,7 @@ export class Tree {
 
   /** Sockets, pipes and devices have no content. */
   #add(walk: Walk, source: string, place: string, stat: Stats): void {
-    if (stat.isFile())
-      this.#set(place, { kind: 'file', source, bytes: stat.size, isExecutable: (stat.mode & 0o111) !== 0 });
+    if (stat.isFile()) this.#set(place, fileAt(source, stat));
     if (!stat.isDirectory()) return;
     this.#set(place, DIRECTORY);
     for (const name of readdirSync(source)) {

@@ -32,16 +32,22 @@ export function digestOf(value: unknown): string {
   return createHash('sha256').update(JSON.stringify(value)).digest('hex');
 }
 
+/** The entry need not exist. */
+export function entryPath(directory: string, variant: string): string {
+  const name = basename(directory).replaceAll(/[^\w-]/g, '_');
+  return join(cacheDirectory(), `${name}-${digestOf([directory, variant]).slice(0, 16)}`);
+}
+
 export class CacheEntry {
   readonly path: string;
 
   /** The entry stays in the cache while this process runs. @throws BatonError `io` */
   constructor(directory: string, variant: string) {
     const cache = cacheDirectory();
-    const name = `${basename(directory).replaceAll(/[^\w-]/g, '_')}-${digestOf([directory, variant]).slice(0, 16)}`;
+    const path = entryPath(directory, variant);
     try {
-      mkdirSync(join(cache, name), { recursive: true, mode: 0o700 });
-      this.path = realpathSync(join(cache, name));
+      mkdirSync(path, { recursive: true, mode: 0o700 });
+      this.path = realpathSync(path);
       markUsed(this.path);
     } catch (cause) {
       if (isDiskFull(cause)) throw freeDisk(cache);

@@ -9,10 +9,13 @@ import {
   rmSync,
   symlinkSync,
   utimesSync,
+  writeFileSync,
   type Stats,
 } from 'node:fs';
 import { basename, dirname, join, relative, resolve } from 'node:path';
 import { setImmediate as turn } from 'node:timers/promises';
+import { textOf } from '../../os/kernel-files.ts';
+import { versionText } from '../files/file-facts.ts';
 import { ancestorsOf, contains, ignoreRules, isLeftOut } from '../files/left-out.ts';
 import { entriesOf, isDependencies } from '../files/own-files.ts';
 
@@ -69,7 +72,7 @@ export class Mirror {
   get fingerprint(): string {
     const hash = createHash('sha256');
     for (const [path, stat] of this.#sources)
-      if (!stat.isDirectory()) hash.update(`${path}\0${stat.size}\0${stat.ctimeMs}\0`);
+      if (!stat.isDirectory()) hash.update(`${path}\0${versionText(stat)}\0`);
     return hash.digest('hex');
   }
 
@@ -94,11 +97,18 @@ export class Mirror {
   /** Copies the sources that differ. @param isStale whether an addition is removed */
   async write(isStale: (path: string) => boolean): Promise<void> {
     for (const path of this.additions().filter(isStale)) remove(join(this.#target, path));
+    // A renamed directory brings other files to a path, and their times do not show it.
+    const record = `${this.#target}.versions`;
+    const copied = new Set(this.#trustsCopies ? textOf(record).split('\0') : []);
+    const versions: string[] = [];
+    remove(record);
     for (const [i, [path, stat]] of [...this.#sources].entries()) {
       if (i % FILES_PER_TURN === 0) await turn();
       const [from, to] = [join(this.#base, path), join(this.#target, path)];
       const present = lstatSync(to, { throwIfNoEntry: false });
-      if (present !== undefined && isSame(stat, present) && (this.#trustsCopies || stat.isDirectory()))
+      const version = `${versionText(stat)} ${path}`;
+      versions.push(version);
+      if (present !== undefined && isSame(stat, present) && (copied.has(version) || stat.isDirectory()))
         continue;
       if (present !== undefined) remove(to);
       if (stat.isDirectory()) mkdirSync(to, { recursive: true });
@@ -108,6 +118,7 @@ export class Mirror {
         utimesSync(to, stat.atimeMs / 1_000, stat.mtimeMs / 1_000);
       }
     }
+    writeFileSync(record, versions.join('\0'));
   }
 
   /** A link to another source leads to its copy. */

@@ -62,6 +62,11 @@ export function contains(directory: string, path: string): boolean {
   return path === directory || path.startsWith(directory.endsWith(sep) ? directory : directory + sep);
 }
 
+/** As `relative` of node:path for normalized paths, but many times faster for one inside the directory. */
+export function pathFrom(directory: string, path: string): string {
+  return path.startsWith(directory + sep) ? path.slice(directory.length + 1) : relative(directory, path);
+}
+
 /** The directory itself, then each one above it. */
 export function ancestorsOf(directory: string): readonly string[] {
   return dirname(directory) === directory ? [directory] : [directory, ...ancestorsOf(dirname(directory))];

@@ -2,6 +2,7 @@
 import { statSync } from 'node:fs';
 import { readSourceText } from '../../config/text.ts';
 import { withOwnPlaces } from '../python/python-places.ts';
+import { factOf } from './file-facts.ts';
 import { codeOf } from './source.ts';
 
 /** A larger file is generated, and has its dependencies inside. */
@@ -63,10 +64,13 @@ export function isForDevelopment(path: string): boolean {
 }
 
 export function referencesIn(file: string): References {
-  const isCode =
-    (isScript(file) || isPython(file)) &&
-    (statSync(file, { throwIfNoEntry: false })?.size ?? Infinity) <= MAX_SCANNED_BYTES;
-  if (!isCode) return { paths: [], imports: [], resolved: [], texts: [] };
+  const stat = isScript(file) || isPython(file) ? statSync(file, { throwIfNoEntry: false }) : undefined;
+  if (stat === undefined || stat.size > MAX_SCANNED_BYTES)
+    return { paths: [], imports: [], resolved: [], texts: [] };
+  return factOf('references', file, () => scan(file), stat);
+}
+
+function scan(file: string): References {
   if (isPython(file)) {
     const code = readSourceText(file).replaceAll(/^[ \t]*#.*$/gm, '');
     const names = [...code.matchAll(PYTHON_IMPORT)].flatMap(

@@ -1,6 +1,7 @@
 /** Recognizes files that may hold secrets, by name and by their first bytes. */
 import type { Stats } from 'node:fs';
 import { basename, extname } from 'node:path';
+import { factOf } from './file-facts.ts';
 import { entriesOf } from './own-files.ts';
 import { headTextOf } from './source.ts';
 
@@ -42,7 +43,10 @@ export function mayHoldSecrets(path: string, stat: Stats, parents: readonly stri
   const isCode = stat.isDirectory() || CODE.test(name);
   if (parents.some((parent) => hasSecretName(parent) && !(isCode && isCodeDirectory(parent)))) return true;
   if (hasSecretName(path)) return !isCodeDirectory(path);
-  if (!stat.isFile()) return false;
+  return stat.isFile() && factOf('secret', path, () => hasSecretContent(path, name, isCode), stat);
+}
+
+function hasSecretContent(path: string, name: string, isCode: boolean): boolean {
   const head = headTextOf(path, HEAD_BYTES);
   if (CONTENT.test(head) || (extname(name) === '.pem' && !PUBLIC_PEM.test(head))) return true;
   if (!isCode && (CLUSTER_TOKEN.test(head) || CALLER_KEY.test(head))) return true;

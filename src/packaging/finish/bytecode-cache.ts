@@ -5,7 +5,7 @@ import { mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync }
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { BatonError } from '../../lib/errors.ts';
-import type { Entry } from '../artifact/archive.ts';
+import { fileAt, type Entry, type FileContent } from '../artifact/archive.ts';
 import { trimCache } from '../builds/cache-space.ts';
 import { cacheDirectory, CacheEntry, digestOf } from '../builds/cache.ts';
 import { isReadable } from '../files/file-choice.ts';
@@ -29,7 +29,6 @@ interface Row {
   readonly stamp: string;
   /** The name of its bytecode's file: a hash of the module's path and text. */
   readonly name: string;
-  readonly bytes?: number;
 }
 
 type Job = readonly [source: string, path: string, target: string];
@@ -44,7 +43,7 @@ export async function compileModules(
   compiler: Compiler,
   origin: string,
   variant: unknown,
-): Promise<ReadonlyMap<string, Pick<Module, 'source' | 'bytes'>>> {
+): Promise<ReadonlyMap<string, FileContent>> {
   const script = scriptSource('compile_modules.py');
   const entry = new CacheEntry('bytecode', digestOf([origin, script, compiler.version, variant]));
   const directory = join(entry.path, 'bytecode');
@@ -69,12 +68,11 @@ export async function compileModules(
     }
     if (jobs.length > 0) await compile(jobs, compiler, script);
     for (const name of unused) rmSync(join(directory, name), { force: true });
-    const files = new Map<string, Pick<Module, 'source' | 'bytes'>>();
+    const files = new Map<string, FileContent>();
     for (const [path, row] of rows) {
       const source = join(directory, row.name);
-      const bytes = row.bytes ?? statSync(source).size;
-      rows.set(path, { ...row, bytes });
-      if (bytes > 0) files.set(path, { source, bytes });
+      const stat = statSync(source);
+      if (stat.size > 0) files.set(path, fileAt(source, stat));
     }
     writeFileSync(index, JSON.stringify([...rows]));
     return files;

@@ -49,7 +49,7 @@ export async function withBytecode(
     const name = `${basename(entry.path, '.py')}.cpython-${compiler.version.replace('.', '')}.pyc`;
     const parent = directories.has(directory) ? [] : [{ kind: 'directory', path: directory } as const];
     directories.add(directory);
-    return [entry, ...parent, { kind: 'file', path: join(directory, name), isExecutable: false, ...file }];
+    return [entry, ...parent, { path: join(directory, name), ...file }];
   });
   const bytes = entries.reduce((sum, entry) => sum + bytesOf(entry), 0);
   if (entries.length >= limits.unpackedFiles || bytes > limits.unpackedBytes)

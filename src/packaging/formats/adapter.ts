@@ -1,9 +1,13 @@
 /** Adds the adapter of `src/runtime/formats` to an artifact, with a module that configures it. That module is the function's entry. */
 import { existsSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
+import { crc32 } from 'node:zlib';
 import { build } from 'esbuild';
-import { ADAPTER_DIRECTORY, type AdapterConfig } from '../../lib/formats.ts';
+import { ADAPTER_DIRECTORY, type AdapterConfig, type SiteFile } from '../../lib/formats.ts';
 import type { Entry } from '../artifact/archive.ts';
+
+/** A changed file changes the list that has its hash, so a large site has several lists. */
+const FILES_PER_LIST = 4_096;
 
 let code: Promise<Buffer> | undefined;
 
@@ -20,17 +24,39 @@ export async function adapterEntries(
 ): Promise<readonly Entry[]> {
   const url = `../${module?.split('/').map(encodeURIComponent).join('/')}`;
   const load = module === undefined ? '' : `, () => import(${JSON.stringify(url)})`;
+  const lists = listsOf(config.site?.files ?? {});
+  const rest = lists.length === 0 ? config : { ...config, site: { ...config.site, files: {} } };
   const main = [
     "import formats from './formats.cjs';",
-    // A long list of files is parsed faster as JSON than as code.
-    `const config = JSON.parse(${JSON.stringify(JSON.stringify(config))});`,
+    `const config = ${asCode(rest)};`,
+    ...lists.map((_, i) => `Object.assign(config.site.files, (await import('./files-${i}.mjs')).default);`),
     `export default await formats.adapt(config, import.meta.dirname${load});`,
   ];
   return [
     { kind: 'directory', path: ADAPTER_DIRECTORY },
     { kind: 'text', path: `${ADAPTER_DIRECTORY}/formats.cjs`, text: await (code ??= adapterCode()) },
     { kind: 'text', path: entry, text: Buffer.from(`${main.join('\n')}\n`) },
+    ...lists.map((files, i): Entry => ({
+      kind: 'text',
+      path: `${ADAPTER_DIRECTORY}/files-${i}.mjs`,
+      text: Buffer.from(`export default ${asCode(files)};\n`),
+    })),
   ];
+}
+
+/** A long list of files is parsed faster as JSON than as code. */
+function asCode(value: object): string {
+  return `JSON.parse(${JSON.stringify(JSON.stringify(value))})`;
+}
+
+/** Empty if one list is enough. Their number is a power of two, so a new file rarely changes it. */
+function listsOf(files: Readonly<Record<string, SiteFile>>): readonly object[] {
+  const all = Object.entries(files);
+  if (all.length <= FILES_PER_LIST) return [];
+  const length = 2 ** Math.ceil(Math.log2(all.length / FILES_PER_LIST));
+  const lists = Array.from({ length }, (): (typeof all)[number][] => []);
+  for (const file of all) lists[crc32(file[0]) % length]?.push(file);
+  return lists.map((list) => Object.fromEntries(list));
 }
 
 /** The second path is for code that runs from its sources. */

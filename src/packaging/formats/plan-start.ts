@@ -102,7 +102,7 @@ async function planAdapted(
   const site =
     directory === undefined
       ? undefined
-      : await packageSite(shown, directory, {
+      : packageSite(shown, directory, {
           ...options,
           spa: options.spa ?? false,
           handlerFiles: plan.sources.files,

@@ -1,6 +1,7 @@
 /** Recognizes server code among the files of a site. */
 import { join, posix, relative } from 'node:path';
 import { hasHashedName } from '../../lib/hashed-name.ts';
+import { factOf } from '../files/file-facts.ts';
 import { ownFiles } from '../files/own-files.ts';
 import { codeOf, invalidPath, statOf } from '../files/source.ts';
 import { referencesIn } from './site-references.ts';
@@ -39,10 +40,11 @@ export function serverCodeException(
   if (OTHER_LANGUAGE.test(name)) return isInServer ? 'loaded' : isGenerated ? undefined : 'named';
   if (!SCRIPT.test(name) || hasHashedName(`/${name}`)) return undefined;
   if (!isInServer && (statOf(source)?.size ?? 0) > MAX_SCRIPT_BYTES) return undefined;
-  const code = codeOf(source);
-  return (isInServer && EXPORTS.test(code)) || SERVER_SIGNS.some((sign) => sign.test(code))
-    ? 'loaded'
-    : undefined;
+  const isServer = (): boolean => {
+    const code = codeOf(source);
+    return (isInServer && EXPORTS.test(code)) || SERVER_SIGNS.some((sign) => sign.test(code));
+  };
+  return factOf(`server ${isInServer}`, source, isServer) ? 'loaded' : undefined;
 }
 
 export const isScript = (name: string): boolean => SCRIPT.test(name);

@@ -2,7 +2,8 @@
 import { realpathSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { isReadable, listed } from '../files/file-choice.ts';
-import { ancestorsOf, contains, IGNORE_FILE } from '../files/left-out.ts';
+import { factOf } from '../files/file-facts.ts';
+import { ancestorsOf, contains, IGNORE_FILE, pathFrom } from '../files/left-out.ts';
 import { entriesOf } from '../files/own-files.ts';
 import { CLUSTER_TOKEN, hasSecretName, mayHoldSecrets } from '../files/secrets.ts';
 import { headTextOf, statOf } from '../files/source.ts';
@@ -63,7 +64,7 @@ export function siteFiles(directory: string, context: SiteContext): SiteFiles {
   const sources = new Map(all.map(({ name, source }) => [name, source]));
   const isIgnored = ({ name, source, includedAs }: Listed): boolean =>
     includedAs === undefined &&
-    [name, relative(directory, source)].some(
+    [...new Set([name, pathFrom(directory, source)])].some(
       (path) => origin.isIgnored(path, false) && !isBuiltForWeb(path, origin),
     );
   const ignored = new Set(all.filter(isIgnored).map(({ name }) => name));
@@ -139,17 +140,18 @@ function isSecret(
   isGenerated: boolean,
 ): boolean {
   const place = join(directory, name);
-  const parents = [place, source]
+  const included = join(directory, includedAs);
+  const parents = [...new Set([place, source])]
     .flatMap((path) => ancestorsOf(dirname(path)))
-    .filter((at) => !contains(at, join(directory, includedAs)) && hasSecretName(at));
+    .filter((at) => !contains(at, included) && hasSecretName(at));
   const isChapter = (at: string): boolean => isGenerated || entriesOf(at).some((one) => PAGE.test(one.name));
   if (PAGE.test(source) || isPagePart(source) || PAGE_DATA.test(source)) {
     if (!PAGE.test(source) && !parents.every(isChapter)) return true;
   } else if (mayHoldSecrets(source, stat, parents) || (place !== source && mayHoldSecrets(place, stat, [])))
     return true;
-  return (
-    !MEDIA.test(source) && CLUSTER_TOKEN.test(headTextOf(source, Math.min(stat.size, MAX_SEARCHED_BYTES)))
-  );
+  const hasToken = (): boolean =>
+    CLUSTER_TOKEN.test(headTextOf(source, Math.min(stat.size, MAX_SEARCHED_BYTES)));
+  return !MEDIA.test(source) && factOf('token', source, hasToken, stat);
 }
 
 /** Removes the objections to files that the pages use, directly or through other files. */

@@ -2,7 +2,15 @@
 import { readdirSync, realpathSync, type Stats } from 'node:fs';
 import { join, relative } from 'node:path';
 import { demandFewFiles } from '../artifact/file-count.ts';
-import { ancestorsOf, contains, IGNORE_FILE, ignoreRules, isLeftOut, type Rules } from '../files/left-out.ts';
+import {
+  ancestorsOf,
+  contains,
+  IGNORE_FILE,
+  ignoreRules,
+  isLeftOut,
+  pathFrom,
+  type Rules,
+} from '../files/left-out.ts';
 import { isDependencies } from '../files/own-files.ts';
 import { projectRoot } from '../files/project-root.ts';
 import { statOf } from '../files/source.ts';
@@ -50,13 +58,14 @@ export function listSite(directory: string, origin: SiteOrigin): Listing {
   const files: Listed[] = [];
   const strayLinks: string[] = [];
   const walk = (folder: string, above: readonly string[], includedAbove: string | undefined): void => {
-    for (const entry of readdirSync(folder).sort()) {
-      const place = join(folder, entry);
-      const name = relative(directory, place);
-      const stat = HIDDEN.test(name) || OF_TOOLS.test(name) || isLeftOut(place) ? undefined : statOf(place);
-      if (stat === undefined) continue;
+    const entries = readdirSync(folder, { withFileTypes: true });
+    for (const entry of entries.sort((one, other) => (one.name < other.name ? -1 : 1))) {
+      const place = join(folder, entry.name);
+      const name = pathFrom(directory, place);
+      const stat = HIDDEN.test(name) || OF_TOOLS.test(name) ? undefined : statOf(place);
+      if (stat === undefined || (stat.isDirectory() && isLeftOut(place))) continue;
       const verdict = verdictOf(name, stat.isDirectory());
-      const source = realpathSync(place);
+      const source = entry.isSymbolicLink() || above.at(-1) !== folder ? realpathSync(place) : place;
       if (verdict === 'ignored' || above.includes(source)) continue;
       const includedAs = verdict === 'included' ? name.normalize() : includedAbove;
       if (source !== place && verdict !== 'included' && isStray(source, stat.isDirectory()))

@@ -1,6 +1,7 @@
 /** Finds the files of a site that its pages, scripts and style sheets name. */
 import { posix } from 'node:path';
 import { readSourceText } from '../../config/text.ts';
+import { factOf } from '../files/file-facts.ts';
 import { targetOf } from './page.ts';
 
 const NAMING = /\.(?:html?|css|[cm]?[jt]sx?|json|webmanifest|toml)$/i;
@@ -20,6 +21,10 @@ export interface Reference {
 /** A script's paths may be relative to the script or to the site. */
 export function referencesIn(name: string, source: string): readonly Reference[] {
   if (!NAMING.test(name) || MANIFEST.test(name)) return [];
+  return factOf(`links of ${name}`, source, () => scan(name, source));
+}
+
+function scan(name: string, source: string): readonly Reference[] {
   const text = readSourceText(source);
   return [...text.matchAll(REFERENCE), ...text.matchAll(UNQUOTED)].flatMap(([, loader, path = '']) => {
     if (!/^[^:]*[./][^:]*$/.test(path)) return [];

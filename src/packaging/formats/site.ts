@@ -1,11 +1,10 @@
 /** Packages a directory as a static site: its files, and the list from which the adapter serves them. */
-import { createHash } from 'node:crypto';
-import { createReadStream, realpathSync, statSync } from 'node:fs';
+import { realpathSync, statSync } from 'node:fs';
 import { extname, join } from 'node:path';
 import mime from 'mime';
 import { ADAPTER_DIRECTORY, SITE_DIRECTORY, type SiteConfig, type SiteFile } from '../../lib/formats.ts';
 import { hasHashedName } from '../../lib/hashed-name.ts';
-import type { Entry } from '../artifact/archive.ts';
+import { bytesOf, contentHash, fileAt, type Entry, type FileContent } from '../artifact/archive.ts';
 import type { Plan } from '../artifact/plan.ts';
 import { sizeNotices } from '../artifact/sizes.ts';
 import { invalidPath } from '../files/source.ts';
@@ -42,7 +41,7 @@ export async function planSite(
   directory: string,
   options: SiteOptions & SiteContext & { readonly entry: string },
 ): Promise<Plan> {
-  const { config, entries, notices } = await packageSite(shown, directory, options);
+  const { config, entries, notices } = packageSite(shown, directory, options);
   const count = Object.keys(config.files).length;
   if (count === 0)
     throw invalidPath(`${shown}: no files to serve`, 'build the site first, or add an index.html');
@@ -60,25 +59,23 @@ export async function planSite(
   };
 }
 
-export async function packageSite(
+export function packageSite(
   shown: string,
   directory: string,
   options: SiteOptions & SiteContext,
-): Promise<PackagedSite> {
+): PackagedSite {
   const home = realpathSync(directory);
   const { files, notices, origin } = siteFiles(home, options);
   const { rules, notices: ofRules } = readSiteRules(home, options.home);
   const hashed = hashedFiles(files, origin);
   const tree = new Tree(shown, home);
-  for (const [name, source] of files) tree.add(source, { at: join(home, name) });
+  const described: Record<string, SiteFile> = {};
+  const contents = [...files].map(([name, source]) => [name, fileAt(source, statSync(source))] as const);
+  for (const [name, file] of contents) tree.addFile(join(home, name), file);
   const top = `${ADAPTER_DIRECTORY}/${SITE_DIRECTORY}`;
   const entries = tree.entries().map((entry) => ({ ...entry, path: `${top}/${entry.path}` }));
-  const described: Record<string, SiteFile> = {};
-  for (const [name, source] of files)
-    described[`/${name}`] = {
-      ...(await describe(`/${name}`, source)),
-      ...(hashed.has(name) && { isImmutable: true }),
-    };
+  for (const [name, file] of contents)
+    described[`/${name}`] = { ...describe(`/${name}`, file), ...(hashed.has(name) && { isImmutable: true }) };
   const { base, notice } = baseOf(files);
   return {
     config: {
@@ -98,20 +95,13 @@ export async function packageSite(
   };
 }
 
-async function describe(path: string, source: string): Promise<SiteFile> {
-  const hash = createHash('sha256');
-  try {
-    for await (const piece of createReadStream(source)) hash.update(piece as Buffer);
-  } catch (error) {
-    const { code } = error as NodeJS.ErrnoException;
-    throw invalidPath(`${source}: cannot be read: ${code}`, 'make it readable, or add it to .batonignore');
-  }
+function describe(path: string, file: FileContent): SiteFile {
   const type =
     mime.getType(JSON_WITHOUT_EXTENSION.test(path) ? 'json' : extname(path)) ?? 'application/octet-stream';
   return {
     type: type.startsWith('text/') ? `${type}; charset=utf-8` : type,
-    bytes: statSync(source).size,
-    hash: hash.digest('base64url').slice(0, 22),
+    bytes: bytesOf(file),
+    hash: contentHash(file).slice(0, 22),
   };
 }
 

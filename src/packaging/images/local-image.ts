@@ -16,18 +16,24 @@ import { Transform } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { createGunzip } from 'node:zlib';
 import { create } from 'tar';
-import type { Uploaded } from '../../api/client/client.ts';
 import { BatonError } from '../../lib/errors.ts';
 import { limits } from '../../lib/limits.ts';
 import { COPY_AS_GZIP, skopeoError } from '../../sandbox/images/skopeo.ts';
+import { bytesOf, fileAt } from '../artifact/archive.ts';
 import { fileContent } from '../artifact/file-content.ts';
+import { packParts, type Artifact, type PackOptions } from '../artifact/parts.ts';
 import type { Packaged } from '../packaged.ts';
 import { imageCommandOf, imagePortsOf } from './image-ports.ts';
+import { COPY_AS_PLAIN, correctMediaTypes } from './plain-layers.ts';
 import type { BuiltFor, Platform } from './platform.ts';
 import { runSkopeo } from './run-skopeo.ts';
 
 const MIB = 1_048_576;
 const LOOK_MS = 100;
+/** A larger blob is a part of its own. */
+const SMALL_BLOB_BYTES = 65_536;
+/** The limit on an image counts compressed layers, so a larger archive needs them. */
+const MAX_PLAIN_BYTES = limits.imageBytes * 0.9;
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
 /**
@@ -40,6 +46,7 @@ export async function localImage(
   command: readonly string[],
   platform: Platform,
   base: string,
+  options: PackOptions,
 ): Promise<Packaged> {
   const [, kind = '', given = '', tag = ''] = /^([a-z-]+:)([^:]*)(.*)/s.exec(written) ?? [];
   const path = resolve(base, given);
@@ -52,31 +59,34 @@ export async function localImage(
   };
   for (const signal of SIGNALS) process.once(signal, onSignal);
   const directory = mkdtempSync(join(tmpdir(), 'baton-image-'));
-  let made: { readonly artifact: string; readonly content: Uploaded };
+  let made: Artifact;
   let configuration: string;
   try {
     const plain = kind === 'docker-archive:' ? await uncompressed(written, path, directory) : path;
     // A relative path, since a colon in a directory above would begin the tag.
     const source = `${kind}${relative('.', plain) || '.'}${tag}`;
-    await demandSmall(written, source, stop.signal);
+    const bytes = await layerBytes(written, source, stop.signal);
+    if (kind !== 'docker-archive:' && bytes > limits.imageBytes) throw tooLarge(written);
     const layout = join(directory, 'layout');
     const target = `oci:${layout}:image`;
-    await copy(written, layout, [...platform.flags, ...COPY_AS_GZIP, source, target], stop);
+    // skopeo would compress all layers, but only those that the cluster lacks need it.
+    const keepsLayers =
+      kind === 'docker-archive:' &&
+      bytes < MAX_PLAIN_BYTES &&
+      (await options.destination?.findMissing([])) !== undefined;
+    const words = keepsLayers ? COPY_AS_PLAIN : COPY_AS_GZIP;
+    await copy(written, layout, [...platform.flags, ...words, source, target], stop);
+    if (keepsLayers) correctMediaTypes(layout);
     platform.demand(written, JSON.parse(await inspect(written, [target], stop.signal)) as BuiltFor);
     configuration = await inspect(written, ['--config', target], stop.signal);
-    const file = join(directory, 'image.tar');
-    made = { artifact: await pack(layout, file), content: fileContent(openSync(file, 'r')) };
+    made = (await inParts(layout, options)) ?? (await pack(layout, join(directory, 'image.tar')));
   } finally {
     rmSync(directory, { recursive: true, force: true });
     for (const signal of SIGNALS) process.off(signal, onSignal);
   }
-  const { artifact, content } = made;
   return {
-    keys: {
-      ...{ runtime: 'image', entry: '', command, artifact, artifactBytes: content.length },
-      image: undefined,
-    },
-    content,
+    ...made,
+    keys: { runtime: 'image', entry: '', command, ...made.keys, image: undefined },
     imagePorts: imagePortsOf(configuration),
     imageCommand: imageCommandOf(configuration),
     origin: `${hostname()}:${kind}${path}`,
@@ -106,12 +116,11 @@ async function inspect(written: string, words: readonly string[], signal: AbortS
 }
 
 /** Before anything is copied, as far as the image tells: a Docker archive has the sizes of layers before they are compressed. */
-async function demandSmall(written: string, source: string, signal: AbortSignal): Promise<void> {
+async function layerBytes(written: string, source: string, signal: AbortSignal): Promise<number> {
   const { layers = [] } = JSON.parse(await inspect(written, ['--raw', source], signal)) as {
     readonly layers?: readonly { readonly size: number }[];
   };
-  const bytes = layers.reduce((sum, { size }) => sum + size, 0);
-  if (!written.startsWith('docker-archive:') && bytes > limits.imageBytes) throw tooLarge(written);
+  return layers.reduce((sum, { size }) => sum + size, 0);
 }
 
 /** Ends as soon as more has been written than a cluster takes. */
@@ -169,8 +178,30 @@ function bytesIn(layout: string): number {
   }
 }
 
-/** The same image gives the same bytes. @returns their SHA-256 */
-async function pack(layout: string, file: string): Promise<string> {
+function filesOf(layout: string): string[] {
+  const blobs = readdirSync(join(layout, 'blobs/sha256')).toSorted();
+  return ['oci-layout', 'index.json', ...blobs.map((name) => `blobs/sha256/${name}`)];
+}
+
+/** @returns undefined if the image must be one archive */
+async function inParts(
+  layout: string,
+  { destination, onProgress }: PackOptions,
+): Promise<Artifact | undefined> {
+  const entries = filesOf(layout).map((path) => {
+    const source = join(layout, path);
+    return { path, ...fileAt(source, statSync(source)) };
+  });
+  const large = entries
+    .filter((entry) => bytesOf(entry) > SMALL_BLOB_BYTES)
+    .slice(0, limits.artifactParts - 1);
+  if (destination === undefined || large.length === 0) return undefined;
+  const rest = entries.filter((entry) => !large.includes(entry));
+  return packParts([rest, ...large.map((entry) => [entry])], destination, onProgress);
+}
+
+/** The same image gives the same bytes. */
+async function pack(layout: string, file: string): Promise<Artifact> {
   const hash = createHash('sha256');
   const hashing = new Transform({
     transform(part: Buffer, _encoding, done) {
@@ -178,17 +209,11 @@ async function pack(layout: string, file: string): Promise<string> {
       done(undefined, part);
     },
   });
-  const names = [
-    'oci-layout',
-    'index.json',
-    ...readdirSync(join(layout, 'blobs/sha256'))
-      .toSorted()
-      .map((name) => `blobs/sha256/${name}`),
-  ];
   await pipeline(
-    create({ cwd: layout, portable: true, mtime: new Date(0) }, names),
+    create({ cwd: layout, portable: true, mtime: new Date(0) }, filesOf(layout)),
     hashing,
     createWriteStream(file),
   );
-  return hash.digest('hex');
+  const content = fileContent(openSync(file, 'r'));
+  return { keys: { artifact: hash.digest('hex'), artifactBytes: content.length }, content };
 }

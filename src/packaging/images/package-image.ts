@@ -1,4 +1,7 @@
 /** A container image as people name it: in a registry, or as a directory or archive beside them. */
+import { resolve } from 'node:path';
+import type { PackOptions } from '../artifact/parts.ts';
+import { withStoredFacts } from '../builds/stored-facts.ts';
 import type { Packaged } from '../packaged.ts';
 import type { Platform } from './platform.ts';
 import { localImage } from './local-image.ts';
@@ -17,7 +20,11 @@ export function packageImage(
   command: readonly string[],
   platform: Platform,
   base = '.',
+  options: PackOptions = {},
 ): Promise<Packaged> {
-  if (LOCAL.test(written)) return localImage(written, command, platform, base);
+  if (LOCAL.test(written))
+    return withStoredFacts(resolve(base), options.destination, () =>
+      localImage(written, command, platform, base, options),
+    );
   return registryImage(written.replace(/^docker:\/\//, ''), command, platform);
 }

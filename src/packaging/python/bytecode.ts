@@ -2,7 +2,7 @@
  * Python uses a .pyc file only while its header has the time and size of the module (https://peps.python.org/pep-0552/). In an artifact all
  * modules have the time 0, so each cold start would compile every imported module again.
  */
-import { statSync } from 'node:fs';
+import type { FileVersion } from '../files/file-facts.ts';
 
 const BYTECODE = /\/__pycache__\/([^/]+?)\.[^./]+(?:\.opt-\d)?\.pyc$/;
 /** The header has four words of 32 bits: magic number, flags, time, size. */
@@ -14,9 +14,8 @@ export function moduleOfBytecode(path: string): string | undefined {
 }
 
 /** Sets the time in the header to 0 if the bytecode is valid here. Stale bytecode stays stale. */
-export function redateBytecode(head: Buffer, module: string): void {
+export function redateBytecode(head: Buffer, { mtimeMs, size }: FileVersion): void {
   if (head.length < HEADER_BYTES || head.readUInt32LE(FLAGS_AT) !== 0) return;
-  const { mtimeMs, size } = statSync(module);
   if (head.readUInt32LE(TIME_AT) === Math.floor(mtimeMs / 1_000) && head.readUInt32LE(SIZE_AT) === size)
     head.writeUInt32LE(0, TIME_AT);
 }

@@ -1,6 +1,9 @@
 /** Facts about a project's Python modules. ./probe.py reads them from the syntax trees, so comments and docstrings do not count. */
 import { spawnSync } from 'node:child_process';
 import { join, normalize } from 'node:path';
+import { factOfAll } from '../files/file-facts.ts';
+import { ownFiles } from '../files/own-files.ts';
+import { isPython } from '../files/references.ts';
 import { statOf } from '../files/source.ts';
 import { scriptPath } from './scripts.ts';
 
@@ -48,7 +51,13 @@ export class PythonModules {
     const present = [...new Set(files.map(normalize))].filter((file) =>
       statOf(join(directory, file))?.isFile(),
     );
-    const found = present.length === 0 ? {} : probe(directory, present);
+    const inputs = (): readonly string[] => [
+      ...present.map((file) => join(directory, file)),
+      ...ownFiles(directory).files.filter(isPython),
+    ];
+    // The PATH selects the Python, and so the syntax that is understood.
+    const question = `modules ${directory} ${present.length} ${process.env['PATH']}`;
+    const found = present.length === 0 ? {} : factOfAll(question, inputs, () => probe(directory, present));
     this.isExamined = found !== undefined;
     this.#modules = new Map(Object.entries(found ?? {}));
   }

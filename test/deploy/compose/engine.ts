@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { previousProgram } from '../../e2e/previous-release.ts';
+import { previousProgram } from '../../../cluster/testbed/previous-release.ts';
 import { dockerMachine, engineLayers } from '../docker.ts';
 import { plugIn } from '../network.ts';
 import { fromCondaForge } from '../programs.ts';

@@ -1,6 +1,6 @@
 /** The operator's machine. It reaches Kubernetes' API and the nodes, but no pod, Service or cluster DNS. */
 import { join } from 'node:path';
-import { previousProgram } from '../../e2e/previous-release.ts';
+import { previousProgram } from '../../../cluster/testbed/previous-release.ts';
 import { rootOn } from '../roots.ts';
 import { CHECKOUT, type Shell } from '../steps.ts';
 import { boot, CONTROL } from './machines.ts';

@@ -54,6 +54,22 @@ describe.skipIf(missing !== '')(`an image on the disk${missing && `: ${missing}`
     expect(imageFunctionName(`docker-archive:${file}.gz`)).toBe('shop');
   });
 
+  it('has a part for each large layer, which another image shares', async () => {
+    vi.stubEnv('BATON_BUILD_CACHE', join(directory, 'cache'));
+    const destination = { batonVersion: '', findMissing: (all: readonly string[]) => Promise.resolve(all) };
+    const partsOf = async (author: string) => {
+      const changed = join(directory, author);
+      copyTo(`oci:${changed}:a`);
+      execFileSync('umoci', ['config', '--image', `${changed}:a`, '--author', author]);
+      execFileSync('skopeo', ['copy', '--quiet', `oci:${changed}`, `docker-archive:${changed}.tar`]);
+      const image = `docker-archive:${changed}.tar`;
+      return (await packageImage(image, [], platformOf(undefined), '.', { destination })).parts ?? [];
+    };
+    const first = new Set((await partsOf('ann')).map(({ digest }) => digest));
+    const added = (await partsOf('bob')).filter(({ digest }) => !first.has(digest));
+    expect(added.map(({ bytes }) => bytes < 10_000)).toEqual([true]);
+  });
+
   it('leaves no copy and no skopeo behind when the deployment is interrupted', async () => {
     const temporary = mkdtempSync(join(directory, 'tmp-'));
     const copies = (): string[] => readdirSync(temporary).filter((name) => name.startsWith('baton-image-'));

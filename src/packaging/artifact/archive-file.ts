@@ -1,0 +1,69 @@
+/** A temporary file for an archive. It has no name, so the system frees it however this process ends. */
+import { createHash, randomUUID } from 'node:crypto';
+import { closeSync, openSync, unlinkSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import type { Uploaded } from '../../api/client/client.ts';
+import { BatonError } from '../../lib/errors.ts';
+import { digest, type Digest } from '../../lib/ids.ts';
+import { limits } from '../../lib/limits.ts';
+import { fileContent } from './file-content.ts';
+
+export interface Archive {
+  /** A gzip tar. */
+  readonly artifact: Uploaded;
+  readonly digest: Digest;
+}
+
+export class ArchiveFile {
+  readonly #hash = createHash('sha256');
+  readonly #descriptor: number;
+  #bytes = 0;
+
+  /** @throws BatonError `io` */
+  constructor() {
+    const path = join(tmpdir(), `baton-package-${randomUUID()}`);
+    this.#descriptor = writing(() => openSync(path, 'wx+', 0o600));
+    unlinkSync(path);
+  }
+
+  get isEmpty(): boolean {
+    return this.#bytes === 0;
+  }
+
+  /** @throws BatonError `too-large`, `io` */
+  write(piece: Uint8Array): void {
+    this.#bytes += piece.length;
+    demandArtifactBytes(this.#bytes);
+    this.#hash.update(piece);
+    writing(() => writeFileSync(this.#descriptor, piece));
+  }
+
+  finish(): Archive {
+    return { artifact: fileContent(this.#descriptor), digest: digest(this.#hash.digest('hex')) };
+  }
+
+  discard(): void {
+    closeSync(this.#descriptor);
+  }
+}
+
+/** @throws BatonError `too-large` */
+export function demandArtifactBytes(bytes: number): void {
+  if (bytes <= limits.artifactBytes) return;
+  throw new BatonError('too-large', `the artifact is over ${limits.artifactBytes / 1_048_576} MiB`, {
+    fields: { path: 'path' },
+    hint: 'add files that the function does not need at run time to .batonignore',
+  });
+}
+
+function writing<T>(write: () => T): T {
+  try {
+    return write();
+  } catch (cause) {
+    throw new BatonError('io', `cannot write the artifact to ${tmpdir()}`, {
+      hint: 'set TMPDIR to a directory with enough space',
+      cause,
+    });
+  }
+}

@@ -1,0 +1,107 @@
+/**
+ * Splits the entries of an artifact into parts. The split depends only on paths and sizes, so a fresh clone gets the same one, and an edit
+ * rarely moves a file to another part.
+ */
+import { crc32 } from 'node:zlib';
+import { INTERPRETER_DIRECTORY } from '../../lib/formats.ts';
+import { limits } from '../../lib/limits.ts';
+import { bytesOf, type Entry } from './archive.ts';
+
+const KIB = 1_024;
+/** About the size of a compressed tar header. It bounds the number of empty files in a part. */
+const ENTRY_BYTES = 64;
+/** The bytes of files in one part. Each part costs synced writes on all replicas, so files that change rarely get large parts. */
+const PART_BYTES = { source: 768 * KIB, generated: 768 * KIB, installed: 4_096 * KIB, binary: 8_192 * KIB };
+/** All parts grow by this factor until their number is within the limit. */
+const GROWTH = 1.25;
+const INSTALLED = /(?:^|\/)(?:node_modules|site-packages|\.venv)\//;
+const BINARY =
+  /\.(?:png|jpe?g|gif|webp|avif|ico|woff2?|[ot]tf|mp[34]|m4[av]|ogg|wav|webm|mov|pdf|zip|t?gz|jar|bin|so|wasm)$/i;
+
+type Group = keyof typeof PART_BYTES;
+type Entries = readonly Entry[];
+
+/** A small artifact is one archive. */
+export function isSmall(entries: Entries): boolean {
+  return entries.reduce((sum, entry) => sum + weightOf(entry), 0) <= PART_BYTES.source;
+}
+
+/** The result has only the empty directories; {@link withDirectories} adds the others. Of two entries with one path, the later one counts. */
+export function split(entries: Entries, maxParts: number = limits.artifactParts): readonly Entries[] {
+  const parents = new Set(entries.map(({ path }) => parentOf(path)));
+  const groups = new Map<Group, Entry[]>();
+  for (const entry of new Map(entries.map((one) => [one.path, one])).values()) {
+    if (entry.kind === 'directory' && parents.has(entry.path)) continue;
+    const group = groupOf(entry);
+    if (!groups.has(group)) groups.set(group, []);
+    groups.get(group)?.push(entry);
+  }
+  for (let scale = 1; ; scale *= GROWTH) {
+    const parts = [...groups].flatMap(([group, members]) => partsOf(members, PART_BYTES[group] * scale));
+    if (parts.length <= Math.max(maxParts, groups.size)) return parts;
+  }
+}
+
+/** Puts each directory before its content, so that its mode does not depend on a worker's umask. */
+export function withDirectories(entries: Entries): Entries {
+  const all = new Map<string, Entry>();
+  const add = (entry: Entry): void => {
+    const parent = parentOf(entry.path);
+    if (parent !== '' && !all.has(parent)) add({ kind: 'directory', path: parent });
+    all.set(entry.path, entry);
+  };
+  for (const entry of entries) add(entry);
+  return [...all.values()];
+}
+
+function parentOf(path: string): string {
+  return path.slice(0, Math.max(0, path.lastIndexOf('/')));
+}
+
+function weightOf(entry: Entry): number {
+  return ENTRY_BYTES + bytesOf(entry);
+}
+
+function groupOf({ kind, path }: Entry): Group {
+  if (kind === 'text') return 'generated';
+  if (path.startsWith(INTERPRETER_DIRECTORY) || INSTALLED.test(path)) return 'installed';
+  return BINARY.test(path) ? 'binary' : 'source';
+}
+
+/** A large file is a part of its own. */
+function partsOf(entries: Entries, maxBytes: number): readonly Entries[] {
+  const large = entries.filter((entry) => weightOf(entry) > maxBytes);
+  const small = entries.filter((entry) => weightOf(entry) <= maxBytes);
+  return [...large.map((entry) => [entry]), ...runsOf(small, maxBytes)];
+}
+
+/**
+ * Joins neighbours while they fit: first those in the deepest directories, and among these in the order of a hash of their paths. If parts
+ * were filled from the first file on, one new file would shift all later boundaries.
+ */
+function runsOf(entries: Entries, maxBytes: number): readonly Entries[] {
+  // Only the elements at both ends of a run are up to date.
+  const runs = entries.map((entry, at) => ({ first: at, last: at, bytes: weightOf(entry) }));
+  const boundaries = entries
+    .map(({ path }, at) => ({ at, depth: sharedDepth(entries[at - 1]?.path ?? '', path), hash: crc32(path) }))
+    .sort((one, other) => other.depth - one.depth || one.hash - other.hash);
+  for (const { at } of boundaries) {
+    const before = runs[at - 1];
+    const after = runs[at];
+    if (before === undefined || after === undefined || before.bytes + after.bytes > maxBytes) continue;
+    const joined = { first: before.first, last: after.last, bytes: before.bytes + after.bytes };
+    runs[joined.first] = joined;
+    runs[joined.last] = joined;
+  }
+  const parts: Entries[] = [];
+  for (let run = runs[0]; run !== undefined; run = runs[run.last + 1])
+    parts.push(entries.slice(run.first, run.last + 1));
+  return parts;
+}
+
+/** The number of directories that contain both paths. */
+function sharedDepth(one: string, other: string): number {
+  let depth = 0;
+  for (let at = 0; at < one.length && one[at] === other[at]; at++) if (one[at] === '/') depth++;
+  return depth;
+}

@@ -1,0 +1,60 @@
+/** Stores the facts about a project's files and parts in the build cache. A deployment works without them, so no error here stops it. */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { crc32 } from 'node:zlib';
+import { writeAtomically } from '../../os/atomic-file.ts';
+import type { Destination } from '../artifact/parts.ts';
+import { Facts, type FactList } from '../files/file-facts.ts';
+import type { Packaged } from '../packaged.ts';
+import { trimCache } from './cache-space.ts';
+import { cacheDirectory, CacheEntry, entryPath } from './cache.ts';
+
+const FACTS = 'facts';
+
+/**
+ * An artifact of one part leaves nothing in the cache.
+ * @param project an absolute path
+ */
+export async function withStoredFacts(
+  project: string,
+  destination: Destination | undefined,
+  pack: () => Promise<Packaged>,
+): Promise<Packaged> {
+  if (destination === undefined) return pack();
+  // Another baton may read files differently, and another zlib may give a part another digest.
+  const version = `${destination.batonVersion} ${process.versions.zlib}`;
+  const facts = new Facts(load(project, version));
+  const packaged = await facts.during(pack);
+  if (packaged.parts !== undefined) store(project, version, facts.toKeep());
+  return packaged;
+}
+
+function firstLine(version: string, json: string | Buffer): string {
+  return `${version} ${crc32(json)}\n`;
+}
+
+function load(project: string, version: string): FactList {
+  try {
+    const content = readFileSync(join(entryPath(project, FACTS), FACTS));
+    const start = content.indexOf('\n') + 1;
+    const json = content.subarray(start);
+    const isValid = content.toString('utf8', 0, start) === firstLine(version, json);
+    return isValid ? (JSON.parse(json.toString()) as FactList) : [];
+  } catch {
+    return [];
+  }
+}
+
+function store(project: string, version: string, facts: FactList | undefined): void {
+  try {
+    // This also marks the entry as used.
+    const { path } = new CacheEntry(project, FACTS);
+    if (facts === undefined) return;
+    const json = JSON.stringify(facts);
+    const options = { mode: 0o600, isDurable: false, isShared: true };
+    writeAtomically(join(path, FACTS), firstLine(version, json) + json, options);
+    trimCache(cacheDirectory());
+  } catch {
+    // The cache is read-only, or its disk is full.
+  }
+}

@@ -1,0 +1,110 @@
+/**
+ * Keeps the results of reading a file, such as its hash, for the next deployment.
+ *
+ * - A result counts only while the file has the same inode, size, modification time and change time. No program can set the change time.
+ * - Two writes within one tick of the kernel's clock get the same times, so the result of a file that has just changed is not kept.
+ * - Nothing is kept on file systems with coarse times, such as FAT and SSHFS, which have no real change time.
+ */
+import { AsyncLocalStorage } from 'node:async_hooks';
+import { createHash } from 'node:crypto';
+import type { Stats } from 'node:fs';
+import { statOf } from './source.ts';
+
+/** Several ticks of any kernel's clock. */
+export const SETTLED_MS = 50;
+const COARSE_MS = 10;
+/** The functions of one directory share their facts, so some that this deployment has not used stay. */
+const SPARE_BYTES = 1_048_576;
+
+export type FileVersion = Pick<Stats, 'ino' | 'size' | 'mtimeMs' | 'ctimeMs'>;
+
+/** Values are JSON. */
+export type FactList = readonly (readonly [key: string, value: unknown])[];
+
+const current = new AsyncLocalStorage<Facts>();
+
+export class Facts {
+  readonly #earlier: Map<string, unknown>;
+  readonly #used = new Map<string, unknown>();
+  #hasNew = false;
+
+  constructor(earlier: FactList = []) {
+    this.#earlier = new Map(earlier);
+  }
+
+  /** Undefined outside {@link during}. */
+  static get current(): Facts | undefined {
+    return current.getStore();
+  }
+
+  during<T>(work: () => T): T {
+    return current.run(this, work);
+  }
+
+  get(key: string): unknown {
+    const value = this.#used.get(key) ?? this.#earlier.get(key);
+    if (value !== undefined) this.#used.set(key, value);
+    return value;
+  }
+
+  set(key: string, value: unknown): void {
+    this.#used.set(key, value);
+    this.#hasNew = true;
+  }
+
+  /** The most recently used first. @returns undefined if none is new */
+  toKeep(): FactList | undefined {
+    if (!this.#hasNew) return undefined;
+    const kept = [...this.#used];
+    let spareBytes = SPARE_BYTES;
+    for (const fact of this.#earlier) {
+      if (this.#used.has(fact[0])) continue;
+      spareBytes -= JSON.stringify(fact).length;
+      if (spareBytes < 0) break;
+      kept.push(fact);
+    }
+    return kept;
+  }
+}
+
+export function versionText({ ino, size, mtimeMs, ctimeMs }: FileVersion): string {
+  // Whole numbers are printed much faster than fractions.
+  return `${ino} ${size} ${Math.round(mtimeMs)} ${Math.round(ctimeMs * 1_000)}`;
+}
+
+/**
+ * @param question names `read`, and all its inputs except the file
+ * @param read returns JSON other than null
+ * @param version of the file, at any time before this call
+ */
+export function factOf<T>(question: string, file: string, read: () => T, version?: FileVersion): T {
+  const facts = Facts.current;
+  const stat = facts && (version ?? statOf(file));
+  if (facts === undefined || stat === undefined) return read();
+  return knownOrRead(facts, `${question} ${versionText(stat)} ${file}`, [stat], read);
+}
+
+/** As {@link factOf}, for a result that depends on several files and on their list. */
+export function factOfAll<T>(question: string, files: () => readonly string[], read: () => T): T {
+  const facts = Facts.current;
+  if (facts === undefined) return read();
+  const hash = createHash('sha256').update(question);
+  const versions = files().flatMap((file) => {
+    const stat = statOf(file);
+    hash.update(`\0${file}\0${stat && versionText(stat)}`);
+    return stat ?? [];
+  });
+  return knownOrRead(facts, hash.digest('base64url'), versions, read);
+}
+
+function knownOrRead<T>(facts: Facts, key: string, versions: readonly FileVersion[], read: () => T): T {
+  const known = facts.get(key);
+  if (known !== undefined) return known as T;
+  const nowMs = Date.now();
+  const isReliable = versions.every(
+    ({ ctimeMs }) => nowMs - ctimeMs > SETTLED_MS && ctimeMs % COARSE_MS !== 0,
+  );
+  const value = read();
+  if (isReliable && value !== undefined) facts.set(key, value);
+  return value;
+}
