@@ -79,14 +79,22 @@ export class HostPlay {
     }
   }
 
-  /** Places functions on a victim, and keeps up traffic through the other hosts until the cluster is whole again. */
-  async round(aim: Aim, strike: (scene: Scene) => Promise<Span>): Promise<void> {
+  /**
+   * Places functions on a victim, and keeps up traffic through the other hosts until the cluster is whole again.
+   * @param prepare runs before the traffic begins
+   */
+  async round(
+    aim: Aim,
+    strike: (scene: Scene) => Promise<Span>,
+    prepare?: (victim: HostMachine) => Promise<void>,
+  ): Promise<void> {
     const { stage, random, functions } = this;
     const { testbed, chronicle } = stage;
     const leader = await stage.untilWhole();
     const victim = aim === 'follower' ? pick(random, testbed.othersThan(leader)) : leader;
     const others = testbed.othersThan(victim);
     const cast = await functions.arrange(victim, pick(random, others));
+    await prepare?.(victim);
     const traffic = new Traffic(stage, cast, others);
     traffic.start();
     await stage.pause(drawn(random, WARM_UP_MS));

@@ -10,6 +10,7 @@ import {
   stallDisk,
   type HostFault,
 } from '../faults/hosts.ts';
+import { NodeServer } from '../hosts/node-server.ts';
 import { HostPlay, type Scene, type Span } from '../hosts/play.ts';
 import type { HostScenario } from '../scenario.ts';
 import { judgeLoss, judgeRecovery, RECOVERY_MS } from '../verifiers/hosts.ts';
@@ -32,6 +33,7 @@ interface Outage {
   readonly fault: HostFault;
   /** No other host reaches the victim. */
   readonly isHostLost: boolean;
+  readonly hasNodeServer?: true;
 }
 
 function demandHosts(): Promise<void> {
@@ -58,21 +60,32 @@ function repeated(outage: Outage): HostScenario {
     const { stage, rounds } = play;
     // The disks of long-running hosts have no backlog from the installation.
     for (const host of stage.testbed.hosts) await host.sync();
+    const server = outage.hasNodeServer && new NodeServer(stage, play.functions);
     let nextHandoverMs = 0;
     await play.repeat(ROUNDS, ['leader', 'follower'], async (aim) => {
       const needsHandover = aim === 'leader' && !outage.isHostLost;
       if (needsHandover) await stage.pause(nextHandoverMs - stage.chronicle.now());
-      await play.round(aim, async (scene) => {
-        const span = await strike(play, outage, scene);
-        if (needsHandover) nextHandoverMs = span.fromMs + HANDOVER_EVERY_MS;
-        return span;
-      });
+      await play.round(
+        aim,
+        async (scene) => {
+          const span = await strike(play, outage, scene, server);
+          if (needsHandover) nextHandoverMs = span.fromMs + HANDOVER_EVERY_MS;
+          return span;
+        },
+        async (victim) => server?.deployOn(victim),
+      );
     });
-    return outage.isHostLost ? judgeLoss(rounds) : judgeRecovery(rounds);
+    const verdicts = outage.isHostLost ? judgeLoss(rounds) : judgeRecovery(rounds);
+    return server === undefined ? verdicts : { ...verdicts, code: server.judge() };
   });
 }
 
-async function strike(play: HostPlay, outage: Outage, { victim, target, traffic }: Scene): Promise<Span> {
+async function strike(
+  play: HostPlay,
+  outage: Outage,
+  { victim, target, traffic }: Scene,
+  server: NodeServer | undefined,
+): Promise<Span> {
   const { stage } = play;
   const { chronicle } = stage;
   await traffic.beginLongWork();
@@ -81,10 +94,11 @@ async function strike(play: HostPlay, outage: Outage, { victim, target, traffic 
   const fromMs = chronicle.now();
   traffic.watchLongWork(fromMs, outage.isHostLost);
   const repair = await outage.fault(play, victim);
+  const called = server?.callWithout(victim);
   await stage.pause(RECOVERY_MS);
   await traffic.deploy();
   await stage.pause(fromMs + LEAST_FAULT_MS - chronicle.now());
-  await traffic.drain();
+  await Promise.all([traffic.drain(), called]);
   stage.progress(`repairing ${victim.name}`);
   const toMs = chronicle.now();
   over(await repair());
@@ -97,6 +111,7 @@ const OUTAGES: readonly Outage[] = [
     about: 'a host dies without closing a connection',
     fault: crashHost,
     isHostLost: true,
+    hasNodeServer: true,
   },
   { name: 'host-frozen', about: 'a host is paused, and continues', fault: freezeHost, isHostLost: true },
   { name: 'host-disk', about: 'the disk of a host hangs', fault: stallDisk, isHostLost: false },
