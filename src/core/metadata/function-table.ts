@@ -170,9 +170,13 @@ export class FunctionTable implements ReplicatedTable<Command, Snapshot> {
     const { requestId: _id, ...content } = command;
     if (content.kind === 'put-function') {
       const { deployment: _by, isReversible: _added, settings, ...asked } = content;
-      // A leader omits settings that are all at their defaults if the function has none.
-      // It fills in `defaults` from the function, which may have changed before a retry.
-      const spec = { ...asked.spec, sandbox: { ...asked.spec.sandbox, defaults: undefined } };
+      const { sandbox } = asked.spec;
+      // A leader fills in `defaults` from the function, which may have changed before a retry.
+      const spec =
+        sandbox.defaults === undefined
+          ? asked.spec
+          : { ...asked.spec, sandbox: { ...sandbox, defaults: undefined } };
+      // It omits settings that are all at their defaults if the function has none.
       return hashLane(canonical({ settings: withoutDefaults(settings), ...asked, spec }));
     }
     if (content.kind === 'route-function')

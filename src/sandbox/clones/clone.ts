@@ -8,7 +8,7 @@ import type { Reopened } from '../../runtime/protocol-clones.ts';
 import { connectedPorts, type PortUse } from '../process/connected-ports.ts';
 import type { Enclosure, SandboxProcess } from '../process/place.ts';
 import { textOf } from '../../os/kernel-files.ts';
-import { send } from '../process/proc.ts';
+import { stopGroup } from '../process/stopping.ts';
 import type { CloneAddress, CloneGroup } from './site.ts';
 
 /** Of /proc/PID/stat, counted from the state, which follows the name (proc_pid_stat(5)). */
@@ -95,7 +95,7 @@ export class Clone extends EventEmitter implements SandboxProcess, Enclosure {
   signal(signal: NodeJS.Signals): void {
     if (this.#hasExited) return;
     this.thaw();
-    if (signal !== 'SIGKILL') return send(-this.pid, signal);
+    if (signal !== 'SIGKILL') return void stopGroup(this.pid, () => this.#hasExited);
     this.#wasKilled = true;
     this.#parts.group.kill();
     this.replies.resume();

@@ -10,11 +10,10 @@ import type { StartRequest } from '../../ports/sandbox-driver.ts';
 import type { CloneSite } from '../clones/site.ts';
 import { ROOTFS, type ImageProgram } from '../images/image-program.ts';
 import { connectedPorts, type PortUse } from '../process/connected-ports.ts';
-import { signalGroup } from '../process/group-signal.ts';
 import type { Command, Hints, ListenerHosts, Place, SandboxProcess } from '../process/place.ts';
 import type { PortChoice } from '../process/port-choice.ts';
 import { textOf } from '../../os/kernel-files.ts';
-import { groupOf, hasDefaultAction, send } from '../process/proc.ts';
+import { send } from '../process/proc.ts';
 import { resizeInputOf } from '../process/terminal.ts';
 import { bundleOf, type Surroundings } from './bundle.ts';
 import type { JailCgroups } from './cgroups.ts';
@@ -25,12 +24,13 @@ import type { Keeper } from './keeper.ts';
 import { FILES } from './kernel/mounts.ts';
 import { jailAccepts } from './kernel/probe.ts';
 import type { RuntimeProcess } from './kernel/runtime-process.ts';
-import { INIT, launchedBy } from './launchers.ts';
+import { INIT } from './init.ts';
 import type { SandboxNetwork, SandboxNetworks } from './network.ts';
 import type { OciRuntime } from './oci-runtime.ts';
 import { JAIL_USERS } from './jail-users.ts';
 import { startRuntime } from './runtime-start.ts';
 import { writeJailSecrets } from './secret-files.ts';
+import { stopBelowInit, stopImage, stopInGvisor, type JailStop } from './stop-jail.ts';
 
 /** Where the function's files are, inside. */
 /** Where its secret files are, inside and in the bundle, whose `run` is a tmpfs. */
@@ -80,6 +80,7 @@ export class Jail implements Place {
   #freezer: Freezer | undefined;
   /** The port on which it listens instead of its network's own. */
   #redirectedTo: number | undefined;
+  #isStopping = false;
   #stopSignal: NodeJS.Signals = 'SIGTERM';
   /** An image has its own first process, as under a container engine. */
   #hasInit = false;
@@ -339,42 +340,20 @@ export class Jail implements Place {
     this.thaw();
     const signal = wanted === 'SIGTERM' ? this.#stopSignal : wanted;
     if (signal === 'SIGKILL') this.#wasKilled = true;
-    if (this.#isOver) return;
-    const { runtime, keeper } = this.#site;
-    const isForGroup = this.#hasInit && signal !== 'SIGKILL';
-    if (runtime.isGvisor && signal !== 'SIGKILL') {
-      const kill = runtime.command('kill', ...(isForGroup ? ['--all'] : []), this.#id, signal);
-      // It fails if the sandbox has ended.
-      return void keeper.runBeside(kill).catch(() => undefined);
-    }
+    if (this.#isOver || this.#runtime === undefined) return;
     const first = this.#first;
     // Before there is one, the runtime's process group is all there is.
-    const target = first === undefined ? -(this.#runtime?.pid ?? 0) : isForGroup ? -first : first;
-    if (target === 0) return;
-    if (target < 0) return signalGroup(-target, signal);
-    if (signal === 'SIGKILL') return send(target, signal);
-    const launched = launchedBy(target, signal);
-    for (const pid of launched) send(pid, signal);
-    this.#signalAfter(launched, target, signal);
+    if (first === undefined || signal === 'SIGKILL') send(first ?? -this.#runtime.pid, signal);
+    else if (!this.#isStopping) void this.#stop(first, { signal, isOver: () => this.#isOver });
   }
 
-  /** A script may go on after its server, as in a loop that restarts it. */
-  #signalAfter(launched: readonly number[], first: number, signal: NodeJS.Signals): void {
-    if (this.#isOver) return;
-    const left = launched.filter((pid) => groupOf(pid) !== undefined);
-    if (left.length > 0)
-      return void setTimeout(() => this.#signalAfter(left, first, signal), LOOK_AGAIN_MS).unref();
-    send(first, signal);
-    this.#endIfDeaf(first, signal);
-  }
-
-  /**
-   * The kernel keeps a signal from the first process of a PID namespace if its action is the default one (pid_namespaces(7)). Some programs,
-   * Node among them, handle it, and then send it to themselves again with the default action.
-   */
-  #endIfDeaf(first: number, signal: NodeJS.Signals): void {
-    if (hasDefaultAction(first, signal)) this.signal('SIGKILL');
-    else if (!this.#isOver) setTimeout(() => this.#endIfDeaf(first, signal), LOOK_AGAIN_MS).unref();
+  #stop(first: number, stop: JailStop): Promise<void> {
+    this.#isStopping = true;
+    const { runtime, keeper } = this.#site;
+    const runsc = (...words: readonly string[]): Promise<string> =>
+      keeper.runBeside(runtime.command(...words)).catch(() => '');
+    if (runtime.isGvisor) return stopInGvisor({ id: this.#id, hasInit: this.#hasInit }, runsc, stop);
+    return this.#hasInit ? stopBelowInit(first, stop) : stopImage(first, () => this.signal('SIGKILL'), stop);
   }
 
   usedMiB(): number {

@@ -141,7 +141,7 @@ export interface Enclosure {
   freeze(sandbox: SandboxId): Promise<void>;
   /** Also cancels a freeze that has not finished. */
   thaw(): void;
-  /** Signals the process and its children. */
+  /** SIGKILL ends all its processes; SIGTERM follows stopping.ts. */
   signal(signal: NodeJS.Signals): void;
   /** Whether processes that {@link signal} reaches have outlived the first one. Undefined: none can. */
   hasProcesses?(): boolean;

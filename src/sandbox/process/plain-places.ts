@@ -10,7 +10,6 @@ import type { CallRelay } from './call-relay.ts';
 import type { StartRequest } from '../../ports/sandbox-driver.ts';
 import { connectedPorts, type PortUse } from './connected-ports.ts';
 import { accepts } from './connecting.ts';
-import { signalGroup } from './group-signal.ts';
 import { Guardian, MARK } from './guardian.ts';
 import { isLoopback, listensOnLoopbackAlone } from './listeners.ts';
 import type { Command, ListenerHosts, Place, PlaceOptions, Places } from './place.ts';
@@ -18,6 +17,7 @@ import { canMakePipes, spawnWithPipes } from './plain-pipes.ts';
 import { PortCursor } from './ports.ts';
 import { isGroupAlive, pidsBy, send } from './proc.ts';
 import { writeSecretFiles } from './secrets.ts';
+import { stopGroup } from './stopping.ts';
 
 const EVERYWHERE = '0.0.0.0';
 
@@ -110,6 +110,8 @@ class PlainPlace implements Place {
   readonly #places: PlainPlaces;
   #child: ChildProcess | undefined;
   #port: number | undefined;
+  #isStopping = false;
+  #isOver = false;
   /** The directory of its secret files, if it has any. */
   #secrets: string | undefined;
   /** The processes that were stopped besides its process group. Undefined: it is not frozen. */
@@ -204,7 +206,10 @@ class PlainPlace implements Place {
 
   signal(signal: NodeJS.Signals): void {
     const pid = this.#child?.pid;
-    if (pid !== undefined) signalGroup(pid, signal);
+    if (pid === undefined) return;
+    if (signal !== 'SIGTERM') return send(-pid, signal);
+    if (!this.#isStopping) void stopGroup(pid, () => this.#isOver);
+    this.#isStopping = true;
   }
 
   hasProcesses(): boolean {
@@ -217,6 +222,7 @@ class PlainPlace implements Place {
   }
 
   async close(sandbox: SandboxId | undefined): Promise<void> {
+    this.#isOver = true;
     this.signal('SIGKILL');
     if (sandbox !== undefined) {
       await this.#places.guardian.sweepSandbox(sandbox);

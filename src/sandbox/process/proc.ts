@@ -1,5 +1,5 @@
 /** Finds processes by the environment that they were started with (Linux; elsewhere it finds none). */
-import { readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { constants } from 'node:os';
 import { textOf } from '../../os/kernel-files.ts';
 
@@ -58,17 +58,31 @@ export function send(target: number, signal: NodeJS.Signals): void {
   }
 }
 
-/** Of its main thread (proc_tid_children(5)). */
+/** Of its main thread (proc_tid_children(5)). A kernel may be built without that file. */
 export function childrenOf(pid: number): readonly number[] {
+  if (!existsSync('/proc/thread-self/children'))
+    return listProcesses().filter((other) => statOf(other)?.parent === pid);
   return textOf(`/proc/${pid}/task/${pid}/children`).split(' ').filter(Boolean).map(Number);
 }
 
 /** Undefined: the process has ended, also if it is still a zombie (proc_pid_stat(5)). */
-export function groupOf(pid: number): number | undefined {
+function statOf(pid: number): { readonly parent: number; readonly group: number } | undefined {
   const stat = textOf(`/proc/${pid}/stat`);
   // These fields follow the name, which may contain anything.
-  const [state, , group] = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
-  return stat === '' || state === 'Z' ? undefined : Number(group);
+  const [state, parent, group] = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
+  return stat === '' || state === 'Z' ? undefined : { parent: Number(parent), group: Number(group) };
+}
+
+/** Undefined: the process has ended. */
+export function groupOf(pid: number): number | undefined {
+  return statOf(pid)?.group;
+}
+
+/** The leader of a process group, and after its end the orphans in the group. */
+export function rootsOfGroup(group: number): readonly number[] {
+  if (groupOf(group) !== undefined) return [group];
+  const members = listProcesses().filter((pid) => groupOf(pid) === group);
+  return members.filter((pid) => !members.includes(statOf(pid)?.parent ?? 0));
 }
 
 /** False: the process handles or ignores the signal, or has ended (proc_pid_status(5)). */

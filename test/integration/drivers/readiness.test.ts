@@ -1,5 +1,7 @@
 /** When a sandbox counts as started, and how a program behind a shell stops. */
+import { existsSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import { listedGroup } from '../../../src/sandbox/process/stopping.ts';
 import { newAuthority } from '../../../src/tls/authority.ts';
 import { freeRange } from '../../fixtures/free-range.ts';
 import {
@@ -123,15 +125,24 @@ describe.concurrent('a handler with a path for its readiness', () => {
 });
 
 describe.concurrent('a server behind a shell', () => {
-  test.each([...BEHIND_A_SHELL, IN_A_PIPELINE, 'npm start --silent'])(
-    'finishes its shutdown: %s',
-    async (line) => {
-      const { id } = await bench.start(SLOW_TO_STOP, program('sh', '-c', line));
-      bench.driver.drain(id, 60_000);
-      const exit = await vi.waitUntil(() => bench.exitsOf(id)[0], WAIT);
-      expect(exit).toMatchObject({ reason: 'drained', log: expect.stringContaining('finished') as string });
-    },
-  );
+  test.each([
+    ...BEHIND_A_SHELL,
+    IN_A_PIPELINE,
+    'npm start --silent',
+    'exec node server.cjs',
+    'trap : TERM; node server.cjs',
+  ])('finishes its shutdown: %s', async (line) => {
+    const { id } = await bench.start(SLOW_TO_STOP, program('sh', '-c', line));
+    bench.driver.drain(id, 60_000);
+    const exit = await vi.waitUntil(() => bench.exitsOf(id)[0], WAIT);
+    expect(exit).toMatchObject({ reason: 'drained', log: expect.stringContaining('finished') as string });
+  });
+
+  test.runIf(existsSync('/bin/ps'))('is also found with ps, as on macOS', async () => {
+    const { pid } = await bench.start(SLOW_TO_STOP, program('sh', '-c', 'node server.cjs; true'));
+    const roots = await listedGroup(pid);
+    expect(roots.map((root) => [root.pid, root.children().length])).toEqual([[pid, 1]]);
+  });
 
   test('is killed after the grace period', async () => {
     const stubborn = nodeProgram(`process.on('SIGTERM', () => {});`);

@@ -1,0 +1,60 @@
+/** Applies the rule of process/stopping.ts to the three kinds of jails. Each function resolves when its work is done, or the jail has ended. */
+import { systemClock } from '../../adapters/system/clock.ts';
+import { until } from '../../lib/waiting.ts';
+import { childrenOf, groupOf, hasDefaultAction, send } from '../process/proc.ts';
+import { treesAt, treesIn } from '../process/process-tree.ts';
+import { programsAt, stopProcesses } from '../process/stopping.ts';
+
+const POLLING = { everyMs: 50 };
+
+export interface JailStop {
+  readonly signal: NodeJS.Signals;
+  readonly isOver: () => boolean;
+}
+
+/** At the signal, baton's init begins to wait for orphans. */
+export function stopBelowInit(init: number, { signal, isOver }: JailStop): Promise<void> {
+  send(init, signal);
+  return stopProcesses({
+    roots: () => treesAt(childrenOf(init), signal),
+    signal: (pid) => send(pid, signal),
+    isOver,
+  });
+}
+
+/** The host does not see the processes inside gVisor. @param runsc returns the output of a command, or nothing if it fails */
+export async function stopInGvisor(
+  { id, hasInit }: { readonly id: string; readonly hasInit: boolean },
+  runsc: (...words: readonly string[]) => Promise<string>,
+  { signal, isOver }: JailStop,
+): Promise<void> {
+  await runsc('kill', id, signal);
+  if (!hasInit) return;
+  await stopProcesses({
+    roots: async () => treesIn(await runsc('ps', id)).flatMap((init) => init.children()),
+    signal: (pid) => runsc('kill', '--pid', String(pid), id, signal),
+    isOver,
+  });
+}
+
+/** An image's jail ends with its own first process, so a shell gets the signal only after its programs have exited. */
+export async function stopImage(
+  first: number,
+  kill: () => void,
+  { signal, isOver }: JailStop,
+): Promise<void> {
+  const programs = treesAt([first], signal)
+    .flatMap(programsAt)
+    .filter(({ pid }) => pid !== first);
+  // The shell of `serve & tail -f log` would exit with `tail`.
+  const handling = programs.filter(({ handles }) => handles);
+  const awaited = handling.length > 0 ? handling : programs;
+  for (const { pid } of awaited) send(pid, signal);
+  await until(systemClock, () => isOver() || awaited.every(({ pid }) => groupOf(pid) === undefined), POLLING);
+  if (isOver()) return;
+  send(first, signal);
+  // The kernel keeps a signal from the first process of a PID namespace if its action is the default one (pid_namespaces(7)). Some programs,
+  // Node among them, handle it, and then send it to themselves again with the default action.
+  await until(systemClock, () => isOver() || hasDefaultAction(first, signal), POLLING);
+  if (!isOver()) kill();
+}

@@ -1,0 +1,95 @@
+/**
+ * Decides which processes of a sandbox get its stop signal. Each gets it at most once.
+ *
+ *   SG1  it passes shells and package managers, and goes to the first real programs, not to the children that these supervise;
+ *   SG2  a child gets it when its parent has exited;
+ *   SG3  the reader of a program's output gets none: the `tee` of `serve | tee` ends when its input does;
+ *   SG4  a shell with a trap is a real program. A command in its foreground defers the trap, so children with a handler get the signal later.
+ */
+import { execFile } from 'node:child_process';
+import { basename } from 'node:path';
+import { promisify } from 'node:util';
+import { systemClock } from '../../adapters/system/clock.ts';
+import { until } from '../../lib/waiting.ts';
+import { rootsOfGroup, send } from './proc.ts';
+import { treesAt, treesIn, type TreeProcess } from './process-tree.ts';
+
+const SHELL = /^(?:a|ba|da|k|z)?sh$/;
+/** They run a script in a shell, and signal at most that shell. npm replaces its arguments by one title. */
+const PACKAGE_MANAGER = /^(?:\S*node\0\S*\/)?(?:npm|npx|pnpm|yarn)(?:-cli|-[\d.]+)?(?:\.[cm]?js)?[\0 ]/;
+/** They signal their child, and exit with it. */
+const IMAGE_INIT = /^(?:tini(?:-static)?|dumb-init|catatonit)$/;
+
+/** SG4 */
+const TRAP_MS = 5_000;
+const POLLING = { everyMs: (waitedMs: number) => Math.min(1_000, Math.max(20, waitedMs / 4)) };
+
+export interface Stoppable {
+  /** Its processes that have no parent in it, or only baton's init. */
+  readonly roots: () => Promise<readonly TreeProcess[]> | readonly TreeProcess[];
+  readonly signal: (pid: number) => unknown;
+  readonly isOver: () => boolean;
+}
+
+const nameOf = ({ line }: TreeProcess): string => basename(line.split('\0', 1)[0] ?? '');
+const isShell = (one: TreeProcess): boolean => SHELL.test(nameOf(one));
+
+function isLauncher(one: TreeProcess): boolean {
+  if (IMAGE_INIT.test(nameOf(one))) return one.children().some(isLauncher);
+  return isShell(one) ? !one.handles : PACKAGE_MANAGER.test(one.line);
+}
+
+/** SG1. A shell comes before its programs: it is ended too, so that its script starts nothing more. */
+function recipientsAt(one: TreeProcess): TreeProcess[] {
+  const below = isLauncher(one) ? one.children().flatMap(recipientsAt) : [];
+  return isShell(one) || below.length === 0 ? [one, ...below] : below;
+}
+
+/** SG1 without the shells, for a sandbox that would end with them. */
+export function programsAt(one: TreeProcess): TreeProcess[] {
+  return recipientsAt(one).filter((recipient) => !isLauncher(recipient));
+}
+
+/** SG3 */
+function readersAmong(all: readonly TreeProcess[]): TreeProcess[] {
+  const writers = new Set(all.filter(({ handles }) => handles));
+  // The loop also visits the readers that it adds.
+  for (const { output } of writers)
+    for (const one of all) if (output !== undefined && one.input === output) writers.add(one);
+  return [...writers].filter(({ handles }) => !handles);
+}
+
+/** Resolves when the sandbox has ended. */
+export async function stopProcesses({ roots, signal, isOver }: Stoppable): Promise<void> {
+  const beganMs = systemClock.now();
+  const done = new Set<number>();
+  const round = async (): Promise<boolean> => {
+    if (isOver()) return true;
+    const recipients = (await roots()).flatMap(recipientsAt);
+    const overdue = systemClock.now() - beganMs < TRAP_MS ? [] : recipients.filter(isShell);
+    const deferred = overdue.flatMap((shell) => shell.children().flatMap(programsAt));
+    for (const { pid } of readersAmong(recipients)) done.add(pid);
+    for (const { pid } of [...recipients, ...deferred.filter(({ handles }) => handles)]) {
+      if (done.has(pid)) continue;
+      done.add(pid);
+      await signal(pid);
+    }
+    return false;
+  };
+  await until(systemClock, round, POLLING);
+}
+
+/** For a sandbox that is a process group of this host. */
+export function stopGroup(group: number, isOver: () => boolean): Promise<void> {
+  const roots = (): ReturnType<Stoppable['roots']> =>
+    process.platform === 'linux' ? treesAt(rootsOfGroup(group), 'SIGTERM') : listedGroup(group);
+  return stopProcesses({ roots, signal: (pid) => send(pid, 'SIGTERM'), isOver });
+}
+
+/** For systems without /proc. */
+export function listedGroup(group: number): Promise<readonly TreeProcess[]> {
+  return promisify(execFile)('/bin/ps', ['-A', '-o', 'pid,ppid,pgid,comm']).then(
+    ({ stdout }) => treesIn(stdout, group),
+    () => [],
+  );
+}
