@@ -35,9 +35,10 @@ const ON_DEMAND = ['adapters/acme/acme', 'adapters/otel/exporters', 'tls/authori
 /** Directories that packages read at run time. */
 const PACKAGE_FILES = ['@grpc/reflection/build/proto', 'grpc-health-check/proto'];
 
-/** Workers give the first four to Python functions that are cloned or paused. Packaging uses the others. */
+/** Workers give the first five to Python functions. Packaging uses the others. */
 export const PYTHON_MODULES: readonly string[] = [
   'src/runtime/sitecustomize.py',
+  'src/runtime/baton_servers.py',
   'src/runtime/baton_clones.py',
   'src/runtime/baton_hooks.py',
   'src/runtime/baton_randomness.py',

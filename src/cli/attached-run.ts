@@ -1,5 +1,6 @@
 /** Connects this process' input and output to a run. The bytes pass unchanged, as with ssh. */
 import { spawnSync } from 'node:child_process';
+import { Socket } from 'node:net';
 import { PassThrough, type Writable } from 'node:stream';
 import { isatty } from 'node:tty';
 import type { ApiClient, ReadRunReply, Run, RunEnd, TerminalSize } from '../api/client/client.ts';
@@ -70,7 +71,9 @@ export async function attach(
     done.abort();
     stdout.off('resize', onResize);
     if (isTerminal) stdin.setRawMode(false);
-    stdin.destroy();
+    stdin.unpipe(input);
+    // The stream of a file would close descriptor 0, and Node aborts when it closes the next file with that number.
+    if (stdin instanceof Socket) stdin.destroy();
   }
 }
 

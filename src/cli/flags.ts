@@ -5,6 +5,7 @@ import { parseSourceFlag, type Sources } from '../config/sources.ts';
 import { isCallId } from '../lib/call-id.ts';
 import { BatonError } from '../lib/errors.ts';
 import { millisecondsOf } from '../lib/quantities.ts';
+import type { Terminal } from './terminal.ts';
 
 /** An error that names a flag, an argument (exit code 2) or a place in a file, and the fix. */
 export function usage(flag: string, message: string, hint: string): BatonError {
@@ -53,13 +54,25 @@ function dateMsOf(text: string): number {
   return Date.parse(`${day}T${hour.padStart(2, '0')}${rest}${zoneHours}:${zoneMinutes}`);
 }
 
+const WITHOUT_ZONE = /[T ][\d:.]+$/i;
+
+function localOffsetAt(atMs: number): string {
+  const minutes = -new Date(atMs).getTimezoneOffset();
+  return `${minutes < 0 ? '-' : '+'}${new Date(Math.abs(minutes) * 60_000).toISOString().slice(11, 16)}`;
+}
+
 /** Parses a duration before now, or a date. @returns ms since 1970 */
-export function pointInTime(flag: string): (text: string) => number {
+export function pointInTime(flag: string, terminal: Pick<Terminal, 'err'>): (text: string) => number {
   return (text) => {
     const agoMs = millisecondsOf(text);
     if (agoMs !== undefined) return Math.max(0, Date.now() - agoMs);
     const atMs = dateMsOf(text);
-    if (!Number.isNaN(atMs)) return Math.max(0, atMs);
+    if (!Number.isNaN(atMs)) {
+      const offset = localOffsetAt(atMs);
+      if (WITHOUT_ZONE.test(text.trim()) && offset !== '+00:00')
+        terminal.err(`${flag}: ${text.trim()} is read as UTC; append ${offset} for local time\n`);
+      return Math.max(0, atMs);
+    }
     throw usage(
       flag,
       `${JSON.stringify(text)} is not a time`,

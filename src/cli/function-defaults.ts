@@ -17,8 +17,10 @@ interface StoredKeys {
 }
 
 export interface ChosenDefaults extends DeploymentDefaults {
+  /** The release that `describe` has shown, if `before` is an older one. */
+  readonly assumed?: string;
   /** `if-needed`: only if the revision would otherwise count as another release, so that unchanged code adds no revision. */
-  readonly storing: 'always' | 'if-needed' | 'never';
+  readonly storing: 'always' | 'as-before' | 'if-needed' | 'never';
 }
 
 /** Of the earlier releases, only 0.5 stored `packaging`, and it noted a `passedWish` there only for a function of 0.4. */
@@ -38,16 +40,20 @@ export function chooseDefaults(
   isStorable: boolean,
 ): ChosenDefaults {
   const before = inForce && releaseOf(inForce);
+  const isAssumed = inForce?.defaults === undefined;
   if (asked !== undefined) {
     const release = releaseNamed(typeof asked === 'string' ? asked : JSON.stringify(asked));
+    // A function of 0.4 looks like one of 0.5 once that release has deployed it, but still lacks its defaults.
+    if (isAssumed && before === LAST_UNSTORED && release !== before)
+      return { release, before: '0.4', assumed: before, storing: 'always' };
     return { release, before, storing: 'always' };
   }
   if (!isStorable) return { release: before ?? LAST_UNSTORED, before, storing: 'never' };
-  const isAssumed = inForce !== undefined && inForce.defaults === undefined;
-  return { release: before ?? LATEST_DEFAULTS, before, storing: isAssumed ? 'if-needed' : 'always' };
+  if (before === undefined) return { release: LATEST_DEFAULTS, storing: 'always' };
+  return { release: before, before, storing: isAssumed ? 'if-needed' : 'as-before' };
 }
 
-/** The key of the new revision, if it gets one. */
+/** The key of the new revision, if the client must send it. The leader keeps a stored one, also one that was adopted during the build. */
 export function defaultsKey(
   { release, storing }: ChosenDefaults,
   packaging: string | undefined,
@@ -56,11 +62,13 @@ export function defaultsKey(
   return storing === 'always' || isNeeded ? { defaults: release } : {};
 }
 
-/** Lists the defaults that an existing function gains or loses. */
-export function changedDefaultsLines(name: string, { release, before }: DeploymentDefaults): string[] {
+/** Lists the defaults that an existing function gains or loses. Those of 0.5 have set keys, which stay. */
+export function changedDefaultsLines(name: string, chosen: ChosenDefaults): string[] {
+  const { release, assumed: before = chosen.before } = chosen;
   if (before === undefined || before === release) return [];
   const rows = (Object.keys(DEFAULTS) as DefaultName[])
     .filter((row) => hasDefault(release, row) !== hasDefault(before, row))
+    .filter((row) => hasDefault(release, row) || !hasDefault(LAST_UNSTORED, row))
     .map((row) => `  ${hasDefault(release, row) ? 'new' : 'no longer'}: ${DEFAULTS[row].text}`);
   return [`${name}: gets the defaults of ${release} instead of ${before}`, ...rows];
 }

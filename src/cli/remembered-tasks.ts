@@ -1,6 +1,6 @@
 /** The part of the revision key `packaging` that records where the release command and the processes come from. */
 import { z } from 'zod';
-import { gainsDefault } from '../lib/defaults.ts';
+import { gainsDefault, hasDefault } from '../lib/defaults.ts';
 import { procfileLines } from '../packaging/programs/start-command.ts';
 import type { PackagedTasks } from '../packaging/tasks/commands.ts';
 import { usage } from './flags.ts';
@@ -50,7 +50,9 @@ export function recallTasks(
   const procfile =
     asked ?? (stored.procfile === undefined || !hasProcfile ? undefined : stored.procfile !== false);
   const isGained =
-    defaults === undefined ? inForce === undefined : gainsDefault(defaults, 'procfileCommands');
+    defaults === undefined
+      ? inForce === undefined
+      : gainsDefault(defaults, 'procfileCommands') || hasDefault(defaults.release, 'laterProcfile');
   // A new default must not fail in a cluster that cannot store the keys yet.
   const isProcfileOptIn = !isGained || earlier?.isStorable === false;
   const recalled = { ...described, buildKeys: { ...buildKeys, procfile } };

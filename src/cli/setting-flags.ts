@@ -41,7 +41,7 @@ export function addSettingOptions<Own extends Command>(command: Own): Own {
     )
     .option(
       '--start-timeout <time>',
-      'time limit for a sandbox to become ready (default: the worker’s, 10s)',
+      'time limit for a sandbox to listen, and to pass its ready path (default: the worker’s, 10s)',
       milliseconds('--start-timeout'),
     )
     .option(

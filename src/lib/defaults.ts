@@ -14,6 +14,19 @@ export const DEFAULTS = {
   procfileCommands: { release: '0.5', text: 'the release command and the processes of a Procfile run' },
   projectInterpreter: { release: '0.5', text: 'the Node or Python that a project asks for is downloaded' },
   gunicornLimit: { release: '0.5', text: 'the gunicorn that baton chooses gets a concurrency limit' },
+  callerInPython: {
+    release: '0.6',
+    text: 'gunicorn and uvicorn see the scheme and the address of the caller',
+  },
+  workersNode: { release: '0.6', text: 'the node on the PATH is the one that the worker reports' },
+  plainTrialRequest: {
+    release: '0.6',
+    text: 'a program that the check of readiness ends must respond to GET / in its trial',
+  },
+  laterProcfile: {
+    release: '0.6',
+    text: 'a Procfile also applies if it gets its commands after the first deployment',
+  },
 } as const;
 
 export type DefaultName = keyof typeof DEFAULTS;

@@ -75,7 +75,7 @@ export class OutputKeeper {
     else this.#soon();
   }
 
-  /** The trial has become a sandbox of this function. */
+  /** The trial or the release command belongs to this function now. */
   adopt(sandbox: SandboxId, uid: FunctionUid): void {
     this.#logs.belongsTo(sandbox, { ...this.#logs.sourceOf(sandbox), uid });
     if (this.#logs.size > 0) this.#soon();

@@ -1,34 +1,16 @@
 /** Real pre-fork servers, whose port may be open while their workers load the application. */
-import { execFileSync } from 'node:child_process';
-import { createHash } from 'node:crypto';
-import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync } from 'node:fs';
-import { homedir } from 'node:os';
-import { dirname, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { cpSync } from 'node:fs';
+import { join } from 'node:path';
 import { afterAll, beforeAll, it } from 'vitest';
+import { installedServers, SOURCES } from '../fixtures/python-servers.ts';
 import { Folder } from '../unit/cli/folder.ts';
 import { http, until, type Ran } from './harness.ts';
 import { sharedCluster } from './shared.ts';
 
-const SOURCES = fileURLToPath(new URL('../fixtures/pre-fork', import.meta.url));
 const GUNICORN = 'python3 -m gunicorn site_app:wsgi --bind $HOST:$PORT';
 
 const cluster = sharedCluster();
 const folder = new Folder();
-
-/** They are pure Python, so one install serves every interpreter and every later run. */
-function installedServers(): string {
-  const requirements = join(SOURCES, 'requirements.txt');
-  const hash = createHash('sha256').update(readFileSync(requirements)).digest('hex').slice(0, 12);
-  const installed = join(homedir(), '.cache/baton', `python-servers-${hash}`);
-  if (existsSync(installed)) return installed;
-  mkdirSync(dirname(installed), { recursive: true });
-  const target = mkdtempSync(`${installed}-`);
-  const flags = ['--quiet', '--no-deps', '--no-compile', '--disable-pip-version-check', '--target', target];
-  execFileSync('python3', ['-m', 'pip', 'install', ...flags, '-r', requirements], { stdio: 'pipe' });
-  if (!existsSync(installed)) renameSync(target, installed);
-  return installed;
-}
 
 beforeAll(() => {
   cpSync(installedServers(), folder.at('site'), { recursive: true });

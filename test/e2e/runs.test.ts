@@ -65,6 +65,27 @@ describe('baton run', () => {
     expect(ran.map(({ stdout }) => stdout)).toEqual(['two the key run\n', 'one the key run\n']);
   });
 
+  it('leaves descriptor 0 open if its input is a file', async () => {
+    folder.write({ 'check.cjs': `process.on('exit', () => console.log(require('fs').fstatSync(0).size));` });
+    const argv = [
+      process.execPath,
+      '-r',
+      folder.at('check.cjs'),
+      batonProgram(),
+      'run',
+      NAME,
+      '--dir',
+      cluster.dir,
+    ];
+    const { stdout } = await promisify(execFile)('sh', [
+      '-c',
+      '"$@" -- cat <"$0"',
+      folder.at('key'),
+      ...argv,
+    ]);
+    expect(stdout).toBe('the key7\n');
+  });
+
   it('ends with the status 124 at --timeout', async () => {
     const { code, stderr } = await run(NAME, '--timeout', '200ms', '--', 'sleep', '600');
     expect({ code, stderr }).toEqual({
@@ -186,4 +207,13 @@ it('baton restart replaces the sandboxes of a program under load, and loses no r
   expect(before).not.toContain(responses.at(-1)?.slice(4));
   expect((await sandboxes()).filter((id) => before.includes(id))).toEqual([]);
   expect((await run(NAME, '--', 'cat', 'server.cjs')).stdout).toBe(SERVER);
+});
+
+it('the first release command is in the logs of its function, and is not listed for the next one of that name', async () => {
+  const name = 'runs-first';
+  await deploy(name, { release: 'echo tables created' });
+  await logged(name, 'tables created');
+  await cluster.json('delete', name);
+  await deploy(name, {});
+  expect(await cluster.json('runs', name)).toEqual({ rows: [] });
 });

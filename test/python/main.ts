@@ -13,7 +13,7 @@ const UNCHECKED = new Set([
   'src/runtime/baton_clones.py',
   'src/runtime/baton_hooks.py',
   'src/runtime/formats/lambda.py',
-  'src/runtime/sitecustomize.py',
+  'src/runtime/baton_servers.py',
 ]);
 const REQUIREMENTS = 'test/python/requirements.txt';
 const INSTALL_MS = 300_000;

@@ -33,7 +33,7 @@ export function addAuditCommand(program: UserCommand): void {
     .option(
       '--since <time>',
       'show only changes since this time, such as 12h or 2030-01-31T08:00:00Z',
-      pointInTime('--since'),
+      pointInTime('--since', program.terminal),
     )
     .option('-n, --lines <n>', 'show only the last n changes', wholeNumber('-n'))
     .addHelpText('after', '\nExamples:\n  baton audit hello\n  baton audit --by ci --since 7d\n')

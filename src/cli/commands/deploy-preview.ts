@@ -247,7 +247,9 @@ async function memberOf(
 ): Promise<Member> {
   const original = String(one.document.name);
   const env = { ...movedDefaults(one, move), ...(one.document['env'] as object | undefined) };
-  const document = { ...previewDocument({ ...one.document, env }, preview) };
+  // The leader would keep the preview's own defaults, not those of production.
+  const kept = one.defaults?.storing === 'as-before' && { defaults: one.defaults.release };
+  const document = { ...previewDocument({ ...one.document, ...kept, env }, preview) };
   const name = String(document['name']);
   // Production keeps its access when a deployment omits it, so the project may not show it.
   const { access, jwt, callers } = (await currentFunction(client, original))?.spec?.settings ?? {};

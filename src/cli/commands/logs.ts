@@ -44,9 +44,9 @@ export function addLogsCommand(program: UserCommand): void {
     .option(
       '--since <time>',
       'show only lines since this time, such as 10m or 2030-01-31T08:00:00Z',
-      pointInTime('--since'),
+      pointInTime('--since', program.terminal),
     )
-    .option('--until <time>', 'show only lines up to this time', pointInTime('--until'))
+    .option('--until <time>', 'show only lines up to this time', pointInTime('--until', program.terminal))
     .option('--grep <pattern>', 'show only lines that contain this text or match it as a regular expression')
     .option(
       '--tail <n>',

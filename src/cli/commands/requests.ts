@@ -38,7 +38,7 @@ export function addRequestsCommand(program: UserCommand): void {
     .option(
       '--since <time>',
       'show only requests since this time, such as 10m or 2030-01-31T08:00:00Z',
-      pointInTime('--since'),
+      pointInTime('--since', program.terminal),
     )
     .option(
       '-n, --lines <n>',

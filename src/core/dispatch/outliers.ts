@@ -5,12 +5,15 @@
  *   OL1  a sandbox is an outlier only if a sibling has succeeded with a request that was sent after its failures began;
  *   OL2  so sandboxes that fail alike are no outliers, and neither is the last one that serves;
  *   OL3  an abandoned request can eject a sandbox for a while, but only a failed one can have it replaced;
- *   OL4  if the siblings fail while it is ejected, the requests are the cause, and its failures are forgotten.
+ *   OL4  if the siblings fail while it is ejected, the requests are the cause, and its failures are forgotten;
+ *   OL5  one that has never worked may be loading, and is replaced only after {@link LOAD_MS}: if it returns 503, or if another such sandbox
+ *        was replaced before it.
  */
 import { limits } from '../../lib/limits.ts';
+import { LOAD_MS } from '../model/function.ts';
 
-/** `failed`: a server error, a timeout or a broken connection. `abandoned`: the caller left before the response. */
-export type Outcome = 'succeeded' | 'failed' | 'abandoned';
+/** `failed`: a server error, a timeout or a broken connection. `unavailable`: status 503. `abandoned`: the caller left before the response. */
+export type Outcome = 'succeeded' | 'failed' | 'unavailable' | 'abandoned';
 
 /** `eject`: use the siblings for a while. `replace`: it has not recovered. */
 export type Verdict = 'keep' | 'eject' | 'replace';
@@ -38,6 +41,7 @@ interface Episode extends Counts {
 }
 
 interface Siblings extends Counts {
+  readonly members: Outcomes[];
   /** When the latest request was sent that succeeded at one of them. */
   succeededMs: number;
   /** At least half of them have failed repeatedly, and not recovered. */
@@ -49,6 +53,9 @@ export class Outcomes {
   readonly #recent: Counts = { requests: 0, failures: 0 };
   #episode: Episode | undefined = undefined;
   #successesInARow = 0;
+  #hasWorked = false;
+  /** OL5: the first sibling that was replaced without having worked. */
+  #failedStart: Outcomes | undefined = undefined;
   /** When its latest successful request was sent. */
   #succeededMs = Number.NEGATIVE_INFINITY;
 
@@ -65,12 +72,14 @@ export class Outcomes {
   succeeded(sentMs: number): void {
     count(this.#recent, 0);
     this.#succeededMs = Math.max(this.#succeededMs, sentMs);
-    if (++this.#successesInARow >= RECOVERY_SUCCESSES) this.#episode = undefined;
-    else if (this.#episode !== undefined) count(this.#episode, 0);
+    if (++this.#successesInARow >= RECOVERY_SUCCESSES) {
+      this.#episode = undefined;
+      this.#hasWorked = true;
+    } else if (this.#episode !== undefined) count(this.#episode, 0);
   }
 
   /** @param siblings the other sandboxes that serve the revision */
-  failed(outcome: 'failed' | 'abandoned', siblings: Iterable<Outcomes>, nowMs: number): Verdict {
+  failed(outcome: Exclude<Outcome, 'succeeded'>, siblings: Iterable<Outcomes>, nowMs: number): Verdict {
     const episode = (this.#episode ??= {
       requests: 0,
       failures: 0,
@@ -89,8 +98,12 @@ export class Outcomes {
     if (others.succeededMs < episode.sinceMs) return 'keep';
     episode.sinceMs = nowMs;
     episode.firstEjectedMs ??= nowMs;
-    const isOverdue = nowMs - episode.firstEjectedMs >= limits.outlierRecoveryMs;
-    return isOverdue && outcome === 'failed' ? 'replace' : 'eject';
+    const isRepeated = others.members.some((sibling) => (sibling.#failedStart ?? this) !== this);
+    const mayBeLoading = !this.#hasWorked && (outcome === 'unavailable' || isRepeated);
+    const isOverdue = nowMs - episode.firstEjectedMs >= (mayBeLoading ? LOAD_MS : limits.outlierRecoveryMs);
+    if (!isOverdue || outcome === 'abandoned') return 'eject';
+    if (!this.#hasWorked) for (const sibling of others.members) sibling.#failedStart ??= this;
+    return 'replace';
   }
 
   /** Its ejection has ended (OL4). */
@@ -106,8 +119,13 @@ export class Outcomes {
 
   /** Other outliers are left out: they would hide this one. */
   static #pool(siblings: Iterable<Outcomes>): Siblings {
-    const pool = { requests: 0, failures: 0, succeededMs: Number.NEGATIVE_INFINITY, areFailing: false };
-    let size = 0;
+    const pool: Siblings = {
+      members: [],
+      requests: 0,
+      failures: 0,
+      succeededMs: Number.NEGATIVE_INFINITY,
+      areFailing: false,
+    };
     let failing = 0;
     for (const sibling of siblings) {
       if (sibling.isOutlier) continue;
@@ -117,9 +135,9 @@ export class Outcomes {
       pool.failures += counts.failures;
       pool.succeededMs = Math.max(pool.succeededMs, sibling.#succeededMs);
       if ((sibling.#episode?.failures ?? 0) > 1) failing++;
-      if (++size === MAX_SIBLINGS) break;
+      if (pool.members.push(sibling) === MAX_SIBLINGS) break;
     }
-    pool.areFailing = failing > 0 && failing >= size / 2;
+    pool.areFailing = failing > 0 && failing >= pool.members.length / 2;
     return pool;
   }
 }

@@ -55,7 +55,16 @@ import { scaleOf } from './scaling/scale.ts';
 import { moveStalledStarts } from './scaling/stalled-starts.ts';
 import { LeaderState } from './state.ts';
 import { noteFunction, processRows, superviseTasks } from './tasks/processes.ts';
-import { runRow, runRows, startRun, stopTask, type TaskLack, type TaskPlan } from './tasks/tasks.ts';
+import {
+  adoptFirstReleases,
+  forgetFirstReleases,
+  runRow,
+  runRows,
+  startRun,
+  stopTask,
+  type TaskLack,
+  type TaskPlan,
+} from './tasks/tasks.ts';
 import type {
   DataPlaneRow,
   DrainRow,
@@ -129,10 +138,12 @@ export class Leader {
     if (changed !== undefined) noteFunction(s, changed);
     if (record === undefined) {
       noteCanary(s, before, record, token);
+      if (before !== undefined) forgetFirstReleases(s, before.name);
       return deleteFunction(s, change.uid, token);
     }
     s.functionEvent('registered', record.name, `generation ${record.generation}`, token);
     noteCanary(s, before, record, token);
+    if (before === undefined) adoptFirstReleases(s, record);
     putFunction(s, record);
     noteSettings(s, record);
     shutOutOutdated(s, before, record);

@@ -1,6 +1,6 @@
 /**
  * The output of sandboxes that is not on disk yet. Lines are numbered across the worker, so that one cursor follows any selection. The
- * lines of a new function's trial stay here until it is adopted.
+ * lines of a new function's trial and release command stay here until they are adopted.
  */
 import { functionUid, type FunctionUid, type SandboxId } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
@@ -90,12 +90,12 @@ export class LogBuffer {
   }
 
   end(sandbox: SandboxId): void {
-    this.#unowned.delete(sandbox);
     this.#ended.add(sandbox);
     if (this.#ended.size <= REMEMBERED_ENDS) return;
     const [oldest = sandbox] = this.#ended;
     this.#ended.delete(oldest);
     this.#sources.delete(oldest);
+    this.#unowned.delete(oldest);
   }
 
   /** The functions with lines to save. */

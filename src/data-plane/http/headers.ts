@@ -30,6 +30,14 @@ const OVERWRITTEN: ReadonlySet<string> = new Set([
   'x-call-id',
 ]);
 
+/** Servers read the scheme from these too, so they pass only if they agree with `X-Forwarded-Proto`. */
+const OTHER_SCHEMES: ReadonlySet<string> = new Set([
+  'x-forwarded-protocol',
+  'x-forwarded-scheme',
+  'x-forwarded-ssl',
+]);
+const SECURE = /\b(?:on|ssl|https|wss)\b/i;
+
 export const INTERNAL = 'x-baton-';
 /** Only the attempts of asynchronous calls have it. */
 export const ATTEMPT_HEADER = 'x-baton-attempt';
@@ -72,7 +80,7 @@ export function requestHeaders(headers: HeaderList, caller: Caller, callId: stri
   const named = connectionNamed(headers);
   const out: [string, string][] = [['host', caller.host]];
   for (const [name, value] of headers)
-    if (!isOurs(name) && named?.has(name) !== true) out.push([name, value]);
+    if (!isOurs(name, value, caller) && named?.has(name) !== true) out.push([name, value]);
   out.push(
     ['x-forwarded-for', caller.client],
     ['x-forwarded-host', caller.host],
@@ -93,8 +101,11 @@ function takesTrailers(headers: HeaderList): boolean {
 }
 
 /** CGI and WSGI programs cannot tell `X_Forwarded_For` from `X-Forwarded-For`. */
-function isOurs(given: string): boolean {
+function isOurs(given: string, value: string, { proto }: Caller): boolean {
+  // gunicorn takes the root of its application from this one.
+  if (given === 'script_name') return true;
   const name = given.includes('_') ? given.replaceAll('_', '-') : given;
+  if (OTHER_SCHEMES.has(name)) return SECURE.test(value) !== (proto === 'https');
   return HOP_BY_HOP.has(name) || OVERWRITTEN.has(name) || name.startsWith(INTERNAL);
 }
 

@@ -59,6 +59,7 @@ export const reactionMs = (timeoutMs: number): number => Math.max(timeoutMs, lim
 
 /** A gRPC call that fails before its first message has its status in the headers. */
 export function outcomeOf(status: number, headers: HeaderList, isGrpc: boolean | undefined): Outcome {
+  if (status === 503) return 'unavailable';
   const isFault = status >= 500 || (isGrpc === true && isGrpcFault(Number(headerOf(headers, 'grpc-status'))));
   return isFault ? 'failed' : 'succeeded';
 }

@@ -9,6 +9,11 @@ import type { WebClasses } from '../web-classes.ts';
 /** A property, not a private field: the requests and responses of Node 20 and 22 also work behind a proxy. */
 export const STATE: unique symbol = Symbol('state');
 
+/** Not enumerable, so that `Object.assign` and a spread do not copy it. */
+export function setState(instance: object, value: State<object>): void {
+  Object.defineProperty(instance, STATE, { value, configurable: true });
+}
+
 export interface State<Real> {
   /** Node's object. The first call builds it. */
   real(): Real;

@@ -3,7 +3,7 @@ import type { CallerRequest } from '../caller-request.ts';
 import { nodeClasses } from '../node-classes.ts';
 import { HeaderList } from './header-list.ts';
 import { headersOf, initForNode } from './headers.ts';
-import { BODY_METHODS, defineMembers, STATE, type State } from './members.ts';
+import { BODY_METHODS, defineMembers, setState, STATE, type State } from './members.ts';
 
 /** Node removes a byte order mark, and its decoder then removes a second one. */
 function textOf(bytes: Buffer): string {
@@ -94,7 +94,7 @@ class Deferred {
 
   constructor(...given: unknown[]) {
     const [input] = given;
-    this[STATE] = input instanceof RequestState ? input : new RequestState(undefined, construct(given));
+    setState(this, input instanceof RequestState ? input : new RequestState(undefined, construct(given)));
   }
 }
 

@@ -3,7 +3,7 @@ import { types } from 'node:util';
 import { nodeClasses } from '../node-classes.ts';
 import { HeaderList, type Pair } from './header-list.ts';
 import { headersOf, initForNode, listFrom } from './headers.ts';
-import { BODY_METHODS, defineMembers, STATE, type State } from './members.ts';
+import { BODY_METHODS, defineMembers, setState, STATE, type State } from './members.ts';
 
 type WholeBody = string | Uint8Array;
 
@@ -144,7 +144,7 @@ class Deferred {
   declare readonly [STATE]: ResponseState;
 
   constructor(body: unknown = null, init?: unknown) {
-    this[STATE] = body instanceof ResponseState ? body : stateFrom(body, init);
+    setState(this, body instanceof ResponseState ? body : stateFrom(body, init));
   }
 
   static error(): Response {

@@ -13,6 +13,7 @@ import { connectedPorts, type PortUse } from '../process/connected-ports.ts';
 import type { Command, Hints, ListenerHosts, Place, SandboxProcess } from '../process/place.ts';
 import type { PortChoice } from '../process/port-choice.ts';
 import { textOf } from '../../os/kernel-files.ts';
+import { IS_NODE_HIDDEN } from '../process/own-node.ts';
 import { send } from '../process/proc.ts';
 import { resizeInputOf } from '../process/terminal.ts';
 import { bundleOf, type Surroundings } from './bundle.ts';
@@ -235,9 +236,7 @@ export class Jail implements Place {
     const memory = { '/dev/shm': join(this.#folder, 'shm') };
     if (image === undefined) {
       const shared = sharedOf(this.#folder, runtime);
-      // The sandbox's own directories would hide a Node that is installed below one of them.
-      const isHidden = /^\/(?:tmp|run)\//.test(process.execPath);
-      const node = isHidden && { [process.execPath]: join(root, process.execPath) };
+      const node = IS_NODE_HIDDEN && { [process.execPath]: join(root, process.execPath) };
       return { ...common, root, isRootWritable: false, shared: { ...shared, ...node } };
     }
     const names = ['hosts', 'hostname', 'resolv.conf'].map((name) => [`/etc/${name}`, this.#copyOfEtc(name)]);

@@ -7,10 +7,12 @@
  *   JA3  a start launches no program but the runtime, and sees no mount of another jail.
  */
 import { chmodSync, copyFileSync, existsSync, mkdirSync, statSync } from 'node:fs';
+import { isIP } from 'node:net';
 import { basename, delimiter, dirname, join } from 'node:path';
 import { hostPortsText } from '../../lib/host-ports.ts';
 import type { CallRelay, RelayListener } from '../process/call-relay.ts';
 import { Guardian, MARK } from '../process/guardian.ts';
+import { linkOwnNode } from '../process/own-node.ts';
 import type { Place, PlaceOptions, Places } from '../process/place.ts';
 import { PortCursor } from '../process/ports.ts';
 import { SHIM } from '../process/stem-cells.ts';
@@ -54,6 +56,7 @@ export class JailedPlaces implements Places, JailSite {
   readonly mounts: string;
   readonly cgroups: JailCgroups;
   readonly functionAt: Map<string, string> = new Map();
+  nodePath: string | undefined;
   readonly #guardian: Guardian;
   readonly #memoryMiB: number | undefined;
   readonly #relay: CallRelay | undefined;
@@ -131,6 +134,8 @@ export class JailedPlaces implements Places, JailSite {
     const { resolvConf, callerHosts } = this.networks;
     const addShim = `cp ${quoted(SHIM)} ${quoted(join(this.root, PROGRAMS))}`;
     await this.keeper.run(`${makeRoot(this.root, { path, resolvConf, callerHosts })} && ${addShim}`);
+    const links = join(PROGRAMS, 'bin');
+    this.nodePath = linkOwnNode(this.keeper.fromOutside(join(this.root, links)), links);
     this.#etc = new PublicEtc(this.keeper.fromOutside(join(this.root, 'etc')));
     this.#etc.update();
     // Sandboxes have lost their networks, and no other can start: the process ends, for its supervisor to start it again.
@@ -162,6 +167,10 @@ export class JailedPlaces implements Places, JailSite {
       throw error;
     }
     return jail;
+  }
+
+  get peers(): readonly string[] {
+    return [this.networks.addresses.gateway, this.host ?? ''].filter(isIP);
   }
 
   programAt(file: string): string {

@@ -44,6 +44,10 @@ export interface Places {
   readonly mark: Readonly<Record<string, string>>;
   /** What they are told as $HOST. */
   readonly listenHost: string;
+  /** The addresses from which requests of this host arrive, besides loopback. */
+  readonly peers: readonly string[];
+  /** A PATH that begins with the worker's Node. Undefined: the worker's own does. */
+  readonly nodePath: string | undefined;
   /** As in {@link PlaceOptions}. */
   readonly home?: string | undefined;
   /** Undefined: their places have a {@link Place.cloneSite}. */

@@ -1,7 +1,8 @@
 /** Plain processes of this host. Nothing keeps them from it but the operating system's users. */
 import { spawn, type ChildProcess, type StdioOptions } from 'node:child_process';
 import { mkdirSync, rmSync, statSync } from 'node:fs';
-import { join } from 'node:path';
+import { isIP } from 'node:net';
+import { join, resolve } from 'node:path';
 import { setImmediate as turn } from 'node:timers/promises';
 import { assert } from '../../lib/assert.ts';
 import { BatonError } from '../../lib/errors.ts';
@@ -12,6 +13,7 @@ import { connectedPorts, type PortUse } from './connected-ports.ts';
 import { accepts } from './connecting.ts';
 import { Guardian, MARK } from './guardian.ts';
 import { isLoopback, listensOnLoopbackAlone } from './listeners.ts';
+import { linkOwnNode } from './own-node.ts';
 import type { Command, ListenerHosts, Place, PlaceOptions, Places } from './place.ts';
 import { canMakePipes, spawnWithPipes } from './plain-pipes.ts';
 import { PortCursor } from './ports.ts';
@@ -29,6 +31,8 @@ export class PlainPlaces implements Places {
   readonly host: string | undefined;
   readonly home: string | undefined;
   readonly listenHost: string;
+  readonly peers: readonly string[];
+  readonly nodePath: string | undefined;
   /** Where a port must be free. */
   readonly portHost: string;
   readonly guardian: Guardian;
@@ -48,6 +52,8 @@ export class PlainPlaces implements Places {
     this.ports = new PortCursor(directory, ports, clock, random);
     this.mark = { [MARK]: this.guardian.mark };
     this.#relay = options.relay;
+    this.peers = [host ?? ''].filter(isIP);
+    this.nodePath = linkOwnNode(resolve(directory, 'node-links'));
   }
 
   prepare(): Promise<void> {

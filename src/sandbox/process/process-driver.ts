@@ -36,7 +36,7 @@ import type { Enclosure, Place, PlaceOptions, Places, SandboxProcess } from './p
 import { PlainPlaces } from './plain-places.ts';
 import { freshShimOf, moduleOf, programOf, tmpVariable } from './program-command.ts';
 import { untilListening, untilReady } from './program-start.ts';
-import { PromptRevisions } from './prompt-revisions.ts';
+import { CheckHistory } from './check-history.ts';
 import { withPythonHooks } from './python-command.ts';
 import { SandboxLifecycle } from './sandbox-lifecycle.ts';
 import { withSecretVariables } from './secrets.ts';
@@ -52,6 +52,8 @@ const START_TIMEOUT_MS = 10_000;
 const IN_USE_POLL_MS = 50;
 /** The part of a drain's grace that is left for a program's own work at SIGTERM, or for the closing of sockets. */
 const LAST_WORD_MS = 1_000;
+const REPEATED =
+  'baton: the check OPTIONS * ended the server, so it starts again without it; the key ready names a path to check instead';
 
 export interface ProcessDriverOptions extends PlaceOptions {
   readonly stemCells: number;
@@ -73,6 +75,8 @@ interface Running extends StartingClone {
   /** Undefined: it is starting. */
   started?: StartedSandbox;
   isPaused?: boolean;
+  /** The check of readiness has ended it, so its start begins again, and no exit is reported. */
+  isRepeated?: boolean;
 }
 
 export function processDriver(options: ProcessDriverOptions): SandboxDriver {
@@ -92,7 +96,7 @@ export class ProcessDriver implements SandboxDriver {
   readonly #gate: StartGate;
   readonly #memory = new MemoryWatch();
   readonly #sharedLimit = new SharedLimitWatch();
-  readonly #promptRevisions = new PromptRevisions();
+  readonly #checkHistory = new CheckHistory();
   readonly #running = new Map<SandboxId, Running>();
   #isClosed = false;
   #compiling: Promise<void> | undefined;
@@ -164,6 +168,19 @@ export class ProcessDriver implements SandboxDriver {
     const request = secrets ? withSecretVariables(wanted, this.#places.secretsOf(sandbox)) : wanted;
     const mask = secrets && maskOf(secrets);
     const running = this.#begin(sandbox, mask);
+    try {
+      return await this.#attempt(request, running);
+    } catch (error) {
+      if (running.isRepeated !== true) throw error;
+      this.#checkHistory.set(request, 'fragile');
+      const again = this.#begin(sandbox, mask);
+      again.lifecycle.log('stderr', REPEATED);
+      request.onQueued?.();
+      return this.#attempt(request, again);
+    }
+  }
+
+  async #attempt(request: StartRequest, running: Running): Promise<StartedSandbox> {
     const { lifecycle, ended } = running;
     try {
       const pid = (): number | undefined => lifecycle.pid ?? this.#templates.loaderOf(request);
@@ -175,7 +192,7 @@ export class ProcessDriver implements SandboxDriver {
       ]);
       running.started = { address: started.address, pid: started.pid, stages: [] };
       this.#announce(running);
-      if (secrets) running.ownPlace?.eraseVariables?.();
+      if (request.secrets) running.ownPlace?.eraseVariables?.();
       if (queuedMs === 0) return started;
       const queue: StartStage = { name: QUEUE_STAGE, micros: Math.round(queuedMs * 1_000) };
       return { ...started, stages: [queue, ...started.stages] };
@@ -184,7 +201,7 @@ export class ProcessDriver implements SandboxDriver {
       const { log } = await lifecycle.over;
       const code = error instanceof BatonError ? error.code : 'trial-failed';
       const message = error instanceof Error ? error.message : String(error);
-      throw new BatonError(code, mask?.(message) ?? message, { fields: { log } });
+      throw new BatonError(code, lifecycle.masked(message), { fields: { log } });
     } finally {
       this.#gate.leave(request);
       this.#cells.refill();
@@ -254,7 +271,7 @@ export class ProcessDriver implements SandboxDriver {
     const running: Running = {
       lifecycle,
       ended,
-      promptRevisions: this.#promptRevisions,
+      checkHistory: this.#checkHistory,
       place: undefined,
       shim: undefined,
       port: undefined,
@@ -268,7 +285,8 @@ export class ProcessDriver implements SandboxDriver {
   async #reportEnd(running: Running): Promise<void> {
     const exit = await running.lifecycle.over;
     this.#running.delete(exit.sandbox);
-    this.#onExit(exit);
+    running.isRepeated = running.hasDroppedCheck === true && running.started === undefined && !this.#isClosed;
+    if (!running.isRepeated) this.#onExit(exit);
   }
 
   async #startModule(request: StartRequest, running: Running): Promise<StartedSandbox> {
@@ -396,6 +414,7 @@ export class ProcessDriver implements SandboxDriver {
     const running = this.#running.get(sandbox);
     if (running === undefined) return this.#templates.end(sandbox);
     const withinMs = graceMs - Math.min(LAST_WORD_MS, graceMs / 2);
+    running.hasDroppedCheck = false;
     running.isPaused = false;
     running.place?.thaw();
     running.lifecycle.endAfter(graceMs);
@@ -460,7 +479,9 @@ export class ProcessDriver implements SandboxDriver {
   }
 
   kill(sandbox: SandboxId): void {
-    this.#running.get(sandbox)?.lifecycle.end('killed');
+    const running = this.#running.get(sandbox);
+    if (running !== undefined) running.hasDroppedCheck = false;
+    running?.lifecycle.end('killed');
     this.#templates.end(sandbox);
   }
 

@@ -1,5 +1,6 @@
 /** What runs a program: a command in the function's files, or a container image. */
 import { delimiter, dirname, join, resolve } from 'node:path';
+import { hasDefault } from '../../lib/defaults.ts';
 import { BatonError } from '../../lib/errors.ts';
 import type { StartRequest } from '../../ports/sandbox-driver.ts';
 import type { StartModule } from '../../runtime/protocol.ts';
@@ -8,6 +9,7 @@ import { fullEnvironment, ownEnvironment, withAddress } from './environment.ts';
 import type { Command, Places } from './place.ts';
 import { choosePorts } from './port-choice.ts';
 import { foreignBuild, obstacleTo, type ProgramFile } from './program-file.ts';
+import { withForwarding } from './python-command.ts';
 import type { OwnStart } from './stem-cells.ts';
 
 export interface Program {
@@ -18,9 +20,9 @@ export interface Program {
 
 /** @throws BatonError `trial-failed` if it cannot run */
 export function programOf(request: StartRequest, places: Places, port: number): Program {
-  return request.spec.runtime === 'image'
-    ? inImage(request, places, port)
-    : inArtifact(request, places, port);
+  const { command, suspicion } =
+    request.spec.runtime === 'image' ? inImage(request, places, port) : inArtifact(request, places, port);
+  return { command: { ...command, env: withForwarding(command.env, request, places) }, suspicion };
 }
 
 /** The command with which a shim loads a JavaScript function. */
@@ -32,7 +34,11 @@ export function moduleOf(request: StartRequest, places: Places, listen: StartMod
     module: join(directory, spec.entry),
     directory,
     listen,
-    env: { ...callerVariable(request), ...ownEnvironment({ ...request, artifactDir: directory }) },
+    env: {
+      ...callerVariable(request),
+      ...(spec.interpreter === undefined && pathVariable(request, places)),
+      ...ownEnvironment({ ...request, artifactDir: directory }),
+    },
     secretFiles: secrets
       .filter(({ asFile }) => asFile)
       .map(({ key }) => join(places.secretsOf(sandbox), key)),
@@ -68,6 +74,7 @@ export function environmentOf(
   return fullEnvironment(inside, {
     ...callerVariable(request),
     ...tmpVariable(places),
+    ...pathVariable(request, places),
     ...defaults,
     ...places.mark,
   });
@@ -75,6 +82,10 @@ export function environmentOf(
 
 function callerVariable({ callerUrl }: StartRequest): Command['env'] {
   return callerUrl === undefined ? {} : { BATON_URL: callerUrl };
+}
+
+function pathVariable({ spec }: StartRequest, { nodePath }: Places): Command['env'] {
+  return nodePath !== undefined && hasDefault(spec.defaults, 'workersNode') ? { PATH: nodePath } : {};
 }
 
 /** The worker's own TMPDIR does not exist in a jail. */

@@ -1,12 +1,13 @@
 /** Waits until a starting sandbox listens and is ready, and describes its progress if it is late. */
 import type { SandboxSpec } from '../../core/model/function.ts';
+import { hasDefault } from '../../lib/defaults.ts';
 import { until } from '../../lib/waiting.ts';
 import type { StartRequest } from '../../ports/sandbox-driver.ts';
 import type { Clock } from '../../ports/system.ts';
-import { untilResponding, type ListeningProgram } from './first-response.ts';
+import { PLAIN_CHECK, untilResponding, USUAL_CHECK, type ListeningProgram } from './first-response.ts';
 import { listenersOf, type Listener } from './listeners.ts';
 import type { ListenerHosts, Place } from './place.ts';
-import type { PromptRevisions } from './prompt-revisions.ts';
+import type { CheckHistory } from './check-history.ts';
 import { isReady, statusAt } from './readiness.ts';
 
 /** The interval between two checks, as a share of the time that the start has taken so far. */
@@ -23,10 +24,13 @@ const READY_TIMEOUT_MS = 5_000;
 /** Each failure may write a stack to the log. */
 const AFTER_FAILURE_MS = 250;
 
+/** An exit within this time is blamed on the check. */
+const AFTER_CHECK_MS = 2_000;
+
 const ANY_HOST = ['0.0.0.0', '[::]'];
 
 export interface StartingProgram extends ListeningProgram {
-  readonly promptRevisions: PromptRevisions;
+  readonly checkHistory: CheckHistory;
   port: number | undefined;
   /** When its port was last seen closed. */
   closedMs?: number;
@@ -62,15 +66,12 @@ export async function untilReady(
   request: StartRequest,
   clock: Clock,
 ): Promise<void> {
-  const { lifecycle, host, port, promptRevisions, closedMs = clock.now() } = sandbox;
+  const { lifecycle, host, port } = sandbox;
   const { ready, runtime } = request.spec;
   if (host === undefined) return;
   if (ready === undefined) {
-    if (runtime === 'javascript' || port === undefined) return;
-    if (request.trial !== true && promptRevisions.has(request)) return;
-    sandbox.isListening = true;
-    await untilResponding(sandbox, { host, port }, request, clock);
-    if (!lifecycle.isEnding) promptRevisions.record(request, clock.now() - closedMs);
+    if (runtime !== 'javascript' && port !== undefined)
+      await untilChecked(sandbox, { host, port }, request, clock);
     return;
   }
   const beganMs = clock.now();
@@ -84,6 +85,32 @@ export async function untilReady(
   const everyMs = (waitedMs: number): number =>
     sandbox.status === 0 || sandbox.status === 503 ? POLLING.everyMs(waitedMs) : AFTER_FAILURE_MS;
   await until(clock, isOver, { everyMs });
+}
+
+async function untilChecked(
+  sandbox: StartingProgram,
+  address: { readonly host: string; readonly port: number },
+  request: StartRequest,
+  clock: Clock,
+): Promise<void> {
+  const { lifecycle, checkHistory, closedMs = clock.now() } = sandbox;
+  const known = checkHistory.of(request);
+  if (known !== undefined && request.trial !== true) return;
+  sandbox.isListening = true;
+  if (known === 'fragile') {
+    if (hasDefault(request.spec.defaults, 'plainTrialRequest'))
+      await untilResponding(sandbox, { line: PLAIN_CHECK, ...address }, request, clock);
+    return;
+  }
+  await untilResponding(sandbox, { line: USUAL_CHECK, ...address }, request, clock);
+  if (lifecycle.isEnding) return;
+  const checkedMs = clock.now();
+  checkHistory.responded(request, checkedMs - closedMs);
+  // A server may send its status line before it parses the request.
+  void lifecycle.over.then(() => {
+    const isHarmed = !lifecycle.wasEnded && clock.now() - checkedMs < AFTER_CHECK_MS;
+    return isHarmed && checkHistory.set(request, 'fragile');
+  });
 }
 
 export function progressOf(

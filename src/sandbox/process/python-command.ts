@@ -1,13 +1,23 @@
-/** Gives a Python program the worker's modules for clones and hooks (../../runtime/sitecustomize.py). */
+/** Gives a Python program the worker's modules for clones, hooks and the caller's address (../../runtime/sitecustomize.py). */
 import { existsSync } from 'node:fs';
 import { delimiter, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { SandboxSpec } from '../../core/model/function.ts';
+import { hasDefault } from '../../lib/defaults.ts';
+import type { StartRequest } from '../../ports/sandbox-driver.ts';
 import type { Command, Places } from './place.ts';
 import { SHIM } from './stem-cells.ts';
 
 const PYTHON = /\b(?:python[\d.]*|uvicorn|gunicorn|fastapi|flask|waitress)\b|\.py\b/;
-const MODULES = ['sitecustomize.py', 'baton_clones.py', 'baton_hooks.py', 'baton_randomness.py'];
+/** For a command that hides its Python, such as a start script. */
+const PYTHON_FILES = ['.venv', 'venv', 'requirements.txt', 'pyproject.toml'];
+const MODULES = [
+  'sitecustomize.py',
+  'baton_servers.py',
+  'baton_clones.py',
+  'baton_hooks.py',
+  'baton_randomness.py',
+];
 /** The second path is for code that runs from its sources. */
 const DIRECTORY = existsSync(join(dirname(SHIM), 'sitecustomize.py'))
   ? dirname(SHIM)
@@ -33,8 +43,31 @@ export function withPythonModules(
   use: keyof typeof VARIABLES,
   port: number,
 ): Command {
-  const [module = ''] = MODULES.map((name) => places.share(join(DIRECTORY, name)));
-  const path = [dirname(module), command.env['PYTHONPATH']].filter(Boolean).join(delimiter);
-  const env = { ...command.env, PYTHONPATH: path, [VARIABLES[use]]: String(port) };
+  const env = { ...withModules(command.env, places), [VARIABLES[use]]: String(port) };
   return { ...command, env, hasChannel: true };
+}
+
+/**
+ * Makes gunicorn and uvicorn trust the data plane's headers, unless the function sets their variable. That is not `*`, with which uvicorn
+ * takes the first address of a list that a caller behind a trusted proxy has begun. An image gets only the variable.
+ */
+export function withForwarding(
+  env: Command['env'],
+  { spec, artifactDir }: StartRequest,
+  places: Places,
+): Command['env'] {
+  if (!hasDefault(spec.defaults, 'callerInPython') || 'FORWARDED_ALLOW_IPS' in env) return env;
+  const trusting = {
+    FORWARDED_ALLOW_IPS: [...new Set(['127.0.0.1', '::1', ...places.peers])].join(),
+    ...env,
+  };
+  if (spec.runtime === 'image') return trusting;
+  const isPython = looksLikePython(spec) || PYTHON_FILES.some((name) => existsSync(join(artifactDir, name)));
+  return isPython ? { BATON_FORWARDED: '1', ...withModules(trusting, places) } : trusting;
+}
+
+function withModules(env: Command['env'], places: Places): Command['env'] {
+  const [module = ''] = MODULES.map((name) => places.share(join(DIRECTORY, name)));
+  const own = env['PYTHONPATH'] ? env['PYTHONPATH'].split(delimiter) : [];
+  return { ...env, PYTHONPATH: [...new Set([dirname(module), ...own])].join(delimiter) };
 }

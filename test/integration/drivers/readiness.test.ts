@@ -11,6 +11,7 @@ import {
   SLOW_TO_STOP,
 } from '../../fixtures/starts-and-stops.ts';
 import {
+  call,
   callOnce,
   hasPython,
   makeBench,
@@ -84,13 +85,13 @@ server.serve_forever()`,
   });
   const run = program('python3', 'main.py');
 
-  test('starts once it has loaded, also after the worker’s timeout for listening', async ({
+  test('passes its trial once it has loaded, also after its timeout for listening', async ({
     onTestFinished,
   }) => {
-    const impatient = await makeBench({ stemCells: 0, ports: await freeRange(5), startTimeoutMs: 3_000 });
+    const impatient = await makeBench({ stemCells: 0, ports: await freeRange(5), isTrial: true });
     onTestFinished(() => impatient.remove());
-    const { stages } = await impatient.start(loading('time.sleep(3.2)'), run);
-    expect(stages.find(({ name }) => name === 'listen')?.micros).toBeGreaterThan(3_200_000);
+    const { stages } = await impatient.start(loading('time.sleep(3.8)'), { ...run, startTimeoutMs: 3_000 });
+    expect(stages.find(({ name }) => name === 'listen')?.micros).toBeGreaterThan(3_800_000);
   });
 
   test('fails its start if the load fails', async () => {
@@ -98,6 +99,37 @@ server.serve_forever()`,
       message: expect.stringContaining('exit 1 before it responded') as string,
       fields: { log: expect.stringContaining('ModuleNotFoundError') as string },
     });
+  });
+});
+
+describe.runIf(hasPython()).concurrent('a program that the check ends', () => {
+  const parsing = (segment: number, start = 'serve()'): Record<string, string> => ({
+    'main.py': `import os, socket, threading
+server = socket.create_server((os.environ["HOST"], int(os.environ["PORT"])))
+def serve():
+    while True:
+        with server.accept()[0] as caller:
+            if head := caller.recv(65536):
+                caller.sendall(b"HTTP/1.0 200 OK\\r\\n\\r\\n" + head.split()[1].split(b"/")[${segment}])
+${start}`,
+  });
+  const run = { ...program('python3', 'main.py'), defaults: '0.6' };
+
+  test.each(['serve()', 'threading.Thread(target=serve).start(); threading.Event().wait()'])(
+    'starts again without it, and reports no exit: %s',
+    async (start) => {
+      const { id, address } = await bench.start(parsing(1, start), run);
+      expect([(await call(address, { path: '/page' })).body, bench.exitsOf(id)]).toEqual(['page', []]);
+    },
+  );
+
+  test('must survive GET / in a trial, unless it has older defaults', async ({ onTestFinished }) => {
+    const trials = await makeBench({ stemCells: 0, ports: await freeRange(10), isTrial: true });
+    onTestFinished(() => trials.remove());
+    await trials.start(parsing(1), run);
+    await trials.start(parsing(2), { ...run, defaults: undefined });
+    await expect(trials.start(parsing(2), run)).rejects.toThrow('exit 1 before it responded');
+    expect(trials.exits).toHaveLength(1);
   });
 });
 

@@ -5,7 +5,7 @@ import { changedDefaultsLines, chooseDefaults, defaultsKey } from '../../../src/
 import { withKeptDefaults } from '../../../src/control-plane/functions/kept-defaults.ts';
 import { deploy } from '../../../src/core/metadata/changes.ts';
 import { CURRENT_VERSION, releaseOfVersion } from '../../../src/core/model/capabilities.ts';
-import { DEFAULTS, LATEST_DEFAULTS } from '../../../src/lib/defaults.ts';
+import { DEFAULTS, gainsDefault, LATEST_DEFAULTS } from '../../../src/lib/defaults.ts';
 import { functionSpec } from '../../fixtures/functions.ts';
 import { put } from '../metadata/commands.ts';
 
@@ -13,7 +13,7 @@ const packaging = '{"kind":"node"}';
 
 it.each([
   ['a new function stores the latest', undefined, undefined, LATEST_DEFAULTS, LATEST_DEFAULTS],
-  ['a stored release stays', { defaults: '0.5' }, packaging, '0.5', '0.5'],
+  ['a stored release is left to the leader', { defaults: '0.5' }, packaging, '0.5', undefined],
   ['unchanged code of 0.4 gets no key', {}, undefined, '0.4', undefined],
   ['new code in a function of 0.4 stores that release', {}, packaging, '0.4', '0.4'],
   ['a function of 0.5 needs no key', { packaging }, packaging, '0.5', undefined],
@@ -55,4 +55,10 @@ it('the manual lists the table', () => {
   const page = readFileSync(new URL('../../../docs/operate/upgrade.md', import.meta.url), 'utf8');
   const rows = [...page.matchAll(/^\| (\d+\.\d+) +\| (.*?) +\|$/gm)];
   expect(rows.map(([, release, text]) => ({ release, text }))).toEqual(Object.values(DEFAULTS));
+});
+
+it('an adoption also applies the defaults of 0.5 to a function that only counts as 0.5', () => {
+  const gains = (asked: string): boolean =>
+    gainsDefault(chooseDefaults(asked, { packaging }, true), 'gunicornLimit');
+  expect([gains('latest'), gains('0.5')]).toEqual([true, false]);
 });

@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { pointInTime } from '../../../src/cli/flags.ts';
 
-const since = pointInTime('--since');
+const since = pointInTime('--since', { err: () => undefined });
 
 beforeAll(() => void vi.stubEnv('TZ', 'Asia/Tokyo'));
 afterAll(() => void vi.unstubAllEnvs());
@@ -23,4 +23,11 @@ it.each([
 
 it.each(['2031-02-30', '2031-05-17T25:00', '2031-05-17 09:12 CET', 'yesterday'])('refuses %s', (text) => {
   expect(() => since(text)).toThrow('is not a time');
+});
+
+it('names the zone of a time that has none, if the local zone is another', () => {
+  const notes: string[] = [];
+  const read = pointInTime('--since', { err: (text) => void notes.push(text) });
+  for (const text of ['10m', '2031-05-17T09:12', '2031-05-17T09:12Z', '2031-05-17 09:12 +09:00']) read(text);
+  expect(notes).toEqual(['--since: 2031-05-17T09:12 is read as UTC; append +09:00 for local time\n']);
 });

@@ -102,3 +102,11 @@ it('ranges hold addresses of both families', () => {
   expect(['10.1.2.3', '127.0.0.1', '::ffff:10.1.2.3', 'fd12::1'].filter(isTrusted)).toHaveLength(4);
   expect(['11.0.0.1', '127.0.0.2', 'fe80::1', '', 'client'].filter(isTrusted)).toEqual([]);
 });
+
+it('other headers name a scheme only if it is the true one, and none sets the root of gunicorn', () => {
+  const secure = { 'x-forwarded-ssl': 'on', 'x-forwarded-protocol': 'ssl', x_forwarded_scheme: 'https' };
+  const given = { ...secure, script_name: '/admin' };
+  const passed = (proto: Caller['proto']): unknown =>
+    requestHeaders(Object.entries(given), { ...seen(), proto }, 'id').filter(([name]) => name in given);
+  expect([passed('http'), passed('https')]).toEqual([[], Object.entries(secure)]);
+});

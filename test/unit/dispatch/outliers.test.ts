@@ -1,12 +1,13 @@
 /** Which sandboxes count as outliers. test/sim/sick-sandboxes.test.ts has the whole path from the ejection to the replacement. */
 import { expect, it } from 'vitest';
 import { Outcomes } from '../../../src/core/dispatch/outliers.ts';
+import { LOAD_MS } from '../../../src/core/model/function.ts';
 import { limits } from '../../../src/lib/limits.ts';
 import { prng } from '../../../src/lib/prng.ts';
 
 const STEP_MS = 10;
 
-type Options = { requests?: number; outcome?: 'failed' | 'abandoned'; seed?: number };
+type Options = { requests?: number; outcome?: 'failed' | 'unavailable' | 'abandoned'; seed?: number };
 type Found = { eject?: number; replace?: number };
 
 /**
@@ -74,4 +75,23 @@ it('outages that begin and end for all sandboxes at once eject none', () => {
 it('abandoned requests eject a sandbox, and never have it replaced', () => {
   const [sick = {}] = verdicts(3, (at) => (at === 0 ? 1 : 0), { outcome: 'abandoned' });
   expect(Object.keys(sick)).toEqual(['eject']);
+});
+
+it.each([
+  ['from its start has the time of a load', 0, LOAD_MS],
+  ['after it has worked has the usual time', 2_000, limits.outlierRecoveryMs],
+])('a sandbox that returns 503 %s', (_when, fromMs, patienceMs) => {
+  const options = { outcome: 'unavailable', requests: 32_000 } as const;
+  const [{ eject = 0, replace } = {}] = verdicts(
+    2,
+    (at, nowMs) => Number(at === 0 && nowMs >= fromMs),
+    options,
+  );
+  expect(replace).toBe(eject + patienceMs);
+});
+
+it('of sandboxes that return 500 from their start, only the first is replaced early', () => {
+  const found = verdicts(6, (at) => Number(at < 2));
+  expect(ejected(found)).toEqual([0, 1]);
+  expect(found.filter(({ replace }) => replace !== undefined)).toHaveLength(1);
 });

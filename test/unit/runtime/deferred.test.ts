@@ -174,3 +174,10 @@ test('WebAssembly compiles a response', async () => {
   const source = Promise.resolve(new Response(empty, { headers: { 'content-type': 'application/wasm' } }));
   expect(String(await compileStreaming(source))).toBe('[object WebAssembly.Module]');
 });
+
+test('Object.assign copies only the properties that a function has added', async () => {
+  const old = Object.assign(new DEFERRED.Request('http://a.test/old'), { user: 'ann' });
+  const { url, user } = Object.assign(new DEFERRED.Request('http://a.test/new'), old);
+  const response = Object.assign(new DEFERRED.Response('masked'), new DEFERRED.Response('original'));
+  expect([url, user, await response.text()]).toEqual(['http://a.test/new', 'ann', 'masked']);
+});

@@ -6,7 +6,7 @@ import { systemClock } from '../../../src/adapters/system/clock.ts';
 import { sandboxId } from '../../../src/lib/ids.ts';
 import type { StartRequest } from '../../../src/ports/sandbox-driver.ts';
 import { untilReady } from '../../../src/sandbox/process/program-start.ts';
-import { PromptRevisions } from '../../../src/sandbox/process/prompt-revisions.ts';
+import { CheckHistory } from '../../../src/sandbox/process/check-history.ts';
 import { SandboxLifecycle } from '../../../src/sandbox/process/sandbox-lifecycle.ts';
 import { startRequest } from './fixtures.ts';
 
@@ -25,7 +25,7 @@ async function checksOfSecondStart(loadMs: number, second: Partial<StartRequest>
   const id = sandboxId('s1');
   const sandbox = {
     lifecycle: new SandboxLifecycle(id, { clock, mask: undefined, onLog: () => undefined }),
-    promptRevisions: new PromptRevisions(),
+    checkHistory: new CheckHistory(),
     place: undefined,
     host: '127.0.0.1',
     port: (server.address() as AddressInfo).port,

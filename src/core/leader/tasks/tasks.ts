@@ -5,10 +5,10 @@
  *   TA2  no task starts before reconciliation closes, because the leader may not know the running ones;
  *   TA3  a run or a release command is never started again. One that is lost with its worker is listed as unknown.
  */
-import type { FunctionName, SandboxId } from '../../../lib/ids.ts';
+import { revisionId, type FunctionName, type SandboxId } from '../../../lib/ids.ts';
 import { limits } from '../../../lib/limits.ts';
 import { CAPABILITIES } from '../../model/capabilities.ts';
-import type { EnvVar, FunctionSpec } from '../../model/function.ts';
+import type { EnvVar, FunctionRecord, FunctionSpec } from '../../model/function.ts';
 import { HELD, type Task } from '../../model/task.ts';
 import type { Candidate } from '../../placement/filter.ts';
 import { Spread } from '../../placement/spread.ts';
@@ -135,6 +135,20 @@ export function forgetTask(s: LeaderState, placed: PlacedTask, reason: string, i
   removeSandbox(s, placed);
 }
 
+/** The release commands of a new function ran before it had a uid. Their workers now move the output to its log. */
+export function adoptFirstReleases(s: LeaderState, { name, uid }: FunctionRecord): void {
+  for (const { id: sandbox, task, worker: id } of runRows(s, name)) {
+    const worker = s.cluster.workers.get(id);
+    if (task.uid === 0 && worker !== undefined)
+      s.command(worker, { kind: 'adopt', sandbox, revision: revisionId(0), uid, owner: undefined });
+  }
+}
+
+/** Without a uid, they would be listed for the next function of this name. */
+export function forgetFirstReleases(s: LeaderState, name: FunctionName): void {
+  for (const { id, task } of runRows(s, name)) if (task.uid === 0) edit(s.tasks).endedRuns.delete(id);
+}
+
 /** Undefined: it is no run and no release command. */
 export function runRow({ id, task, worker, state }: PlacedTask): RunRow | undefined {
   if (task.request === undefined) return undefined;
@@ -149,13 +163,16 @@ export function runRow({ id, task, worker, state }: PlacedTask): RunRow | undefi
   return { id, worker: worker.id, task, request: task.request, state: shown, reason: '' };
 }
 
-/** @param name undefined: of all functions */
+/** Leaves out the ended runs of deleted functions. @param name undefined: of all functions */
 export function runRows(s: LeaderState, name: FunctionName | undefined): RunRow[] {
   const nodes =
     name === undefined ? [...s.tasks.byFunction.values()] : [s.tasks.byFunction.get(name) ?? []].flat();
   const running = nodes.flatMap(({ placed }) => [...placed].flatMap((one) => runRow(one) ?? []));
   const ended = [...s.tasks.endedRuns.values()].filter(
-    ({ id, task }) => !s.sandboxes.placed.has(id) && (name === undefined || task.function === name),
+    ({ id, task }) =>
+      (name === undefined || task.function === name) &&
+      !s.sandboxes.placed.has(id) &&
+      (task.uid === 0 || s.revisions.function(task.uid) !== undefined),
   );
   return [...ended, ...running].sort((a, b) => a.request.wallMs - b.request.wallMs);
 }

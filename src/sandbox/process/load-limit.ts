@@ -1,0 +1,32 @@
+/** How long a program may load behind its open port. One whose workers crash and are restarted is not loading, and gets less time. */
+import { LOAD_MS } from '../../core/model/function.ts';
+import { childrenOf } from './proc.ts';
+
+const CRASHING_MS = 45_000;
+const MIN_CRASHES = 3;
+
+export class LoadLimit {
+  readonly #loadingMs: number;
+  readonly #crashingMs: number;
+  #pids: readonly number[] = [];
+  #crashes = 0;
+
+  /** @param isStrict a crashing program gets no more than its start timeout */
+  constructor(startTimeoutMs: number, isStrict: boolean) {
+    this.#loadingMs = Math.max(startTimeoutMs, LOAD_MS);
+    this.#crashingMs = isStrict ? startTimeoutMs : Math.max(startTimeoutMs, CRASHING_MS);
+  }
+
+  /** From the program's start. */
+  get limitMs(): number {
+    return this.#crashes >= MIN_CRASHES ? this.#crashingMs : this.#loadingMs;
+  }
+
+  observe(first: number | undefined): void {
+    const pids = first === undefined ? [] : treeOf(first);
+    if (this.#pids.some((pid) => !pids.includes(pid))) this.#crashes++;
+    this.#pids = pids;
+  }
+}
+
+const treeOf = (pid: number): number[] => [pid, ...childrenOf(pid).flatMap(treeOf)];
