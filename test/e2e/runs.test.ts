@@ -142,8 +142,7 @@ it('a release command runs once for each new revision, and its failure or timeou
   });
   expect(slow).toMatchObject({ code: 1, stderr: expect.stringMatching(/time/) });
   const logs = await logged(NAME, 'migrating to three');
-  // The first one ran before the function and its logs existed.
-  expect(logs.match(/(?<=migrating to )\w+/g)).toEqual(['two', 'three']);
+  expect(logs.match(/(?<=migrating to )\w+/g)).toEqual(['one', 'two', 'three']);
   expect(await cluster.json('describe', NAME)).toMatchObject({ traffic: { 1: 100 } });
   const { rows } = await cluster.json<{ rows: AuditRow[] }>('audit', NAME);
   expect(rows.filter(({ action }) => action === 'release')).toHaveLength(4);

@@ -110,10 +110,23 @@ describe.each(['two-choices', 'round-robin'] as const)('of four sandboxes with %
   );
 });
 
+it('a sandbox that returns 503 while it loads is ejected, and serves afterwards', async () => {
+  const shop = new Shop();
+  await shop.run(2, {}, async ([loading = '']) => {
+    shop.behaviours.set(loading, SICKNESSES.errors);
+    await shop.load(25_000);
+    expect(shop.shareOf(loading, shop.nowMs - 20_000)).toBeLessThan(0.02);
+    shop.behaviours.clear();
+    await shop.load(8_000);
+    expect(shop.shareOf(loading, shop.nowMs - 2_000)).toBeGreaterThan(0.3);
+  });
+});
+
 it('an outlier is ejected without a leader, and replaced with its reason when there is one', async () => {
   const shop = new Shop();
   const { world } = shop.cluster;
   await shop.run(3, {}, async ([sick = '']) => {
+    await shop.load(2_000);
     for (const replica of world.replicas) replica.process?.kill();
     shop.behaviours.set(sick, SICKNESSES.errors);
     const fromMs = shop.nowMs + 2_000;
