@@ -1,12 +1,12 @@
 /** The server functions of Vercel and Netlify. baton does not serve their directories, but gives the command that deploys a function. */
-import { readFileSync } from 'node:fs';
 import { basename, extname, join, relative } from 'node:path';
-import { parse as parseToml } from 'smol-toml';
+import { parse as parseToml, TomlError } from 'smol-toml';
 import type { BatonError } from '../../lib/errors.ts';
 import { entriesOf } from '../files/own-files.ts';
-import { invalidPath, shellWord } from '../files/source.ts';
+import { statOf, invalidPath, shellWord } from '../files/source.ts';
 import { ModuleSyntax } from '../node/module-syntax.ts';
 import { nameOf, textAt } from './foreign-files.ts';
+import { readSourceText } from '../../config/text.ts';
 
 const MODULE = /^[^_.].*(?<!\.d)\.[cm]?[jt]s$/;
 /** The methods of Node's own response. Vercel adds others, which Express has too: https://vercel.com/docs/functions/runtimes/node-js */
@@ -53,19 +53,27 @@ function netlifyFunctions(shown: string): PlatformFunctions | undefined {
   if (first === undefined) return undefined;
   const file = join(shown, first.path);
   // The older form is a Lambda handler, and the newer one is a handler as baton's.
-  const event = /^export default\b/m.test(readFileSync(file, 'utf8')) ? '' : ' --set lambda.event=1.0';
+  const event = /^export default\b/m.test(readSourceText(file)) ? '' : ' --set lambda.event=1.0';
   const route = shellWord(`HOST/.netlify/functions/${first.name}`);
   const command = `baton deploy ${shellWord(file)} --name ${nameOf(first.name)}${event} --set routes=${route}`;
   return { platform: 'Netlify', place, hint: `${command}${likewise(functions.length)}` };
 }
 
-function netlifyDirectory(shown: string): string {
-  let config: unknown;
+/** @throws BatonError `invalid-argument` if the file is not TOML, and may have a rule that hides files */
+export function netlifyConfig(directory: string): Readonly<Record<string, unknown>> {
+  const file = join(directory, 'netlify.toml');
+  const text = statOf(file)?.isFile() === true ? readSourceText(file) : '';
   try {
-    config = parseToml(readFileSync(join(shown, 'netlify.toml'), 'utf8'));
-  } catch {
-    // The default applies without a readable file.
+    return parseToml(text);
+  } catch (error) {
+    if (!['force', 'Role', 'Basic-Auth'].some((word) => text.includes(word))) return {};
+    const place = error instanceof TomlError ? `, line ${error.line}` : '';
+    throw invalidPath(`${file}${place}: not valid TOML`, 'correct it, since its rules may hide files');
   }
+}
+
+function netlifyDirectory(shown: string): string {
+  const config = netlifyConfig(shown);
   return (
     textAt(config, 'functions', 'directory') ?? textAt(config, 'build', 'functions') ?? 'netlify/functions'
   );

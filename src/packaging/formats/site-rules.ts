@@ -1,6 +1,7 @@
 /**
  * Parses a site's `_headers` and `_redirects`: https://docs.netlify.com/routing/redirects/ and
- * https://developers.cloudflare.com/pages/configuration/headers/. Like those platforms, it skips a line that it cannot apply.
+ * https://developers.cloudflare.com/pages/configuration/headers/. Like those platforms, it skips a line that it cannot apply,
+ * unless the line protects files: those are then hidden from everybody, or the deployment is refused.
  */
 import { existsSync } from 'node:fs';
 import { validateHeaderName, validateHeaderValue } from 'node:http';
@@ -8,13 +9,22 @@ import { join } from 'node:path';
 import { readSourceText } from '../../config/text.ts';
 import type { HeaderRule, RedirectRule, RuleSource, SiteRules } from '../../lib/formats.ts';
 import { wranglerFile } from './wrangler.ts';
+import { isMap } from '../../lib/objects.ts';
+import { invalidPath } from '../files/source.ts';
+import { netlifyConfig } from './platform-functions.ts';
 
 const REDIRECTS = [301, 302, 303, 307, 308];
-const REWRITES = [200, 404, 410];
+const REWRITES = [200, 400, 401, 403, 404, 410, 451];
 /** The site sets them for each response, or they belong to the connection. */
 const FRAMING = /^(?:content-(?:length|range)|transfer-encoding|connection|keep-alive|upgrade|trailer)$/;
 const PLACEHOLDER = /(\*|(?<=\/):[A-Za-z]\w*)/;
 const MAX_WARNINGS = 8;
+
+interface Line {
+  /** For people. */
+  readonly place: string;
+  readonly text: string;
+}
 
 class NotApplied extends Error {}
 
@@ -24,39 +34,110 @@ export function readSiteRules(
   home: string,
 ): { readonly rules: SiteRules | undefined; readonly notices: readonly string[] } {
   const warnings: string[] = [];
-  const read = (name: string, take: (line: string) => void): void => {
-    const file = join(directory, name);
-    if (!existsSync(file)) {
-      if (existsSync(join(home, name)))
-        warnings.push(`${name} is not applied: move it beside the site’s index.html`);
-      return;
-    }
-    for (const [i, line] of readSourceText(file).split('\n').entries())
+  const apply = (lines: readonly Line[], take: (line: Line) => void): void => {
+    for (const line of lines)
       try {
-        if (!/^\s*(?:#|$)/.test(line)) take(line.trim());
+        take(line);
       } catch (error) {
         if (!(error instanceof NotApplied)) throw error;
-        warnings.push(`${name}, line ${i + 1} is not applied: ${error.message}`);
+        warnings.push(`${line.place} is not applied: ${error.message}`);
       }
   };
+  for (const name of ['_headers', '_redirects'])
+    if (!existsSync(join(directory, name)) && existsSync(join(home, name)))
+      warnings.push(`${name} is not applied: move it beside the site’s index.html`);
+  const ofToml = protectingTomlLines(home);
   const headers: HeaderRule[] = [];
-  let block: HeaderRule['headers'][number][] | undefined;
-  read('_headers', (line) => {
-    if (/^(?:\/|https?:\/\/)/.test(line)) {
-      block = [];
-      headers.push({ ...sourceOf(line), headers: block });
-    } else if (block === undefined) throw new NotApplied('write a path such as /* above it');
-    else block.push(headerOf(line));
-  });
   const redirects: RedirectRule[] = [];
+  const hide = (place: string, path: string, protection: string): never => {
+    redirects.unshift({
+      ...demanded(place, () => sourceOf(path)),
+      to: '/404.html',
+      status: 404,
+      isForced: true,
+    });
+    throw new NotApplied(
+      `baton cannot check ${protection}, so ${path} returns 404; remove it, and set the key access (docs/functions/access.md)`,
+    );
+  };
+  let block: { readonly path: string; readonly headers: HeaderRule['headers'][number][] } | undefined;
+  apply([...linesIn(directory, '_headers'), ...ofToml.headers], ({ place, text }) => {
+    if (text.startsWith('/') || isUrl(text)) {
+      block = { path: text, headers: [] };
+      headers.push({ ...sourceOf(text), headers: block.headers });
+    } else if (block === undefined) throw new NotApplied('write a path such as /* above it');
+    else if (text.toLowerCase().startsWith('basic-auth')) hide(place, block.path, 'Basic-Auth');
+    else block.headers.push(headerOf(text));
+  });
   const isCloudflare = wranglerFile(home) !== undefined;
-  read('_redirects', (line) => redirects.push(redirectOf(line, isCloudflare)));
+  apply([...linesIn(directory, '_redirects'), ...ofToml.redirects], ({ place, text }) => {
+    const words = wordsOf(text);
+    if (needsRole(words)) hide(place, words[0] ?? '', 'Role');
+    const parse = (): RedirectRule => redirectOf(words, isCloudflare);
+    redirects.push(denies(words) ? demanded(place, parse) : parse());
+  });
   const more =
     warnings.length > MAX_WARNINGS ? [`${warnings.length - MAX_WARNINGS} more rules are not applied`] : [];
   return {
     rules: headers.length + redirects.length === 0 ? undefined : { headers, redirects },
     notices: [...warnings.slice(0, MAX_WARNINGS), ...more].map((warning) => `warning: ${warning}`),
   };
+}
+
+function linesIn(directory: string, name: string): readonly Line[] {
+  const file = join(directory, name);
+  return (existsSync(file) ? readSourceText(file).split('\n') : [])
+    .map((line, i) => ({ place: `${name}, line ${i + 1}`, text: line.trim() }))
+    .filter(({ text }) => text !== '' && !text.startsWith('#'));
+}
+
+/** The rules of netlify.toml that protect files, as lines of the two other files. */
+function protectingTomlLines(home: string): Readonly<Record<'headers' | 'redirects', readonly Line[]>> {
+  const config = netlifyConfig(home);
+  const tables = (key: string): readonly Readonly<Record<string, unknown>>[] =>
+    [config[key]].flat().filter(isMap);
+  const keysOf = (table: unknown): readonly string[] => Object.keys(isMap(table) ? table : {});
+  const redirects = tables('redirects').map(
+    ({ from, to = '/404.html', status = 301, force, conditions, query }, i) => {
+      const rest = [...keysOf(conditions), ...keysOf(query)].map((name) => `${name}=`);
+      const text = [from, to, `${String(status)}${force === true ? '!' : ''}`, ...rest].map(String).join(' ');
+      return { place: `netlify.toml, redirect ${i + 1}`, text };
+    },
+  );
+  const headers = tables('headers')
+    .filter(({ values }) => keysOf(values).some((name) => name.toLowerCase() === 'basic-auth'))
+    .flatMap((table) =>
+      [String(table['for']), 'Basic-Auth'].map((text) => ({ place: 'a header in netlify.toml', text })),
+    );
+  return {
+    headers,
+    redirects: redirects.filter(({ text }) => denies(wordsOf(text)) || needsRole(wordsOf(text))),
+  };
+}
+
+function wordsOf(line: string): readonly string[] {
+  const words = line.split(/\s+/);
+  const comment = words.findIndex((word) => word.startsWith('#'));
+  return comment < 0 ? words : words.slice(0, comment);
+}
+
+const isUrl = (text: string): boolean => text.startsWith('http://') || text.startsWith('https://');
+const statusIn = (words: readonly string[]): number =>
+  words.map((word) => Number.parseInt(word, 10)).find((number) => number >= 200) ?? 301;
+const denies = (words: readonly string[]): boolean =>
+  statusIn(words) >= 400 && words.some((word) => word.endsWith('!'));
+/** A redirect for a role only sends its users elsewhere. */
+const needsRole = (words: readonly string[]): boolean =>
+  statusIn(words) === 200 && words.some((word) => word.toLowerCase().startsWith('role='));
+
+/** @throws BatonError `invalid-argument` instead of skipping the rule */
+function demanded<Rule>(place: string, parse: () => Rule): Rule {
+  try {
+    return parse();
+  } catch (error) {
+    if (!(error instanceof NotApplied)) throw error;
+    throw invalidPath(`${place} hides files, and baton cannot apply it`, error.message);
+  }
 }
 
 function headerOf(line: string): HeaderRule['headers'][number] {
@@ -69,28 +150,22 @@ function headerOf(line: string): HeaderRule['headers'][number] {
     throw new NotApplied('write NAME: VALUE, in ASCII');
   }
   if (FRAMING.test(name)) throw new NotApplied(`baton sets ${name}; remove the line`);
-  // Netlify checks these passwords. As a header they would be public.
-  if (name === 'basic-auth')
-    throw new NotApplied('Basic-Auth protects nothing here; set the key access (docs/functions/access.md)');
   return [name, value ?? null];
 }
 
 /** Cloudflare redirects with 302 by default, and also where a file exists. */
-function redirectOf(line: string, isCloudflare: boolean): RedirectRule {
-  const [from = '', to = '', code = isCloudflare ? '302' : '301', ...rest] = line
-    .replace(/\s#.*/, '')
-    .trim()
-    .split(/\s+/);
-  const isUrl = /^https?:\/\//.test(to) && URL.canParse(to);
+function redirectOf(words: readonly string[], isCloudflare: boolean): RedirectRule {
+  const [from = '', to = '', code = isCloudflare ? '302' : '301', ...rest] = words;
+  const isRemote = isUrl(to) && URL.canParse(to);
   if (rest.length > 0 || code.includes('=') || /^\w+=/.test(to))
     throw new NotApplied('conditions on the query, country, language or role need a handler');
-  if (!isUrl && !/^\/(?!\/)/.test(to))
+  if (!isRemote && !/^\/(?!\/)/.test(to))
     throw new NotApplied('write FROM TO STATUS, with a path or a URL as TO');
   const status = Number(code.replace(/!$/, ''));
   const isRedirect = REDIRECTS.includes(status);
   if (!isRedirect && !REWRITES.includes(status))
     throw new NotApplied(`use one of the statuses ${[...REDIRECTS, ...REWRITES].join(', ')}`);
-  if (!isRedirect && (isUrl || to.startsWith('/.netlify/')))
+  if (!isRedirect && (isRemote || to.startsWith('/.netlify/')))
     throw new NotApplied('a site is no proxy; give the path to another function with a route');
   return {
     ...sourceOf(from),

@@ -16,10 +16,17 @@ export class Rules {
     this.#redirects = redirects.map((rule) => [new RegExp(rule.pattern, 's'), rule]);
   }
 
-  /** The matching rules in their order, each with the values of its placeholders in `to`. */
-  redirectsOf(request: SiteRequest, path: string): readonly RedirectRule[] {
+  /**
+   * The matching rules in their order, each with the values of its placeholders in `to`.
+   * @param aliases other paths of the same file. A rule with placeholders matches them only if it denies.
+   */
+  redirectsOf(request: SiteRequest, path: string, aliases: readonly string[] = []): readonly RedirectRule[] {
     return this.#redirects.flatMap(([pattern, rule]) => {
-      const values = valuesOf(pattern, rule, request, path);
+      const values =
+        valuesOf(pattern, rule, request, path) ??
+        aliases
+          .map((alias) => valuesOf(pattern, rule, request, alias))
+          .find((one) => one && (rule.status >= 400 || Object.keys(one).length === 0));
       if (values === undefined) return [];
       // A value that begins with a slash must not turn a path into the name of another host.
       const to = filled(rule.to, values).replace(/^\/+/, '/');

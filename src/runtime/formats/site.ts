@@ -64,11 +64,47 @@ export class Site {
     const byRule = (): Promise<Response> | Response | undefined => rule && this.#follow(request, rule);
     return (
       (rule?.isForced === true ? byRule() : undefined) ??
+      this.#insteadOfHidden(request, asked, path) ??
       this.#match(request, path) ??
       (await this.#earlierScript(request, path)) ??
       byRule() ??
       this.#fallback(request, path, isPage)
     );
+  }
+
+  /** A forced rule hides a file under each of its paths, and also if the rule's target is missing. */
+  #insteadOfHidden(
+    request: SiteRequest,
+    asked: string,
+    path: string,
+  ): Promise<Response> | Response | undefined {
+    const file = this.#rules && this.#fileAt(path);
+    if (file === undefined) return undefined;
+    const { base } = this.#config;
+    const own = new Set([file, file.replace(/\.html$/, ''), file.replace(/\/index\.html$/, '/')]);
+    const aliases = [...own].flatMap((one) => (base === undefined ? [one] : [one, base + one]));
+    const rules = this.#rules?.redirectsOf(request, asked, aliases) ?? [];
+    // An earlier rule that leads to the file exempts it. Other rules without `!` do not weaken one that denies.
+    for (const rule of rules) {
+      if (rule.status < 400 && this.#targetOf(rule) === file) {
+        if (isRedirect(rule)) continue;
+        return undefined;
+      }
+      if (rule.isForced && (rule.status >= 400 || rule === rules[0]))
+        return this.#follow(request, rule) ?? this.#notFound(request, path);
+    }
+    return undefined;
+  }
+
+  #fileAt(path: string): string | undefined {
+    return [path, `${path}.html`, `${path.replace(/\/$/, '')}/index.html`].find((one) => this.#has(one));
+  }
+
+  #targetOf({ to }: RedirectRule): string | undefined {
+    // A placeholder must not lead out of the target's directory.
+    if (to.split('/').includes('..')) return undefined;
+    const path = this.#withoutBase(pathOf({ url: to.startsWith('/') ? `http://localhost${to}` : to }) ?? '');
+    return this.#fileAt(path) ?? this.#fileAt(path.replace(/\/$/, ''));
   }
 
   #withoutBase(path: string): string {
@@ -87,15 +123,15 @@ export class Site {
     return this.#scriptRoots.has(rootOf(path)) ? earlierScript(request) : undefined;
   }
 
-  /** Undefined: the site has no file at the rule's target. */
+  /** Undefined: the rule is a rewrite to a file that the site lacks. */
   #follow(request: SiteRequest, rule: RedirectRule): Promise<Response> | Response | undefined {
     const { to, status } = rule;
     if (isRedirect(rule)) return plain(status, 'Redirect', { location: locationOf(to, request) });
-    const path = this.#withoutBase(pathOf({ url: `http://localhost${to}` }) ?? '');
-    const file = [path, `${path}.html`, `${path.replace(/\/$/, '')}/index.html`].find((one) =>
-      this.#has(one),
-    );
-    return file === undefined ? undefined : this.#file(request, file, status);
+    const file = this.#targetOf(rule);
+    if (status < 400) return file === undefined ? undefined : this.#file(request, file, status);
+    const asked = this.#withoutBase(pathOf(request) ?? '/');
+    if (file !== undefined && file !== this.#fileAt(asked)) return this.#file(request, file, status);
+    return status === 404 ? this.#notFound(request, asked) : plain(status, 'Not Available');
   }
 
   #withHeaders(request: SiteRequest, path: string, response: Response): Response {

@@ -98,3 +98,41 @@ it('warns of each line that it does not apply', async () => {
   ]);
   expect((await (await served(packaged))('/')).headers).not.toHaveProperty('basic-auth');
 });
+
+describe('a rule that hides a file', () => {
+  it.each<Record<string, string>>([
+    { _redirects: '/docs/* /missing.html 404!\n/about.html /index.html 404!' },
+    { _redirects: '/docs /index.html 403!\n/about /about.html 401!' },
+    { _redirects: '/docs/index.html / 302!\n/about /missing 200!' },
+    { _redirects: '/* /index.html 200\n/docs/* / 404!\n/about / 410!' },
+    { _redirects: '/docs/* 200! Role=admin', _headers: '/about\n  Basic-Auth: ann:pass' },
+    { _redirects: '/ /index.html 200\n/open/* /files/:splat 200\n/* /missing 404!' },
+    {
+      'netlify.toml': ['/docs/*', '/about']
+        .map((from) => `[[redirects]]\nfrom="${from}"\nto="/"\nstatus=404\nforce=true\n`)
+        .join(''),
+    },
+  ])('hides it under each path: %j', async (rules) => {
+    const get = await site(rules);
+    for (const path of [
+      '/about',
+      '/about.html',
+      '/%61bout',
+      '/docs/',
+      '/docs/index',
+      '/docs/index.html',
+      '/open/..%2Fabout',
+    ])
+      expect(['about', 'docs'], path).not.toContain((await get(path)).text);
+    expect(await get('/')).toMatchObject({ status: 200, text: 'home' });
+  });
+
+  it('is not a redirect to another path of that file', async () => {
+    const get = await site({ _redirects: '/about.html /about 301!\n/index.html https://shop.test/ 301!' });
+    for (const path of ['/about', '/']) expect(await get(path)).toMatchObject({ status: 200 });
+  });
+
+  it('stops the deployment if it cannot be applied', async () => {
+    await expect(site({ _redirects: '/docs/* / 404! Country=de' })).rejects.toThrow('line 1 hides files');
+  });
+});
