@@ -12,6 +12,7 @@ import { reachedName } from '../resources/rights.ts';
 import { programOf, runView, unknownRun } from '../resources/runs.ts';
 import type { Call } from './call.ts';
 import { flag, jsonBody, text } from './http-input.ts';
+import { DISCARDED } from '../../core/model/task.ts';
 
 const MAX_CELLS = 65_535;
 
@@ -103,7 +104,11 @@ export const readRun: Call<'readRun'> = {
       output: output.map(({ stream, data }) => ({ stderr: stream === 'stderr', data })),
       next: outputAt + output.length,
       skipped: Math.max(0, outputAt - request.at),
-      end: end && { exitStatus: end.exitStatus, reason: end.reason },
+      end: end && {
+        exitStatus: end.exitStatus,
+        reason: end.reason,
+        discarded: end.log.split('\n').find((line) => line.startsWith(DISCARDED)),
+      },
     };
   },
 };

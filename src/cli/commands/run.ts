@@ -169,13 +169,19 @@ function tellDetached(context: Context, started: Run): void {
   context.progress(`baton logs --sandbox ${started.id} --follow shows its output`);
 }
 
-function finish(context: Context, { id }: Run, { exitStatus, reason }: RunEnd, stopping: Stopping): void {
+function finish(
+  context: Context,
+  { id }: Run,
+  { exitStatus, reason, discarded }: RunEnd,
+  stopping: Stopping,
+): void {
   const signal = stopping.signal();
   if (signal !== undefined) throw new ExitStatus(128 + constants.signals[signal]);
   if (stopping.isAsked()) return;
   if (exitStatus === undefined) throw new BatonError('trial-failed', `${id} did not start: ${reason}`);
   if (!/^(?:exit \d+|SIG[A-Z\d]+)$/.test(reason))
     context.progress(`baton: ${id} ended: ${printable(reason)}`);
+  if (discarded !== undefined) context.progress(printable(discarded));
   if (exitStatus !== 0) throw new ExitStatus(exitStatus);
 }
 

@@ -11,6 +11,9 @@ export type TaskKind = (typeof TASK_KINDS)[number];
 /** The `reason` of a run or a release command that has its code, and waits for {@link TaskRequest.begin}. */
 export const HELD = 'waiting for the leader';
 
+/** Begins the line that names the files which a sandbox wrote in vain. */
+export const DISCARDED = 'baton: files that this sandbox wrote are discarded';
+
 /** Runs the shell that the sandbox has. */
 export const SHELL: readonly string[] = ['/bin/sh', '-c', 'command -v bash >/dev/null && exec bash; exec sh'];
 

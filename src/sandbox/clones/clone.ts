@@ -24,8 +24,8 @@ export interface CloneParts {
   readonly root: string;
   readonly reopened: readonly Reopened[];
   readonly memoryLimitMiB: number;
-  /** Called once, when its cgroup is removed. */
-  readonly onClosed: () => Promise<void>;
+  /** Called once, when its cgroup is removed. @returns a few of the files that it wrote */
+  readonly onClosed: () => Promise<readonly string[]>;
 }
 
 export class Clone extends EventEmitter implements SandboxProcess, Enclosure {
@@ -39,6 +39,7 @@ export class Clone extends EventEmitter implements SandboxProcess, Enclosure {
   readonly commands: Socket;
   /** Only the clone's first process holds the other end, so this closes when that exits. */
   readonly replies: Socket;
+  discarded: readonly string[] = [];
   exitCode: number | null = null;
   signalCode: NodeJS.Signals | null = null;
   readonly #parts: CloneParts;
@@ -125,7 +126,7 @@ export class Clone extends EventEmitter implements SandboxProcess, Enclosure {
     for (const output of [this.stdout, this.stderr]) if (output.listenerCount('data') === 0) output.destroy();
     await group.remove();
     address.release();
-    await onClosed();
+    this.discarded = await onClosed();
   }
 }
 

@@ -19,6 +19,8 @@ export interface CloneSite {
 export interface CloneRoots {
   /** @returns its path in the jail */
   make(number: number): Promise<string>;
+  /** A few of the files that it wrote. Its processes have ended. */
+  written(number: number): readonly string[];
   /** Frees its files. It never rejects. */
   remove(number: number): Promise<void>;
   /** After the last call of the others has finished. */

@@ -240,10 +240,12 @@ export class Template {
       );
       if (found === undefined) throw new BatonError('io', 'the clone has exited');
       await group.add(found.pid);
-      const onClosed = async (): Promise<void> => {
+      const onClosed = async (): Promise<readonly string[]> => {
         this.#send({ kind: 'reap', pid: forked.pid });
+        const written = roots.written(number);
         await roots.remove(number);
         this.#release();
+        return written;
       };
       const { memoryLimitMiB = MEMORY_LIMIT_MIB } = this.#request.spec;
       const [pipes, reopened] = [forked.pipes, this.#reopened];

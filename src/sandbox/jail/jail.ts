@@ -32,6 +32,7 @@ import { JAIL_USERS } from './jail-users.ts';
 import { startRuntime } from './runtime-start.ts';
 import { writeJailSecrets } from './secret-files.ts';
 import { stopBelowInit, stopImage, stopInGvisor, type JailStop } from './stop-jail.ts';
+import { writtenFiles } from './written-files.ts';
 
 /** Where the function's files are, inside. */
 /** Where its secret files are, inside and in the bundle, whose `run` is a tmpfs. */
@@ -64,6 +65,7 @@ export interface JailSite {
 }
 
 export class Jail implements Place {
+  discarded: readonly string[] = [];
   readonly #id: string;
   readonly #site: JailSite;
   readonly #network: SandboxNetwork;
@@ -380,6 +382,7 @@ export class Jail implements Place {
     await this.#spawning?.catch(() => undefined);
     // A runtime that ends by itself has removed what it made.
     const wasCutOff = this.#runtime?.exitCode === null;
+    if (this.#runtime !== undefined && !wasCutOff) this.discarded = writtenFiles(this.#own('upper'));
     const removed = this.#remove(wasCutOff);
     // Otherwise no process is left, and callers wait to hear why.
     if (wasCutOff) await removed;

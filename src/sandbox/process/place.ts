@@ -155,6 +155,8 @@ export interface Enclosure {
   usedMiB?(): number;
   /** Why the process ended. */
   explain(code: number | null, signal: NodeJS.Signals | null): string;
+  /** After {@link close}: a few of the files that it wrote, and that are gone. */
+  readonly discarded?: readonly string[];
   /** After the process has ended: kills what is left of the sandbox, and frees what it had. */
   close(sandbox: SandboxId | undefined): Promise<void>;
 }

@@ -10,9 +10,13 @@ import type { Clock } from '../../ports/system.ts';
 import { eachLine, eachLineOfShim, Tail } from '../../runtime/lines.ts';
 import type { Mask } from './masking.ts';
 import type { Enclosure, Hints, SandboxProcess } from './place.ts';
+import { DISCARDED } from '../../core/model/task.ts';
+import { shortened } from '../../lib/text.ts';
 
 /** How long to wait for output that a process outside the sandbox still holds open. */
 const LAST_WORDS_MS = 500;
+const NAMED_FILES = 3;
+const MAX_PATH_CHARS = 100;
 const SHUTDOWN_POLL_MS = 100;
 /** A shell adds this to the number of the signal that has ended a process. */
 const ENDED_BY_SIGNAL = 128;
@@ -176,6 +180,15 @@ export class SandboxLifecycle {
     return Promise.all(outputs.map((output) => once(output, 'close'))).then(() => undefined);
   }
 
+  #logDiscarded(): void {
+    const files = (this.#place?.discarded ?? [])
+      .toSorted()
+      .map((path) => JSON.stringify(shortened(this.masked(path), MAX_PATH_CHARS)));
+    if (files.length === 0) return;
+    const list = `${files.slice(0, NAMED_FILES).join(', ')}${files.length > NAMED_FILES ? ' and more' : ''}`;
+    this.log('stderr', `${DISCARDED}: ${list}; keep data in a database server or an object store`);
+  }
+
   async #finish(how: string, drained: Promise<void>): Promise<void> {
     if (this.#isEnding) return;
     this.#isEnding = true;
@@ -191,10 +204,13 @@ export class SandboxLifecycle {
     // A refused connection may be the cause.
     if (child !== undefined && (this.#why === '' || this.#hasFailed)) await this.#hints?.flush();
     const reason = this.#why === '' ? how : this.#why;
+    // The end of the output explains a failure, so only an attached run, which has no output here, keeps this line.
+    const output = this.#tail.toString();
+    if (!this.#hasFailed) this.#logDiscarded();
     this.#report({
       sandbox: this.id,
       reason: this.masked(reason),
-      log: this.#tail.toString(),
+      log: this.#isAttached ? this.#tail.toString() : output,
       exitStatus: child && exitStatusOf(child),
     });
   }

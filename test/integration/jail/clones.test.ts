@@ -67,6 +67,16 @@ describe.runIf(canIsolate)('clones', () => {
     }
   });
 
+  test('log the files that they discard', async () => {
+    const code = `import fs from 'node:fs'; export default () => String(fs.writeFileSync('photo', 'x'));`;
+    const clone = await bench.start({ 'main.mjs': code }, CLONE);
+    expect(clone.notCloned).toBeUndefined();
+    await bodyOf(clone);
+    bench.driver.kill(clone.id);
+    await exitOf(clone.id);
+    expect(bench.textOf(clone.id).at(-1)).toContain('are discarded: "photo"; ');
+  });
+
   describe('of one template', () => {
     const secrets = ['KEY', 'FILE'].map((key) => ({
       key,

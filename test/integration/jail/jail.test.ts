@@ -61,6 +61,17 @@ describe.runIf(canIsolate).each(runtimes)('code in a jail of %s', (runtime) => {
   });
   withJails(runtime, 1);
 
+  test('logs the files that it discards, without caches', async () => {
+    const own = await bench.start(MODULE);
+    await attempt(
+      own,
+      `for (const at of ['media', '.cache', '/tmp/a']) { fs.mkdirSync(at); fs.writeFileSync(at + '/photo', 'x'); }`,
+    );
+    bench.driver.kill(own.id);
+    await exitOf(own);
+    expect(bench.textOf(own.id).at(-1)).toContain('are discarded: "media/photo"; ');
+  });
+
   test('has its own files and processes', async () => {
     const own = await bench.start(MODULE);
     const write = `fs.writeFileSync('new', 'x'); fs.writeFileSync('/tmp/a', 'x'); return fs.readdirSync('.')`;

@@ -2854,6 +2854,8 @@ export interface RunEnd {
   /** As a shell reports it. Absent: the command did not start. */
   readonly exitStatus?: number | undefined;
   readonly reason: string;
+  /** A line that names files which the command wrote, and which are gone. */
+  readonly discarded?: string | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -27408,7 +27410,7 @@ export const RunOutput: MessageFns<RunOutput> = {
 };
 
 function createBaseRunEnd(): RunEnd {
-  return { exitStatus: undefined, reason: "", _unknownFields: {} };
+  return { exitStatus: undefined, reason: "", discarded: undefined, _unknownFields: {} };
 }
 
 export const RunEnd: MessageFns<RunEnd> = {
@@ -27418,6 +27420,9 @@ export const RunEnd: MessageFns<RunEnd> = {
     }
     if (message.reason !== "") {
       writer.uint32(18).string(message.reason);
+    }
+    if (message.discarded !== undefined) {
+      writer.uint32(26).string(message.discarded);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -27457,6 +27462,14 @@ export const RunEnd: MessageFns<RunEnd> = {
             }
 
             message.reason = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.discarded = reader.string();
             continue;
           }
         }
